@@ -21,11 +21,13 @@ use std::{
 const MOST_BYTES: u64 = 12_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 9] = [
+const FILES: [(&str, &str); 11] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/icefarm@.service", "icefarm@.service"),
     ("crates/icefarm/package/monitoring", "share/icefarm/monitoring"),
+    ("docs/protocol.md", "docs/protocol.md"),
+    ("docs/reference", "docs/reference"),
     ("docs/runbook.md", "docs/runbook.md"),
     ("docs/upgrading.md", "docs/upgrading.md"),
     ("LICENSE", "LICENSE"),
