@@ -273,7 +273,7 @@ mod tests {
 
     #[test]
     fn fields_that_the_first_steps_claim_are_left_to_people() {
-        let tour = [include_str!("../../../README.md"), include_str!("up.rs"), include_str!("cli.rs")].concat();
+        let tour = [include_str!("../../../docs/tour.md"), include_str!("up.rs"), include_str!("cli.rs")].concat();
         let mut claimed = 0;
         for rest in tour.split("claim ").skip(1) {
             let Some(Ok(field)) = rest.split(' ').next().map(str::parse) else { continue };
