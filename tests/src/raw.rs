@@ -12,7 +12,7 @@ use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::codec::{decode, encode, encode_named};
+use wire::codec::{encode, encode_named};
 use wire::{Answer, Greeting, Hello, Request};
 use world::FeatureLevel;
 
@@ -92,14 +92,14 @@ impl Raw {
             Hello { version: wire::client::VERSION, token: token.to_vec(), reads: FeatureLevel::FIRST, near: None };
         self.frame(&encode_named(&hello)).await;
         let frame = self.read().await;
-        decode("greeting", &frame).expect("a greeting")
+        Greeting::decode(&frame).expect("a greeting")
     }
 
     /// Sends requests and waits for the next frame of answers.
     pub async fn ask(&mut self, requests: &[Request]) -> Vec<Answer> {
         self.frame(&encode(requests)).await;
         let frame = self.read().await;
-        decode("list of answers", &frame).expect("answers")
+        Answer::decode_list(&frame).expect("answers")
     }
 
     /// Reads the next frame.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
 use transport::{ClientConnection, ClientEndpoint, ClientReceiver, ClientSender, ConnectError};
-use wire::codec::{decode, encode_named};
+use wire::codec::encode_named;
 use wire::{Answer, Greeting, Hello, Welcome};
 
 /// A call that has gone on for this long sends its next packet only a second or more later.
@@ -206,7 +206,7 @@ async fn greet(mut connection: ClientConnection, calling: &Calling) -> Result<Me
         .send(encode_named(&Hello { near: calling.near.get().copied(), ..calling.hello.clone() }))
         .map_err(|error| WhyNot::Broken(error.to_string()))?;
     let frame = connection.recv().await.map_err(|closed| WhyNot::Broken(closed.reason))?;
-    match decode("greeting", &frame).map_err(|error| WhyNot::Broken(error.to_string()))? {
+    match Greeting::decode(&frame).map_err(|error| WhyNot::Broken(error.to_string()))? {
         Greeting::Welcome(welcome) => {
             let (sender, receiver) = connection.split();
             Ok((*welcome, sender, receiver))
@@ -225,7 +225,7 @@ async fn listen(link: usize, mut receiver: ClientReceiver, news: &mpsc::Sender<N
         for frame in frames.drain(..) {
             // Answers are decoded here, so that on a runtime with several threads the driver need not decode them for
             // all nodes.
-            let answers = match decode::<Vec<Answer>>("list of answers", &frame) {
+            let answers = match Answer::decode_list(&frame) {
                 Ok(answers) => answers,
                 Err(error) => return WhyNot::Broken(error.to_string()),
             };

@@ -130,7 +130,7 @@ impl Clients {
         match self.known.get_mut(&conn) {
             None => Received::Close("this connection is closed".into()),
             Some(guest @ None) => {
-                let hello: Hello = match codec::decode("greeting", frame) {
+                let hello = match Hello::decode(frame) {
                     Ok(hello) => hello,
                     Err(error) => {
                         self.garbled += 1;
@@ -148,7 +148,7 @@ impl Clients {
                     Err(error) => goodbye(error.to_string()),
                 }
             }
-            Some(Some(Guest { subject, .. })) => match codec::decode::<Vec<Request>>("list of requests", frame) {
+            Some(Some(Guest { subject, .. })) => match Request::decode_list(frame) {
                 Ok(requests) => {
                     let mut refused = Vec::new();
                     let allowed = requests.into_iter().filter_map(|request| match may(subject, &request.body) {

@@ -179,12 +179,12 @@ impl Scene {
                 }
             }
             Prepared::Request(request) => (0..times).for_each(|_| {
-                let bytes = wire::codec::encode(black_box(&**request));
-                black_box(wire::codec::decode::<Request>("request", &bytes).is_ok());
+                let bytes = wire::codec::encode(black_box(std::slice::from_ref(&**request)));
+                black_box(Request::decode_list(&bytes).is_ok());
             }),
             Prepared::Answer(answer) => (0..times).for_each(|_| {
-                let bytes = wire::codec::encode(black_box(&**answer));
-                black_box(wire::codec::decode::<Answer>("answer", &bytes).is_ok());
+                let bytes = wire::codec::encode(black_box(std::slice::from_ref(&**answer)));
+                black_box(Answer::decode_list(&bytes).is_ok());
             }),
             Prepared::Pack(views) => (0..times).for_each(|_| {
                 let rows: Rows = black_box(&*views).iter().cloned().collect();

@@ -4,6 +4,7 @@
 //! of [`Request`]s and each frame it receives is a list of [`Answer`]s: one answer for each request, in any order.
 
 use crate::checksums::ReplicaChecksums;
+use crate::codec::{self, CodecError};
 use crate::rows::Rows;
 use crate::{
     DirectoryAnswer, DirectoryAsk, Holdings, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport, rows,
@@ -37,6 +38,13 @@ pub struct Hello {
     pub near: Option<NodeId>,
 }
 
+impl Hello {
+    /// Decodes a client's first frame.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode("greeting", bytes)
+    }
+}
+
 /// A node's answer to [`Hello`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Greeting {
@@ -49,6 +57,13 @@ pub enum Greeting {
         /// The reason, for people.
         reason: String,
     },
+}
+
+impl Greeting {
+    /// Decodes a node's first frame.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode("greeting", bytes)
+    }
 }
 
 /// What a client needs to know before its first request.
@@ -226,6 +241,13 @@ pub struct Request {
     pub body: RequestBody,
 }
 
+impl Request {
+    /// Decodes a frame from a client.
+    pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
+        codec::decode("list of requests", bytes)
+    }
+}
+
 /// What a request asks for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum RequestBody {
@@ -369,6 +391,13 @@ pub struct Answer {
     pub id: u64,
     /// The result.
     pub body: AnswerBody,
+}
+
+impl Answer {
+    /// Decodes a frame to a client.
+    pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
+        codec::decode("list of answers", bytes)
+    }
 }
 
 /// The result of a request.

@@ -4,7 +4,7 @@
 
 use bytes::Bytes;
 use serde::de::{DeserializeOwned, IgnoredAny};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 /// The largest frame between nodes, in bytes.
 pub const MAX_PEER_FRAME: usize = 16 << 20;
@@ -29,7 +29,7 @@ pub enum CodecError {
         source: rmp_serde::decode::Error,
     },
     /// More bytes follow the value.
-    #[error("{extra} bytes too many behind a {what}")]
+    #[error("{extra} trailing bytes after a {what}")]
     Trailing {
         /// What was expected.
         what: &'static str,
@@ -57,21 +57,43 @@ pub fn encode_named<T: Serialize + ?Sized>(value: &T) -> Bytes {
 }
 
 /// Decodes a value in either form; errors call it `what`.
+///
+/// Every crate that calls this compiles the decoder of `T` and of all types inside it, which takes tens of seconds for
+/// a message. So each message has a non-generic function beside its type, such as [`Frame::decode`](crate::peer::Frame).
 pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    let malformed = |source| CodecError::Malformed { what, bytes: bytes.len(), source };
-    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    let value = T::deserialize(&mut reader).map_err(malformed)?;
-    // Only at the very end of the bytes is there no marker of another value.
-    match IgnoredAny::deserialize(&mut reader) {
-        Err(rmp_serde::decode::Error::InvalidMarkerRead(_)) => Ok(value),
-        _ => Err(CodecError::Trailing { what, extra: behind::<T>(bytes) }),
-    }
+    let mut reader = Reader::from_read_ref(bytes);
+    let value =
+        T::deserialize(&mut reader).map_err(|source| CodecError::Malformed { what, bytes: bytes.len(), source })?;
+    if is_at_end(&mut reader) { Ok(value) } else { Err(CodecError::Trailing { what, extra: trailing(bytes) }) }
 }
 
-/// How many bytes follow the value. (This decodes it again with a reader that keeps track of its position, as the
-/// faster one does not.)
-fn behind<T: DeserializeOwned>(bytes: &[u8]) -> usize {
-    let mut rest = bytes;
-    let read = T::deserialize(&mut rmp_serde::Deserializer::new(&mut rest)).is_ok();
-    if read { rest.len() } else { bytes.len() }
+type Reader<'a> = rmp_serde::Deserializer<rmp_serde::decode::ReadRefReader<'a, [u8]>>;
+
+/// The reader does not expose its position, but only at the end does it fail to read a marker.
+fn is_at_end(reader: &mut Reader<'_>) -> bool {
+    matches!(reader.deserialize_u8(IgnoredAny), Err(rmp_serde::decode::Error::InvalidMarkerRead(_)))
+}
+
+/// The number of bytes after the first value.
+fn trailing(mut bytes: &[u8]) -> usize {
+    // If the value cannot be skipped, the count starts where skipping stopped.
+    let _ = IgnoredAny::deserialize(&mut rmp_serde::Deserializer::new(&mut bytes));
+    bytes.len()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn trailing_bytes_are_refused_and_counted_whatever_they_are() {
+        let value = (7_u64, "seven".to_owned(), vec![Some(u128::MAX), None]);
+        let decoded = |extra: &[u8]| decode("value", &[&encode(&value)[..], extra].concat());
+        assert_eq!(decoded(&[]).ok(), Some(value.clone()));
+        // A number, a reserved marker, and a number and an array that are cut short.
+        for extra in [&[1, 2, 3][..], &[0xC1], &[0xCF, 0], &[0x92, 1]] {
+            let error = decoded(extra).unwrap_err();
+            assert_eq!(error.to_string(), format!("{} trailing bytes after a value", extra.len()));
+        }
+    }
 }

@@ -3,6 +3,7 @@
 //! In each turn, a node sends each peer one frame, or more if one would be very large: a list of [`PeerMessage`]s of
 //! all its shards. The transport has proven the sender's identity.
 
+use crate::codec::{self, CodecError};
 use crate::{Change, Checksum, Receipt, Standing};
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
@@ -41,6 +42,23 @@ pub struct Frame {
     pub incarnation: Incarnation,
     /// The messages, in order.
     pub messages: Vec<PeerMessage>,
+}
+
+impl Frame {
+    /// Encodes the frame into a buffer that is cleared first.
+    pub fn encode_into(&self, buffer: &mut Vec<u8>) {
+        codec::encode_into(self, buffer);
+    }
+
+    /// Encodes the frame.
+    pub fn encode(&self) -> Bytes {
+        codec::encode(self)
+    }
+
+    /// Decodes a frame from a peer.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode("peer's frame", bytes)
+    }
 }
 
 /// Numbers the promises of support that one node has made to another; ending a promise begins a new epoch. The

@@ -13,7 +13,7 @@ use std::time::{Duration, SystemTime};
 use transport::{
     ClusterCa, ClusterId, Event, EventReceiver, Subject, Token, TokenKey, TokenPublic, Transport, TransportConfig,
 };
-use wire::codec::{decode, encode, encode_named};
+use wire::codec::{encode, encode_named};
 use wire::{
     Answer, AnswerBody, Envelope, Greeting, Hello, Holdings, Level, NodeReport, Query, Receipt, Refusal, ReplicaReport,
     Reply, Request, RequestBody, Welcome,
@@ -200,7 +200,7 @@ async fn serve(
     while let Some(event) = events.recv().await {
         let Event::ClientFrame { conn, frame } = event else { continue };
         if greeted.insert(conn) {
-            let greeting = world.greet(node, &decode::<Hello>("hello", &frame).unwrap());
+            let greeting = world.greet(node, &Hello::decode(&frame).unwrap());
             let is_goodbye = matches!(greeting, Greeting::Goodbye { .. });
             let _ = transport.send_client(conn, encode_named(&greeting));
             if is_goodbye {
@@ -209,7 +209,7 @@ async fn serve(
             continue;
         }
         world.frames.fetch_add(1, Ordering::Relaxed);
-        let requests = decode::<Vec<Request>>("list of requests", &frame).unwrap();
+        let requests = Request::decode_list(&frame).unwrap();
         let mood = *mood.lock().unwrap();
         let answers: Vec<Answer> = requests.iter().filter_map(|request| world.answer(node, mood, request)).collect();
         if !answers.is_empty() {

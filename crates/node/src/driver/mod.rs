@@ -22,6 +22,7 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 use transport::{Event, EventReceiver, PeerStatus, Transport};
 use wire::codec;
+use wire::peer::Frame;
 use wire::{Answer, AnswerBody, Refusal, RequestBody};
 use world::FeatureLevel;
 
@@ -224,7 +225,7 @@ impl Node {
             Event::PeerDown(node) => tracing::info!(peer = %node, "disconnected"),
             Event::PeerFrame { from, frame } => {
                 self.telemetry.frame_received(from, frame.len());
-                match codec::decode("peer's frame", &frame) {
+                match Frame::decode(&frame) {
                     Ok(frame) => self.peer_frame(now, from, frame),
                     Err(error) => {
                         self.garbled += 1;
@@ -366,7 +367,7 @@ impl Node {
             return Err(error.into());
         }
         for (node, frame) in &turn.frames {
-            codec::encode_into(frame, &mut self.buffer);
+            frame.encode_into(&mut self.buffer);
             self.send_to_peer(*node);
         }
         for (shard, slot) in turn.releases {
@@ -398,7 +399,7 @@ impl Node {
             self.submit_page(PageJob::Load(shard, chunk))?;
         }
         for (node, frame) in &turn.bulk {
-            let frame = codec::encode(frame);
+            let frame = frame.encode();
             self.telemetry.frame_sent(*node, frame.len());
             if let Err(error) = self.transport.send_bulk(*node, frame) {
                 // The node that needs the part asks again.

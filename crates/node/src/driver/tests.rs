@@ -91,7 +91,7 @@ async fn finish(node: &mut Node, disk: &SyncSender<()>, now: Now) {
 /// n2 says this.
 fn hear(node: &mut Node, now: Now, message: PeerMessage) {
     let frame = Frame { epoch: Epoch(1), incarnation: Incarnation(20), messages: vec![message] };
-    node.event(now, Event::PeerFrame { from: N2, frame: codec::encode(&frame) });
+    node.event(now, Event::PeerFrame { from: N2, frame: frame.encode() });
 }
 
 /// n2 connects after a start with this number.

@@ -14,7 +14,7 @@ use paxos::{Message, NodeId};
 use placement::Membership;
 use placement::directory::HOME;
 use wire::peer::{Frame, PeerMessage};
-use wire::{AnswerBody, Refusal, codec};
+use wire::{AnswerBody, Refusal};
 
 /// How long the log waits before it tries a full disk again.
 const LOG_FULL_PAUSE: u64 = 200 * MS;
@@ -89,7 +89,7 @@ impl Cluster {
     fn deliver(&mut self, from: NodeId, to: NodeId, sent_over: u64, packet: Packet) -> bool {
         let mut frame = match packet {
             Packet::Values(frame) => frame,
-            Packet::Bytes(bytes) => match codec::decode::<Frame>("frame", &bytes) {
+            Packet::Bytes(bytes) => match Frame::decode(&bytes) {
                 Ok(frame) => frame,
                 Err(error) => {
                     self.judge.object(self.now, "codec", error);
@@ -417,7 +417,7 @@ impl Cluster {
             self.agenda.plan(at, Event::Frame(to, from, self.connection(from, to), Packet::Values(forged)));
         }
         let fate = self.meddler.of_frame(from, to, &frame);
-        let packet = if self.plan.encode { Packet::Bytes(codec::encode(&frame)) } else { Packet::Values(frame) };
+        let packet = if self.plan.encode { Packet::Bytes(frame.encode()) } else { Packet::Values(frame) };
         let connection = self.connection(from, to);
         match self.network.delays(&mut self.random, fate, from, to) {
             [None, _] => self.stats.lost_frames += 1,
