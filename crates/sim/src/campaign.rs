@@ -20,8 +20,10 @@ const EXCERPT: usize = 45;
 /// What to play.
 #[derive(Clone, Copy, Debug)]
 pub struct Campaign {
-    /// How many seeds.
+    /// The most seeds to play.
     pub seeds: u64,
+    /// No seed starts after this much wall-clock time. Seeds that have started finish, so the played seeds have no gaps.
+    pub time_limit: Option<Duration>,
     /// The first seed.
     pub from: u64,
     /// How many threads to use.
@@ -36,6 +38,15 @@ impl Campaign {
     fn plan(&self, seed: u64) -> Plan {
         let plan = Plan::of_seed(seed);
         if self.reshaped { plan.reshaped() } else { plan }
+    }
+
+    /// The seed with this index, unless the campaign ends before it.
+    fn seed(&self, index: u64) -> Option<u64> {
+        self.from.checked_add(index).filter(|_| index < self.seeds)
+    }
+
+    fn is_out_of_time(&self, elapsed: Duration) -> bool {
+        self.time_limit.is_some_and(|limit| elapsed >= limit)
     }
 }
 
@@ -54,6 +65,7 @@ pub struct Summary {
 
 /// Plays a campaign, and calls `tell` with each run's report as it ends (in any order).
 pub fn play(campaign: &Campaign, mut tell: impl FnMut(&Report)) -> Summary {
+    let began = Instant::now();
     let next = AtomicU64::new(0);
     let enough = AtomicBool::new(false);
     let (sender, receiver) = mpsc::sync_channel::<Report>(64);
@@ -65,12 +77,10 @@ pub fn play(campaign: &Campaign, mut tell: impl FnMut(&Report)) -> Summary {
             let (sender, next, enough) = (sender.clone(), &next, &enough);
             scope.spawn(move || {
                 while !enough.load(Ordering::Relaxed) {
-                    let nth = next.fetch_add(1, Ordering::Relaxed);
-                    if nth >= campaign.seeds {
-                        return;
-                    }
-                    let report = run(campaign.plan(campaign.from + nth), campaign.traced);
-                    if sender.send(report).is_err() {
+                    let Some(seed) = campaign.seed(next.fetch_add(1, Ordering::Relaxed)) else { return };
+                    let report = run(campaign.plan(seed), campaign.traced);
+                    // The time is checked after a seed, so that no campaign passes without having played one.
+                    if sender.send(report).is_err() || campaign.is_out_of_time(began.elapsed()) {
                         return;
                     }
                 }
@@ -107,7 +117,7 @@ pub fn perform(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
                 written = writeln!(out, "{line}");
             }
         }
-        progress.tell(campaign.seeds, report);
+        progress.tell(campaign, report);
     });
     progress.end();
     written?;
@@ -115,14 +125,18 @@ pub fn perform(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
         describe(campaign, *seed, failure, out)?;
     }
     let (played, failed) = (summary.played, summary.failures.len());
-    if played < campaign.seeds {
-        writeln!(out, "stopped after {failed} failures, {played} of {} seeds played", campaign.seeds)?;
+    if failed >= TOLD {
+        writeln!(out, "stopped after {failed} failures")?;
     }
     write!(out, "{}", summary.stats)?;
     let seconds = began.elapsed().as_secs_f64();
     #[allow(clippy::cast_precision_loss, reason = "shown with one digit")]
     let rate = played as f64 / seconds.max(1e-9);
     writeln!(out, "{played} seeds in {seconds:.1} s ({rate:.1} a second), {failed} failed")?;
+    if campaign.time_limit.is_some() {
+        let (from, next) = (campaign.from, campaign.from.saturating_add(played));
+        writeln!(out, "repeat with --from {from} --seeds {played}, or continue with --from {next}")?;
+    }
     let missing = coverage::missing(&summary.stats, played);
     if !missing.is_empty() {
         writeln!(out, "NEVER MET, though {played} seeds should have: {}", missing.join(", "))?;
@@ -171,7 +185,7 @@ struct Progress {
 }
 
 impl Progress {
-    fn tell(&mut self, of: u64, report: &Report) {
+    fn tell(&mut self, campaign: &Campaign, report: &Report) {
         self.played += 1;
         if let Some(failure) = &report.failure {
             self.failed += 1;
@@ -186,7 +200,13 @@ impl Progress {
         self.told = Instant::now();
         #[allow(clippy::cast_precision_loss, reason = "shown with one digit")]
         let rate = self.played as f64 / self.began.elapsed().as_secs_f64().max(1e-9);
-        let line = format!("{} of {of} seeds, {rate:.1} a second, {} failed", self.played, self.failed);
+        let done = match campaign.time_limit {
+            Some(limit) => {
+                format!("{} seeds in {} of {} s", self.played, self.began.elapsed().as_secs(), limit.as_secs())
+            }
+            None => format!("{} of {} seeds", self.played, campaign.seeds),
+        };
+        let line = format!("{done}, {rate:.1} a second, {} failed", self.failed);
         if self.on_terminal {
             eprint!("\r{line}\x1b[K");
             // If progress cannot be shown, no harm is done.

@@ -3,6 +3,9 @@
 use clap::Parser;
 use sim::campaign::{self, Campaign};
 use std::process::ExitCode;
+use std::time::Duration;
+
+const DEFAULT_SEEDS: u64 = 100;
 
 /// Play whole clusters under faults, and check that they keep their promises.
 ///
@@ -15,14 +18,18 @@ use std::process::ExitCode;
     after_help = "\
 Examples:
   sim --seeds 1000                     a thousand clusters
-  sim --from 4711 --seeds 1 --trace    one of them again, message by message
+  sim --minutes 10 --from 5000000      as many as fit into ten minutes
+  sim --from 4711 --seeds 1 --trace    one cluster again, message by message
 
 Exit status: 0 all promises kept; 1 one was broken (the output says which, when, and how to repeat it); 2 wrong usage."
 )]
 struct Arguments {
-    /// How many seeds to play
-    #[arg(long, value_name = "N", default_value_t = 100)]
-    seeds: u64,
+    /// How many seeds to play [default: 100; with --minutes, no limit]
+    #[arg(long, value_name = "N")]
+    seeds: Option<u64>,
+    /// Play as many seeds as fit into this many minutes, such as 10 or 0.5
+    #[arg(long, value_name = "N", value_parser = parse_minutes)]
+    minutes: Option<Duration>,
     /// The first seed
     #[arg(long, value_name = "S", default_value_t = 1)]
     from: u64,
@@ -37,17 +44,42 @@ struct Arguments {
     jobs: Option<usize>,
 }
 
+fn parse_minutes(text: &str) -> Result<Duration, &'static str> {
+    let minutes = text.parse::<f64>().ok().filter(|minutes| *minutes > 0.0);
+    let time = minutes.and_then(|minutes| Duration::try_from_secs_f64(minutes * 60.0).ok());
+    time.ok_or("expected a positive number of minutes, such as 10 or 0.5")
+}
+
 fn main() -> ExitCode {
-    let Arguments { seeds, from, trace, reshape, jobs } = Arguments::parse();
+    let Arguments { seeds, minutes, from, trace, reshape, jobs } = Arguments::parse();
+    if !cfg!(debug_assertions) {
+        eprintln!("sim: warning: this build has no debug assertions and finds fewer bugs; use `cargo xtask sim`");
+    }
+    let seeds = seeds.unwrap_or(if minutes.is_some() { u64::MAX } else { DEFAULT_SEEDS });
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
     let jobs = if trace { 1 } else { jobs.unwrap_or_else(cores) };
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
-    match campaign::perform(&Campaign { seeds, from, jobs, traced: trace, reshaped: reshape }, &mut out) {
+    let campaign = Campaign { seeds, time_limit: minutes, from, jobs, traced: trace, reshaped: reshape };
+    match campaign::perform(&campaign, &mut out) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::from(1),
         Err(error) => {
             eprintln!("sim: cannot write to stdout: {error}");
             ExitCode::from(1)
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn minutes_are_a_positive_number() {
+        assert_eq!(parse_minutes("10"), Ok(Duration::from_mins(10)));
+        assert_eq!(parse_minutes("0.5"), Ok(Duration::from_secs(30)));
+        for text in ["0", "-1", "NaN", "inf", "1e30", "10m", ""] {
+            assert!(parse_minutes(text).is_err(), "{text}");
         }
     }
 }

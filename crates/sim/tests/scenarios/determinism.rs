@@ -3,6 +3,9 @@
 use sim::campaign::{Campaign, play};
 use sim::plan::Plan;
 use sim::run::run;
+use std::time::Duration;
+
+const CAMPAIGN: Campaign = Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, reshaped: true };
 
 #[test]
 fn the_same_seed_played_twice_goes_the_same_way() {
@@ -18,8 +21,18 @@ fn the_same_seed_played_twice_goes_the_same_way() {
 
 #[test]
 fn a_campaign_has_one_digest_on_any_number_of_threads() {
-    let on = |jobs| play(&Campaign { seeds: 40, from: 100, jobs, traced: false, reshaped: true }, |_| ());
+    let on = |jobs| play(&Campaign { jobs, ..CAMPAIGN }, |_| ());
     let (one, three) = (on(1), on(3));
     assert_eq!((one.digest, one.stats, one.played), (three.digest, three.stats, 40));
     assert!(one.failures.is_empty(), "{:?}", one.failures);
+}
+
+#[test]
+fn a_campaign_with_a_time_limit_plays_consecutive_seeds_and_can_be_repeated_by_their_count() {
+    let mut seeds = Vec::new();
+    let limited = Campaign { seeds: u64::MAX, time_limit: Some(Duration::ZERO), jobs: 3, ..CAMPAIGN };
+    let timed = play(&limited, |report| seeds.push(report.seed));
+    seeds.sort_unstable();
+    assert_eq!(seeds, [100, 101, 102], "each thread finishes the seed that it has started");
+    assert_eq!(timed.digest, play(&Campaign { seeds: timed.played, ..CAMPAIGN }, |_| ()).digest);
 }

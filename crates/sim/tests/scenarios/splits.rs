@@ -20,7 +20,7 @@ use world::{FeatureLevel, FieldId, Rect};
 #[test]
 fn clusters_of_all_kinds_split_and_merge_again_and_again_under_every_fault_and_keep_their_promises() {
     const SEEDS: u64 = 100;
-    let campaign = Campaign { seeds: SEEDS, from: 1, jobs: 2, traced: false, reshaped: true };
+    let campaign = Campaign { seeds: SEEDS, time_limit: None, from: 1, jobs: 2, traced: false, reshaped: true };
     let Summary { stats, failures, .. } = campaign::play(&campaign, |_| ());
     assert_eq!(failures, BTreeMap::new());
     assert!(stats.halves > SEEDS && stats.merged > SEEDS / 2, "{} halves, {} merged", stats.halves, stats.merged);
