@@ -122,7 +122,7 @@ mod tests {
     #[test]
     fn at_least_sixty_percent_are_claimable_and_nothing_is_rare_whatever_the_seed() {
         let odd = [0, 1, u64::MAX, 1 << 32, u64::MAX << 32, 0x8000_0000].map(WorldSeed);
-        let many = (0..60).map(|nth| nth * 0x9e37_79b9_7f4a_7c15 % 1_000_000_007);
+        let many = (0..60_u64).map(|nth| nth.wrapping_mul(0x9e37_79b9_7f4a_7c15) % 1_000_000_007);
         let seeds =
             many.flat_map(|nth| [Landscape::Hills, Landscape::Continents].map(|landscape| seed(landscape, nth)));
         for seed in odd.into_iter().chain(seeds) {

@@ -20,6 +20,11 @@ fn replace(path: &Path, bytes: &[u8]) {
     fs::write(path, bytes).expect("room");
 }
 
+/// Whether a byte of the file is likely to hold data. Unused space is zero, or 0xFF if redb is built with debug assertions.
+fn is_used(byte: u8) -> bool {
+    !matches!(byte, 0 | 0xFF)
+}
+
 #[test]
 fn flipped_bits_in_the_page_file_are_damage_or_harmless_but_never_another_value() {
     let mut backend = OnDisk::new();
@@ -28,7 +33,7 @@ fn flipped_bits_in_the_page_file_are_damage_or_harmless_but_never_another_value(
     backend.pages = None;
     let path = backend.dir.path().join("pages.redb");
     let whole = fs::read(&path).expect("readable");
-    let held: Vec<usize> = (0..whole.len()).filter(|at| whole[*at] != 0).collect();
+    let held: Vec<usize> = (0..whole.len()).filter(|at| is_used(whole[*at])).collect();
     let (mut told, mut tried) = (0, 0);
     for at in held.iter().step_by(held.len() / 150) {
         let mut bytes = whole.clone();
@@ -69,7 +74,7 @@ fn no_flipped_bit_where_redb_looks_up_a_page_makes_the_page_vanish() {
     let whole = fs::read(&path).expect("readable");
     // redb's pages of 4 KiB begin with their kind; those that refer to others have a 2.
     let referring = (0..whole.len()).step_by(4096).filter(|begin| whole[*begin] == 2);
-    let held = referring.flat_map(|begin| begin..begin + 4096).filter(|at| whole[*at] != 0);
+    let held = referring.flat_map(|begin| begin..begin + 4096).filter(|at| is_used(whole[*at]));
     let (mut told, mut tried) = (0, 0);
     for at in held.step_by(7) {
         let mut bytes = whole.clone();
