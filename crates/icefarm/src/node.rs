@@ -60,7 +60,7 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     config.listen = args.listen.unwrap_or(config.listen);
     config.listen_http = args.listen_http.unwrap_or(config.listen_http);
     let name = config.node;
-    // One thread runs the turns, the network and HTTP; the two stores have threads of their own.
+    // This thread runs the turns and QUIC; the gateway and the two stores have threads of their own.
     let result = runtime::block_on(async {
         let mut stop = std::pin::pin!(stop_signal(args.until_stdin_closes)?);
         let live = follow_files(&args.config, &config, level)?;
