@@ -7,6 +7,7 @@ import { expect, it } from "vitest";
 import type { Frame, FromGateway, ToGateway } from "../src/messages.ts";
 import { PROTOCOL } from "../src/messages.ts";
 import * as first from "./released/1/messages.ts";
+import * as second from "./released/2/messages.ts";
 
 /** Of today's messages those that a release knows by their name; it passes over the others. */
 type Known<Message, Released> = Extract<Message, { type: Released extends { type: infer Name } ? Name : never }>;
@@ -24,4 +25,14 @@ it("messages of the first release are understood, and it understands what it is 
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(first.PROTOCOL);
+});
+
+it("messages of the second release are understood, and it understands what it is sent", () => {
+  const checked = [
+    fits<ToGateway, second.ToGateway>("to the gateway"),
+    fits<second.FromGateway, Known<FromGateway, second.FromGateway>>("from the gateway"),
+    fits<second.Frame, Extract<Frame, readonly [0 | 1 | 2 | 3, ...unknown[]]>>("land"),
+  ];
+  expect(checked).toHaveLength(3);
+  expect(PROTOCOL).toBe(second.PROTOCOL);
 });

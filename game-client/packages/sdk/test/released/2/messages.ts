@@ -1,0 +1,995 @@
+// Made from the gateway's Rust types by `cargo xtask generate`: change them there. docs/protocol.md says what they mean.
+
+/** The version of the protocol. */
+export const PROTOCOL = 1;
+/** The longest message to a gateway, in bytes. */
+export const MAX_MESSAGE = 16384;
+/** The largest width and height of a view, in cells. */
+export const MAX_SIDE = 1024;
+/** The most blocks that a view may touch. */
+export const MAX_BLOCKS = 128;
+/** The most fields that one command may be given for. */
+export const MAX_EACH = 256;
+/** The most shards for which a hello says what the client has seen. */
+export const MAX_SEEN = 128;
+/** The shard number in a receipt that covers many shards. */
+export const ALL_SHARDS = 4294967295;
+
+/** What to do with a field. */
+export type Deed =
+  | { readonly do: "claim"; readonly character?: string }
+  | { readonly do: "plant"; readonly crop: string }
+  | { readonly do: "tend" }
+  | { readonly do: "harvest" }
+  | { readonly do: "build"; readonly building: string }
+  | { readonly do: "offer"; readonly price: bigint | null }
+  | { readonly do: "abandon" }
+  | { readonly do: "buy"; readonly at_most: bigint };
+
+/** The `outcome` of a deed that was done. */
+export type Did = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought";
+
+/**
+ * A cluster's nodes and shards.
+ */
+export type Cluster = { nodes: Array<Node>, shards: Array<Shard>, 
+/**
+ * Nodes whose replicas are missing from `shards`, and why.
+ */
+missing: { [key in string]: string }, };
+
+/**
+ * A command, numbered by the client.
+ */
+export type Command = { 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * Rises with every command of this instance, also after a restart; a repeated command keeps its number.
+ */
+number: bigint, 
+/**
+ * The lowest number that has no answer yet.
+ */
+floor: bigint, 
+/**
+ * What to do: the `do` of a `Deed`.
+ */
+do: string, 
+/**
+ * Which field.
+ */
+x: number, 
+/**
+ * Which field.
+ */
+y: number, 
+/**
+ * The character who will live there.
+ */
+character?: string, 
+/**
+ * What to sow.
+ */
+crop?: string, 
+/**
+ * What to build.
+ */
+building?: string, 
+/**
+ * The price in acorns; without one, the field is not for sale.
+ */
+price?: bigint | null, 
+/**
+ * The most acorns to pay.
+ */
+at_most?: bigint, };
+
+/**
+ * What grows on a field.
+ */
+export type Crop = { name: string, planted_ms: number, ripe_ms: number, };
+
+/**
+ * `[crop, planted_ms, ripe_ms]`
+ */
+export type CropCell = [number, number, number];
+
+/**
+ * A crop.
+ */
+export type CropEntry = { name: string, glyph: string, about: string, ripens_after_ms: number, yields: number, 
+/**
+ * How much tending shortens the time that is left, in percent.
+ */
+tending: number, 
+/**
+ * The kinds of terrain that it grows on.
+ */
+grows_on: Array<string>, };
+
+/**
+ * The answer to `claim` and the other commands.
+ */
+export type Done = { outcome: Did, field: Field, 
+/**
+ * The acorns that a harvest has sent on their way.
+ */
+acorns?: number, 
+/**
+ * What the field has cost.
+ */
+price?: number, receipt: Receipt, };
+
+/**
+ * The same command on many fields. Each is answered by itself: the first under `id` and `number`, every other under the next higher ones.
+ */
+export type Each = { 
+/**
+ * The `id` of the first field's answer. If the message is refused as a whole, the problem has this one.
+ */
+id: number, 
+/**
+ * The number of the first field's command.
+ */
+number: bigint, 
+/**
+ * The lowest number that has no answer yet.
+ */
+floor: bigint, 
+/**
+ * What to do: the `do` of a `Deed`.
+ */
+do: string, 
+/**
+ * Which fields, at most 256, as `[x, y]` each.
+ */
+fields: Array<[number, number]>, 
+/**
+ * The character who will live there.
+ */
+character?: string, 
+/**
+ * What to sow.
+ */
+crop?: string, 
+/**
+ * What to build.
+ */
+building?: string, 
+/**
+ * The price in acorns; without one, the field is not for sale.
+ */
+price?: bigint | null, 
+/**
+ * The most acorns to pay.
+ */
+at_most?: bigint, };
+
+/**
+ * What a plan does to a node.
+ */
+export type Effect = { node: string, replicas: NowAndThen, leads: NowAndThen, };
+
+/**
+ * What a character or a building does for its field, in percent.
+ */
+export type Effects = { 
+/**
+ * How much larger a harvest is.
+ */
+harvest: number, 
+/**
+ * How much less time a crop takes.
+ */
+ripening: number, 
+/**
+ * How much more tending shortens the time that is left.
+ */
+tending: number, };
+
+/**
+ * A character or a building.
+ */
+export type Entry = { name: string, glyph: string, about: string, effects: Effects, 
+/**
+ * What a building costs, in acorns.
+ */
+costs?: number, };
+
+/**
+ * Where a player has land.
+ */
+export type EstateAnswer = { outcome: "ok", 
+/**
+ * Chunks in which the player has fields, row by row.
+ */
+chunks: Array<EstateChunk>, 
+/**
+ * If there are more, ask again with this as `after`; `null` if these are all.
+ */
+next: string | null, receipts: Array<Receipt>, };
+
+/**
+ * A chunk in which a player has land.
+ */
+export type EstateChunk = { 
+/**
+ * Its north-west field.
+ */
+x: number, y: number, 
+/**
+ * How many of its fields the player owns.
+ */
+fields: number, };
+
+/**
+ * A field.
+ */
+export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, };
+
+/**
+ * `field`
+ */
+export type FieldAnswer = { outcome: "ok", field: Field, receipt: Receipt, };
+
+/**
+ * What a node reports about itself. Counters begin when it starts.
+ */
+export type Figures = { version: string, 
+/**
+ * The other nodes that it hears from.
+ */
+hears: Array<string>, 
+/**
+ * Syncs of its log.
+ */
+syncs: number, log_records: number, log_bytes: number, 
+/**
+ * Commands answered.
+ */
+commands: number, 
+/**
+ * Reads answered.
+ */
+reads: number, 
+/**
+ * CPU time used.
+ */
+cpu_ms: number, 
+/**
+ * Resident memory.
+ */
+memory_bytes: number, 
+/**
+ * How many slots the slowest follower is behind, in the worst of the shards that this node leads.
+ */
+lag: number, };
+
+/**
+ * One frame of a bulk message.
+ */
+export type Frame = Land | Tiles | Fresh | NewRules;
+
+/**
+ * `[2, time_ms, receipts]`
+ */
+export type Fresh = [2, number, Array<ReceiptRow>];
+
+/**
+ * A control message from the gateway.
+ */
+export type FromGateway = { "type": "welcome" } & Welcome | { "type": "looking", 
+/**
+ * The `id` of the `look`.
+ */
+id: number, 
+/**
+ * How many blocks the client now sees.
+ */
+blocks: number, } | { "type": "answer", 
+/**
+ * The `id` of the question.
+ */
+id: number, 
+/**
+ * The `number` of the command.
+ */
+number?: bigint, 
+/**
+ * What the command line would print.
+ */
+result: Outcome, } | { "type": "pong", 
+/**
+ * The `id` of the `ping`.
+ */
+id: number, 
+/**
+ * The cluster's clock.
+ */
+time_ms: number, } | { "type": "problem", 
+/**
+ * The `id` of the message, if it could be read.
+ */
+id?: number, 
+/**
+ * The reason.
+ */
+problem: ProblemDetails, } | { "type": "bye", 
+/**
+ * The reason.
+ */
+problem: ProblemDetails, };
+
+/**
+ * What one side gives: fields, with everything on them, and acorns.
+ */
+export type Goods = { 
+/**
+ * The fields, by column and row.
+ */
+fields: Array<[number, number]>, 
+/**
+ * The acorns.
+ */
+acorns: number, };
+
+/**
+ * A leadership that is handed over.
+ */
+export type Handover = { shard: number, from: string, to: string, };
+
+/**
+ * A block of level 0 that a client holds: `bx`, `by`, `shard`, `slot`.
+ */
+export type Have = [number, number, number, bigint];
+
+/**
+ * Introduces the client.
+ */
+export type Hello = { 
+/**
+ * The protocol the client speaks.
+ */
+protocol: number, 
+/**
+ * This instance of the client: 16 to 64 letters, digits, `-` and `_`, drawn at random and kept over reconnects.
+ */
+client: string, 
+/**
+ * The player's token. Without one, the client can only look.
+ */
+token?: string, 
+/**
+ * Shards of which the client has seen more than its blocks show: `[shard, slot]` each, from answers to its
+ * commands.
+ */
+seen?: Array<[number, bigint]>, };
+
+/**
+ * A change that the cluster carries out by itself.
+ */
+export type Job = { id: number, 
+/**
+ * `drain`, `drain-leaders`, `remove-node`, `replace-node`, `rebalance`, `split` or `merge`.
+ */
+kind: string, 
+/**
+ * The node or shard that it is about, or `all nodes`.
+ */
+what: string, 
+/**
+ * `running`, `waiting`, `done` or `failed`.
+ */
+state: string, 
+/**
+ * How many shards are done.
+ */
+done: number, 
+/**
+ * How many shards were concerned at the beginning.
+ */
+of: number, 
+/**
+ * What it waits for, or why it has ended.
+ */
+reason: string, 
+/**
+ * Whether an operator has paused it.
+ */
+paused: boolean, };
+
+/**
+ * The jobs under way, and the last ones.
+ */
+export type Jobs = { jobs: Array<Job>, };
+
+/**
+ * `[0, bx, by, whole, receipt, owners, rows]`
+ */
+export type Land = [0, number, number, boolean, ReceiptRow, Array<string>, Array<Row>];
+
+/**
+ * What the client sees, in cells of a level.
+ */
+export type Look = { 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * 0 to 7.
+ */
+level: number, 
+/**
+ * The north-west cell.
+ */
+x: number, 
+/**
+ * The north-west cell.
+ */
+y: number, 
+/**
+ * How many cells.
+ */
+w: number, 
+/**
+ * How many cells.
+ */
+h: number, 
+/**
+ * The read level; `session` by default.
+ */
+read?: string, 
+/**
+ * Blocks of level 0 that the client already has.
+ */
+have?: Array<Have>, };
+
+/**
+ * A move that has ended.
+ */
+export type Moved = { 
+/**
+ * When it ended.
+ */
+at_ms: number, 
+/**
+ * Whether the replica got there.
+ */
+arrived: boolean, shard: number, from: string, to: string, reason: string, };
+
+/**
+ * `[3, rules]`
+ */
+export type NewRules = [3, Rules];
+
+export type Newcomer = { name: string, acorns: number, };
+
+/**
+ * A node.
+ */
+export type Node = { node: string, region: string, 
+/**
+ * Its process id.
+ */
+pid: number | null, 
+/**
+ * `up` or `down`.
+ */
+state: string, 
+/**
+ * How many shards it leads.
+ */
+leads: number, 
+/**
+ * How many replicas it holds.
+ */
+replicas: number, quic: string, http: string, data: string | null, 
+/**
+ * The feature level of its data.
+ */
+level?: number, 
+/**
+ * Why it is down.
+ */
+why?: string, };
+
+/**
+ * A number before and after.
+ */
+export type NowAndThen = { now: number, then: number, };
+
+/**
+ * Another gateway that the client can use.
+ */
+export type OtherNode = { 
+/**
+ * Its node.
+ */
+node: string, 
+/**
+ * The node's region.
+ */
+region: string, 
+/**
+ * Its address, like `http://10.0.0.2:8080`.
+ */
+http: string, };
+
+/**
+ * What the command line would print.
+ */
+export type Outcome = Done | FieldAnswer | Problem;
+
+export type Player = { name: string, acorns: number, pending: number, fields: number, };
+
+/**
+ * `player`
+ */
+export type PlayerAnswer = { outcome: "ok", player: Player, receipts: Array<Receipt>, };
+
+/**
+ * What is returned instead of an answer.
+ */
+export type Problem = { "outcome": "unavailable", 
+/**
+ * Whether a command may have taken effect.
+ */
+applied: string, 
+/**
+ * The reason, as a stable word.
+ */
+reason: string, 
+/**
+ * Nodes that should have answered but did not.
+ */
+missing: Array<string>, 
+/**
+ * How long to wait before trying again.
+ */
+retry_after_ms: number, } | { "outcome": "invalid", 
+/**
+ * An explanation for people.
+ */
+message: string, } | { "outcome": "not_allowed", 
+/**
+ * An explanation for people.
+ */
+message: string, } | { "outcome": "failed", 
+/**
+ * An explanation for people.
+ */
+message: string, 
+/**
+ * All nodes that were checked, including the sound ones.
+ */
+nodes: unknown[], } | { "outcome": "failed", 
+/**
+ * An explanation for people.
+ */
+message: string, } | Rejected;
+
+/**
+ * The members that every problem has; some kinds have more.
+ */
+export type ProblemDetails = { 
+/**
+ * `urn:icefarm:problem:KIND`: programs may compare it.
+ */
+type: string, 
+/**
+ * The same for all problems of this type.
+ */
+title: string, 
+/**
+ * The HTTP status.
+ */
+status: number, 
+/**
+ * What went wrong this time, and what to do.
+ */
+detail?: string, 
+/**
+ * With status 503: whether a command may have taken effect, `no` or `unknown`.
+ */
+applied?: string, 
+/**
+ * With `unavailable`: the reason, as a stable word.
+ */
+reason?: string, 
+/**
+ * How long to wait before trying again.
+ */
+retry_after_ms?: number, };
+
+/**
+ * A question about one field.
+ */
+export type ReadField = { 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * Which field.
+ */
+x: number, 
+/**
+ * Which field.
+ */
+y: number, 
+/**
+ * The read level; `strong` by default.
+ */
+read?: string, };
+
+/**
+ * What evening out the nodes would move, and what that leads to.
+ */
+export type RebalancePlan = { moves: Array<ReplicaMove>, leaders: Array<Handover>, nodes: Array<Effect>, };
+
+/**
+ * Where an answer comes from, and how fresh it is.
+ */
+export type Receipt = { shard: number, node: string, slot: number, level: string, bound_ms?: number, };
+
+/**
+ * `[shard, node, slot, level, bound_ms]`
+ */
+export type ReceiptRow = [number, string, bigint, string, number | null];
+
+/**
+ * A region.
+ */
+export type Region = { 
+/**
+ * Its name.
+ */
+region: string, 
+/**
+ * The nodes that stand there.
+ */
+nodes: Array<string>, 
+/**
+ * How many shards they lead.
+ */
+leads: number, 
+/**
+ * How many shards have their home there: their leader should be in this region.
+ */
+homes: number, 
+/**
+ * Milliseconds to each other region and back, as far as they were measured.
+ */
+rtt_ms: { [key in string]: number }, 
+/**
+ * How old what its replicas show can be, in milliseconds, by the region from where the land is led.
+ */
+age_ms: { [key in string]: number }, };
+
+/**
+ * The regions of a cluster.
+ */
+export type Regions = { regions: Array<Region>, };
+
+/**
+ * A player that has entered the world, or was there before.
+ */
+export type Registered = { outcome: "registered", player: Newcomer, 
+/**
+ * Whether the player is new.
+ */
+new: boolean, 
+/**
+ * A secret: whoever has it can play as this player.
+ */
+token: string, 
+/**
+ * Another secret, for the player to write down: it brings the player back on a device without the token.
+ */
+recovery_code?: string, receipt: Receipt, };
+
+/**
+ * A rejection by the rules: the reason, and the values that it concerns. All others are left out.
+ */
+export type Rejected = { outcome: "rejected", 
+/**
+ * The reason, as a stable word such as `already_owned` or `not_ripe`.
+ */
+reason: string, 
+/**
+ * The acorns in the wallet of `player`.
+ */
+acorns?: number, 
+/**
+ * The building that is already there.
+ */
+building?: string, 
+/**
+ * The crop that is already growing there.
+ */
+crop?: string, 
+/**
+ * The number that is not in the rule book.
+ */
+id?: number, 
+/**
+ * What the number was meant to name: a character, a crop or a building.
+ */
+kind?: string, 
+/**
+ * The highest number allowed.
+ */
+limit?: number, 
+/**
+ * The highest price.
+ */
+max?: number, 
+/**
+ * The field's owner; `null` if it has none.
+ */
+owner?: string | null, 
+/**
+ * The player concerned.
+ */
+player?: string, 
+/**
+ * The price that was asked for, or that it costs.
+ */
+price?: number, 
+/**
+ * When the crop will be ripe.
+ */
+ripe_ms?: number, 
+/**
+ * The rule book's version.
+ */
+rules?: number, 
+/**
+ * How a trade has ended.
+ */
+state?: string, 
+/**
+ * The field's terrain.
+ */
+terrain?: string, 
+/**
+ * The trade concerned.
+ */
+trade?: string, 
+/**
+ * What is wrong with an `odd_trade`: `with_oneself`, `nothing` (it gives and wants nothing), `too_much` (on one side) or
+ * `field_twice`.
+ */
+why?: string, 
+/**
+ * The column of the field that is in the way of a trade.
+ */
+x?: number, 
+/**
+ * The row of the field that is in the way of a trade.
+ */
+y?: number, 
+/**
+ * Where the answer comes from, and how fresh it is.
+ */
+receipt?: Receipt, };
+
+/**
+ * A replica that moves.
+ */
+export type ReplicaMove = { shard: number, from: string, to: string, reason: string, };
+
+/**
+ * `[offset, version, owner, character, crop, structures, price]`
+ */
+export type Row = [number, number, number | null, number | null, CropCell | null, Array<number>, bigint | null];
+
+/**
+ * The rule book.
+ */
+export type Rules = { name: string, version: number, starting_acorns: number, fields_per_chunk: number, max_price: number, characters: Array<Entry>, crops: Array<CropEntry>, buildings: Array<Entry>, };
+
+/**
+ * A shard.
+ */
+export type Shard = { shard: number, 
+/**
+ * The first and the last.
+ */
+buckets: [number, number], leader: string | null, ballot: string, voters: Array<string>, standbys: Array<string>, 
+/**
+ * The last slot that any replica knows to be chosen.
+ */
+chosen: number, 
+/**
+ * The last slot that each replica has applied, for those that answer.
+ */
+applied: { [node: string]: number }, 
+/**
+ * How many of its fields have an owner.
+ */
+fields: number, };
+
+/**
+ * Losses that a shard survives.
+ */
+export type Survives = { 
+/**
+ * How many voters the shard can lose and still go on, whichever they are.
+ */
+nodes: number, 
+/**
+ * The regions that it cannot lose.
+ */
+needs: Array<string>, };
+
+/**
+ * `[1, level, bx, by, whole, bound_ms, rows]`, where a row is `[offset, banner, count, banner, count, ...]`
+ */
+export type Tiles = [1, number, number, number, boolean, number | null, Array<Array<number>>];
+
+/**
+ * A message from the client.
+ */
+export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "ping", 
+/**
+ * Repeated in the answer.
+ */
+id: number, };
+
+/**
+ * A trade, as one of its players sees it.
+ */
+export type Trade = { 
+/**
+ * Its name, like `scrat-7`.
+ */
+trade: string, 
+/**
+ * The player who offered it.
+ */
+by: string, 
+/**
+ * The player to whom it was offered.
+ */
+with: string, 
+/**
+ * What `by` gives.
+ */
+gives: Goods, 
+/**
+ * What `by` gets for it.
+ */
+wants: Goods, 
+/**
+ * `open`, `under_way`, `done`, `declined`, `withdrawn` or `expired`.
+ */
+state: string, 
+/**
+ * Until when the offer can be accepted.
+ */
+until_ms: number, };
+
+/**
+ * `trade offer`, `trade accept` and `trade decline`
+ */
+export type TradeAnswer = { 
+/**
+ * `offered`, `traded`, `declined` or `withdrawn`.
+ */
+outcome: "offered" | "traded" | "declined" | "withdrawn", 
+/**
+ * One for each shard that had a part in it.
+ */
+receipts: Array<Receipt>, 
+/**
+ * Its name, like `scrat-7`.
+ */
+trade: string, 
+/**
+ * The player who offered it.
+ */
+by: string, 
+/**
+ * The player to whom it was offered.
+ */
+with: string, 
+/**
+ * What `by` gives.
+ */
+gives: Goods, 
+/**
+ * What `by` gets for it.
+ */
+wants: Goods, 
+/**
+ * `open`, `under_way`, `done`, `declined`, `withdrawn` or `expired`.
+ */
+state: string, 
+/**
+ * Until when the offer can be accepted.
+ */
+until_ms: number, };
+
+/**
+ * `trade list`
+ */
+export type TradesAnswer = { outcome: "ok", 
+/**
+ * The player's trades: those that are open or under way, and the last ones that have ended.
+ */
+trades: Array<Trade>, receipt: Receipt, };
+
+/**
+ * What a client needs to know to begin.
+ */
+export type Welcome = { 
+/**
+ * The protocol the gateway speaks.
+ */
+protocol: number, 
+/**
+ * The cluster's id. Anything remembered from another cluster belongs to another world.
+ */
+cluster: string, 
+/**
+ * The gateway's node.
+ */
+node: string, 
+/**
+ * The node's region.
+ */
+region: string, 
+/**
+ * The world's seed, which determines its terrain.
+ */
+seed: bigint, 
+/**
+ * The cluster's clock.
+ */
+time_ms: number, 
+/**
+ * The player, if the client has a token.
+ */
+player: string | null, 
+/**
+ * The rule book.
+ */
+rules: Rules, 
+/**
+ * How many fields an `each` may name. (Gateways that know no such message leave it out.)
+ */
+each?: number, 
+/**
+ * Other gateways.
+ */
+nodes: Array<OtherNode>, };
+
+/**
+ * Why a shard is where it is.
+ */
+export type WhyThere = { shard: number, leader: string | null, voters: Array<string> | null, 
+/**
+ * Which of them decide.
+ */
+quorum: string | null, 
+/**
+ * What may be lost without stopping it, if it has a leader.
+ */
+survives: Survives | null, 
+/**
+ * The region where its leader should be, if one was chosen.
+ */
+home: string | null, 
+/**
+ * Its move under way.
+ */
+moving: ReplicaMove | null, 
+/**
+ * Its last moves, the latest first.
+ */
+past: Array<Moved>, };
