@@ -1,6 +1,6 @@
 //! Checks programs as game teams write them, each starting from an empty folder: with clients generated from `/openapi.json`, and with the
 //! SDKs, starting as their READMEs do. The arguments are the folders with the tools for Python and for TypeScript; `cargo xtask test api`
-//! installs them and runs this example.
+//! installs them and runs this example. `--extended` adds the Rust program, whose build compiles the SDK and its dependencies again.
 
 use cluster_tests::http::get;
 use cluster_tests::program::run_to_end;
@@ -13,7 +13,8 @@ use std::process::{Command, ExitCode};
 const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/..");
 
 fn main() -> ExitCode {
-    let tools: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
+    let mut tools: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
+    let extended = tools.pop_if(|last| last.as_os_str() == "--extended").is_some();
     let [python, typescript] = tools.as_slice() else {
         eprintln!("say where the tools are; or run `cargo xtask test api`, which knows");
         return ExitCode::from(2);
@@ -28,7 +29,9 @@ fn main() -> ExitCode {
     generated_python(&home, &python.join("bin"), &gateway);
     generated_typescript(&home, typescript, &gateway);
     sdk_typescript(&home, typescript, &gateway);
-    sdk_rust(&home, &cluster.profile_file());
+    if extended {
+        sdk_rust(&home, &cluster.profile_file());
+    }
     cluster.down();
     ExitCode::SUCCESS
 }

@@ -1,12 +1,13 @@
 //! A whole cluster of real processes on this machine.
 //!
-//! Invariants: a process runs one cluster at a time, next to which at most others stop; no node outlives its [`Cluster`]; the files of a
-//! failed test are kept.
+//! Invariants: concurrent clusters share no port; no node outlives its [`Cluster`]; the files of a failed test are kept.
 
+use crate::admission::Admission;
 use crate::cli::{self, Cli};
 use crate::http;
 use crate::network::Network;
 use crate::operator::Operator;
+use crate::ports::Ports;
 use crate::program::{self, Program, icefarm};
 use crate::scratch::Scratch;
 use crate::wait::until;
@@ -15,10 +16,9 @@ use paxos::NodeId;
 use rustix::process::Signal;
 use std::collections::BTreeMap;
 use std::fs;
-use std::net::{Ipv4Addr, TcpListener, UdpSocket};
+use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
 /// The time limit for a start, which takes about two seconds. `icefarm up` gives up after a minute, and then says what is missing.
@@ -29,8 +29,6 @@ pub const STOP: Duration = Duration::from_secs(10);
 const STOP_ALONE: Duration = Duration::from_mins(1);
 /// The time limit for everything that takes only a moment.
 pub const MOMENT: Duration = Duration::from_secs(10);
-
-static TURN: Mutex<()> = Mutex::new(());
 
 /// The cluster to found.
 #[derive(Clone, Copy, Debug)]
@@ -56,26 +54,51 @@ pub struct Cluster {
     program: PathBuf,
     network: Option<Network>,
     scratch: Scratch,
-    turn: Option<MutexGuard<'static, ()>>,
+    ports: Ports,
+    _admission: Admission,
 }
 
 impl Cluster {
-    /// Waits for its turn, founds a cluster and waits until it is ready. `name` helps people who look at its files later.
+    /// Founds a cluster and waits until it is ready. `name` helps people who look at its files later.
     ///
     /// # Panics
     /// If the cluster does not get ready.
     pub fn start(name: &str, options: Options) -> Self {
-        let mut cluster = Self::prepare(name, options);
-        cluster.up();
-        cluster
+        Self::prepare(name, options).started()
     }
 
-    /// Waits for its turn without starting anything.
+    /// Reserves a folder and ports for a cluster that may run beside others, and starts nothing.
     pub fn prepare(name: &str, options: Options) -> Self {
-        // The lock may be poisoned by a failed test, but that test has cleaned up all the same.
-        let turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
-        let (program, scratch) = (icefarm(), Scratch::new(name));
-        Self { options, up: None, restarted: BTreeMap::new(), program, network: None, scratch, turn: Some(turn) }
+        Self::admitted(name, options, Admission::shared())
+    }
+
+    /// Like [`Cluster::prepare`], for a test that saturates the processor or asserts a tight time limit: no other cluster runs meanwhile.
+    pub fn prepare_exclusive(name: &str, options: Options) -> Self {
+        Self::admitted(name, options, Admission::exclusive())
+    }
+
+    fn admitted(name: &str, options: Options, admission: Admission) -> Self {
+        Self {
+            options,
+            up: None,
+            restarted: BTreeMap::new(),
+            program: icefarm(),
+            network: None,
+            scratch: Scratch::new(name),
+            ports: Ports::lease(),
+            _admission: admission,
+        }
+    }
+
+    /// Founds the prepared cluster and waits until it is ready.
+    ///
+    /// # Panics
+    /// If the cluster does not get ready.
+    #[must_use]
+    pub fn started(mut self) -> Self {
+        self.found();
+        self.up();
+        self
     }
 
     /// Uses this version's program for everything that is started from now on.
@@ -88,11 +111,18 @@ impl Cluster {
     /// # Panics
     /// If that fails.
     pub fn found(&self) {
-        let sockets: Vec<UdpSocket> =
-            self.nodes().map(|_| UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)).expect("a free port")).collect();
-        let sites = sockets.iter().map(|socket| socket.local_addr().expect("it is bound"));
-        // `icefarm up` chooses the HTTP ports.
-        self.found_at(&sites.map(|quic| format!("{quic},1")).collect::<Vec<_>>(), &[]);
+        self.found_at(&self.nodes().map(|node| self.site(node)).collect::<Vec<_>>(), &[]);
+    }
+
+    /// A node's addresses, as `--node` takes them.
+    fn site(&self, node: NodeId) -> String {
+        let address = self.ports.of(node);
+        format!("{address},{}", address.port())
+    }
+
+    /// A loopback address that is reserved for this test, and that no node uses.
+    pub fn spare_address(&self) -> SocketAddr {
+        self.ports.spare()
     }
 
     fn found_at(&self, sites: &[String], arguments: &[&str]) {
@@ -162,14 +192,14 @@ impl Cluster {
         begin.elapsed()
     }
 
-    /// The command `icefarm up` for this cluster's data, with free HTTP ports; not started.
+    /// The command `icefarm up` for this cluster's data and HTTP ports; not started.
     pub fn up_command(&self) -> Command {
         let mut command = Command::new(&self.program);
         command
             .arg("up")
             .arg("--data")
             .arg(self.data())
-            .args(["--http", "127.0.0.1:0"])
+            .args(["--http", &self.ports.of(NodeId(1)).to_string()])
             .current_dir(self.scratch.path());
         command
     }
@@ -200,12 +230,11 @@ impl Cluster {
         took
     }
 
-    /// Does the same as the last act of a test. The next test may already start its cluster meanwhile, because one that stops mostly waits.
+    /// Like [`Cluster::down`], as the last step of a test.
     ///
     /// # Panics
     /// As [`Cluster::down`].
     pub fn end(mut self) {
-        self.turn = None;
         self.down();
     }
 
@@ -265,14 +294,11 @@ impl Cluster {
     /// # Panics
     /// If its files cannot be made.
     pub fn add_node(&mut self) -> NodeId {
-        let (quic, http) = (UdpSocket::bind((Ipv4Addr::LOCALHOST, 0)), TcpListener::bind((Ipv4Addr::LOCALHOST, 0)));
-        let quic = quic.and_then(|socket| socket.local_addr()).expect("a free port");
-        let http = http.and_then(|socket| socket.local_addr()).expect("a free port");
-        let mut command = Command::new(&self.program);
-        command.args(["cluster", "add-node"]).arg(self.data()).args(["--node", &format!("{quic},{}", http.port())]);
-        let _ = cli::run(&mut command).expect(0);
         self.options.nodes += 1;
         let node = NodeId(self.options.nodes);
+        let mut command = Command::new(&self.program);
+        command.args(["cluster", "add-node"]).arg(self.data()).args(["--node", &self.site(node)]);
+        let _ = cli::run(&mut command).expect(0);
         self.restart(node);
         node
     }

@@ -3,6 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`cluster`] | founds, starts, kills, stops and restarts a cluster; nothing outlives its test |
+//! | `admission`, `ports` | let several clusters run at once |
 //! | [`program`] | one child process and its output |
 //! | [`cli`] | the command line, used as scripts use it: exit status and JSON |
 //! | [`operator`] | the SDK for synchronous tests: reports, and what each replica holds |
@@ -16,15 +17,16 @@
 //! | [`small_disk`] | a small disk for one node, which can be filled up |
 //! | [`wait`] | waiting for conditions, always with a deadline |
 //!
-//! The machine has two cores, so a process runs one cluster at a time: [`Cluster::start`](cluster::Cluster::start) waits for its turn. The
-//! files of a failed test are kept, and their location is printed.
+//! The files of a failed test are kept, and their location is printed.
 
+mod admission;
 pub mod cli;
 pub mod cluster;
 pub mod disk;
 pub mod http;
 pub mod network;
 pub mod operator;
+mod ports;
 pub mod program;
 pub mod raw;
 pub mod scratch;

@@ -3,16 +3,20 @@
 
 use paxos::NodeId;
 use std::process::{Command, Output};
+use std::sync::atomic::{AtomicU32, Ordering};
 
 /// The port on which nodes listen for peers and clients.
 const QUIC: u16 = 4_400;
 /// The port on which nodes listen for HTTP.
 const HTTP: u16 = 8_080;
 
+/// The number of networks that this process has built.
+static BUILT: AtomicU32 = AtomicU32::new(0);
+
 /// A private network, which is removed when dropped, also after a failed test.
 #[derive(Debug)]
 pub struct Network {
-    /// The prefix of every name, so that two processes do not collide.
+    /// The prefix of every name, so that two networks do not collide.
     name: String,
     /// The first three parts of every IP address.
     prefix: String,
@@ -25,8 +29,8 @@ impl Network {
     /// # Panics
     /// If the network cannot be built for another reason.
     pub fn build(nodes: u32) -> Option<Self> {
-        let pid = std::process::id();
-        let network = Self { name: format!("icf{pid}"), prefix: format!("10.213.{}", pid % 256), nodes };
+        let (pid, nth) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
+        let network = Self { name: format!("icf{pid}-{nth}"), prefix: format!("10.213.{}", (pid + nth) % 256), nodes };
         let Self { name, prefix, .. } = &network;
         match ip(&format!("link add {name}b type bridge")) {
             Ok(output) if output.status.success() => {}

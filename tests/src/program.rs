@@ -29,16 +29,14 @@ pub fn built(name: &str) -> PathBuf {
     program
 }
 
-/// The programs built from the release that introduced feature level `level`.
+/// What `cargo xtask test releases` has prepared of the release that introduced feature level `level`: `sdk`, or with `--all` `icefarm`.
 ///
 /// # Panics
-/// If they were not built.
-pub fn released(level: u32) -> PathBuf {
-    let folder = icefarm().with_file_name("../releases").join(level.to_string());
-    let folder = folder.canonicalize().unwrap_or(folder);
-    let built = folder.join(".built").exists();
-    assert!(built, "{} is not there: run `cargo xtask test releases` first", folder.display());
-    folder
+/// If it does not exist.
+pub fn released(level: u32, name: &str) -> PathBuf {
+    let path = icefarm().with_file_name("../releases").join(level.to_string()).join(name);
+    let missing = |_| panic!("{} is not there: run `cargo xtask test --all releases` first", path.display());
+    path.canonicalize().unwrap_or_else(missing)
 }
 
 /// A child process; killed when dropped.

@@ -1,191 +1,161 @@
-//! Everything that CI runs, with the cheapest checks first. What only computes runs beside the cluster tests, which leave most of the
-//! processor idle.
+//! `cargo xtask check`: the inner loop. It formats, lints and tests what differs from a revision, and starts no cluster.
 
 use crate::{
-    Failure, api, beside, page, releases, setup, tidy,
-    workspace::{Workspace, succeed},
+    Failure, generate, lint, page, run, setup,
+    test::{CLUSTER_TESTS, SKIP_EXTENDED},
+    tidy::{
+        self,
+        tree::{Member, Tree},
+    },
+    workspace::{Workspace, capture, succeed},
 };
-use std::{
-    process::Command,
-    time::{Duration, Instant},
-};
+use std::{collections::BTreeSet, process::Command, time::Instant};
 
-/// The number of clusters that the simulator plays in CI.
-const SEEDS: &str = "1000";
+/// The number of clusters that the simulator plays.
+const SEEDS: &str = "100";
+/// Files and folders outside the crates that any crate may depend on. (Crates embed the files in `maps`.)
+const SHARED: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml", "maps/"];
+/// The crates that define the types of the generated files.
+const GENERATING: [&str; 2] = ["gateway", "json"];
 
-/// The step with the cluster tests, which wait for disks, networks and each other most of the time.
-const TESTS: &str = "test";
-/// The steps that run beside it if it is wanted, too: what they find does not depend on how fast they are. Those that compile come last,
-/// because the tests cannot begin while cargo compiles.
-const BESIDE_TESTS: [&str; 4] = ["sim", "paths", "clippy", "doc"];
-
-type Work = fn(&Workspace) -> Result<(), Failure>;
-
-struct Step {
-    name: &'static str,
-    about: &'static str,
-    work: Work,
+/// `check [--since REV]`
+pub fn run(arguments: &[String]) -> Result<(), Failure> {
+    let since = match arguments {
+        [] => "HEAD",
+        [flag, revision] if flag == "--since" => revision,
+        _ => return Err(Failure::Usage(format!("check takes only --since REV, not '{}'", arguments.join(" ")))),
+    };
+    let (begun, workspace, tree) = (Instant::now(), Workspace::find()?, Tree::read()?);
+    let files = changed_files(&workspace, since)?;
+    let scope = Scope::of(&files, &tree.members);
+    match (files.len(), scope.names().join(", ")) {
+        (0, _) => println!("nothing differs from {since}; `cargo xtask check --since HEAD~` checks the last commit"),
+        (count, crates) if crates.is_empty() => println!("changed since {since}: {count} file(s), no crate"),
+        (count, crates) => println!("changed since {since}: {count} file(s), in {crates}"),
+    }
+    setup::programs()?;
+    setup::components()?;
+    step("fmt", || lint::format(&workspace))?;
+    step("tidy", || tidy::report(&workspace, &tree, |path| files.contains(path)))?;
+    if scope.page {
+        step("page", || page::refresh(&workspace))?;
+    }
+    if scope.lints {
+        step("clippy", || lint::clippy(&workspace))?;
+    }
+    if scope.names().iter().any(|name| GENERATING.contains(name)) {
+        step("generated", || generate::build(&workspace).and_then(|()| generate::verify(&workspace)))?;
+    }
+    if !scope.crates.is_empty() {
+        step("unit", || test(&workspace, &scope))?;
+    }
+    if scope.simulated {
+        step("sim", || run::build_simulator(&workspace).and_then(|()| run::seeds(&workspace, SEEDS)))?;
+    }
+    println!(
+        "\ncheck passed in {:.1} s; `cargo xtask test` adds real clusters and the browser",
+        begun.elapsed().as_secs_f64()
+    );
+    Ok(())
 }
 
-const STEPS: [Step; 14] = [
-    Step { name: "setup", about: "what must be on this machine", work: set_up },
-    Step { name: "fmt", about: "formatting", work: format },
-    Step { name: "page", about: "the web page: lints, types, unit tests, build", work: page::check },
-    Step { name: "tidy", about: "house rules", work: |_| tidy::run() },
-    Step { name: "clippy", about: "lints, warnings are errors", work: clippy },
-    Step { name: "doc", about: "documentation, warnings are errors", work: doc },
-    Step { name: "build", about: "all programs, examples and tests", work: build },
-    Step { name: "unit", about: "unit tests", work: unit },
-    Step { name: "releases", about: "earlier releases, for the tests", work: releases::build },
-    Step { name: "test", about: "golden and cluster tests, and examples in the documentation", work: test },
-    Step { name: "api", about: "the HTTP API against its OpenAPI document", work: api::check },
-    Step { name: "browser", about: "the web page in a browser, against clusters", work: browser },
-    Step { name: "paths", about: "instructions of the hot paths, against the committed ones", work: paths },
-    Step { name: "sim", about: "1,000 simulated clusters under faults", work: sim },
-];
+/// Runs the part of the step `name` of `cargo xtask test` that the change concerns.
+fn step(name: &'static str, work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+    println!("\n== {name}");
+    work()
+}
 
-/// `test [STEP ...]`
-pub fn run(names: &[String]) -> Result<(), Failure> {
-    let (steps, others) = divide(choose(names)?);
-    let workspace = Workspace::find()?;
-    let mut times = Vec::new();
-    let begun = Instant::now();
-    for (at, step) in steps.iter().enumerate() {
-        println!("\n== {} ({}/{}): {}", step.name, at + 1, steps.len(), step.about);
-        let start = Instant::now();
-        let work =
-            || (step.work)(&workspace).map_err(|cause| Failure::Step { name: step.name, cause: Box::new(cause) });
-        if step.name == TESTS {
-            beside::run(&workspace, &others, work)?;
-        } else {
-            work()?;
+/// Runs the tests of the changed crates, in the same profiles as `cargo xtask test` so that both share their builds.
+fn test(workspace: &Workspace, scope: &Scope<'_>) -> Result<(), Failure> {
+    let (integration, unit): (Vec<_>, Vec<_>) =
+        scope.test_targets().into_iter().partition(|target| target.starts_with("--test="));
+    for (profile, targets) in [("--profile=test", unit), ("--profile=dev", integration)] {
+        if !targets.is_empty() {
+            let mut cargo = workspace.cargo_for("test", &scope.names());
+            succeed(cargo.args(targets).args([profile, "--no-fail-fast", "--", "--quiet"]).args(SKIP_EXTENDED))?;
         }
-        times.push((step.name, start.elapsed()));
-    }
-    println!("\nall steps passed in {}", seconds(begun.elapsed()));
-    for (name, time) in times {
-        println!("  {name:<8} {:>10}", seconds(time));
     }
     Ok(())
 }
 
-fn choose(names: &[String]) -> Result<Vec<&'static Step>, Failure> {
-    if let Some(unknown) = names.iter().find(|name| STEPS.iter().all(|step| step.name != *name)) {
-        let known = STEPS.map(|step| step.name).join(", ");
-        return Err(Failure::Usage(format!("test has no step '{unknown}', only {known}")));
+/// The files that differ from a revision, untracked ones included, relative to the workspace's root.
+fn changed_files(workspace: &Workspace, since: &str) -> Result<BTreeSet<String>, Failure> {
+    let git = |arguments: &[&str]| capture(Command::new("git").current_dir(&workspace.root).args(arguments));
+    // A renamed file changes the crate that it left, too.
+    let tracked = git(&["diff", "-z", "--name-only", "--no-renames", "--relative", "--end-of-options", since, "--"])?;
+    let untracked = git(&["ls-files", "-z", "--others", "--exclude-standard"])?;
+    Ok(tracked.split_terminator('\0').chain(untracked.split_terminator('\0')).map(str::to_owned).collect())
+}
+
+/// What a change concerns.
+#[derive(Debug)]
+struct Scope<'a> {
+    /// The changed crates. Their dependents are linted, but not tested.
+    crates: Vec<&'a Member>,
+    /// Whether the lints may find anything new.
+    lints: bool,
+    /// Whether the simulator links a changed crate.
+    simulated: bool,
+    /// Whether the web page has changed.
+    page: bool,
+}
+
+impl<'a> Scope<'a> {
+    fn of(files: &BTreeSet<String>, members: &'a [Member]) -> Self {
+        let touches = |prefix: &str| files.iter().any(|file| file.starts_with(prefix));
+        let shared = SHARED.into_iter().any(touches);
+        let crates: Vec<_> =
+            members.iter().filter(|member| shared || touches(&format!("{}/", member.folder))).collect();
+        let simulator = members.iter().find(|member| member.name == "sim");
+        let simulated = simulator.is_some_and(|sim| {
+            crates.iter().any(|changed| changed.name == sim.name || sim.reaches.contains(&changed.name))
+        });
+        Self { lints: touches("crates/") || !crates.is_empty(), crates, simulated, page: touches("game-client/") }
     }
-    Ok(STEPS.iter().filter(|step| names.is_empty() || names.iter().any(|name| name == step.name)).collect())
-}
 
-/// The steps that run one after the other, and the names of those that run beside the tests.
-fn divide(mut steps: Vec<&'static Step>) -> (Vec<&'static Step>, Vec<&'static str>) {
-    if steps.iter().all(|step| step.name != TESTS) {
-        return (steps, Vec::new());
+    fn names(&self) -> Vec<&'a str> {
+        self.crates.iter().map(|member| member.name.as_str()).collect()
     }
-    let others = BESIDE_TESTS.into_iter().filter(|name| steps.iter().any(|step| step.name == *name)).collect();
-    steps.retain(|step| !BESIDE_TESTS.contains(&step.name));
-    (steps, others)
-}
 
-fn seconds(time: Duration) -> String {
-    format!("{:.1} s", time.as_secs_f64())
-}
-
-fn format(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo(&["fmt", "--all", "--check"]))
-}
-
-fn set_up(_: &Workspace) -> Result<(), Failure> {
-    setup::programs()?;
-    setup::test_programs()?;
-    setup::components()
-}
-
-fn clippy(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("clippy", &["--all-targets", "--", "--deny", "warnings"]))
-}
-
-fn doc(workspace: &Workspace) -> Result<(), Failure> {
-    let mut doc = workspace.cargo_tested("doc", &["--no-deps"]);
-    succeed(doc.env("RUSTDOCFLAGS", "--deny warnings"))
-}
-
-/// Builds the programs before the tests, because tests of whole clusters start them. Everything at once, so that no core has to wait for
-/// the last crate of one step before it begins with the next.
-fn build(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("build", &["--bins", "--examples", "--tests"]))
-}
-
-fn unit(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("test", &["--no-fail-fast", "--lib", "--bins"]))
-}
-
-/// Runs all of them even if some fail: whoever has to wait for the result learns of every failure at once.
-fn test(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("test", &["--no-fail-fast", "--test", "*"]))?;
-    succeed(&mut workspace.cargo_tested("test", &["--doc"]))
-}
-
-fn browser(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("build", &["--bins"]))?;
-    page::browse(workspace)
-}
-
-fn paths(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("build", &["--bin", "icefarm-load"]))?;
-    let committed = workspace.root.join("load/instructions.toml");
-    succeed(Command::new(workspace.tested_program("icefarm-load")).args(["paths", "--check"]).arg(committed))
-}
-
-fn sim(workspace: &Workspace) -> Result<(), Failure> {
-    succeed(&mut workspace.cargo_tested("build", &["--bin", "sim"]))?;
-    succeed(Command::new(workspace.tested_program("sim")).current_dir(&workspace.root).args(["--seeds", SEEDS]))
+    /// The cargo arguments that select the tests of the changed crates.
+    fn test_targets(&self) -> BTreeSet<&'a str> {
+        let targets = self.crates.iter().flat_map(|member| &member.test_targets).map(String::as_str);
+        targets.filter(|target| target.strip_prefix("--test=") != Some(CLUSTER_TESTS)).collect()
+    }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn chosen(names: &[&str]) -> Result<Vec<&'static str>, Failure> {
-        let names: Vec<_> = names.iter().map(|&name| name.to_owned()).collect();
-        choose(&names).map(|steps| steps.iter().map(|step| step.name).collect())
+    /// The crates, the test targets, and whether seeds are played and the page is checked.
+    fn scope(files: &[&str]) -> (String, String, bool, bool) {
+        let tree = Tree::read().unwrap();
+        let scope = Scope::of(&files.iter().map(|&file| file.to_owned()).collect(), &tree.members);
+        let targets: Vec<_> = scope.test_targets().into_iter().collect();
+        (scope.names().join(" "), targets.join(" "), scope.simulated, scope.page)
     }
 
     #[test]
-    fn without_names_every_step_runs_and_setup_is_first() {
-        let all = chosen(&[]).unwrap();
-        assert_eq!((all.len(), all[0]), (STEPS.len(), "setup"));
+    fn a_change_in_the_core_runs_that_crate_s_tests_and_seeds() {
+        assert_eq!(scope(&["crates/host/src/lib.rs"]), ("host".into(), "--lib".into(), true, false));
     }
 
     #[test]
-    fn named_steps_run_in_the_usual_order() {
-        assert_eq!(chosen(&["test", "fmt"]).unwrap(), ["fmt", "test"]);
+    fn a_change_outside_the_simulator_runs_no_seeds_and_no_crate_with_a_longer_name() {
+        assert_eq!(scope(&["crates/icefarm/src/up.rs"]), ("icefarm".into(), "--bin=icefarm".into(), false, false));
     }
 
     #[test]
-    fn what_only_computes_runs_beside_the_tests_and_alone_without_them() {
-        let divided = |names: &[&str]| {
-            let names: Vec<_> = names.iter().map(|&name| name.to_owned()).collect();
-            let (steps, others) = divide(choose(&names).unwrap());
-            (steps.iter().map(|step| step.name).collect::<Vec<_>>(), others)
-        };
-        assert_eq!(divided(&["sim", "clippy", "fmt"]), (vec!["fmt", "clippy", "sim"], vec![]));
-        assert_eq!(divided(&["clippy", "test", "fmt", "sim"]), (vec!["fmt", "test"], vec!["sim", "clippy"]));
-        let (steps, others) = divided(&[]);
-        assert_eq!(steps.len() + others.len(), STEPS.len(), "each runs once");
+    fn docs_concern_no_crate_and_the_page_concerns_only_itself() {
+        assert_eq!(scope(&["README.md", "docs/tour.md"]), (String::new(), String::new(), false, false));
+        assert_eq!(scope(&["game-client/src/main.ts"]), (String::new(), String::new(), false, true));
     }
 
     #[test]
-    fn an_unknown_step_is_a_mistake_in_usage_that_lists_the_steps() {
-        let failure = chosen(&["fmt", "lint"]).unwrap_err();
-        assert_eq!(failure.status(), 2);
-        assert!(failure.to_string().contains("'lint', only setup, fmt,"), "{failure}");
-    }
-
-    #[test]
-    fn a_failed_step_says_how_to_run_it_again() {
-        let failure = Failure::Step { name: "tidy", cause: Box::new(Failure::Untidy(2)) };
-        assert_eq!(failure.status(), 1);
-        assert!(failure.to_string().ends_with("cargo xtask test tidy"), "{failure}");
+    fn a_shared_file_concerns_every_crate_but_starts_no_cluster() {
+        let (crates, targets, simulated, _) = scope(&["Cargo.lock"]);
+        assert!(simulated && crates.contains("paxos") && crates.contains("cluster-tests"), "{crates}");
+        assert!(targets.contains("--test=scenarios") && !targets.contains("--test=cluster"), "{targets}");
     }
 }

@@ -84,7 +84,7 @@ impl fmt::Display for Failure {
             Self::Read { path, source } => write!(f, "cannot read {}: {source}", path.display()),
             Self::Write { path, source } => write!(f, "cannot write {}: {source}", path.display()),
             Self::Malformed { path, problem } => write!(f, "{path}: {problem}"),
-            Self::Cargo(problem) => write!(f, "cargo metadata: {problem}"),
+            Self::Cargo(problem) => write!(f, "unexpected output from cargo: {problem}"),
             Self::Step { name, cause } => {
                 write!(f, "step {name} failed: {cause}\nxtask: to run just this step again: cargo xtask test {name}")
             }

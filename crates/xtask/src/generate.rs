@@ -8,10 +8,13 @@ use std::{fs, process::Command};
 
 /// The path of the generated TypeScript types for the messages.
 pub const MESSAGES: &str = "game-client/packages/sdk/src/messages.ts";
+/// The cargo target of the generator, an example of the gateway.
+pub const TARGET: &str = "--example=typescript";
 
 /// `generate`
 pub fn run() -> Result<(), Failure> {
     let workspace = Workspace::find()?;
+    build(&workspace)?;
     let made = messages(&workspace)?;
     let path = workspace.root.join(MESSAGES);
     if fs::read(&path).is_ok_and(|known| known == made) {
@@ -23,15 +26,21 @@ pub fn run() -> Result<(), Failure> {
     Ok(())
 }
 
-/// Whether the files in the repository are what would be generated now.
-pub fn are_current(workspace: &Workspace) -> Result<bool, Failure> {
-    let path = workspace.root.join(MESSAGES);
-    let known = fs::read(&path).map_err(|source| Failure::Read { path, source })?;
-    Ok(known == messages(workspace)?)
+/// Builds the generator.
+pub fn build(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo_for_all("build", &[TARGET]))
 }
 
-/// Generates the types, which an example of the gateway prints.
+/// Fails unless the files in the repository are what the built generator prints.
+pub fn verify(workspace: &Workspace) -> Result<(), Failure> {
+    let path = workspace.root.join(MESSAGES);
+    if fs::read(&path).map_err(|source| Failure::Read { path, source })? == messages(workspace)? {
+        return Ok(());
+    }
+    let problem = "it does not match the gateway's types: run `cargo xtask generate`".to_owned();
+    Err(Failure::Malformed { path: MESSAGES.to_owned(), problem })
+}
+
 fn messages(workspace: &Workspace) -> Result<Vec<u8>, Failure> {
-    succeed(&mut workspace.cargo_tested("build", &["--quiet", "--example", "typescript"]))?;
     capture(&mut Command::new(workspace.tested_program("examples/typescript"))).map(String::into_bytes)
 }

@@ -6,10 +6,13 @@
 //! | [`setup`] | installs what must be on the machine before anything is built |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
 //! | [`run`] | builds one of our programs and becomes it: `up`, `sim`, `bench` |
-//! | [`check`] | runs everything that CI runs, step by step |
-//! | [`beside`] | runs steps beside another one, which leaves most of the processor idle |
+//! | [`check`] | the inner loop: lints and tests for what has changed |
+//! | [`test`](mod@test) | everything that CI runs, step by step |
+//! | [`background`] | runs steps at idle priority beside the tests |
+//! | [`executables`] | builds and runs test executables |
+//! | [`lint`] | rustfmt, clippy and rustdoc |
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
-//! | [`releases`] | builds earlier releases, for the tests that compare this version with them |
+//! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
 //! | [`page`] | the web page: its packages, checks and build |
 //! | [`dist`] | makes the archive that operators unpack |
 //! | [`generate`] | generates files from others |
@@ -18,16 +21,19 @@
 //! | [`failure`] | the reasons for a failure, and the exit status |
 
 mod api;
-mod beside;
+mod background;
 mod check;
 mod dist;
+mod executables;
 mod failure;
 mod generate;
+mod lint;
 mod mutants;
 mod page;
 mod releases;
 mod run;
 mod setup;
+mod test;
 mod tidy;
 mod workspace;
 
@@ -39,12 +45,13 @@ Ice Age Farmland: set up, run, test.
 
   cargo xtask up [-- ARGS]          build everything, start a local cluster with 20 bots, print where to look
                                     ARGS go to `icefarm up` instead of `--bots 20`: try `cargo xtask up -- --help`
-  cargo xtask test [STEP ...]       everything CI runs; with steps, only those:
-                                    setup fmt page tidy clippy doc build unit releases test api browser paths sim
-  cargo xtask tidy                  the house rules alone: layers, purity, lengths, manners, generated files
+  cargo xtask check [--since REV]   the inner loop: format, lints, unit tests and 100 seeds for what differs from REV (HEAD)
+  cargo xtask test [--all] [STEP ...]
+                                    everything CI runs; --all adds the extended tests; `test --help` lists the steps
+  cargo xtask tidy                  the house rules alone: layers, purity, lengths, manners
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
-  cargo xtask sim --seeds N [--from S] [--trace] [--reshape]
-                                    play N clusters under faults; the last line is `digest ...`
+  cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape]
+                                    play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, viewers, failover, slow-disk, rebuild,
                                     growth, regions, restart, soak, idle, paths; `bench WHAT --help` says what each does
@@ -63,10 +70,18 @@ Ice Age Farmland: set up, run, test.
                                     only in lines that differ from REV (HEAD: what is not committed)
 
 New here? Run `cargo xtask up` in one terminal, then do what it says in another.
-README.md has a five-minute tour, ARCHITECTURE.md the map of the code.
+docs/tour.md has a five-minute tour, ARCHITECTURE.md the map of the code.
 
 Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `bench`, `load` and `race` end as the program they start.
 ";
+
+const TEST_HELP: &str = "\
+cargo xtask test [--all] [STEP ...] [-- ARGS]
+
+Runs everything that CI runs, or only the named steps. --all adds the extended tests, which build earlier releases.
+ARGS go to the tests of the steps `unit` and `test`: `cargo xtask test test -- storms:: --nocapture`.
+
+Steps:";
 
 fn main() -> ExitCode {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
@@ -90,7 +105,11 @@ fn command(arguments: &[String]) -> Result<(), Failure> {
             print!("{HELP}");
             Ok(())
         }
-        "test" | "tidy" | "generate" | "dist" | "mutants" if asks_for_help => {
+        "test" if asks_for_help => {
+            println!("{TEST_HELP}\n{}", test::describe_steps());
+            Ok(())
+        }
+        "check" | "tidy" | "generate" | "dist" | "mutants" if asks_for_help => {
             print!("{HELP}");
             Ok(())
         }
@@ -99,7 +118,8 @@ fn command(arguments: &[String]) -> Result<(), Failure> {
         "bench" => run::bench(rest),
         "load" => run::load(rest),
         "race" => run::race(rest),
-        "test" => check::run(rest),
+        "check" => check::run(rest),
+        "test" => test::run(rest),
         "dist" => dist::run(rest),
         "mutants" => mutants::run(rest),
         "tidy" if rest.is_empty() => tidy::run(),

@@ -3,7 +3,7 @@
 
 use crate::{
     Failure, setup,
-    workspace::{Workspace, succeed},
+    workspace::{Workspace, once, succeed},
 };
 use std::{
     fs,
@@ -19,14 +19,27 @@ const BUILT: &str = "dist";
 
 /// Runs the lints, type checks and unit tests, then checks that the build matches the sources.
 pub fn check(workspace: &Workspace) -> Result<(), Failure> {
-    npm_packages(workspace)?;
-    npm(workspace, &["run", "check"])?;
-    npm(workspace, &["test"])?;
+    lint_and_test(workspace)?;
     if build(workspace)? {
         let problem = "it was built from other sources and has now been rebuilt: commit it with them".to_owned();
         return Err(Failure::Malformed { path: format!("game-client/{BUILT}"), problem });
     }
     Ok(())
+}
+
+/// Runs the lints, type checks and unit tests, then brings the build up to date.
+pub fn refresh(workspace: &Workspace) -> Result<(), Failure> {
+    lint_and_test(workspace)?;
+    if build(workspace)? {
+        println!("game-client/{BUILT} has been rebuilt: commit it with its sources");
+    }
+    Ok(())
+}
+
+fn lint_and_test(workspace: &Workspace) -> Result<(), Failure> {
+    npm_packages(workspace)?;
+    npm(workspace, &["run", "check"])?;
+    npm(workspace, &["test"])
 }
 
 /// Tests the page in a browser, against clusters of this build.
@@ -74,13 +87,8 @@ fn npm(workspace: &Workspace, arguments: &[&str]) -> Result<(), Failure> {
 fn npm_packages(workspace: &Workspace) -> Result<(), Failure> {
     setup::page_programs()?;
     let folder = folder(workspace);
-    let (lock, stamp) = (folder.join("package-lock.json"), folder.join("node_modules/.installed"));
-    let wanted = fs::read(&lock).map_err(|source| Failure::Read { path: lock, source })?;
-    if fs::read(&stamp).is_ok_and(|installed| installed == wanted) {
-        return Ok(());
-    }
-    npm(workspace, &["ci", "--no-audit", "--no-fund"])?;
-    fs::write(&stamp, wanted).map_err(|source| Failure::Write { path: stamp, source })
+    let install = |_: &Path| npm(workspace, &["ci", "--no-audit", "--no-fund"]);
+    once(&folder.join("node_modules"), &folder.join("package-lock.json"), install)
 }
 
 /// Makes `to` hold exactly the files of `from`, without touching those that are the same already; returns whether any differed.

@@ -23,9 +23,22 @@ pub fn up(arguments: &[String]) -> Result<(), Failure> {
     become_program(&["icefarm"], "icefarm", "up", arguments)
 }
 
-/// `sim --seeds N [--from S] [--trace] [--reshape]`
+/// `sim ARGS`: the tests' build of the simulator, which has assertions and overflow checks.
 pub fn sim(arguments: &[String]) -> Result<(), Failure> {
-    become_program(&["sim"], "sim", None, arguments)
+    let workspace = Workspace::find()?;
+    build_simulator(&workspace)?;
+    let source = Command::new(workspace.tested_program("sim")).args(arguments).exec();
+    Err(Failure::Start { program: "sim".to_owned(), source })
+}
+
+/// Builds the simulator.
+pub fn build_simulator(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo_for_all("build", &["--bin=sim"]))
+}
+
+/// Has the built simulator play its first `count` seeds.
+pub fn seeds(workspace: &Workspace, count: &str) -> Result<(), Failure> {
+    succeed(Command::new(workspace.tested_program("sim")).args(["--seeds", count]))
 }
 
 /// `bench WHAT [--json] ...`, and also `soak`.
@@ -99,12 +112,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
 
 /// Builds `programs` (with progress on stderr, so that stdout is left to the program), then turns this process into `program FIRST
 /// ARGUMENTS`. Returns only on failure.
-fn become_program<'a>(
-    programs: &[&str],
-    program: &str,
-    first: impl Into<Option<&'a str>>,
-    arguments: &[String],
-) -> Result<(), Failure> {
+fn become_program(programs: &[&str], program: &str, first: &str, arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
     // Build the whole workspace and not just these packages: then features are chosen as in the tests, and nothing is built twice.
     let mut build = workspace.cargo(&["build", "--release", "--workspace"]);
@@ -112,6 +120,6 @@ fn become_program<'a>(
         build.args(["--bin", program]);
     }
     succeed(&mut build)?;
-    let source = Command::new(workspace.program(program)).args(first.into()).args(arguments).exec();
+    let source = Command::new(workspace.program(program)).arg(first).args(arguments).exec();
     Err(Failure::Start { program: program.to_owned(), source })
 }

@@ -3,13 +3,14 @@
 use crate::Failure;
 use serde_json::Value;
 use std::{
-    env,
+    env, fs,
     path::{Path, PathBuf},
     process::{Command, Stdio},
 };
 
-/// Cargo's profile for everything that the tests run.
-pub const TESTED: &str = "quick";
+/// Packages that together enable every feature of the workspace's dependencies, and that have no library. `cargo xtask tidy` checks the
+/// features.
+pub const FEATURE_ANCHORS: [&str; 2] = ["icefarm", "icefarm-load"];
 
 /// The workspace that this tool belongs to.
 #[derive(Debug)]
@@ -38,7 +39,7 @@ impl Workspace {
 
     /// The path of a program that is built for the tests.
     pub fn tested_program(&self, name: &str) -> PathBuf {
-        self.target.join(TESTED).join(name)
+        self.target.join("debug").join(name)
     }
 
     /// The command `cargo ARGUMENTS` at the workspace's root.
@@ -48,11 +49,19 @@ impl Workspace {
         command
     }
 
-    /// The command `cargo VERB ARGUMENTS` for all packages, as the tests run them. Always for all of them, because cargo chooses the
+    /// The command `cargo VERB ARGUMENTS` for all packages. Always for all of them, because cargo chooses the
     /// features of dependencies for the packages that it builds together: for one package alone it would compile many once more.
-    pub fn cargo_tested(&self, verb: &str, arguments: &[&str]) -> Command {
-        let mut command = self.cargo(&[verb, "--profile", TESTED, "--workspace"]);
+    pub fn cargo_for_all(&self, verb: &str, arguments: &[&str]) -> Command {
+        let mut command = self.cargo(&[verb, "--workspace"]);
         command.args(arguments);
+        command
+    }
+
+    /// The command `cargo VERB` for some packages, with the same features as for all. The caller must select targets (`--lib`,
+    /// `--test=NAME`), or the [`FEATURE_ANCHORS`] are built too.
+    pub fn cargo_for(&self, verb: &str, packages: &[&str]) -> Command {
+        let mut command = self.cargo(&[verb]);
+        command.args(packages.iter().chain(&FEATURE_ANCHORS).map(|name| format!("--package={name}")));
         command
     }
 }
@@ -102,6 +111,27 @@ pub fn capture(command: &mut Command) -> Result<String, Failure> {
         return Err(Failure::Ended { command: shown(command), status: output.status });
     }
     Ok(String::from_utf8_lossy(&output.stdout).into_owned())
+}
+
+/// Has `install` fill `folder`, unless it has already done so for the present content of the file `wanted`.
+pub fn once(folder: &Path, wanted: &Path, install: impl FnOnce(&Path) -> Result<(), Failure>) -> Result<(), Failure> {
+    let wanted = fs::read(wanted).map_err(|source| Failure::Read { path: wanted.to_owned(), source })?;
+    let stamp = folder.join(".installed");
+    if fs::read(&stamp).is_ok_and(|installed| installed == wanted) {
+        return Ok(());
+    }
+    install(folder)?;
+    write(&stamp, &wanted)
+}
+
+/// Creates a folder and its parents.
+pub fn create_folder(path: &Path) -> Result<(), Failure> {
+    fs::create_dir_all(path).map_err(|source| Failure::Write { path: path.to_owned(), source })
+}
+
+/// Creates or replaces a file.
+pub fn write(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
+    fs::write(path, bytes).map_err(|source| Failure::Write { path: path.to_owned(), source })
 }
 
 fn shown(command: &Command) -> String {

@@ -15,8 +15,9 @@ use std::path::Path as FilePath;
 use std::process::{Command as Program, Stdio};
 use std::time::{Duration, Instant};
 
-/// The largest deviation that is accepted, as a fraction of the committed figure.
-const TOLERANCE: f64 = 0.10;
+/// The largest deviation that is accepted, as a fraction of the committed figure. CI counts in the `dev` profile, whose assertions and
+/// overflow checks add up to half to a count, so this is less than a tenth of the count without them.
+const TOLERANCE: f64 = 0.06;
 /// The number of operations in each of the two counted runs.
 const FEW: u64 = 64;
 const MANY: u64 = paths::MOST;
@@ -96,8 +97,8 @@ fn counted(path: Path, times: u64) -> Result<u64, Failure> {
 
 fn write(paths: &[Path], file: &FilePath) -> Result<(), Failure> {
     let mut text =
-        "# Instructions that one operation of each path takes; `icefarm-load paths --write` makes this file, CI\n\
-        # compares. See load/src/bench/paths.rs.\n"
+        "# Instructions that one operation of each path takes; `target/debug/icefarm-load paths --write` makes this file,\n\
+        # CI compares. See load/src/bench/paths.rs.\n"
             .to_owned();
     for path in paths {
         let count = instructions(*path)?;
@@ -133,7 +134,7 @@ fn check(paths: &[Path], file: &FilePath) -> Result<(), Failure> {
     }
     let what = off.join("; ");
     let why = format!(
-        "{what}. If that is meant, `icefarm-load paths --write {shown}` takes it down; then say why in the commit"
+        "{what}. If that is meant, `target/debug/icefarm-load paths --write {shown}` records it; then say why in the commit"
     );
     Err(Missed(why).into())
 }

@@ -61,7 +61,18 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "cluster-tests",
         Io,
-        &["world", "paxos", "placement", "wire", "checker", "storage", "transport", "client-proto", "client"],
+        &[
+            "world",
+            "paxos",
+            "placement",
+            "wire",
+            "checker",
+            "storage",
+            "transport",
+            "client-proto",
+            "client",
+            "icefarm-client",
+        ],
     ),
     layer("xtask", Io, &[]),
 ];

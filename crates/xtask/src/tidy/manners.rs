@@ -20,6 +20,8 @@ const MARKS: [&str; 3] = ["TODO", "FIXME", "XXX"];
 const SLEEPS: [&str; 2] = ["sleep(", "sleep_until("];
 /// The word that the comment next to such a call must contain if the call only spaces out polls of a condition.
 const POLLS: &str = "polls";
+/// Folders whose files are kept as they were released.
+const RELEASED: [&str; 2] = ["tests/releases/", "game-client/packages/sdk/test/released/"];
 /// Folders at the root of a particular machine.
 const HOMES: [&str; 4] = ["home", "root", "work", "Users"];
 
@@ -28,6 +30,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
     for file in &tree.files {
         machine_paths(file, &mut findings);
         match file.extension() {
+            _ if RELEASED.iter().any(|folder| file.path.starts_with(folder)) => {}
             "rs" => {
                 let parts = source::split(&file.text);
                 length(file, &mut findings);

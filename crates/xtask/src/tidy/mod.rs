@@ -7,14 +7,14 @@
 //! | [`scenarios`] | the tests in the table of scenarios exist |
 //! | [`owners`] | no file changes another file's fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
+//! | [`builds`] | the simulator has assertions; testing one crate does not change the features of its dependencies |
 //! | [`commits`] | the subjects of commits |
 //! | [`manners`] | headers, lengths, lints, leftovers, tests that sleep, paths that exist only on one machine |
 //! | `source`, [`tree`] | the input of the rules |
 //!
-//! Generated files must also be what would be generated now.
-//!
 //! Every rule about files is a function from the [`Tree`] to [`Finding`]s, so that its tests can use small, broken trees.
 
+mod builds;
 mod commits;
 mod layers;
 mod manners;
@@ -25,7 +25,7 @@ mod scenarios;
 mod source;
 pub mod tree;
 
-use crate::{Failure, generate, workspace::Workspace};
+use crate::{Failure, workspace::Workspace};
 use std::fmt;
 use tree::Tree;
 
@@ -65,14 +65,15 @@ impl fmt::Display for Finding {
 
 /// Reads the workspace, applies every rule and prints the findings.
 pub fn run() -> Result<(), Failure> {
-    let tree = Tree::read()?;
-    let mut findings = check(&tree);
+    report(&Workspace::find()?, &Tree::read()?, |_| true)
+}
+
+/// Applies every rule, and prints all errors and the warnings about the paths for which `warns` holds.
+pub fn report(workspace: &Workspace, tree: &Tree, warns: impl Fn(&str) -> bool) -> Result<(), Failure> {
+    let mut findings = check(tree);
     findings.extend(commits::check());
-    if !generate::are_current(&Workspace::find()?)? {
-        let problem = "is not what the gateway's types make of it: run `cargo xtask generate`";
-        findings.push(Finding::error(generate::MESSAGES, 0, problem));
-    }
-    for finding in &findings {
+    findings.extend(builds::features(workspace)?);
+    for finding in findings.iter().filter(|finding| !finding.warning || warns(&finding.path)) {
         println!("{finding}");
     }
     match findings.iter().filter(|finding| !finding.warning).count() {
@@ -85,7 +86,15 @@ pub fn run() -> Result<(), Failure> {
 }
 
 fn check(tree: &Tree) -> Vec<Finding> {
-    let rules = [layers::check, purity::check, owners::check, modules::check, manners::check, scenarios::check];
+    let rules = [
+        layers::check,
+        purity::check,
+        owners::check,
+        modules::check,
+        manners::check,
+        scenarios::check,
+        builds::assertions,
+    ];
     let mut findings: Vec<_> = rules.iter().flat_map(|rule| rule(tree)).collect();
     findings.sort();
     findings.dedup();

@@ -25,6 +25,8 @@ pub struct Member {
     pub test_features: BTreeSet<String>,
     /// Every crate that is linked into it on this platform, at any depth.
     pub reaches: BTreeSet<String>,
+    /// The cargo arguments that select its targets with tests: `--lib`, `--bin=NAME`, `--test=NAME`.
+    pub test_targets: Vec<String>,
     /// The target of its `clippy.toml`, if that is a link.
     pub lint_link: Option<String>,
 }
@@ -133,6 +135,12 @@ fn members(metadata: &Value, root: &Path) -> Result<(Vec<Member>, BTreeSet<Strin
             lint_link: fs::read_link(folder.join("clippy.toml")).ok().map(|to| to.to_string_lossy().into_owned()),
             ..Member::default()
         };
+        for target in list(&package["targets"], "targets")?.iter().filter(|target| target["test"] == true) {
+            member.test_targets.push(match text(&target["kind"][0]).as_str() {
+                "lib" => "--lib".to_owned(),
+                kind => format!("--{kind}={}", text(&target["name"])),
+            });
+        }
         for dependency in list(&package["dependencies"], "dependencies")? {
             let name = text(&dependency["name"]);
             let asked = if dependency["kind"] == "dev" { &mut member.test_features } else { &mut member.features };

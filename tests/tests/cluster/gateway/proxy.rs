@@ -5,7 +5,6 @@ use super::*;
 use cluster_tests::{Program, until};
 use rustls::version::TLS12;
 use std::fs;
-use std::net::TcpListener;
 use std::process::Command;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -70,7 +69,7 @@ fn behind_a_proxy_and_under_a_path_nobody_notices_that_a_node_is_restarted() {
     fs::create_dir(&folder).expect("room");
     let made = Command::new("openssl").args(CERTIFICATE).current_dir(&folder).output().expect("openssl is there");
     assert!(made.status.success(), "{made:?}");
-    let port = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a free port").port();
+    let port = cluster.spare_address().port();
     let nodes = [cluster.http(N1), cluster.http(N2)];
     fs::write(folder.join("nginx.conf"), configuration(port, [&nodes[0], &nodes[1]])).expect("room");
     let _nginx = Program::start("nginx", Command::new(PATH).arg("-p").arg(&folder).args(["-c", "nginx.conf"]));

@@ -4,7 +4,6 @@ use super::*;
 use cluster_tests::{program, until};
 use rustix::process::Signal;
 use std::fs;
-use std::net::TcpListener;
 
 fn bearer(token: &str) -> String {
     format!("Bearer {}", token.trim())
@@ -59,8 +58,7 @@ fn addresses_and_paths_are_for_everybody_until_the_operator_says_otherwise() {
     let mut cluster = Cluster::prepare("gateway-operators", SMALL);
     cluster.found();
     let live = cluster.home(N1).join("live.toml");
-    let free = TcpListener::bind("127.0.0.1:0").and_then(|listener| listener.local_addr());
-    let admin = free.expect("a free port").to_string();
+    let admin = cluster.spare_address().to_string();
     fs::write(&live, format!("http_admin = \"{admin}\"\n[http]\noperators_only = false\n")).expect("room");
     cluster.up();
     let n1 = Api::of(&cluster, N1);

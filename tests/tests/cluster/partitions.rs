@@ -23,20 +23,18 @@ const TIME_OUT: u64 = 12;
 
 /// A cluster on a network of its own. `None` if the user may not create one.
 fn start(name: &str, nodes: u32) -> Option<Cluster> {
-    start_of(name, Options { nodes, shards: 8 }, &[])
+    start_on_network(Cluster::prepare(name, Options { nodes, shards: 8 }), &[])
 }
 
 /// The same with three nodes whose leaders change only if they have to.
 fn start_calm(name: &str) -> Option<Cluster> {
-    let cluster = start_of(name, Options { nodes: 3, shards: 8 }, &[CALM])?;
+    let cluster = start_on_network(Cluster::prepare(name, Options { nodes: 3, shards: 8 }), &[CALM])?;
     cluster.keep_leaders();
     Some(cluster)
 }
 
-fn start_of(name: &str, options: Options, lines: &[&str]) -> Option<Cluster> {
-    let nodes = options.nodes;
-    let mut cluster = Cluster::prepare(name, options);
-    cluster.found_on(Network::build(nodes)?);
+fn start_on_network(mut cluster: Cluster, lines: &[&str]) -> Option<Cluster> {
+    cluster.found_on(Network::build(cluster.nodes().last().expect("a cluster has nodes").0)?);
     let all: Vec<NodeId> = cluster.nodes().collect();
     for node in &all {
         cluster.configure(*node, lines);
@@ -161,7 +159,8 @@ fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
 /// as long: a slow machine has much to do from one to the next.
 #[test]
 fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon() {
-    let Some(cluster) = start_of("cut-wide-star", Options { nodes: 5, shards: 1_024 }, &[CALM]) else { return };
+    let cluster = Cluster::prepare_exclusive("cut-wide-star", Options { nodes: 5, shards: 1_024 });
+    let Some(cluster) = start_on_network(cluster, &[CALM]) else { return };
     let (middle, operator) = (NodeId(3), cluster.operator());
     let rim = others(&cluster, middle);
     let begin = Instant::now();

@@ -154,7 +154,7 @@ fn a_run_that_is_interrupted_reports_what_it_has_measured() {
 
 #[test]
 fn a_cluster_that_stands_still_is_named_and_not_the_generator() {
-    let cluster = Cluster::start("load-stalled", SMALL);
+    let cluster = Cluster::prepare_exclusive("load-stalled", SMALL).started();
     let nodes = ["n1", "n2", "n3"];
     let faults = |at: &str, deed: &str| -> String {
         nodes.map(|node| format!("[[faults]]\nat = \"{at}\"\ndo = \"{deed}\"\nnode = \"{node}\"\n")).concat()
@@ -222,7 +222,7 @@ at = "5s"
 do = "resume"
 node = "n1"
 "#;
-    let cluster = Cluster::start("load-pause", Options { nodes: 1, shards: 8 });
+    let cluster = Cluster::prepare_exclusive("load-pause", Options { nodes: 1, shards: 8 }).started();
     let mut running = Program::start("icefarm-load", &mut run(&cluster, PAUSE, &[]));
     until("it plays", LONG, || if running.stderr().contains("/s") { Ok(()) } else { Err(running.stderr()) });
     let took = claim_steadily(cluster.profile(), Duration::from_millis(5), 2_000);

@@ -1,111 +1,58 @@
-//! What earlier releases stored, sent and offered still works: their data opens, their programs and their SDK work with today's cluster,
-//! and a cluster can change from one version to the other while it is in use.
-//!
-//! `tests/releases/N` holds what was kept of the release that introduced feature level N; `cargo xtask test releases` builds its program.
+//! Tests that run the `icefarm` program of an earlier release, which `cargo xtask test --all` builds from the repository's history.
 
-use cluster_tests::program::{Program, released, run_to_end};
+use super::{LONG, OPTIONS, RELEASES, assert_includes, kept};
+use cluster_tests::program::{Program, icefarm, released};
 use cluster_tests::storm::{Plan, Storm};
-use cluster_tests::{Cluster, Options, http, until};
+use cluster_tests::{Cluster, http, until};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
-use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
+use world::FeatureLevel;
 
-/// The first release.
-const FIRST: u32 = 1;
-const OPTIONS: Options = Options { nodes: 3, shards: 8 };
-/// The time limit for everything that just has to finish.
-const LONG: Duration = Duration::from_mins(1);
 /// More claims than can be made before all nodes have changed version.
 const PLAN: Plan = Plan { clients: 8, distinct: 400_000, contested: 0, patience: Duration::from_secs(30) };
-
-/// A file that was kept from a release.
-fn kept(level: u32, name: &str) -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("releases").join(level.to_string()).join(name)
-}
-
-/// Checks that `got` has every entry of `expected` with the same value; it may have more entries.
-fn assert_says(what: &str, got: &Value, expected: &Value) {
-    let Some(expected) = expected.as_object() else { return assert_eq!(got, expected, "{what}") };
-    for (key, value) in expected {
-        assert_eq!(got.get(key), Some(value), "{what}: {key} in {got}");
-    }
-}
+const NEWEST: u32 = FeatureLevel::NEWEST.0;
 
 #[test]
-fn the_data_that_a_killed_cluster_of_the_first_release_left_behind_opens_whole() {
-    let mut cluster = Cluster::prepare("release-data", OPTIONS);
-    let mut unpack = Command::new("tar");
-    run_to_end("tar", unpack.arg("-xJf").arg(kept(FIRST, "data.tar.xz")).arg("-C").arg(cluster.folder()));
-    cluster.up();
-    let facts: Value = serde_json::from_slice(&fs::read(kept(FIRST, "facts.json")).expect("kept")).expect("JSON");
-    let cli = cluster.cli();
-    let fields = facts["fields"].as_object().expect("fields");
-    for (at, expected) in fields {
-        assert_says(at, &cli.json(&format!("field {at}"), 0)["field"], expected);
-    }
-    for (name, expected) in facts["players"].as_object().expect("players") {
-        let answer = cli.run(&["player", name, "--json"]).expect(0).json();
-        assert_says(name, &answer["player"], expected);
-    }
-    // The session file of a client of that release is still understood.
-    let session = cluster.folder().join("session");
-    fs::copy(kept(FIRST, "session"), &session).expect("room");
-    let at = fields.keys().next().expect("a field");
-    cli.json(&format!("field {at} --session {}", session.display()), 0);
-    // The feature level was not raised, so the old release could start again.
-    let status = cli.json("admin upgrade status", 0);
-    assert_eq!((&status["level"], &status["target"]), (&1.into(), &2.into()), "{status}");
-    cluster.down();
-}
-
-#[test]
-fn the_first_release_s_programs_play_on_a_cluster_of_today_and_today_s_on_a_cluster_of_the_release() {
-    let release = released(FIRST);
-    let (old, new) = (release.join("icefarm"), cluster_tests::program::icefarm());
-    let world = kept(FIRST, "world.toml").display().to_string();
-    for (who, client, server) in [("the release", &old, &new), ("today", &new, &old)] {
-        let mut cluster = Cluster::prepare("release-clients", OPTIONS);
-        cluster.run_with(server);
-        cluster.up_with(&["--world", &world]);
-        let cli = cluster.cli().with(client);
-        let claimed = cli.json("claim 30980,8190 --as scrat --character mammoth", 0);
-        assert_eq!(claimed["outcome"], "claimed", "{who}");
-        let rejected = cli.json("claim 30980,8190 --as sid", 3);
-        assert_says(who, &rejected, &serde_json::json!({ "reason": "already_owned", "owner": "scrat" }));
-        assert_eq!(cli.json("plant 30980,8190 lichen --as scrat", 0)["outcome"], "planted", "{who}");
-        for words in ["view 30960,8180", "player scrat", "rules", "admin nodes", "admin shards", "admin status"] {
-            cli.json(words, 0);
+fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_cluster_of_the_release() {
+    for level in RELEASES {
+        let (old, new) = (released(level, "icefarm"), icefarm());
+        let world = kept(level, "world.toml").display().to_string();
+        for (client, server) in [(&old, &new), (&new, &old)] {
+            let who = client.display().to_string();
+            let mut cluster = Cluster::prepare("release-clients", OPTIONS);
+            cluster.run_with(server);
+            cluster.up_with(&["--world", &world]);
+            let cli = cluster.cli().with(client);
+            let claimed = cli.json("claim 30980,8190 --as scrat --character mammoth", 0);
+            assert_eq!(claimed["outcome"], "claimed", "{who}");
+            let rejected = cli.json("claim 30980,8190 --as sid", 3);
+            assert_includes(&who, &rejected, &serde_json::json!({ "reason": "already_owned", "owner": "scrat" }));
+            assert_eq!(cli.json("plant 30980,8190 lichen --as scrat", 0)["outcome"], "planted", "{who}");
+            for words in ["view 30960,8180", "player scrat", "rules", "admin nodes", "admin shards", "admin status"] {
+                cli.json(words, 0);
+            }
+            if level == 1 && server == &old {
+                let refused = cli.words("admin upgrade status").expect(2);
+                let _ = refused.says(&["runs a version that does not know this", "0.2.0 or later"]);
+            }
+            cluster.end();
         }
-        if client == &old {
-            let gateway = format!("http://{}", cluster.http(NodeId(1)));
-            assert_eq!(play(&release, &gateway), r#"["claimed","planted","manny"]"#, "the released SDK");
-        } else {
-            let refused = cli.words("admin upgrade status").expect(2);
-            let _ = refused.says(&["runs a version that does not know this", "0.2.0 or later"]);
-        }
-        cluster.down();
     }
 }
 
-/// Plays with the SDK of that release.
-fn play(release: &Path, gateway: &str) -> String {
-    let sdk = release.join("sdk");
-    fs::copy(kept(FIRST, "../play.js"), sdk.join("play.js")).expect("room");
-    let mut node = Command::new("node");
-    node.current_dir(&sdk).args(["play.js", gateway, "30981", "8190"]);
-    let mut program = Program::start("node play.js", &mut node);
-    let status = program.wait_ended(LONG);
-    assert!(status.success(), "{status}: {}", program.stderr());
-    program.stdout().trim().to_owned()
+#[test]
+fn a_cluster_of_each_release_is_upgraded_node_by_node_under_claims_with_one_rollback() {
+    for level in RELEASES {
+        upgrade_node_by_node(level);
+    }
 }
 
-#[test]
-fn a_cluster_changes_node_by_node_back_and_forward_under_claims_and_then_goes_on_for_good() {
-    let (old, new) = (released(FIRST).join("icefarm"), cluster_tests::program::icefarm());
+fn upgrade_node_by_node(level: u32) {
+    let (old, new) = (released(level, "icefarm"), icefarm());
     let mut cluster = Cluster::prepare("release-rolling", OPTIONS);
     cluster.run_with(&old);
     cluster.up();
@@ -124,33 +71,39 @@ fn a_cluster_changes_node_by_node_back_and_forward_under_claims_and_then_goes_on
         cluster.wait_ready(&nodes, LONG);
     }
     storm.wait_more(500, LONG);
-    let cli = cluster.cli();
-    let status = cli.json("admin upgrade status", 0);
-    assert_eq!((&status["level"], &status["target"]), (&1.into(), &2.into()), "{status}");
-    assert!(status["due_ms"].as_u64().is_some_and(|due| due > 86_000_000), "a day to find out: {status}");
-    let finalized = cli.run(&["admin", "upgrade", "finalize", "--json"]).expect(0).stdout;
-    let finalized: Value = serde_json::from_str(finalized.lines().last().expect("the result")).expect("JSON");
-    assert_eq!((&finalized["level"], &finalized["behind"]), (&2.into(), &0.into()), "{finalized}");
-    storm.wait_more(500, LONG);
+    let status = cluster.cli().json("admin upgrade status", 0);
+    assert_eq!((&status["level"], &status["target"]), (&level.into(), &NEWEST.into()), "{status}");
+    if level < NEWEST {
+        assert!(status["due_ms"].as_u64().is_some_and(|due| due > 86_000_000), "a day to roll back: {status}");
+        let finalized = cluster.cli().run(&["admin", "upgrade", "finalize", "--json"]).expect(0).stdout;
+        let finalized: Value = serde_json::from_str(finalized.lines().last().expect("the result")).expect("JSON");
+        assert_eq!((&finalized["level"], &finalized["behind"]), (&NEWEST.into(), &0.into()), "{finalized}");
+        storm.wait_more(500, LONG);
+    }
     storm.wind_down();
     let after = storm.end(PLAN);
     println!("{} claims; the slowest took {:?}", after.claims.len(), after.slowest());
     let operator = cluster.operator();
     operator.wait_caught_up(LONG);
     after.is_at(&operator, nodes.iter().copied());
+    if level < NEWEST {
+        rollback_is_refused(&mut cluster, &old);
+    }
+}
 
-    // There is no way back any more, and the old release says so.
+/// After the feature level has risen, the old program refuses the data and leaves it intact.
+fn rollback_is_refused(cluster: &mut Cluster, old: &Path) {
     cluster.stop(NodeId(3));
-    cluster.run_with(&old);
+    cluster.run_with(old);
     let mut refused = cluster.start_node(NodeId(3));
     assert_eq!(refused.wait_ended(LONG).code(), Some(6));
     assert!(refused.stderr().contains("run the version that wrote it"), "{}", refused.stderr());
-    cluster.run_with(&new);
+    cluster.run_with(&icefarm());
     cluster.restart(NodeId(3));
-    cluster.wait_ready(&nodes, LONG);
+    cluster.wait_ready(&cluster.nodes().collect::<Vec<_>>(), LONG);
     until("the level is remembered", LONG, || {
-        let status = cli.json("admin upgrade status", 0);
-        if status["level"] == 2 { Ok(()) } else { Err(status.to_string()) }
+        let status = cluster.cli().json("admin upgrade status", 0);
+        if status["level"] == NEWEST { Ok(()) } else { Err(status.to_string()) }
     });
 }
 
@@ -243,26 +196,32 @@ const DESCRIBED_ANEW: [&str; 19] = [
 ];
 
 #[test]
-fn every_verb_option_route_and_key_of_the_first_release_is_still_there() {
-    let (old, new) = (released(FIRST).join("icefarm"), cluster_tests::program::icefarm());
-    let (before, now) = (typed(&old), typed(&new));
-    assert!(before.len() > 100, "{before:?}");
-    let gone: Vec<&String> = before.difference(&now).collect();
-    assert!(gone.is_empty(), "scripts may say {gone:#?}");
-    let documents = [&old, &new].map(|program| {
-        let mut cluster = Cluster::prepare("release-routes", OPTIONS);
-        cluster.run_with(program);
-        cluster.up();
-        let (status, document) = http::get(&cluster.http(NodeId(1)), "/openapi.json").expect("it describes itself");
-        assert_eq!(status, 200);
-        cluster.down();
-        serde_json::from_str::<Value>(&document).expect("JSON")
-    });
-    let mut gone = Vec::new();
-    missing("", &documents[0], &documents[1], &mut gone);
-    gone.sort();
-    assert_eq!(gone, DESCRIBED_ANEW, "programs rely on what is gone");
-    assert_eq!(demanded(&documents[0], &documents[1]), Vec::<String>::new(), "requests do without them");
+fn every_verb_option_route_and_key_of_each_release_is_still_there() {
+    let new = icefarm();
+    let (now, document) = (typed(&new), api_document(&new));
+    for level in RELEASES {
+        let old = released(level, "icefarm");
+        let before = typed(&old);
+        assert!(before.len() > 100, "{before:?}");
+        let gone: Vec<&String> = before.difference(&now).collect();
+        assert!(gone.is_empty(), "scripts for release {level} may say {gone:#?}");
+        let (old_document, mut gone) = (api_document(&old), Vec::new());
+        missing("", &old_document, &document, &mut gone);
+        gone.sort();
+        let accepted: &[&str] = if level == 1 { &DESCRIBED_ANEW } else { &[] };
+        assert_eq!(gone, accepted, "programs for release {level} rely on what is gone");
+        assert_eq!(demanded(&old_document, &document), Vec::<String>::new(), "release {level} does without them");
+    }
+}
+
+/// The OpenAPI document that a cluster of this program serves.
+fn api_document(program: &Path) -> Value {
+    let mut cluster = Cluster::prepare("release-routes", OPTIONS);
+    cluster.run_with(program);
+    cluster.up();
+    let document = http::ask(&cluster.http(NodeId(1)), "GET /openapi.json", &[], None).expect("an answer").expect(200);
+    cluster.end();
+    document
 }
 
 #[test]

@@ -9,7 +9,7 @@ use paxos::{NodeId, Slot};
 use rustix::process::Signal;
 use std::time::{Duration, Instant};
 use wire::client::MAX_FIELDS;
-use wire::codec::{decode, encode};
+use wire::codec::encode;
 use wire::{Answer, AnswerBody, Level, Query, Reply, Request, RequestBody};
 use world::{CharacterId, FieldId};
 
@@ -103,7 +103,7 @@ fn a_client_that_reads_late_gets_everything() {
         });
         let mut next = 0;
         while next < all {
-            let answers: Vec<Answer> = decode("list of answers", &late.read().await).expect("answers");
+            let answers = Answer::decode_list(&late.read().await).expect("answers");
             for answer in answers {
                 let AnswerBody::Read { reply: Reply::Fields(rows), .. } = answer.body else { panic!("{answer:?}") };
                 assert_eq!((answer.id, rows.len()), (next, MAX_FIELDS));

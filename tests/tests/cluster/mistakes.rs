@@ -7,7 +7,7 @@ use paxos::NodeId;
 use rustix::process::Signal;
 use std::fs;
 use std::io::{ErrorKind, Read};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
@@ -197,7 +197,7 @@ fn a_node_whose_address_has_changed_in_its_own_file_alone_is_found_by_the_others
     // Nodes with higher numbers connect to n1, and so do clients: all of them use its old address.
     let moved = NodeId(1);
     cluster.stop(moved);
-    let free = std::net::UdpSocket::bind("127.0.0.1:0").expect("a free port").local_addr().expect("bound");
+    let free = cluster.spare_address();
     let path = cluster.home(moved).join("node.toml");
     let text = fs::read_to_string(&path).expect("it was founded");
     let old = text.lines().find(|line| line.starts_with("quic = ")).expect("n1 is the first row");
@@ -252,7 +252,7 @@ fn nodes_whose_files_differ_found_nothing_and_say_what_differs() {
     let mut cluster = Cluster::prepare("mistake-founding", Options { nodes: 3, shards: 8 });
     cluster.found();
     let one = NodeId(1);
-    let http = TcpListener::bind("127.0.0.1:0").and_then(|free| free.local_addr()).expect("a free port").to_string();
+    let http = cluster.spare_address().to_string();
     // The settings of n1 are in the first row.
     cluster.configure(one, &["shards = 16", &format!("http = \"{http}\"")]);
     for node in cluster.nodes() {

@@ -107,7 +107,7 @@ fn data_directories_that_were_mixed_up_are_refused() {
 #[test]
 fn a_hundred_thousand_fields_are_served_soon_after_kill_nine() {
     const FIELDS: usize = 100_000;
-    let mut cluster = Cluster::start("many", Options::default());
+    let mut cluster = Cluster::prepare_exclusive("many", Options::default()).started();
     let operator = cluster.operator();
     let fields = land(operator.client().terrain(), FIELDS, 32);
     let begin = Instant::now();

@@ -18,7 +18,8 @@ const LONG: Duration = Duration::from_secs(30);
 
 #[test]
 fn sigterm_stops_everything_and_up_again_goes_on_with_everything() {
-    let mut cluster = Cluster::start("again", Options::default());
+    let mut cluster = Cluster::prepare("again", Options::default());
+    cluster.up();
     let cli = cluster.cli();
     let quic = |cluster: &Cluster| cluster.profile().nodes.iter().map(|node| node.quic.clone()).collect::<Vec<_>>();
     let before = quic(&cluster);
@@ -267,7 +268,8 @@ fn metrics_count_what_was_done_and_name_each_shard_only_when_asked() {
 
 #[test]
 fn up_prints_a_table_the_way_on_and_ready_on_a_line_of_its_own() {
-    let mut cluster = Cluster::start("table", SMALL);
+    let mut cluster = Cluster::prepare("table", SMALL);
+    cluster.up();
     let said = cluster.up_process().stdout();
     for node in cluster.nodes() {
         let row = said.lines().find(|line| line.starts_with(&node.to_string())).unwrap_or_else(|| panic!("{said}"));
@@ -290,7 +292,8 @@ fn up_prints_a_table_the_way_on_and_ready_on_a_line_of_its_own() {
 #[test]
 fn one_node_alone_and_five_with_three_voters_each_serve_claims() {
     for options in [Options { nodes: 1, shards: 4 }, Options { nodes: 5, shards: 16 }] {
-        let mut cluster = Cluster::start("sizes", options);
+        let mut cluster = Cluster::prepare("sizes", options);
+        cluster.up();
         let cli: Cli = cluster.cli();
         for x in (30_000..31_000).step_by(100) {
             let answer = cli.words(&format!("claim {x},8190 --as scrat --json"));

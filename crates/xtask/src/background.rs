@@ -1,0 +1,85 @@
+//! Runs steps of `cargo xtask test` at idle priority, so that they get only the processor time that the foreground leaves.
+
+use crate::Failure;
+use std::{
+    io::{self, Read},
+    path::Path,
+    process::{Command, ExitStatus},
+    thread,
+    time::{Duration, Instant},
+};
+
+/// Runs `foreground`, and beside it `xtask test NAME` for each of `names` in turn. All steps run even if some fail. Their output is printed
+/// at the end, where it does not interleave with the foreground's. Returns how long each step took.
+pub fn run(
+    xtask: &Path,
+    names: &[&'static str],
+    foreground: impl FnOnce() -> Result<(), Failure>,
+) -> Result<Vec<(&'static str, Duration)>, Failure> {
+    if !names.is_empty() {
+        println!("\n(in the background, printed at the end: {})", names.join(", "));
+    }
+    thread::scope(|scope| {
+        let timed = |name: &&'static str| {
+            let begun = Instant::now();
+            (*name, step(xtask, name), begun.elapsed())
+        };
+        let steps = scope.spawn(move || names.iter().map(timed).collect::<Vec<_>>());
+        let (mut result, mut times) = (foreground(), Vec::new());
+        for (name, ended, time) in steps.join().expect("it does not panic") {
+            times.push((name, time));
+            let cause = match ended {
+                Ok((status, output)) => {
+                    print!("{output}");
+                    if status.success() {
+                        continue;
+                    }
+                    Failure::Ended { command: format!("cargo xtask test {name}"), status }
+                }
+                Err(source) => Failure::Start { program: "chrt".to_owned(), source },
+            };
+            // Every failure has been printed; the last line names the first.
+            result = result.and(Err(Failure::Step { name, cause: Box::new(cause) }));
+        }
+        result.map(|()| times)
+    })
+}
+
+/// Runs one step under `SCHED_IDLE`, and returns its stdout and stderr together.
+fn step(xtask: &Path, name: &str) -> io::Result<(ExitStatus, String)> {
+    let (mut output, writer) = io::pipe()?;
+    let mut command = Command::new("chrt");
+    command.args(["--idle", "0"]).arg(xtask).args(["test", name]);
+    let mut child = command.stdout(writer.try_clone()?).stderr(writer).spawn()?;
+    // The command holds the pipe open until it is dropped.
+    drop(command);
+    let mut text = Vec::new();
+    output.read_to_end(&mut text)?;
+    Ok((child.wait()?, String::from_utf8_lossy(&text).into_owned()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::workspace::succeed;
+    use std::fs;
+
+    #[test]
+    fn all_steps_run_whatever_fails_and_the_first_failure_is_returned() {
+        let folder = std::env::temp_dir().join(format!("icefarm-background-{}", std::process::id()));
+        fs::create_dir_all(&folder).unwrap();
+        // A stand-in for xtask that records its steps and fails at `clippy`.
+        let (source, xtask, steps) = (folder.join("source"), folder.join("xtask"), folder.join("steps"));
+        fs::write(&source, format!("#!/bin/sh\necho \"$2\" >> {}\n[ \"$2\" != clippy ]\n", steps.display())).unwrap();
+        // Another process writes the executable: a concurrent test's child could inherit our descriptor and cause ETXTBSY.
+        succeed(Command::new("install").arg(&source).arg(&xtask)).unwrap();
+
+        assert_eq!(run(&xtask, &["sim"], || Ok(())).unwrap()[0].0, "sim");
+        let failure = run(&xtask, &["clippy", "doc"], || Ok(())).unwrap_err();
+        assert!(failure.to_string().ends_with("cargo xtask test clippy"), "{failure}");
+        let failure = run(&xtask, &["clippy", "doc"], || Err(Failure::Untidy(1))).unwrap_err();
+        assert!(matches!(failure, Failure::Untidy(1)), "{failure}");
+        assert_eq!(fs::read_to_string(steps).unwrap(), "sim\nclippy\ndoc\nclippy\ndoc\n");
+        fs::remove_dir_all(&folder).unwrap();
+    }
+}

@@ -1,0 +1,82 @@
+//! Builds test executables with cargo, and runs them without it: `cargo test` would wait while another step holds the build lock.
+
+use crate::{
+    Failure,
+    workspace::{capture, succeed},
+};
+use serde_json::Value;
+use std::{
+    path::{Path, PathBuf},
+    process::Command,
+};
+
+/// The tests of one cargo target.
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub struct TestExecutable {
+    /// The folder of its package, in which it runs.
+    folder: PathBuf,
+    /// The name of the target.
+    pub target: String,
+    path: PathBuf,
+}
+
+/// Runs a cargo command that compiles, and returns the test executables among its artifacts.
+pub fn build(cargo: &mut Command) -> Result<Vec<TestExecutable>, Failure> {
+    let messages = capture(cargo.arg("--message-format=json-render-diagnostics"))?;
+    let mut executables: Vec<_> = messages.lines().filter_map(parse).collect();
+    executables.sort();
+    Ok(executables)
+}
+
+fn parse(message: &str) -> Option<TestExecutable> {
+    let message: Value = serde_json::from_str(message).ok()?;
+    if message["reason"] != "compiler-artifact" || message["profile"]["test"] != true {
+        return None;
+    }
+    Some(TestExecutable {
+        folder: Path::new(message["manifest_path"].as_str()?).parent()?.to_owned(),
+        target: message["target"]["name"].as_str()?.to_owned(),
+        path: message["executable"].as_str()?.into(),
+    })
+}
+
+/// Runs all executables even if some fail, so that one run reports every failure. `RUST_TEST_THREADS` overrides `threads`.
+pub fn run<'a>(
+    executables: impl Iterator<Item = &'a TestExecutable>,
+    threads: usize,
+    arguments: &[&str],
+) -> Result<(), Failure> {
+    let threads = std::env::var_os("RUST_TEST_THREADS").unwrap_or_else(|| threads.to_string().into());
+    let run = |TestExecutable { folder, target, path }: &TestExecutable| {
+        println!("-- {target} in {}", folder.file_name().unwrap_or_default().display());
+        succeed(Command::new(path).current_dir(folder).env("RUST_TEST_THREADS", &threads).args(arguments))
+    };
+    let result = executables.map(run).reduce(Result::and);
+    result.unwrap_or_else(|| Err(Failure::Cargo("the build reported no test executable".to_owned())))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::json;
+
+    #[test]
+    fn only_test_executables_are_taken_from_cargo_s_messages() {
+        let artifact = |test: bool| {
+            let (target, profile) = (json!({ "name": "sdk" }), json!({ "test": test }));
+            json!({ "reason": "compiler-artifact", "manifest_path": "/a/Cargo.toml", "target": target, "profile": profile, "executable": "/b" })
+        };
+        let expected = TestExecutable { folder: "/a".into(), target: "sdk".into(), path: "/b".into() };
+        assert_eq!(parse(&artifact(true).to_string()), Some(expected));
+        assert_eq!(parse(&artifact(false).to_string()), None);
+        assert_eq!(parse(r#"{"reason": "build-finished", "success": true}"#), None);
+    }
+
+    #[test]
+    fn a_run_fails_if_any_executable_fails_or_if_there_is_none() {
+        let executable = |path: &str| TestExecutable { folder: "/".into(), target: path.into(), path: path.into() };
+        assert!(run([executable("true"), executable("true")].iter(), 1, &[]).is_ok());
+        assert!(run([executable("false"), executable("true")].iter(), 1, &[]).is_err());
+        assert!(run([].iter(), 1, &[]).is_err());
+    }
+}

@@ -1,0 +1,22 @@
+//! The toolchain's checks of the Rust sources. Warnings are errors.
+
+use crate::{
+    Failure,
+    workspace::{Workspace, succeed},
+};
+
+/// Checks the formatting.
+pub fn format(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo(&["fmt", "--all", "--check"]))
+}
+
+/// Lints every target, tests and examples included.
+pub fn clippy(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo_for_all("clippy", &["--all-targets", "--", "--deny", "warnings"]))
+}
+
+/// Builds the documentation, and runs the examples in it.
+pub fn doc(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(workspace.cargo_for_all("doc", &["--no-deps"]).env("RUSTDOCFLAGS", "--deny warnings"))?;
+    succeed(&mut workspace.cargo_for_all("test", &["--doc", "--profile=dev"]))
+}

@@ -1,0 +1,75 @@
+//! Checks the build settings that tests rely on: assertions are on, and testing one crate does not rebuild its dependencies.
+
+use super::{Finding, tree::Tree};
+use crate::{
+    Failure,
+    workspace::{FEATURE_ANCHORS, Workspace, capture},
+};
+use std::collections::BTreeSet;
+
+const MANIFEST: &str = "Cargo.toml";
+/// The profiles in which the simulator runs. (`test` inherits `dev`.)
+const SIMULATED: [&str; 2] = ["dev", "mutants"];
+const CHECKS: [&str; 2] = ["debug-assertions", "overflow-checks"];
+
+/// The simulator's profiles enable debug assertions and overflow checks, and no override disables them for a crate.
+pub fn assertions(tree: &Tree) -> Vec<Finding> {
+    let (mut findings, mut enabled, mut section) = (Vec::new(), BTreeSet::new(), "");
+    for (at, line) in tree.text(MANIFEST).unwrap_or_default().lines().enumerate() {
+        if line.starts_with('[') {
+            section = line.trim_matches(['[', ']']);
+        }
+        let setting = line.replace(' ', "");
+        for check in CHECKS {
+            if setting.starts_with(&format!("{check}=true")) {
+                enabled.insert((section.to_owned(), check));
+            } else if !line.starts_with('#') && setting.contains(&format!("{check}=false")) {
+                findings.push(Finding::error(MANIFEST, at + 1, format!("the simulator needs {check} in all crates")));
+            }
+        }
+    }
+    for profile in SIMULATED {
+        for check in CHECKS.into_iter().filter(|check| !enabled.contains(&(format!("profile.{profile}"), *check))) {
+            findings.push(Finding::error(MANIFEST, 0, format!("the profile {profile} needs `{check} = true`")));
+        }
+    }
+    findings
+}
+
+/// The anchors enable every feature that the whole workspace enables in their dependencies.
+pub fn features(workspace: &Workspace) -> Result<Vec<Finding>, Failure> {
+    let resolve = |packages: &[String]| {
+        let mut tree = workspace.cargo(&["tree", "--prefix=none", "--format={p} [{f}]"]);
+        let text = capture(tree.args(packages))?;
+        Ok(text.lines().map(|line| line.trim_end_matches(" (*)").to_owned()).collect::<BTreeSet<_>>())
+    };
+    let anchored = resolve(&FEATURE_ANCHORS.map(|name| format!("--package={name}")))?;
+    let whole = resolve(&["--workspace".to_owned()])?;
+    let anchors = FEATURE_ANCHORS.join(" and ");
+    let problem =
+        |line| format!("{anchors} resolve {line}, but the workspace enables more features: enable them there");
+    Ok(anchored.difference(&whole).map(|line| Finding::error(MANIFEST, 0, problem(line))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tidy::tree::File;
+
+    const ON: &str = "debug-assertions = true\noverflow-checks = true\n";
+
+    fn problems(manifest: &str) -> Vec<String> {
+        let files = vec![File { path: MANIFEST.to_owned(), text: manifest.to_owned() }];
+        assertions(&Tree { files, ..Tree::default() }).iter().map(ToString::to_string).collect()
+    }
+
+    #[test]
+    fn a_profile_without_a_check_and_an_override_that_disables_one_are_found() {
+        let good = format!("[profile.dev]\n{ON}[profile.mutants]\n{ON}");
+        assert_eq!(problems(&good), [""; 0]);
+        let one_crate = good.replace("[profile.dev]", "[profile.dev.package.host]");
+        assert_eq!(problems(&one_crate).len(), 2);
+        let disabled = format!("{good}[profile.dev.package]\nworld = {{ overflow-checks = false }}\n");
+        assert_eq!(problems(&disabled), ["Cargo.toml:8: the simulator needs overflow-checks in all crates"]);
+    }
+}

@@ -1,0 +1,35 @@
+//! Tests with clusters of real processes. They are one executable, so that clusters of different modules run concurrently.
+//!
+//! | module | what it tests |
+//! |---|---|
+//! | `contract`, `market` | the command line as scripts use it: exit statuses, JSON, messages |
+//! | `gateway` | HTTP and WebSocket |
+//! | `processes` | starting and stopping `icefarm up` and its nodes |
+//! | `clients`, `frames` | clients that misbehave, and invalid input from the network |
+//! | `storms`, `trades` | claims and trades while nodes are killed or paused |
+//! | `partitions`, `regions` | links that are cut, and emulated distances |
+//! | `disks`, `full_disks`, `copies`, `repair` | damaged, full and restored data directories |
+//! | `members`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
+//! | `mistakes` | operators' mistakes |
+//! | `load` | the load generator |
+//! | `releases` | compatibility with earlier releases |
+
+mod clients;
+mod contract;
+mod copies;
+mod disks;
+mod frames;
+mod full_disks;
+mod gateway;
+mod growth;
+mod load;
+mod market;
+mod members;
+mod mistakes;
+mod partitions;
+mod processes;
+mod regions;
+mod releases;
+mod repair;
+mod storms;
+mod trades;

@@ -1,0 +1,77 @@
+//! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
+
+use super::{OPTIONS, assert_includes, kept, kept_json};
+use cluster_tests::program::run_to_end;
+use cluster_tests::{Cli, Cluster, http};
+use paxos::NodeId;
+use serde_json::{Map, Value, json};
+use std::fs;
+use std::process::Command;
+use world::FeatureLevel;
+
+#[test]
+fn the_data_of_release_1_opens_whole() {
+    let (cluster, _) = open(1);
+    cluster.end();
+}
+
+#[test]
+fn the_data_of_release_2_opens_whole_with_trades_rules_splits_and_accounts() {
+    let (cluster, facts) = open(2);
+    let cli = cluster.cli();
+    assert_trades(&cli, &facts["trades"]);
+    assert_includes("the rule book", &cli.json("rules", 0)["rules"], &facts["rules"]);
+    let shards = cli.json("admin shards", 0);
+    let shards = shards["shards"].as_array().expect("shards").iter();
+    let buckets: Map<_, _> = shards.map(|shard| (shard["shard"].to_string(), shard["buckets"].clone())).collect();
+    assert_eq!(Value::Object(buckets), facts["buckets"]);
+    assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+    cluster.end();
+}
+
+/// Starts a cluster on a release's data, and checks the facts that every release has. Returns all of its facts.
+fn open(level: u32) -> (Cluster, Value) {
+    let mut cluster = Cluster::prepare("release-data", OPTIONS);
+    let mut unpack = Command::new("tar");
+    run_to_end("tar", unpack.arg("-xJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
+    cluster.up();
+    let (cli, facts) = (cluster.cli(), kept_json(level, "facts.json"));
+    let fields = facts["fields"].as_object().expect("fields");
+    for (at, expected) in fields {
+        assert_includes(at, &cli.json(&format!("field {at}"), 0)["field"], expected);
+    }
+    for (name, expected) in facts["players"].as_object().expect("players") {
+        let answer = cli.run(&["player", name, "--json"]).expect(0).json();
+        assert_includes(name, &answer["player"], expected);
+    }
+    // The session file of a client of that release is still understood.
+    let session = cluster.folder().join("session");
+    fs::copy(kept(level, "session"), &session).expect("room");
+    let at = fields.keys().next().expect("a field");
+    cli.json(&format!("field {at} --session {}", session.display()), 0);
+    // The feature level was not raised, so the old release could start again.
+    let status = cli.json("admin upgrade status", 0);
+    assert_eq!((&status["level"], &status["target"]), (&level.into(), &FeatureLevel::NEWEST.0.into()), "{status}");
+    (cluster, facts)
+}
+
+fn assert_trades(cli: &Cli, by_player: &Value) {
+    for (name, trades) in by_player.as_object().expect("players") {
+        let listed = cli.run(&["trade", "list", "--as", name, "--json"]).expect(0).json();
+        for expected in trades.as_array().expect("trades") {
+            let mut found = listed["trades"].as_array().expect("trades").iter();
+            let found = found.find(|trade| trade["trade"] == expected["trade"]);
+            assert_includes(name, found.unwrap_or_else(|| panic!("no {expected} in {listed}")), expected);
+        }
+    }
+}
+
+/// The token and the recovery code that the release issued still open their account.
+fn assert_account(gateway: &str, account: &Value) {
+    let bearer = format!("Bearer {}", account["token"].as_str().expect("a token"));
+    let claim = http::ask(gateway, "POST /v1/fields/30980/8190/claim", &[("Authorization", &bearer)], Some("{}"));
+    assert_eq!(claim.expect("an answer").expect(200)["field"]["owner"], account["name"]);
+    let recovery = json!({ "name": account["name"], "recovery_code": account["recovery_code"] }).to_string();
+    let entered = http::ask(gateway, "POST /v1/players", &[], Some(&recovery));
+    assert_eq!(entered.expect("an answer").expect(201)["new"], false);
+}

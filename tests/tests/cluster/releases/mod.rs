@@ -1,0 +1,50 @@
+//! What earlier releases stored, sent and offered still works. `tests/releases/README.md` lists what is kept of each release.
+//!
+//! | module | what it tests |
+//! |---|---|
+//! | `data` | a release's data directory opens whole |
+//! | `programs` | programs written for a release's SDKs run unchanged |
+//! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
+//! | `extended` | a release's own `icefarm` beside today's: clients, rolling upgrades, API documents |
+
+mod data;
+mod extended;
+mod programs;
+mod surface;
+
+use cluster_tests::Options;
+use serde_json::Value;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// The releases, by the feature level that each introduced.
+const RELEASES: [u32; 2] = [1, 2];
+const OPTIONS: Options = Options { nodes: 3, shards: 8 };
+/// The time limit for everything that just has to finish.
+const LONG: Duration = Duration::from_mins(1);
+
+/// A file that was kept from a release.
+fn kept(level: u32, name: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("releases").join(level.to_string()).join(name)
+}
+
+fn kept_json(level: u32, name: &str) -> Value {
+    serde_json::from_slice(&fs::read(kept(level, name)).expect("a kept file")).expect("JSON")
+}
+
+/// Checks that `got` has every entry of `expected` with the same value; it may have more entries.
+fn assert_includes(what: &str, got: &Value, expected: &Value) {
+    let Some(expected) = expected.as_object() else { return assert_eq!(got, expected, "{what}") };
+    for (key, value) in expected {
+        assert_eq!(got.get(key), Some(value), "{what}: {key} in {got}");
+    }
+}
+
+#[test]
+fn every_kept_release_is_tested() {
+    let folders = fs::read_dir(kept(1, "..")).expect("a folder").map(|entry| entry.expect("listed").file_name());
+    let mut levels: Vec<u32> = folders.filter_map(|name| name.to_str()?.parse().ok()).collect();
+    levels.sort_unstable();
+    assert_eq!(levels, RELEASES);
+}
