@@ -15,7 +15,7 @@ const CHECKS: &str = "not_a_server_error,status_code_conformance,content_type_co
 
 fn main() -> ExitCode {
     let Some(schemathesis) = std::env::args_os().nth(1) else {
-        eprintln!("say where schemathesis is; or run `cargo xtask test api`, which knows");
+        eprintln!("usage: document SCHEMATHESIS; `cargo xtask test api` runs this");
         return ExitCode::from(2);
     };
     let mut cluster = Cluster::prepare("document", Options { nodes: 3, shards: 8 });

@@ -16,7 +16,7 @@ fn main() -> ExitCode {
     let mut tools: Vec<PathBuf> = std::env::args_os().skip(1).map(PathBuf::from).collect();
     let extended = tools.pop_if(|last| last.as_os_str() == "--extended").is_some();
     let [python, typescript] = tools.as_slice() else {
-        eprintln!("say where the tools are; or run `cargo xtask test api`, which knows");
+        eprintln!("usage: programs PYTHON_TOOLS TYPESCRIPT_TOOLS [--extended]; `cargo xtask test api` runs this");
         return ExitCode::from(2);
     };
     let mut cluster = Cluster::start("programs", Options { nodes: 3, shards: 8 });

@@ -1,6 +1,6 @@
 //! A whole cluster of real processes on this machine.
 //!
-//! Invariants: concurrent clusters share no port; no node outlives its [`Cluster`]; the files of a failed test are kept.
+//! Invariants: no node outlives its [`Cluster`]; the files of a failed test are kept.
 
 use crate::admission::Admission;
 use crate::cli::{self, Cli};
@@ -101,7 +101,7 @@ impl Cluster {
         self
     }
 
-    /// Uses this version's program for everything that is started from now on.
+    /// Uses `program` for everything that is started from now on.
     pub fn run_with(&mut self, program: &Path) {
         program.clone_into(&mut self.program);
     }
@@ -169,7 +169,8 @@ impl Cluster {
         fs::write(&path, text).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
     }
 
-    /// Runs `icefarm up` until it prints `ready`; returns how long that took.
+    /// Runs `icefarm up` until it prints `ready`; returns how long that took. If the cluster has no files yet, `icefarm up` founds it
+    /// on random QUIC ports, which are not leased: prefer [`Cluster::start`].
     ///
     /// # Panics
     /// If it does not print that in time.

@@ -45,6 +45,11 @@ impl Campaign {
         self.from.checked_add(index).filter(|_| index < self.seeds)
     }
 
+    /// The flags that a command needs to play the same plans.
+    fn flags(&self) -> &'static str {
+        if self.reshaped { " --reshape" } else { "" }
+    }
+
     fn is_out_of_time(&self, elapsed: Duration) -> bool {
         self.time_limit.is_some_and(|limit| elapsed >= limit)
     }
@@ -135,7 +140,8 @@ pub fn perform(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
     writeln!(out, "{played} seeds in {seconds:.1} s ({rate:.1} a second), {failed} failed")?;
     if campaign.time_limit.is_some() {
         let (from, next) = (campaign.from, campaign.from.saturating_add(played));
-        writeln!(out, "repeat with --from {from} --seeds {played}, or continue with --from {next}")?;
+        let flags = campaign.flags();
+        writeln!(out, "repeat with --from {from} --seeds {played}{flags}, or continue with --from {next}")?;
     }
     let missing = coverage::missing(&summary.stats, played);
     if !missing.is_empty() {
@@ -161,8 +167,7 @@ fn describe(campaign: &Campaign, seed: u64, failure: &str, out: &mut impl Write)
     for line in lines.iter().filter(|line| line.contains("**")) {
         writeln!(out, "    {line}")?;
     }
-    let reshaped = if campaign.reshaped { " --reshape" } else { "" };
-    writeln!(out, "  see it again: cargo xtask sim --from {seed} --seeds 1 --trace{reshaped}")?;
+    writeln!(out, "  see it again: cargo xtask sim --from {seed} --seeds 1 --trace{}", campaign.flags())?;
     writeln!(out)
 }
 

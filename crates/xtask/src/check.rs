@@ -16,7 +16,7 @@ const SEEDS: &str = "100";
 /// Files and folders outside the crates that any crate may depend on. (Crates embed the files in `maps`.)
 const SHARED: [&str; 5] = ["Cargo.toml", "Cargo.lock", ".cargo/config.toml", "clippy.toml", "maps/"];
 /// The crates that define the types of the generated files.
-const GENERATING: [&str; 2] = ["gateway", "json"];
+const GENERATING: [&str; 3] = ["world", "json", "gateway"];
 
 /// `check [--since REV]`
 pub fn run(arguments: &[String]) -> Result<(), Failure> {
@@ -148,7 +148,7 @@ mod tests {
 
     #[test]
     fn docs_concern_no_crate_and_the_page_concerns_only_itself() {
-        assert_eq!(scope(&["README.md", "docs/tour.md"]), (String::new(), String::new(), false, false));
+        assert_eq!(scope(&["README.md", "docs/runbook.md"]), (String::new(), String::new(), false, false));
         assert_eq!(scope(&["game-client/src/main.ts"]), (String::new(), String::new(), false, true));
     }
 

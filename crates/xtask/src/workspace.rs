@@ -94,6 +94,8 @@ fn cargo() -> Command {
             cargo.env_remove(name);
         }
     }
+    // The profiles decide: incremental compilation affects inlining, and so the instruction counts that CI compares.
+    cargo.env_remove("CARGO_INCREMENTAL");
     cargo
 }
 

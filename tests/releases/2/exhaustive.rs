@@ -7,13 +7,16 @@
 //! type that the SDK does not export.
 #![allow(deprecated, reason = "a program of this release uses the names of this release")]
 
+use icefarm_client::world::command::NotAVerb;
 use icefarm_client::world::grid::GridError;
 use icefarm_client::world::name::NameError;
 use icefarm_client::world::rejection::EntryKind;
 use icefarm_client::world::rules::{
     Building, Character, Crop, Difference, Effects, NoSuchEntry, NotASuccessor, TerrainSet, WorldFileError,
 };
+use icefarm_client::world::text::NotText;
 use icefarm_client::world::trade::{NotATrade, Odd};
+use icefarm_client::world::zoom::NoSuchZoom;
 use icefarm_client::world::{
     Banner, Bargain, Block, Bucket, Census, ChunkId, CropView, FeatureLevel, Landscape, Offer, Outcome, Shift, Verb,
     World, WorldSeed, Zoom, errand, land,
@@ -145,7 +148,12 @@ enums! {
 }
 
 // Failures.
+structs! {
+    NotAVerb(word: String);
+    NoSuchZoom(level: u8);
+}
 enums! {
+    NotText { Encoding { line: usize }, Utf16 }
     Error {
         Rejected(rejection: Rejection, receipt: Receipt),
         Unavailable { applied: Applied, reason: Reason, missing: Vec<NodeId>, retry_after_ms: u64 },

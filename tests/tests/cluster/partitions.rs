@@ -28,7 +28,7 @@ fn start(name: &str, nodes: u32) -> Option<Cluster> {
 
 /// The same with three nodes whose leaders change only if they have to.
 fn start_calm(name: &str) -> Option<Cluster> {
-    let cluster = start_on_network(Cluster::prepare(name, Options { nodes: 3, shards: 8 }), &[CALM])?;
+    let cluster = start_on_network(Cluster::prepare_exclusive(name, Options { nodes: 3, shards: 8 }), &[CALM])?;
     cluster.keep_leaders();
     Some(cluster)
 }
@@ -91,9 +91,9 @@ fn asked(
 fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
     let Some(mut cluster) = start(name, 3) else { return };
     let operator = cluster.operator();
-    let (lonely, led) = operator.busiest();
     let storm = Storm::begin(cluster.profile(), PLAN);
     storm.wait_more(CLAIMS.0, LONG);
+    let (lonely, led) = operator.busiest();
     for other in others(&cluster, lonely) {
         cut(cluster.network(), lonely, other);
     }

@@ -79,10 +79,10 @@ fn ten_thousand_claims_all_three_nodes_killed_at_once_and_restarted() {
 fn a_paused_leader_that_wakes_up_serves_nothing_stale() {
     let mut cluster = Cluster::start("storm-pause", Options::default());
     let operator = cluster.operator();
-    let (sleeper, led) = operator.busiest();
     let plan = Plan { clients: 16, distinct: 5_000, contested: 500, ..PLAN };
     let storm = Storm::begin(cluster.profile(), plan);
     storm.wait_percent(30, LONG);
+    let (sleeper, led) = operator.busiest();
     cluster.pause(sleeper);
     let paused = Instant::now();
     let after = storm.end(plan);
@@ -122,7 +122,7 @@ fn a_paused_leader_that_wakes_up_serves_nothing_stale() {
 /// up.
 #[test]
 fn a_paused_follower_hurts_nobody() {
-    let mut cluster = Cluster::prepare("storm-follower", Options::default());
+    let mut cluster = Cluster::prepare_exclusive("storm-follower", Options::default());
     cluster.found();
     for node in cluster.nodes() {
         // A leader whose disk takes longer than this for a sync gives way, and here none may.

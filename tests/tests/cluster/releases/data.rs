@@ -1,8 +1,8 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
-use super::{OPTIONS, assert_includes, kept, kept_json};
+use super::{LONG, OPTIONS, assert_includes, kept, kept_json};
 use cluster_tests::program::run_to_end;
-use cluster_tests::{Cli, Cluster, http};
+use cluster_tests::{Cli, Cluster, http, until};
 use paxos::NodeId;
 use serde_json::{Map, Value, json};
 use std::fs;
@@ -10,8 +10,16 @@ use std::process::Command;
 use world::FeatureLevel;
 
 #[test]
-fn the_data_of_release_1_opens_whole() {
-    let (cluster, _) = open(1);
+fn the_data_of_release_1_opens_whole_and_stays_whole_when_the_upgrade_is_finalized() {
+    let (mut cluster, facts) = open(1);
+    let _ = cluster.cli().words("admin upgrade finalize").expect(0);
+    cluster.down();
+    cluster.up();
+    until("the level is remembered", LONG, || match cluster.cli().json("admin upgrade status", 0) {
+        status if status["level"] == FeatureLevel::NEWEST.0 => Ok(()),
+        status => Err(status.to_string()),
+    });
+    assert_fields_and_players(&cluster.cli(), &facts);
     cluster.end();
 }
 
@@ -31,28 +39,32 @@ fn the_data_of_release_2_opens_whole_with_trades_rules_splits_and_accounts() {
 
 /// Starts a cluster on a release's data, and checks the facts that every release has. Returns all of its facts.
 fn open(level: u32) -> (Cluster, Value) {
-    let mut cluster = Cluster::prepare("release-data", OPTIONS);
+    // The archive fixes the QUIC ports, and the clients of another cluster might bind them.
+    let mut cluster = Cluster::prepare_exclusive("release-data", OPTIONS);
     let mut unpack = Command::new("tar");
     run_to_end("tar", unpack.arg("-xJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
     cluster.up();
     let (cli, facts) = (cluster.cli(), kept_json(level, "facts.json"));
-    let fields = facts["fields"].as_object().expect("fields");
-    for (at, expected) in fields {
+    assert_fields_and_players(&cli, &facts);
+    // The session file of a client of that release is still understood.
+    let session = cluster.folder().join("session");
+    fs::copy(kept(level, "session"), &session).expect("room");
+    let at = facts["fields"].as_object().and_then(|fields| fields.keys().next()).expect("a field");
+    cli.json(&format!("field {at} --session {}", session.display()), 0);
+    // The feature level was not raised, so the old release could start again.
+    let status = cli.json("admin upgrade status", 0);
+    assert_eq!((&status["level"], &status["target"]), (&level.into(), &FeatureLevel::NEWEST.0.into()), "{status}");
+    (cluster, facts)
+}
+
+fn assert_fields_and_players(cli: &Cli, facts: &Value) {
+    for (at, expected) in facts["fields"].as_object().expect("fields") {
         assert_includes(at, &cli.json(&format!("field {at}"), 0)["field"], expected);
     }
     for (name, expected) in facts["players"].as_object().expect("players") {
         let answer = cli.run(&["player", name, "--json"]).expect(0).json();
         assert_includes(name, &answer["player"], expected);
     }
-    // The session file of a client of that release is still understood.
-    let session = cluster.folder().join("session");
-    fs::copy(kept(level, "session"), &session).expect("room");
-    let at = fields.keys().next().expect("a field");
-    cli.json(&format!("field {at} --session {}", session.display()), 0);
-    // The feature level was not raised, so the old release could start again.
-    let status = cli.json("admin upgrade status", 0);
-    assert_eq!((&status["level"], &status["target"]), (&level.into(), &FeatureLevel::NEWEST.0.into()), "{status}");
-    (cluster, facts)
 }
 
 fn assert_trades(cli: &Cli, by_player: &Value) {
