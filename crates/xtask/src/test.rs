@@ -46,6 +46,7 @@ struct Step {
 
 const BUILD: &str = "build";
 
+/// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
 static STEPS: [Step; 15] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
@@ -59,11 +60,11 @@ static STEPS: [Step; 15] = [
     Step { name: "generated", about: "generated files are current", phase: Foreground, targets: &[generate::TARGET],
         work: |run| generate::verify(&run.workspace) },
     Step { name: "unit", about: "each crate's own tests", phase: Foreground, targets: &["--test=*"], work: unit },
-    Step { name: "test", about: "clusters of real processes", phase: Foreground,
-        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground,
         targets: &["--bin=icefarm", "--example=document", "--example=programs"],
         work: |run| api::check(&run.workspace, run.options.all) },
+    Step { name: "test", about: "clusters of real processes", phase: Foreground,
+        targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm"],
         work: |run| page::browse(&run.workspace) },
     Step { name: "clippy", about: "lints; warnings are errors", phase: Background, targets: &[],
