@@ -60,7 +60,7 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
 }
 
 /// Runs the part of the step `name` of `cargo xtask test` that the change concerns.
-fn step(name: &'static str, work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
+fn step(name: &str, work: impl FnOnce() -> Result<(), Failure>) -> Result<(), Failure> {
     println!("\n== {name}");
     work()
 }

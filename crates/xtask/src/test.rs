@@ -107,7 +107,8 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     let names: Vec<_> = background.iter().map(|step| step.name).collect();
     let program = std::env::current_exe().map_err(|source| Failure::Start { program: "xtask".to_owned(), source })?;
     let beside = background::run(&program, &names, || run.in_order(&foreground, &mut times))?;
-    if times.len() > 1 {
+    // Each background step is a run with one named step, and must not claim that all steps passed.
+    if run.options.steps.len() != 1 {
         println!("\nall steps passed in {}", seconds(begun.elapsed()));
         for (name, time) in times {
             println!("  {name:<10} {:>10}", seconds(time));
