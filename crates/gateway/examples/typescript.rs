@@ -1,8 +1,8 @@
 //! Prints the WebSocket's message types for TypeScript. `cargo xtask generate` writes them to `game-client/packages/sdk/src/messages.ts`,
 //! and `cargo xtask test generated` fails if that file differs.
 
-use gateway::socket::messages::{ALL_SHARDS, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway};
-use gateway::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
+use gateway::messages::{ALL_SHARDS, Frame, FromGateway, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway};
+use gateway::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 use json::Argument;
 use std::collections::BTreeMap;
 use ts_rs::{Config, TS, TypeVisitor};

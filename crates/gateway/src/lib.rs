@@ -14,64 +14,47 @@
 //! | `/readyz` | 200 when the node serves claims; 503 and what is missing while it does not |
 //! | `/metrics` | the node's metrics in Prometheus' text format; `?per=shard` adds a line for each shard and metric |
 //!
-//! Every failure is reported as problem details (RFC 9457) with a stable `type`: see [`problem`].
+//! Errors are problem details (RFC 9457) with a stable `type`.
 //!
-//! Every resource that a stranger could use up has a bound: connections and sockets at a time, requests from an address, commands of a
-//! player, header bytes and fields, the time to send a header, the time to answer, the size of a body or a message, what is watched, and
-//! what waits for slow readers. See [`Times`], [`Settings`] and the modules' constants.
+//! Every resource that a client can consume is bounded: connections, request and command rates, header and body sizes, time-outs, watched
+//! blocks, and the queues of slow readers. See [`Settings`] and the modules' constants.
 //!
-//! | module | what it holds |
+//! A module imports only modules above it in this table.
+//!
+//! | module | contents |
 //! |---|---|
-//! | [`running`] | the gateway's thread, and how it starts and ends |
-//! | [`serve`](mod@serve) | the server: accepting connections, bounds on everything, an orderly end |
-//! | [`listen`], [`places`], `counted` | the port, and how many connections there may be |
-//! | [`link`](mod@link) | the gateway's own connection to the cluster |
-//! | `app` | the state that all requests share |
-//! | `api` | the HTTP API |
-//! | [`socket`] | the WebSocket |
-//! | [`live`] | land as it changes, for all its viewers |
-//! | `pages` | the web page |
-//! | `others` | the addresses of the other nodes' gateways |
-//! | `access`, `operators`, `limits`, `proxies` | who the caller is, what only operators may see, and how often each may ask |
-//! | `certificate` | the certificate for the public address |
-//! | `commands` | from words to commands |
-//! | [`problem`] | how the gateway reports that something went wrong |
-//! | `names` | which names new players may have |
-//! | `health`, `metrics`, [`meters`] | the state of the node and of the gateway |
+//! | `config`, `error`, `meters` | settings, start-up errors, metric handles |
+//! | `protocol` | WebSocket messages and problem details |
+//! | `server` | the HTTP server: listener, connection limits, TLS |
+//! | `access` | tokens, rate limits, player names |
+//! | `cluster` | the SDK client, idempotency, peer gateways |
+//! | `live` | streams changes of the land to viewers |
+//! | `state` | the state that all requests share |
+//! | `routes` | the API, the WebSocket, pages, health and metrics |
+//! | `startup` | wires everything together on the gateway's thread |
 
 mod access;
-mod api;
-mod app;
-mod certificate;
-mod commands;
-mod counted;
-mod health;
-mod limits;
-pub mod link;
-pub mod listen;
-pub mod live;
-pub mod meters;
-mod metrics;
-mod names;
-mod operators;
-mod others;
-mod pages;
-pub mod places;
-pub mod problem;
-mod proxies;
-pub mod running;
-pub mod serve;
-pub mod socket;
+mod cluster;
+mod config;
+mod error;
+mod live;
+mod meters;
+mod protocol;
+mod routes;
+pub mod server;
+mod startup;
+mod state;
 
-pub use access::{GATEWAY_TOKEN, PLAYERS_KEY};
-pub use api::document;
-pub use certificate::CertificateFiles;
-pub use health::{Missing, Readiness};
-pub use listen::{BindError, bind};
+pub use access::tokens::{GATEWAY_TOKEN, PLAYERS_KEY};
+pub use config::{CertificateFiles, Live, Settings, Times};
+pub use error::{BindError, StartError};
 pub use live::{Sight, Tap, TapEnd, tap};
 pub use meters::Meters;
-pub use metrics::{Figures, Rendering};
-pub use places::{Places, Room};
-pub use problem::Problem;
-pub use running::{Listeners, Live, Running, Settings, StartError, start};
-pub use serve::Times;
+pub use protocol::messages;
+pub use routes::api::document;
+pub use routes::health::{Missing, Readiness};
+pub use routes::metrics::{Figures, Rendering};
+pub use routes::own_routes;
+pub use routes::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
+pub use server::listener::bind;
+pub use startup::{Listeners, OwnNode, Running, start};

@@ -52,14 +52,6 @@ impl Meters {
         self.scenes.set(scenes);
     }
 
-    pub(crate) fn certificate(&self, left: Duration) {
-        self.certificate.set(left.as_secs_f64());
-    }
-
-    pub(crate) fn held_back(&self) {
-        self.held_back.increment(1);
-    }
-
     pub(crate) fn sent(&self, bytes: usize, late: Option<Duration>) {
         self.messages.increment(1);
         self.bytes.increment(bytes as u64);

@@ -3,9 +3,9 @@
 
 use axum::extract::ws::WebSocketUpgrade;
 use axum::routing::any;
-use gateway::running::own_routes;
-use gateway::serve::{Service, complete, full, serve};
-use gateway::{BindError, Figures, Missing, Places, Readiness, Rendering, Room, Times, bind};
+use gateway::server::connection_limits::{Places, Room};
+use gateway::server::http::{Service, complete, full, serve};
+use gateway::{BindError, Figures, Missing, Readiness, Rendering, Times, bind, own_routes};
 use metrics::Counter;
 use serde_json::{Value, json};
 use std::{

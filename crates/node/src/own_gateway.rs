@@ -57,7 +57,7 @@ pub fn grant(host: &mut Host, now: Now, wish: Sight) {
 pub struct Waiting {
     pub listeners: gateway::Listeners,
     pub settings: gateway::Settings,
-    pub node: gateway::running::OwnNode,
+    pub node: gateway::OwnNode,
 }
 
 impl Waiting {

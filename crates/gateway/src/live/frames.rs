@@ -1,6 +1,6 @@
 //! Frames as bytes. Each is encoded once, however many viewers it goes to.
 
-use crate::socket::messages::{ALL_SHARDS, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
+use crate::protocol::messages::{ALL_SHARDS, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
 use bytes::Bytes;
 use std::collections::BTreeMap;
 use world::{Block, Census, ChunkId, FieldView, Millis, PlayerName, RuleBook};

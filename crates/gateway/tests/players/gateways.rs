@@ -1,8 +1,8 @@
 //! Two gateways of one cluster, and just enough of HTTP and WebSocket to talk to them.
 
 use crate::nodes::{Cluster, SEED, land};
-use gateway::running::{Listeners, Live, OwnNode, Running, Settings};
 use gateway::{Figures, GATEWAY_TOKEN, Meters, Missing, PLAYERS_KEY, Readiness, Rendering, TapEnd, Times, bind, tap};
+use gateway::{Listeners, Live, OwnNode, Running, Settings};
 use paxos::NodeId;
 use serde_json::Value;
 use std::net::SocketAddr;

@@ -15,7 +15,7 @@ use crate::page_thread::{self, PageThread};
 use crate::ready::{Data, Ready};
 use crate::telemetry::{self, Telemetry};
 use gateway::Listeners;
-use gateway::running::OwnNode;
+use gateway::OwnNode;
 use host::{Host, HostConfig, Memories, Mono, RecoveredShard, UpgradeConfig};
 use paxos::{NodeId, Recovered};
 use placement::Membership;

@@ -4,21 +4,22 @@
 //! followed by requests that wait at another node, or (for coarse blocks) read again from time to time. A viewer's view records, for each
 //! block, up to where the viewer was told.
 
-mod hearing;
-mod keeping;
+mod delivery;
+mod ingest;
+mod maintenance;
 #[cfg(test)]
 mod tests;
-mod viewing;
 
-use super::land::{self, Land};
+use super::chunk_cache::{self, Land};
+use super::fetcher::{Heard, Sources};
+use super::ids::{Key, Losses, ViewerId};
 use super::mailbox::Mailbox;
-use super::sources::{Heard, Sources};
 use super::tap::{Tap, Told};
-use super::tiles::Tiles;
-use crate::limits::Limit;
-use crate::link::Link;
+use super::tile_cache::Tiles;
+use crate::access::rate_limits::Limit;
+use crate::cluster::link::Link;
 use crate::meters::Meters;
-use crate::socket::messages::Have;
+use crate::protocol::messages::Have;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
@@ -63,10 +64,6 @@ const ELSEWHERE: usize = 4_096;
 /// How often a block is read again if another node answered although this one has a replica, or if changes since were forgotten.
 const TRIES: u32 = 3;
 
-/// One viewer, for as long as its connection lives.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct ViewerId(pub u64);
-
 /// The consistency that a viewer wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Sure {
@@ -91,17 +88,6 @@ pub enum LookError {
         retry_after_ms: u64,
     },
 }
-
-/// A block and the level at which it is read; `None` if it is read from the nearest replica.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key {
-    pub block: Block,
-    pub at: Option<Level>,
-}
-
-/// Counts how often changes were lost. A request carries the count at the time when it was made.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Losses(u64);
 
 enum Ask {
     Join(ViewerId, Arc<Mailbox>),
@@ -176,7 +162,7 @@ impl Hub {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Upto {
     /// Of fields.
-    Land(land::Seen),
+    Land(chunk_cache::Seen),
     /// Of coarser cells: a version.
     Tiles(u64),
 }

@@ -1,7 +1,7 @@
 //! The hub without a cluster: its requests go nowhere, and the tests make up the answers.
 
 use super::*;
-use crate::live::sources::Question;
+use crate::live::fetcher::Question;
 use crate::live::tap::Sight;
 use wire::News;
 use wire::news::Changes;
@@ -410,7 +410,7 @@ async fn a_block_without_an_answer_is_of_unknown_age_and_one_with_an_answer_is_n
     };
     assert_eq!(bounds(&stage), [(SHARD.0, Some(1))], "the other was asked for just now");
     stage.state.ticks += FRESH_TICKS;
-    assert_eq!(bounds(&stage), [(SHARD.0, Some(1)), (crate::socket::messages::ALL_SHARDS, None)]);
+    assert_eq!(bounds(&stage), [(SHARD.0, Some(1)), (crate::protocol::messages::ALL_SHARDS, None)]);
     stage.look(0, 0..1).await.unwrap();
     assert_eq!(bounds(&stage), [(SHARD.0, Some(1))]);
 }

@@ -1,0 +1,85 @@
+//! Which names new players may have. Existing players keep their names.
+//!
+//! A new name follows RFC 8265 (PRECIS, usernames with their case preserved), and must not look like another player's. Two names that
+//! differ only in case, or in letters that look the same (UTS 39), share one *stand-in*: a player that nobody plays. The first player with
+//! such a name also registers the stand-in, in the shard where that one lives. So it does not matter in which shards the two players would
+//! live.
+
+use crate::protocol::problem::Problem;
+use precis_profiles::UsernameCasePreserved;
+use precis_profiles::precis_core::profile::PrecisFastInvocation;
+use unicode_security::confusable_detection::skeleton;
+use world::PlayerName;
+use xxhash_rust::xxh3::xxh3_128;
+
+/// No name that a player may choose begins with this.
+const STANDS_IN: char = '~';
+/// Words that pages show in place of a name.
+const RESERVED: [&str; 3] = ["you", "nobody", "somebody"];
+
+/// Checks the name that a new player asks for.
+pub fn new(text: &str) -> Result<PlayerName, Problem> {
+    let refused = |why: &str| Problem::bad_request(format!("no new player can be called {text:?}: {why}"));
+    let trimmed = text.trim();
+    let words: Result<Vec<_>, _> = trimmed.split(' ').map(UsernameCasePreserved::enforce).collect();
+    let allowed =
+        "names are made of letters, digits and the signs of an English keyboard, with single spaces between words";
+    let name = words.map_err(|_| refused(allowed))?.join(" ");
+    if name.trim_matches('.').is_empty() {
+        return Err(refused("it would be lost from addresses"));
+    }
+    if name.starts_with(STANDS_IN) || RESERVED.contains(&name.to_lowercase().as_str()) {
+        return Err(refused("it means something else"));
+    }
+    PlayerName::new(&name).map_err(|error| Problem::bad_request(error.to_string()))
+}
+
+/// The stand-in of all names that look like this one.
+pub fn stand_in(name: PlayerName) -> PlayerName {
+    let name = format!("{STANDS_IN}{:032x}", xxh3_128(plain(name).as_bytes()));
+    PlayerName::new(&name[..32]).expect("it is short, and plain")
+}
+
+/// Names of players that may have entered before there were stand-ins, and that look like this one.
+pub fn doubles(name: PlayerName) -> impl Iterator<Item = PlayerName> {
+    let alike = [name.as_str().to_lowercase(), plain(name)];
+    let alike = alike.into_iter().filter_map(|text| PlayerName::new(&text).ok());
+    alike.filter(move |other| *other != name)
+}
+
+fn plain(name: PlayerName) -> String {
+    skeleton(&name.as_str().to_lowercase()).collect::<String>().to_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn named(text: &str) -> PlayerName {
+        new(text).unwrap_or_else(|problem| panic!("{text:?}: {problem:?}"))
+    }
+
+    #[test]
+    fn names_are_taken_as_people_mean_them_or_refused() {
+        for text in ["scrat", "Sid the Sloth", "mammut-7", "Сид", "雪豹", "wwwwwwwwmmmmmmmmwwwwwwwwmmmmmmmm"] {
+            assert_eq!(named(text).as_str(), text);
+        }
+        assert_eq!(named("sid ").as_str(), "sid");
+        for text in
+            ["", " ", "a  b", "\u{200b}", "\u{202e}tarcs", "si\u{ad}d", "you", "You", "~x", "a\tb", "☃", ".", ".."]
+        {
+            assert!(new(text).is_err(), "{text:?}");
+        }
+    }
+
+    #[test]
+    fn names_that_look_alike_have_one_stand_in() {
+        let stands_for = |text: &str| stand_in(named(text));
+        for alike in ["SCRAT", "Scrat", "Scr\u{430}t"] {
+            assert_eq!(stands_for(alike), stands_for("scrat"), "{alike}");
+            assert!(doubles(named(alike)).any(|other| other.as_str() == "scrat"), "{alike}");
+        }
+        assert_ne!(stands_for("scrat"), stands_for("scrats"));
+        assert!(doubles(named("sid")).next().is_none());
+    }
+}

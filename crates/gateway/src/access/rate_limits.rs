@@ -1,0 +1,189 @@
+//! Rate limits: requests from an address, commands of a player, and land shown to a viewer.
+
+use super::proxies;
+use crate::config::Live;
+use crate::protocol::problem::Problem;
+use axum::http::HeaderMap;
+use governor::clock::{Clock, DefaultClock};
+use governor::{DefaultDirectRateLimiter, DefaultKeyedRateLimiter, Quota, RateLimiter};
+use std::hash::Hash;
+use std::net::{IpAddr, Ipv6Addr};
+use std::num::NonZeroU32;
+use std::sync::{Arc, PoisonError, RwLock};
+use std::time::Duration;
+use world::PlayerName;
+
+/// Once more addresses or players than this are remembered, those that have not asked for a while are forgotten.
+const REMEMBERED: usize = 65_536;
+
+/// See the module.
+#[derive(Debug)]
+pub struct Limits(RwLock<Arc<Current>>);
+
+#[derive(Debug)]
+struct Current {
+    live: Live,
+    addresses: DefaultKeyedRateLimiter<IpAddr>,
+    players: DefaultKeyedRateLimiter<PlayerName>,
+    clock: DefaultClock,
+}
+
+impl Limits {
+    /// Limits each address and each player to the given number a second, and to twice as many in a burst.
+    pub fn new(live: Live) -> Self {
+        Self(RwLock::new(Arc::new(Current::new(live))))
+    }
+
+    /// Replaces the limits, if they have changed.
+    pub fn set(&self, live: Live) {
+        if self.current().live != live {
+            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(Current::new(live));
+        }
+    }
+
+    /// Charges an address for a request that costs as much as `cost` ordinary ones.
+    pub fn request(&self, from: IpAddr, cost: u32) -> Result<(), Problem> {
+        let current = self.current();
+        current.check(&current.addresses, &network(from), "this address", cost)
+    }
+
+    /// Charges a player for so many commands.
+    pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
+        let current = self.current();
+        current.check(&current.players, &player, player.as_str(), u32::try_from(count).unwrap_or(u32::MAX))
+    }
+
+    /// The address of the caller, which may be behind a proxy.
+    pub fn caller(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
+        proxies::caller(peer, headers, &self.current().live.trusted_proxies)
+    }
+
+    fn current(&self) -> Arc<Current> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+impl Current {
+    fn new(live: Live) -> Self {
+        Self {
+            addresses: RateLimiter::keyed(quota(live.requests_per_s)),
+            players: RateLimiter::keyed(quota(live.commands_per_s)),
+            clock: DefaultClock::default(),
+            live,
+        }
+    }
+
+    fn check<K: Hash + Eq + Clone>(
+        &self,
+        limiter: &DefaultKeyedRateLimiter<K>,
+        key: &K,
+        who: &str,
+        cost: u32,
+    ) -> Result<(), Problem> {
+        if limiter.len() > REMEMBERED {
+            limiter.retain_recent();
+        }
+        let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
+        match limiter.check_key_n(key, cost) {
+            Ok(taken) => taken.map_err(|early| {
+                let wait = early.wait_time_from(self.clock.now());
+                Problem::too_many(who, millis(wait))
+            }),
+            // A cost above the largest burst takes the whole burst.
+            Err(capacity) => self.check(limiter, key, who, capacity.0),
+        }
+    }
+}
+
+/// A limit for a single client: this much in a second, and twice as much in a burst.
+#[derive(Debug)]
+pub struct Limit {
+    limiter: DefaultDirectRateLimiter,
+    clock: DefaultClock,
+}
+
+impl Limit {
+    /// Allows this much in a second.
+    pub fn new(per_s: u32) -> Self {
+        Self { limiter: RateLimiter::direct(quota(per_s)), clock: DefaultClock::default() }
+    }
+
+    /// Takes `cost` from the allowance, or returns after how many milliseconds the client may try again. A cost above the largest burst
+    /// takes the whole burst.
+    pub fn take(&self, cost: u32) -> Result<(), u64> {
+        let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
+        match self.limiter.check_n(cost) {
+            Ok(taken) => taken.map_err(|early| millis(early.wait_time_from(self.clock.now()))),
+            Err(capacity) => self.take(capacity.0),
+        }
+    }
+}
+
+fn millis(wait: Duration) -> u64 {
+    u64::try_from(wait.as_millis()).unwrap_or(u64::MAX).max(1)
+}
+
+fn quota(per_s: u32) -> Quota {
+    let per_s = NonZeroU32::new(per_s).unwrap_or(NonZeroU32::MIN);
+    Quota::per_second(per_s).allow_burst(per_s.saturating_mul(NonZeroU32::MIN.saturating_add(1)))
+}
+
+/// The network that counts as one address: the owner of one IPv6 address usually has 2^64 of them.
+fn network(address: IpAddr) -> IpAddr {
+    match address {
+        IpAddr::V6(v6) if v6.to_ipv4_mapped().is_none() => {
+            let [a, b, c, d, ..] = v6.segments();
+            IpAddr::V6(Ipv6Addr::new(a, b, c, d, 0, 0, 0, 0))
+        }
+        other => other.to_canonical(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_may_ask_so_often_and_who_asks_more_hears_when_to_come_back() {
+        let live = Live {
+            certificate: None,
+            commands_per_s: 2,
+            requests_per_s: 5,
+            trusted_proxies: Vec::new(),
+            operators_only: false,
+        };
+        let limits = Limits::new(live.clone());
+        let (home, away) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());
+        assert_eq!((0..20).filter(|_| limits.request(home, 1).is_ok()).count(), 10, "twice as many at once");
+        assert!(limits.request(away, 1).is_ok());
+        assert!(limits.request(away, 9).is_ok() && limits.request(away, 1).is_err(), "what costs more is like more");
+        let third = "10.0.0.3".parse().unwrap();
+        assert!(limits.request(third, 1_000).is_ok() && limits.request(third, 1).is_err(), "all there is");
+        let scrat = "scrat".parse().unwrap();
+        let refused = (0..20).find_map(|_| limits.commands(scrat, 1).err()).unwrap();
+        let details = serde_json::to_value(refused.details()).unwrap();
+        assert_eq!(
+            (refused.status().as_u16(), &details["type"]),
+            (429, &"urn:icefarm:problem:too-many-requests".into())
+        );
+        assert!((1..=500).contains(&details["retry_after_ms"].as_u64().unwrap()), "{details}");
+        limits.set(Live { commands_per_s: 50, ..live });
+        assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "as it has been told since");
+    }
+
+    #[test]
+    fn a_caller_that_exceeds_the_limit_is_told_how_long_to_wait() {
+        let limit = Limit::new(100);
+        assert_eq!((0..10).filter(|_| limit.take(30).is_ok()).count(), 6, "twice as much at once");
+        assert!((1..=300).contains(&limit.take(30).unwrap_err()));
+        assert!(Limit::new(100).take(1_000).is_ok(), "all there is");
+    }
+
+    #[test]
+    fn addresses_of_one_network_are_one() {
+        let one = |text: &str| network(text.parse().unwrap());
+        assert_eq!(one("2001:db8:1:2:3::4"), one("2001:db8:1:2:ffff::1"));
+        assert_ne!(one("2001:db8:1:2::1"), one("2001:db8:1:3::1"));
+        assert_eq!(one("::ffff:10.0.0.1"), one("10.0.0.1"));
+    }
+}

@@ -1,0 +1,116 @@
+//! Authentication: bearer tokens, and the tokens that new players get.
+
+use crate::protocol::problem::Problem;
+use axum::http::{HeaderMap, header};
+use std::fmt::Display;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{SystemTime, UNIX_EPOCH};
+use transport::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
+use world::{Millis, PlayerName};
+
+/// The file among a node's keys with the secret half of the key that signs players' tokens.
+pub const PLAYERS_KEY: &str = "players.key";
+/// The file among a node's keys with the token that the node's gateway shows to the cluster.
+pub const GATEWAY_TOKEN: &str = "gateway.token";
+
+/// Checks tokens, and issues those of players.
+#[derive(Debug)]
+pub struct Access {
+    keys: TokenKeys,
+    players: TokenKey,
+    operators_only: AtomicBool,
+}
+
+impl Access {
+    /// Reads the node's keys from `directory`.
+    pub fn load(keys: TokenKeys, directory: &Path) -> Result<Self, TokenKeyError> {
+        let players = TokenKey::load(&directory.join(PLAYERS_KEY))?;
+        Ok(Self { keys, players, operators_only: AtomicBool::new(false) })
+    }
+
+    /// Whether addresses, paths and processes are shown to operators alone.
+    pub fn operators_only(&self) -> bool {
+        self.operators_only.load(Ordering::Relaxed)
+    }
+
+    /// Sets whether addresses, paths and processes are shown to operators alone.
+    pub fn set_operators_only(&self, only: bool) {
+        self.operators_only.store(only, Ordering::Relaxed);
+    }
+
+    /// The subject of a token, given as text.
+    pub fn subject(&self, token: &str) -> Result<Subject, Problem> {
+        let signed: SignedToken = token.parse().map_err(wrong)?;
+        self.keys.verify(signed.as_bytes(), now()).map_err(wrong)
+    }
+
+    /// The player that a token, given as text, belongs to.
+    pub fn player(&self, token: &str) -> Result<PlayerName, Problem> {
+        match self.subject(token)? {
+            Subject::Player(name) => Ok(name),
+            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => {
+                Err(Problem::not_allowed("this is not a player's token: `POST /v1/players` gives a new player one"))
+            }
+        }
+    }
+
+    /// The subject of a request's token, if the request has one.
+    pub fn subject_of(&self, headers: &HeaderMap) -> Result<Option<Subject>, Problem> {
+        bearer(headers)?.map(|token| self.subject(token)).transpose()
+    }
+
+    /// The token of a request, checked, with its subject.
+    pub fn signed(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
+        let Some(text) = bearer(headers)? else { return Ok(None) };
+        let signed = text.parse().map_err(wrong)?;
+        Ok(Some((self.subject(text)?, signed)))
+    }
+
+    /// The player that gives a command; the request must have that player's token.
+    pub fn commander(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
+        self.player(bearer(headers)?.ok_or_else(Problem::no_token)?)
+    }
+
+    /// The code that a player writes down in order to play on another device.
+    pub fn recovery_code(&self, player: PlayerName) -> String {
+        self.players.recovery_code(self.keys.cluster, player)
+    }
+
+    /// Whether `code` is this player's recovery code.
+    pub fn recovers(&self, player: PlayerName, code: &str) -> bool {
+        self.players.recovers(self.keys.cluster, player, code)
+    }
+
+    /// Issues a token for a player.
+    pub fn issue(&self, player: PlayerName) -> SignedToken {
+        let cluster = self.keys.cluster;
+        self.players.issue(&Token { cluster, subject: Subject::Player(player), issued: now(), expires: None })
+    }
+}
+
+/// The token is not valid, for this reason. Players help themselves.
+fn wrong(error: impl Display) -> Problem {
+    Problem::bad_token(format!(
+        "{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"
+    ))
+}
+
+/// The bearer token of a request, if there is one.
+fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
+    let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
+    let token = value.to_str().ok().and_then(|value| value.split_once(' '));
+    let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
+    let (_, token) = token.ok_or_else(|| Problem::bad_token("`Authorization` must be `Bearer TOKEN`"))?;
+    Ok(Some(token.trim()))
+}
+
+/// Reads the token of a node's gateway, which is among the node's keys.
+pub(crate) fn own_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
+    SignedToken::load(&directory.join(GATEWAY_TOKEN))
+}
+
+fn now() -> Millis {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}

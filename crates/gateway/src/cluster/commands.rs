@@ -1,0 +1,83 @@
+//! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
+
+use super::idempotency::{all_as_said, keyed};
+use crate::protocol::problem::Problem;
+use axum::http::StatusCode;
+use client::{Answered, Client, Error, Given};
+use json::{Misworded, Words};
+use wire::RequestNo;
+use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
+
+/// The most fields that one request may name.
+pub const MANY: usize = 256;
+
+/// The command that a client means by these words.
+pub fn command(verb: Verb, field: FieldId, words: &Words, rules: &RuleBook) -> Result<Command, Problem> {
+    words.command(verb, field, rules).map_err(|error| match error {
+        Misworded::NoSuchEntry(error) => {
+            Problem::new(StatusCode::BAD_REQUEST, "unknown-entry", "The rule book has no such entry")
+                .detail(error.to_string())
+                .with("known", error.known.into())
+        }
+        Misworded::Missing(_) => Problem::bad_request(error.to_string()),
+    })
+}
+
+/// What came of the same command on each of many fields, as the command line would print it.
+pub async fn give_each(
+    client: &Client,
+    player: PlayerName,
+    commands: Vec<Command>,
+    key: Option<&str>,
+) -> Result<Vec<Answered>, Error> {
+    let who = client.player(player.as_str())?;
+    // One client gives them all, since a shard remembers only so many clients.
+    let given = key.map(|key| keyed(player, key, &all_as_said(&commands)).1);
+    let numbered = |(number, command)| (command, given.map(|given| (RequestNo(number), given)));
+    Ok(who.answer_each((1..).zip(commands).map(numbered)).await)
+}
+
+/// Like [`give`], for a purchase at one version of the field.
+pub async fn buy(
+    client: &Client,
+    player: PlayerName,
+    purchase: Purchase,
+    numbered: Option<(RequestNo, Given)>,
+) -> Answered {
+    match client.player(player.as_str()) {
+        Ok(player) => player.answer_purchase(purchase, numbered).await,
+        Err(error) => Answered { result: Err(error), receipts: Vec::new() },
+    }
+}
+
+/// Gives a command to the cluster, under a number of its own if it has one.
+pub async fn give(
+    client: &Client,
+    player: PlayerName,
+    command: Command,
+    numbered: Option<(RequestNo, Given)>,
+) -> Answered {
+    match client.player(player.as_str()) {
+        Ok(player) => player.answer(command, numbered).await,
+        Err(error) => Answered { result: Err(error), receipts: Vec::new() },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use world::rules::World;
+
+    #[test]
+    fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
+        let (rules, field) = (World::ice_age().rules, "5,6".parse().unwrap());
+        let words = Words { crop: Some("cocoa".into()), ..Words::default() };
+        let refused = command(Verb::Plant, field, &words, &rules).unwrap_err();
+        let details = serde_json::to_value(refused.details()).unwrap();
+        assert_eq!(details["type"], "urn:icefarm:problem:unknown-entry");
+        assert!(details["detail"].as_str().unwrap().contains(&rules.crops[0].name), "{details}");
+        let refused = command(Verb::Plant, field, &Words::default(), &rules).unwrap_err();
+        let details = serde_json::to_value(refused.details()).unwrap();
+        assert!(details["detail"].as_str().unwrap().contains("`crop` is missing"), "{details}");
+    }
+}

@@ -1,0 +1,68 @@
+//! The errors that prevent a gateway from starting.
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use transport::TokenKeyError;
+
+/// Why a gateway could not start.
+#[derive(Debug, thiserror::Error)]
+pub enum StartError {
+    /// The node's keys cannot be used.
+    #[error("the gateway's keys: {0}")]
+    Keys(#[from] TokenKeyError),
+    /// The certificate for the public address, or its key, cannot be used.
+    #[error("{}: {detail}", path.display())]
+    Tls {
+        /// The file.
+        path: PathBuf,
+        /// What is wrong.
+        detail: String,
+    },
+    /// An allowed origin is not an origin.
+    #[error("allow_origins: '{0}' is not an origin: write `*`, or origins like https://play.example.org")]
+    Origin(String),
+    /// A system call failed.
+    #[error("cannot {doing}: {source}")]
+    System {
+        /// What the gateway tried to do.
+        doing: &'static str,
+        /// The reason.
+        source: io::Error,
+    },
+}
+
+/// Each way to start a node has an option of its own for this.
+const ANOTHER: &str =
+    "choose another HTTP address (`icefarm node --listen-http`, `icefarm up --http`, or http_admin in live.toml)";
+
+/// Why the gateway's port could not be taken, and what to do.
+#[derive(Debug, thiserror::Error)]
+pub enum BindError {
+    /// Another program listens on this address.
+    #[error("{addr} is in use by another program: stop it (`ss -ltnp` shows which it is), or {ANOTHER}")]
+    InUse {
+        /// The address asked for.
+        addr: SocketAddr,
+    },
+    /// This machine does not have the address.
+    #[error("{addr} is not an address of this machine (`ip address` lists them): {ANOTHER}")]
+    NotHere {
+        /// The address asked for.
+        addr: SocketAddr,
+    },
+    /// Only privileged programs may use ports below 1024.
+    #[error("this user may not listen on {addr}: choose a port from 1024 up")]
+    NotAllowed {
+        /// The address asked for.
+        addr: SocketAddr,
+    },
+    /// The system refuses the address for another reason.
+    #[error("cannot listen on {addr}: {source}")]
+    System {
+        /// The address asked for.
+        addr: SocketAddr,
+        /// What the system said.
+        source: io::Error,
+    },
+}

@@ -1,0 +1,327 @@
+//! What operators have the cluster do: jobs, the plan behind them, and who leads a shard.
+//!
+//! Looking is the gateway's own affair. Changes are ordered with the caller's token, so the cluster itself decides whether the caller may
+//! make them: a gateway has no such rights.
+
+use super::extract::{Body, Name};
+use super::responses::{ForOperators, FromOperators, Usual, fresh};
+use crate::protocol::problem::{Details, Problem};
+use crate::routes::operator_auth;
+use crate::state::App;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use client::Client;
+use paxos::NodeId;
+use placement::directory::Task;
+use placement::{JobId, ShardId};
+use serde::{Deserialize, Serialize};
+use std::str::FromStr;
+use std::sync::Arc;
+use utoipa::ToSchema;
+use wire::{Change, DirectoryAnswer, DirectoryAsk};
+
+/// What to do.
+#[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+pub enum Kind {
+    /// Other nodes shall lead what this one leads; its replicas stay.
+    DrainLeaders,
+    /// The node shall hold nothing.
+    Drain,
+    /// The node shall hold nothing, and leave the cluster for good.
+    RemoveNode,
+    /// Every node shall hold and lead its share.
+    Rebalance,
+    /// The shard shall become two.
+    Split,
+    /// The shard and its neighbour shall become one. The second of the two must have been split off.
+    Merge,
+}
+
+/// A job to begin.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewJob {
+    kind: Kind,
+    /// The node that it is about; `rebalance` is about all.
+    #[serde(default)]
+    #[schema(pattern = "^n[1-9][0-9]{0,8}$", example = "n2")]
+    node: Option<String>,
+    /// The shard that `split` or `merge` is about.
+    #[serde(default)]
+    shard: Option<u32>,
+    /// The shard to `merge` it with.
+    #[serde(default)]
+    with: Option<u32>,
+}
+
+impl NewJob {
+    fn order(&self) -> Result<DirectoryAsk, Problem> {
+        let about = |task: fn(NodeId) -> Task| match (&self.node, self.shard.or(self.with)) {
+            (Some(node), None) => Ok(DirectoryAsk::Begin(task(named("node", node)?))),
+            (Some(_), Some(_)) => Err(Problem::bad_request("this is about a node: leave `shard` and `with` out")),
+            (None, _) => Err(Problem::bad_request("the body needs a `node`, like \"n2\"")),
+        };
+        match (self.kind, &self.node, self.shard, self.with) {
+            (Kind::DrainLeaders, ..) => about(Task::DrainLeaders),
+            (Kind::Drain, ..) => about(Task::Drain),
+            (Kind::RemoveNode, ..) => about(Task::Remove),
+            (Kind::Rebalance, None, None, None) => Ok(DirectoryAsk::Begin(Task::Rebalance)),
+            (Kind::Rebalance, ..) => {
+                Err(Problem::bad_request("`rebalance` is about all nodes: name none, and no shard"))
+            }
+            (Kind::Split, None, Some(shard), None) => Ok(DirectoryAsk::Split(ShardId(shard))),
+            (Kind::Split, ..) => Err(Problem::bad_request("`split` needs a `shard`, like 7, and nothing else")),
+            (Kind::Merge, None, Some(one), Some(other)) => Ok(DirectoryAsk::Merge(ShardId(one), ShardId(other))),
+            (Kind::Merge, ..) => {
+                Err(Problem::bad_request("`merge` needs a `shard` and its neighbour `with`, and nothing else"))
+            }
+        }
+    }
+}
+
+/// Who shall lead.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewLeader {
+    /// One of the shard's voters.
+    #[schema(pattern = "^n[1-9][0-9]{0,8}$", example = "n2")]
+    node: String,
+}
+
+/// Which replica shall move, and where to.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewPlace {
+    /// The voter that gives its replica up.
+    #[schema(pattern = "^n[1-9][0-9]{0,8}$", example = "n1")]
+    from: String,
+    /// The node that gets one.
+    #[schema(pattern = "^n[1-9][0-9]{0,8}$", example = "n4")]
+    to: String,
+}
+
+/// It is done.
+#[derive(Clone, Copy, Debug, Serialize, ToSchema)]
+pub struct Ordered {
+    /// `changed`
+    outcome: &'static str,
+}
+
+const CHANGED: Ordered = Ordered { outcome: "changed" };
+
+/// The jobs under way, and the last ones.
+#[utoipa::path(
+    get, path = "/v1/cluster/jobs", tag = "operators",
+    responses(
+        (status = 200, description = "The jobs, by number.", body = json::Jobs),
+        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        ForOperators,
+        Usual,
+    )
+)]
+pub async fn list(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+    match ask(&app.client()?, DirectoryAsk::Jobs).await? {
+        DirectoryAnswer::Jobs(jobs) => Ok(fresh(StatusCode::OK, &json::Jobs::from(&jobs[..]))),
+        _ => Err(Problem::nonsense()),
+    }
+}
+
+/// Begin a job. The cluster carries it out by itself.
+#[utoipa::path(
+    post, path = "/v1/cluster/jobs", tag = "operators", request_body = NewJob, security(("token" = [])),
+    responses(
+        (status = 202, description = "The job has begun.", body = json::Job),
+        (status = 400, description = "There is no such node or shard, or it cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn begin(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    Body(job): Body<NewJob>,
+) -> Result<Response, Problem> {
+    let order = job.order()?;
+    let operator = operator_auth::client(&app, &headers).await?;
+    let begun = report_of(&operator, order).await;
+    operator.close().await;
+    Ok(fresh(StatusCode::ACCEPTED, &begun?))
+}
+
+/// Pause a job.
+#[utoipa::path(
+    post, path = "/v1/cluster/jobs/{job}/pause", tag = "operators", security(("token" = [])),
+    params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
+    responses(
+        (status = 200, description = "It is paused.", body = Ordered),
+        (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        Usual,
+    )
+)]
+pub async fn pause(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): Name) -> Result<Response, Problem> {
+    order(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, true)).await
+}
+
+/// Let a paused job go on.
+#[utoipa::path(
+    post, path = "/v1/cluster/jobs/{job}/resume", tag = "operators", security(("token" = [])),
+    params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
+    responses(
+        (status = 200, description = "It goes on.", body = Ordered),
+        (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        Usual,
+    )
+)]
+pub async fn resume(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): Name) -> Result<Response, Problem> {
+    order(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, false)).await
+}
+
+/// Let a drained node hold and lead shards again.
+#[utoipa::path(
+    post, path = "/v1/cluster/nodes/{node}/undrain", tag = "operators", security(("token" = [])),
+    params(("node" = String, Path, pattern = "^n[1-9][0-9]{0,8}$", description = "The node.")),
+    responses(
+        (status = 200, description = "It is back in service.", body = Ordered),
+        (status = 400, description = "There is no such node.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        Usual,
+    )
+)]
+pub async fn undrain(State(app): State<Arc<App>>, headers: HeaderMap, Name(node): Name) -> Result<Response, Problem> {
+    order(&app, &headers, DirectoryAsk::Undrain(named("node", &node)?)).await
+}
+
+/// What the job `rebalance` would move, and what that leads to.
+#[utoipa::path(
+    get, path = "/v1/cluster/plan", tag = "operators",
+    responses(
+        (status = 200, description = "The plan; nothing of it is done.", body = json::PlanAnswer),
+        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        ForOperators,
+        Usual,
+    )
+)]
+pub async fn plan(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+    match ask(&app.client()?, DirectoryAsk::Plan).await? {
+        DirectoryAnswer::Plan(plan) => Ok(fresh(StatusCode::OK, &json::PlanAnswer::from(&plan))),
+        _ => Err(Problem::nonsense()),
+    }
+}
+
+/// Why a shard is where it is.
+#[utoipa::path(
+    get, path = "/v1/cluster/shards/{shard}/why", tag = "operators",
+    params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
+    responses(
+        (status = 200, description = "Who holds it, and its last moves with their reasons.", body = json::WhyAnswer),
+        (status = 400, description = "There is no such shard.", body = Details, content_type = "application/problem+json"),
+        ForOperators,
+        Usual,
+    )
+)]
+pub async fn why(State(app): State<Arc<App>>, Name(shard): Name) -> Result<Response, Problem> {
+    let shard = ShardId(number("shard", &shard)?);
+    match ask(&app.client()?, DirectoryAsk::Why(shard)).await? {
+        DirectoryAnswer::Why(why) => Ok(fresh(StatusCode::OK, &json::WhyAnswer::new(shard, &why))),
+        _ => Err(Problem::nonsense()),
+    }
+}
+
+/// Let another voter lead a shard.
+#[utoipa::path(
+    post, path = "/v1/cluster/shards/{shard}/lead", tag = "operators", request_body = NewLeader, security(("token" = [])),
+    params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
+    responses(
+        (status = 200, description = "The leader hands over as soon as the other has caught up.", body = Ordered),
+        (status = 400, description = "There is no such shard, or the node is none of its voters.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn lead(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    Name(shard): Name,
+    Body(leader): Body<NewLeader>,
+) -> Result<Response, Problem> {
+    let (shard, node) = (ShardId(number("shard", &shard)?), named("node", &leader.node)?);
+    let operator = operator_auth::client(&app, &headers).await?;
+    let changed = operator.change(shard, Change::Lead(node)).await;
+    operator.close().await;
+    changed.map_err(|error| Problem::of(&error))?;
+    Ok(fresh(StatusCode::OK, &CHANGED))
+}
+
+/// Move a replica of a shard to another node. It stays there until somebody asks for a rebalance.
+#[utoipa::path(
+    post, path = "/v1/cluster/shards/{shard}/move", tag = "operators", request_body = NewPlace, security(("token" = [])),
+    params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
+    responses(
+        (status = 200, description = "It has set out; the route `why` says when it is there.", body = Ordered),
+        (status = 400, description = "It cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
+        FromOperators,
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn place(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    Name(shard): Name,
+    Body(place): Body<NewPlace>,
+) -> Result<Response, Problem> {
+    let (from, to) = (named("from", &place.from)?, named("to", &place.to)?);
+    order(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
+}
+
+pub(super) async fn ask(client: &Client, ask: DirectoryAsk) -> Result<DirectoryAnswer, Problem> {
+    client.directory(ask).await.map_err(|error| Problem::of(&error))
+}
+
+/// Begins a job, and looks at it.
+async fn report_of(operator: &Client, order: DirectoryAsk) -> Result<json::Job, Problem> {
+    let DirectoryAnswer::Done(Some(job)) = ask(operator, order).await? else {
+        return Err(Problem::nonsense());
+    };
+    let DirectoryAnswer::Jobs(jobs) = ask(operator, DirectoryAsk::Jobs).await? else { return Err(Problem::nonsense()) };
+    jobs.iter().find(|report| report.id == job).map(json::Job::from).ok_or_else(Problem::nonsense)
+}
+
+/// Gives an order that is carried out at once.
+async fn order(app: &App, headers: &HeaderMap, order: DirectoryAsk) -> Result<Response, Problem> {
+    let operator = operator_auth::client(app, headers).await?;
+    let done = ask(&operator, order).await;
+    operator.close().await;
+    done.map(|_| fresh(StatusCode::OK, &CHANGED))
+}
+
+fn number<T: FromStr>(what: &str, text: &str) -> Result<T, Problem> {
+    text.parse().map_err(|_| Problem::bad_request(format!("{what} {text:?} is not a number")))
+}
+
+fn named<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T, Problem> {
+    text.parse().map_err(|error| Problem::bad_request(format!("{what} {text:?}: {error}")))
+}
+
+/// The regions, what is led from there, and how far they are apart.
+#[utoipa::path(
+    get, path = "/v1/cluster/regions", operation_id = "list", tag = "operators",
+    responses(
+        (status = 200, description = "The regions, by name.", body = json::Regions),
+        (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
+        ForOperators,
+        Usual,
+    )
+)]
+pub async fn regions(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+    match ask(&app.client()?, DirectoryAsk::Regions).await? {
+        DirectoryAnswer::Regions(regions) => Ok(fresh(StatusCode::OK, &json::Regions::from(&regions[..]))),
+        _ => Err(Problem::nonsense()),
+    }
+}

@@ -1,0 +1,196 @@
+//! Extracts and checks what a request contains; mistakes are reported as problems.
+
+use crate::protocol::problem::Problem;
+use axum::body::Bytes;
+use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use client::ReadOptions;
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use utoipa::IntoParams;
+use world::FieldId;
+use world::grid::{GRID, GridError};
+
+/// The field in a path.
+#[derive(Clone, Copy, Debug)]
+pub struct Field(pub FieldId);
+
+impl<S: Send + Sync> FromRequestParts<S> for Field {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let path = Path::<(String, String)>::from_request_parts(parts, state).await;
+        let Path((x, y)) = path.map_err(|error| Problem::bad_request(error.to_string()))?;
+        field(&x, &y).map(Self)
+    }
+}
+
+/// The field at column `x`, row `y`, as they stand in a path or a query.
+pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
+    format!("{x},{y}").parse().map_err(|error| match error {
+        GridError::Syntax(text) => {
+            let most = GRID - 1;
+            Problem::bad_request(format!("'{text}' is not a field: x and y are whole numbers from 0 to {most}"))
+        }
+        error => Problem::bad_request(error.to_string()),
+    })
+}
+
+/// The last part of a path.
+#[derive(Clone, Debug)]
+pub struct Name(pub String);
+
+impl<S: Send + Sync> FromRequestParts<S> for Name {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let path = Path::<String>::from_request_parts(parts, state).await;
+        path.map(|Path(name)| Self(name)).map_err(|error| Problem::bad_request(error.to_string()))
+    }
+}
+
+/// A query, of which every key is known.
+#[derive(Clone, Debug)]
+pub struct Asked<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for Asked<T> {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let query = Query::<T>::from_request_parts(parts, state).await;
+        query.map(|Query(asked)| Self(asked)).map_err(|error| {
+            let text = error.body_text();
+            let what = text.strip_prefix("Failed to deserialize query string: ").unwrap_or(&text);
+            Problem::bad_request(format!("the query: {what}"))
+        })
+    }
+}
+
+/// A body of JSON; nothing at all, and `null`, are an empty object.
+#[derive(Clone, Debug)]
+pub struct Body<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let bytes = Bytes::from_request(request, state).await.map_err(|error| match error.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => {
+                Problem::too_large(format!("a body has at most {} bytes", crate::server::http::MAX_BODY_BYTES))
+            }
+            _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
+        })?;
+        let text = match bytes.strip_prefix(MARK).unwrap_or(&bytes).trim_ascii() {
+            b"" | b"null" => b"{}",
+            text => text,
+        };
+        if text[0] != b'{' {
+            let begin = String::from_utf8_lossy(&text[..text.len().min(20)]).into_owned();
+            let what = format!(
+                "the body must be a JSON object in UTF-8, like {{\"name\": \"scrat\"}}, and begins with {begin:?}"
+            );
+            return Err(Problem::bad_request(what));
+        }
+        serde_json::from_slice(text).map(Self).map_err(|error| misread(&error))
+    }
+}
+
+/// The body is JSON, but not what was asked for.
+pub fn misread(error: &serde_json::Error) -> Problem {
+    let text = error.to_string();
+    let at = format!(" at line {} column {}", error.line(), error.column());
+    if !error.is_data() {
+        return Problem::bad_request(format!("the body: {text}"));
+    }
+    let what = text.strip_suffix(&at).unwrap_or(&text);
+    let wrong = what.strip_prefix("invalid value: ").or_else(|| what.strip_prefix("invalid type: "));
+    Problem::bad_request(match wrong.and_then(|wrong| wrong.split_once(", expected ")) {
+        Some((found, expected)) => {
+            let expected = match expected {
+                "u64" => "a whole number, 0 or more and below 2^64,",
+                "u32" => "a whole number from 0 to 4294967295",
+                other => other,
+            };
+            // Only the place tells which member it is.
+            let at = if error.line() > 0 { at.as_str() } else { "" };
+            format!("the body has {found}{at}, where {expected} belongs")
+        }
+        // It names the member, or the value.
+        None => format!("the body: {what}"),
+    })
+}
+
+/// What Windows puts before UTF-8.
+const MARK: &[u8] = "\u{feff}".as_bytes();
+
+/// `Idempotency-Key`, if there is one.
+#[derive(Clone, Debug)]
+pub struct Key(pub Option<String>);
+
+impl<S: Send + Sync> FromRequestParts<S> for Key {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
+        let key = value.to_str().unwrap_or_default();
+        let good = (1..=64).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        if good {
+            Ok(Self(Some(key.to_owned())))
+        } else {
+            Err(Problem::bad_request("`Idempotency-Key` must be 1 to 64 printable ASCII characters"))
+        }
+    }
+}
+
+/// How sure the answer is to be.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct Read {
+    /// `strong`, `bounded:MS`, `session` or `eventual`; by default what the map sets for the shard.
+    #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
+    read: Option<String>,
+}
+
+impl Read {
+    pub fn level(&self) -> Result<client::ReadOptions, Problem> {
+        level(self.read.as_deref())
+    }
+}
+
+/// How sure a read is to be.
+pub fn level(read: Option<&str>) -> Result<ReadOptions, Problem> {
+    let Some(read) = read else { return Ok(ReadOptions::usual()) };
+    let level = read.parse().map_err(|error: wire::NotALevel| Problem::bad_request(format!("read={read}: {error}")))?;
+    Ok(ReadOptions::at(level))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_body_that_is_json_but_wrong_is_refused_in_words_that_name_the_value() {
+        let of = |text: &str| {
+            let error = serde_json::from_str::<json::Goods>(text).unwrap_err();
+            misread(&error).details().sentence()
+        };
+        let cases = [
+            (
+                r#"{"fields": [[-1, 5]]}"#,
+                "the body: [-1,5] is not a field: write [x, y], with whole numbers from 0 to 999999",
+            ),
+            (r#"{"fields": [[1000000, 5]]}"#, "the body: 1000000,5 is off the grid: x and y run from 0 to 999999"),
+            (
+                r#"{"acorns": -3}"#,
+                "the body has integer `-3` at line 1 column 13, where a whole number, 0 or more and below 2^64, belongs",
+            ),
+            (r#"{"acorn": 3}"#, "the body: unknown field `acorn`, expected `fields` or `acorns`"),
+            (r#"{"acorns": 3"#, "the body: EOF while parsing an object at line 1 column 12"),
+        ];
+        for (body, sentence) in cases {
+            assert_eq!(of(body), format!("This request cannot be understood: {sentence}"));
+        }
+    }
+}

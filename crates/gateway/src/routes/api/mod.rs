@@ -1,0 +1,64 @@
+//! The JSON API under `/v1`. `/openapi.json` is generated from these handlers.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `players` | registration, wallets and land holdings |
+//! | `fields`, `view` | reading one field, or a rectangle |
+//! | `commands` | two routes for each verb |
+//! | `trades` | offers between players |
+//! | `world` | the rule book and the cluster's status |
+//! | `admin` | jobs, plans, regions, and moving leaders and replicas |
+//! | `session` | the `Icefarm-Session` header |
+//! | `extract`, `responses` | request extractors and shared responses |
+//! | `openapi` | the OpenAPI document |
+
+mod admin;
+mod commands;
+mod extract;
+mod fields;
+mod openapi;
+mod players;
+mod responses;
+mod session;
+mod trades;
+mod view;
+mod world;
+
+use super::operator_auth;
+use crate::state::App;
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use axum::routing::{get, post};
+use std::sync::Arc;
+
+pub use openapi::document;
+pub use session::SESSION;
+
+/// All of it but the WebSocket.
+pub fn routes(app: Arc<App>) -> Router {
+    let looking = Router::new()
+        .route("/v1/cluster", get(world::cluster))
+        .route("/v1/cluster/jobs", get(admin::list))
+        .route("/v1/cluster/plan", get(admin::plan))
+        .route("/v1/cluster/shards/{shard}/why", get(admin::why))
+        .route("/v1/cluster/regions", get(admin::regions))
+        .route_layer(from_fn_with_state(app.clone(), operator_auth::only));
+    commands::routes(looking)
+        .route("/v1/players", post(players::enter))
+        .route("/v1/players/{name}", get(players::player))
+        .route("/v1/players/{name}/land", get(players::land))
+        .route("/v1/fields/{x}/{y}", get(fields::field))
+        .route("/v1/view", get(view::view))
+        .route("/v1/rules", get(world::rules))
+        .route("/v1/trades", get(trades::list).post(trades::offer))
+        .route("/v1/trades/{trade}/accept", post(trades::accept))
+        .route("/v1/trades/{trade}/decline", post(trades::decline))
+        .route("/v1/cluster/jobs", post(admin::begin))
+        .route("/v1/cluster/jobs/{job}/pause", post(admin::pause))
+        .route("/v1/cluster/jobs/{job}/resume", post(admin::resume))
+        .route("/v1/cluster/nodes/{node}/undrain", post(admin::undrain))
+        .route("/v1/cluster/shards/{shard}/lead", post(admin::lead))
+        .route("/v1/cluster/shards/{shard}/move", post(admin::place))
+        .route("/openapi.json", get(openapi::serve))
+        .with_state(app)
+}

@@ -1,0 +1,125 @@
+//! The OpenAPI document, made from the handlers' own declarations.
+
+use super::commands::{self, Verbs};
+use super::{admin, fields, players, trades, view, world};
+use axum::http::header;
+use axum::response::IntoResponse;
+use std::sync::LazyLock;
+use utoipa::openapi::header::HeaderBuilder;
+use utoipa::openapi::path::{ParameterBuilder, ParameterIn};
+use utoipa::openapi::schema::{ObjectBuilder, Type};
+use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
+use utoipa::openapi::{self, RefOr};
+use utoipa::{Modify, OpenApi};
+
+#[derive(OpenApi)]
+#[openapi(
+    info(
+        title = "Ice Age Farmland",
+        description = "One shared world: look at its fields, claim and farm them. Any node serves it.\n\n\
+            The JSON is the same as the command line's (`icefarm --json`): times are Unix milliseconds, integers are below \
+            2^53. A rejection by the rules is 409 with the same object; any other error is problem details (RFC 9457) with \
+            a stable `type`.\n\n\
+            Changes to the land are sent over `/v1/ws`, a WebSocket that speaks MessagePack."
+    ),
+    tags(
+        (name = "players", description = "Entering the world; wallets and land"),
+        (name = "fields", description = "Looking at fields"),
+        (name = "commands", description = "What a player may do with a field"),
+        (name = "trades", description = "Fields and acorns that change hands between players"),
+        (name = "world", description = "The rule book; nodes and shards"),
+        (name = "operators", description = "Draining, removing and evening out nodes"),
+    ),
+    paths(
+        players::enter, players::player, players::land,
+        fields::field, commands::give, commands::give_each, view::view, world::rules, world::cluster,
+        admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
+        admin::place, trades::list, trades::offer, trades::accept, trades::decline,
+    ),
+    modifiers(&Tokens, &Verbs, &Sessions)
+)]
+struct Document;
+
+/// Adds the token that commands need.
+struct Tokens;
+
+impl Modify for Tokens {
+    fn modify(&self, document: &mut utoipa::openapi::OpenApi) {
+        let bearer =
+            HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some("From `POST /v1/players`.")).build();
+        document.components.get_or_insert_default().add_security_scheme("token", SecurityScheme::Http(bearer));
+        // It is served by whoever serves it.
+        env!("CARGO_PKG_VERSION").clone_into(&mut document.info.version);
+    }
+}
+
+/// Adds the header that carries what a caller has seen, wherever it is taken and told.
+struct Sessions;
+
+impl Modify for Sessions {
+    fn modify(&self, document: &mut openapi::OpenApi) {
+        const CARRIED: [&str; 4] = ["/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
+        let text = || ObjectBuilder::new().schema_type(Type::String).build();
+        let taken = ParameterBuilder::new()
+            .name("Icefarm-Session")
+            .parameter_in(ParameterIn::Header)
+            .description(Some(
+                "From the latest answer: at level `session`, nothing that was seen or written before is missing",
+            ))
+            .schema(Some(text()))
+            .build();
+        let told = HeaderBuilder::new()
+            .schema(Some(text()))
+            .description(Some("What the caller has seen and written by now, for the next request, to whichever node"))
+            .build();
+        let carried = |path: &str| CARRIED.iter().any(|begin| path.starts_with(begin));
+        for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| carried(path)) {
+            for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
+                operation.parameters.get_or_insert_default().push(RefOr::T(taken.clone()));
+                let answers = operation.responses.responses.iter_mut().filter(|(status, _)| status.starts_with('2'));
+                for (_, answer) in answers {
+                    if let RefOr::T(answer) = answer {
+                        answer.headers.insert("Icefarm-Session".to_owned(), RefOr::T(told.clone()));
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The document, as text.
+pub fn document() -> &'static str {
+    static TEXT: LazyLock<String> =
+        LazyLock::new(|| Document::openapi().to_pretty_json().expect("every document has a JSON form"));
+    &TEXT
+}
+
+pub async fn serve() -> impl IntoResponse {
+    ([(header::CONTENT_TYPE, "application/json"), (header::CACHE_CONTROL, "no-cache")], document())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_session_goes_both_ways() {
+        let document: serde_json::Value = serde_json::from_str(document()).unwrap();
+        for (path, verb, status) in [("/v1/players/{name}", "get", "200"), ("/v1/fields/claim", "post", "200")] {
+            let operation = &document["paths"][path][verb];
+            let parameters = operation["parameters"].as_array().unwrap();
+            assert_eq!(parameters.iter().filter(|taken| taken["name"] == "Icefarm-Session").count(), 1, "{path}");
+            assert!(operation["responses"][status]["headers"]["Icefarm-Session"].is_object(), "{operation}");
+        }
+    }
+
+    #[test]
+    fn a_view_is_described_with_numbers_although_they_are_read_as_text() {
+        let document: serde_json::Value = serde_json::from_str(document()).unwrap();
+        let parameters = document["paths"]["/v1/view"]["get"]["parameters"].as_array().unwrap();
+        for (name, most) in [("x", 999_999), ("y", 999_999), ("w", 65_536), ("h", 65_536)] {
+            let schema = &parameters.iter().find(|parameter| parameter["name"] == name).unwrap()["schema"];
+            assert!(schema["type"].to_string().contains("integer") && schema["maximum"] == most, "{name}: {schema}");
+        }
+    }
+}

@@ -1,0 +1,269 @@
+//! Entering the world; wallets and land.
+
+use super::extract::{Asked, Body, Key, Name, Read, level};
+use super::responses::{Usual, fresh, refused};
+use super::session::Seen;
+use crate::access::player_names;
+use crate::cluster::idempotency;
+use crate::protocol::problem::{Details, Problem};
+use crate::server::http::Peer;
+use crate::state::App;
+use axum::Extension;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use client::{Client, Error, Given, Registered};
+use serde::Deserialize;
+use std::sync::Arc;
+use transport::Subject;
+use utoipa::{IntoParams, ToSchema};
+use wire::RequestNo;
+use world::{Command, PlayerName};
+
+/// Asking every shard costs as much as so many more requests.
+const EVERY_SHARD: u32 = 4;
+
+/// Chunks in one answer.
+const CHUNKS: usize = 1_000;
+
+/// Who wants to enter the world.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewPlayer {
+    /// 1 to 32 bytes of UTF-8: letters, digits, the symbols of an English keyboard, and single spaces between words. It never changes, and
+    /// must not look like another player's name.
+    #[schema(min_length = 1, max_length = 32, example = "scrat")]
+    name: String,
+    /// To play as an existing player on another device: the `recovery_code` that the first device received.
+    #[serde(default)]
+    #[schema(max_length = 64, example = "3F7K-0QXN-VJ2M-9T4C")]
+    recovery_code: Option<String>,
+}
+
+/// Where to go on.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct Continuation {
+    /// `next` from the previous answer.
+    #[param(pattern = "^[0-9]{1,9}$")]
+    after: Option<String>,
+    /// `strong`, `bounded:MS`, `session` or `eventual`.
+    #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
+    read: Option<String>,
+}
+
+/// Enter the world, and get a wallet and the token that is needed to play.
+///
+/// A name that is taken is refused, unless the caller can prove to be that player: with the same `Idempotency-Key` as the first time, for
+/// ten minutes, with the player's token, sent as for commands, or with the recovery code. The caller then gets a token again. So does an
+/// operator, for a player who has lost everything.
+#[utoipa::path(
+    post, path = "/v1/players", tag = "players", request_body = NewPlayer,
+    params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters, drawn at random: anyone who knows it gets the token")),
+    responses(
+        (status = 201, description = "The player is in the world.", body = json::Registered),
+        (status = 400, description = "This cannot be a player's name.", body = Details, content_type = "application/problem+json"),
+        (status = 401, description = "The token is not valid.", body = Details, content_type = "application/problem+json"),
+        (status = 403, description = "This is not the player's recovery code, or the token is neither a player's nor an operator's.", body = Details, content_type = "application/problem+json"),
+        (status = 409, description = "`name_taken`: somebody else has this name, or one that looks the same.", body = json::Rejected),
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn enter(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    Key(key): Key,
+    Body(body): Body<NewPlayer>,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    // A player that exists already keeps its name.
+    let old = proven(&app, &client, &headers, &body).await?;
+    let name = old.map_or_else(|| player_names::new(&body.name), Ok)?;
+    if old.is_none() && is_somebodys(&client, name).await? {
+        return Ok(fresh(StatusCode::CONFLICT, &json::Problem::name_taken(name.as_str(), None)));
+    }
+    match register(&client, name, key.as_deref()).await {
+        Ok(entered) if entered.new || old.is_some() => {
+            let (token, code) = (app.access.issue(name).to_hex(), app.access.recovery_code(name));
+            Ok(fresh(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
+        }
+        Ok(entered) => {
+            Ok(fresh(StatusCode::CONFLICT, &json::Problem::name_taken(name.as_str(), Some(&entered.receipt))))
+        }
+        Err(error) => Ok(refused(&error, &client.rules())),
+    }
+}
+
+/// The player who asks, if it is shown to be the one that it names.
+async fn proven(
+    app: &App,
+    client: &Client,
+    headers: &HeaderMap,
+    body: &NewPlayer,
+) -> Result<Option<PlayerName>, Problem> {
+    let subject = app.access.subject_of(headers)?;
+    // A keyboard may write a name in another way than it was taken down, such as with wide letters.
+    let mut names: Vec<PlayerName> =
+        [PlayerName::new(body.name.trim()).ok(), player_names::new(&body.name).ok()].into_iter().flatten().collect();
+    names.dedup();
+    if let Some(code) = &body.recovery_code {
+        if let Some(name) = names.iter().find(|name| app.access.recovers(**name, code)) {
+            return Ok(Some(*name));
+        }
+        if names.is_empty() {
+            return Ok(None);
+        }
+        let hint = if first_player(client, &names).await?.is_some() {
+            "find it under \"Play on another device\" where this player usually plays, or ask an operator"
+        } else {
+            "nobody has this name here: enter without a recovery code"
+        };
+        let title = "This is not the player's recovery code";
+        return Err(Problem::new(StatusCode::FORBIDDEN, "wrong-recovery-code", title).detail(hint));
+    }
+    match subject {
+        Some(Subject::Player(player)) => Ok(names.contains(&player).then_some(player)),
+        Some(Subject::LocalOperator) => first_player(client, &names).await,
+        Some(Subject::Observer | Subject::Gateway(_)) if !names.is_empty() => {
+            Err(Problem::not_allowed("this is neither a player's token nor an operator's"))
+        }
+        _ => Ok(None),
+    }
+}
+
+/// The first of these names that a player has.
+async fn first_player(client: &Client, names: &[PlayerName]) -> Result<Option<PlayerName>, Problem> {
+    for name in names {
+        if is_player(client, *name).await? {
+            return Ok(Some(*name));
+        }
+    }
+    Ok(None)
+}
+
+async fn register(client: &Client, name: PlayerName, key: Option<&str>) -> Result<Registered, Error> {
+    let player = client.player(name.as_str())?;
+    match key {
+        Some(key) => {
+            let (number, given) = idempotency::keyed(name, key, &Command::Register);
+            player.register_given(number, given).await
+        }
+        None => player.register().await,
+    }
+}
+
+/// Whether somebody is called like that, or nearly so. Otherwise nobody else will be from now on.
+async fn is_somebodys(client: &Client, name: PlayerName) -> Result<bool, Problem> {
+    for double in player_names::doubles(name) {
+        if is_player(client, double).await? {
+            return Ok(true);
+        }
+    }
+    // If the name's own shard cannot answer, the player could not enter, and the stand-in must not either.
+    let is_known = is_player(client, name).await?;
+    let (stand_in, (number, given)) = reservation(name);
+    let reserved = async { client.player(stand_in.as_str())?.register_given(number, given).await };
+    let reserved = reserved.await.map_err(|error| Problem::of(&error))?;
+    // (Whether the caller is the player who has this very name is for the player's shard to say.)
+    Ok(!reserved.new && !is_known)
+}
+
+async fn is_player(client: &Client, name: PlayerName) -> Result<bool, Problem> {
+    let found = async { client.player(name.as_str())?.wallet(client::ReadOptions::strong()).await };
+    Ok(found.await.map_err(|error| Problem::of(&error))?.0.is_some())
+}
+
+/// The stand-in of a new name, and the number under which it is registered. It is the same for all who ask for this name: if the
+/// player could not enter after all, the next attempt finds the name free. Of several at a time, only one enters.
+fn reservation(name: PlayerName) -> (PlayerName, (RequestNo, Given)) {
+    let stand_in = player_names::stand_in(name);
+    (stand_in, idempotency::keyed(stand_in, name.as_str(), &Command::Register))
+}
+
+/// A player: its wallet, what is on its way there, and how many fields it has.
+#[utoipa::path(
+    get, path = "/v1/players/{name}", tag = "players",
+    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), Read),
+    responses(
+        (status = 200, description = "The player.", body = json::PlayerAnswer),
+        (status = 400, description = "This cannot be a player's name, or there is no such level.", body = Details, content_type = "application/problem+json"),
+        (status = 404, description = "No player of that name has entered the world.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn player(
+    State(app): State<Arc<App>>,
+    Extension(peer): Extension<Peer>,
+    Name(name): Name,
+    seen: Seen,
+    Asked(read): Asked<Read>,
+) -> Result<Response, Problem> {
+    let options = read.level()?;
+    let client = app.patient_client(options.level)?;
+    app.charge(peer, EVERY_SHARD)?;
+    let asked = client::Read::Player(named(&name)?);
+    let read = seen.read(&client, asked, options, |options| client.player_summary(&name, options)).await;
+    let read = read.map_err(|error| Problem::of(&error))?;
+    match json::PlayerAnswer::new(&read) {
+        Some(answer) => Ok(seen.tell(fresh(StatusCode::OK, &answer), &read.receipts)),
+        None => Err(no_such_player(&name)),
+    }
+}
+
+/// Where a player has land: chunks, and how many fields in each.
+#[utoipa::path(
+    get, path = "/v1/players/{name}/land", tag = "players",
+    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), Continuation),
+    responses(
+        (status = 200, description = "Chunks, row by row; none if no player of that name has land.", body = json::EstateAnswer),
+        (status = 400, description = "This cannot be a player's name, or there is no such level or page.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn land(
+    State(app): State<Arc<App>>,
+    Extension(peer): Extension<Peer>,
+    Name(name): Name,
+    seen: Seen,
+    Asked(page): Asked<Continuation>,
+) -> Result<Response, Problem> {
+    let after = page.after.as_deref().map(str::parse::<u32>).transpose();
+    let after = after.map_err(|_| Problem::bad_request("`after` must be the `next` from an earlier answer"))?;
+    let options = level(page.read.as_deref())?;
+    let client = app.patient_client(options.level)?;
+    app.charge(peer, EVERY_SHARD)?;
+    let asked = client::Read::Estate(named(&name)?);
+    match seen.read(&client, asked, options, |options| client.estate(&name, options)).await {
+        Ok(read) => {
+            let answer = fresh(StatusCode::OK, &json::EstateAnswer::new(&read, after, CHUNKS));
+            Ok(seen.tell(answer, &read.receipts))
+        }
+        Err(error @ Error::Rejected(..)) => Ok(refused(&error, &client.rules())),
+        Err(error) => Ok(Problem::of(&error).into_response()),
+    }
+}
+
+fn named(name: &str) -> Result<PlayerName, Problem> {
+    PlayerName::new(name).map_err(|error| Problem::of(&error.into()))
+}
+
+fn no_such_player(name: &str) -> Problem {
+    Problem::new(StatusCode::NOT_FOUND, "no-such-player", "No player of that name has entered the world")
+        .detail(format!("there is no player called '{name}': `POST /v1/players` creates one"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn whoever_asks_for_the_same_name_again_finds_it_free_and_whoever_asks_for_one_like_it_does_not() {
+        let of = |name: &str| reservation(name.parse().unwrap());
+        let (stand_in, number) = of("scrat");
+        assert_eq!(of("scrat"), (stand_in, number));
+        let (same, other) = of("Scrat");
+        assert!(same == stand_in && other != number, "the second one hears that the stand-in is there already");
+    }
+}

@@ -1,0 +1,95 @@
+//! Response helpers, and the OpenAPI descriptions of error responses that several routes share.
+
+use crate::protocol::problem::{Details, Problem};
+use axum::Json;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use client::Error;
+use serde::Serialize;
+use utoipa::IntoResponses;
+use world::RuleBook;
+
+/// How any request may be refused.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it speaks for the document alone")]
+pub enum Usual {
+    #[response(
+        status = 429,
+        description = "Too many requests; `retry_after_ms` says when to come back.",
+        content_type = "application/problem+json"
+    )]
+    TooMany(Details),
+    #[response(
+        status = 503,
+        description = "The cluster could not answer, or this node has not found it yet; `applied` says whether a command may have taken effect.",
+        content_type = "application/problem+json"
+    )]
+    Unavailable(Details),
+}
+
+/// How a player's command may be refused.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "it speaks for the document alone")]
+pub enum ForPlayers {
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(status = 403, description = "The token is not a player's.", content_type = "application/problem+json")]
+    Other(Details),
+    #[response(status = 409, description = "Rejected by the rules; nothing has changed.")]
+    Rejected(json::Rejected),
+    #[response(
+        status = 422,
+        description = "The same key came to this node with another command.",
+        content_type = "application/problem+json"
+    )]
+    KeyReused(Details),
+}
+
+/// How a request is refused that only operators may look at.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it speaks for the document alone")]
+pub enum ForOperators {
+    #[response(
+        status = 401,
+        description = "This cluster shows it only to operators.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token is not an operator's.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+}
+
+/// How an order is refused that only operators may give.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "it speaks for the document alone")]
+pub enum FromOperators {
+    #[response(
+        status = 401,
+        description = "This needs an operator's token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(status = 403, description = "The token may not change this.", content_type = "application/problem+json")]
+    Other(Details),
+}
+
+/// What changes with every command is kept by nobody.
+pub fn fresh(status: StatusCode, object: &impl Serialize) -> Response {
+    (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
+}
+
+/// A rejection by the rules is an answer, of another status; anything else is a problem.
+pub fn refused(error: &Error, rules: &RuleBook) -> Response {
+    match error {
+        Error::Rejected(..) => fresh(StatusCode::CONFLICT, &json::Problem::of(error, rules)),
+        _ => Problem::of(error).into_response(),
+    }
+}

@@ -1,0 +1,132 @@
+//! `Icefarm-Session`: what a caller has seen and written. The caller carries it from node to node.
+
+use crate::protocol::problem::Problem;
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use axum::http::{HeaderName, HeaderValue};
+use axum::response::Response;
+use client::{Client, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
+use wire::{Level, Receipt, Session};
+
+/// The header's name, both ways.
+pub static SESSION: HeaderName = HeaderName::from_static("icefarm-session");
+
+/// A header has room for so many shards. If a caller has seen more, the session forgets some of the others: what was seen there a while ago has
+/// nearly always reached all replicas. An answer from more shards than that leaves the session as it was.
+const MOST: usize = 256;
+
+/// What the caller brings.
+#[derive(Clone, Debug, Default)]
+pub struct Seen(Option<Session>);
+
+impl<S: Send + Sync> FromRequestParts<S> for Seen {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let Some(value) = parts.headers.get(&SESSION) else { return Ok(Self(None)) };
+        let session = value.to_str().unwrap_or_default().parse();
+        session
+            .map(|session| Self(Some(session)))
+            .map_err(|error: wire::NotASession| Problem::bad_request(format!("`Icefarm-Session`: {error}")))
+    }
+}
+
+/// What was read, and what it is worth.
+pub trait Proven {
+    fn receipts(&mut self) -> &mut [Receipt];
+}
+
+impl Proven for FieldRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        std::slice::from_mut(&mut self.receipt)
+    }
+}
+
+impl Proven for ViewRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        &mut self.receipts
+    }
+}
+
+impl Proven for PlayerRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        &mut self.receipts
+    }
+}
+
+impl Proven for EstateRead {
+    fn receipts(&mut self) -> &mut [Receipt] {
+        &mut self.receipts
+    }
+}
+
+impl Seen {
+    /// Reads what is `asked` as sure as `options` say. At `session` that is what the caller has seen, wherever it was: the nearest replica
+    /// has it mostly, and a strong read always does. A caller who brings nothing sees what went through this gateway, and hears of no more
+    /// than an eventual read.
+    pub async fn read<T: Proven, F: Future<Output = Result<T, Error>>>(
+        &self,
+        client: &Client,
+        asked: client::Read,
+        options: ReadOptions,
+        read: impl Fn(ReadOptions) -> F,
+    ) -> Result<T, Error> {
+        if options.level != Some(Level::Session) {
+            return read(options).await;
+        }
+        let Some(session) = &self.0 else {
+            let mut found = read(options).await?;
+            found.receipts().iter_mut().for_each(|receipt| receipt.level = Level::Eventual);
+            return Ok(found);
+        };
+        let mut found = read(ReadOptions { level: Some(Level::Eventual), ..options }).await?;
+        let receipts = found.receipts();
+        if !client.shows_all(session, asked, receipts) {
+            return read(ReadOptions { level: Some(Level::Strong), ..options }).await;
+        }
+        for receipt in receipts {
+            receipt.level = Level::Session;
+        }
+        Ok(found)
+    }
+
+    /// Tells the caller what it has seen with this answer too.
+    pub fn tell(self, mut response: Response, receipts: &[Receipt]) -> Response {
+        let mut session = self.0.unwrap_or_default();
+        if receipts.len() <= MOST {
+            for receipt in receipts {
+                session.saw(receipt.shard, receipt.slot);
+            }
+            session.shrink(MOST, |shard| receipts.iter().any(|receipt| receipt.shard == shard));
+        }
+        if let Ok(value) = HeaderValue::from_str(&session.to_string()) {
+            response.headers_mut().insert(SESSION.clone(), value);
+        }
+        response
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use paxos::{NodeId, Slot};
+    use placement::ShardId;
+
+    #[test]
+    fn a_session_fits_its_header_and_knows_what_was_seen_last() {
+        let receipts = |shards: std::ops::Range<u32>| -> Vec<Receipt> {
+            let level = Level::Strong;
+            let receipt = |nth| Receipt { shard: ShardId(nth), node: NodeId(1), slot: Slot(7), level, bound_ms: None };
+            shards.map(receipt).collect()
+        };
+        let told = |before: &Session, receipts: &[Receipt]| -> Session {
+            let response = Seen(Some(before.clone())).tell(Response::default(), receipts);
+            response.headers()[&SESSION].to_str().unwrap().parse().unwrap()
+        };
+        let full = told(&Session::default(), &receipts(0..256));
+        assert_eq!(full.shards(), MOST);
+        let after = told(&full, &receipts(300..302));
+        assert_eq!((after.shards(), after.slot(ShardId(300)), after.slot(ShardId(301))), (MOST, Slot(7), Slot(7)));
+        assert_eq!(told(&after, &receipts(0..4_096)), after);
+    }
+}

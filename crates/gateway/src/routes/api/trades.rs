@@ -1,0 +1,179 @@
+//! Trades between players: offering, accepting, declining, and the player's own.
+
+use super::extract::{Body, Key, Name};
+use super::responses::{ForPlayers, Usual, fresh};
+use super::session::Seen;
+use crate::cluster::idempotency;
+use crate::protocol::problem::{Details, Problem};
+use crate::state::App;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::{IntoResponse, Response};
+use client::Error;
+use serde::Deserialize;
+use std::sync::Arc;
+use utoipa::ToSchema;
+use world::trade::{LONGEST_MS, Odd};
+use world::{Bargain, PlayerName, Rejection};
+
+/// What a trade costs of a player's allowance: it concerns several shards.
+const COST: usize = 4;
+/// How long an offer stands if it does not say so: a day.
+const USUAL_MS: u64 = 24 * 3_600_000;
+
+/// An offer to another player.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct NewTrade {
+    /// The other player.
+    #[schema(min_length = 1, max_length = 32, example = "sid")]
+    with: String,
+    /// What the caller gives.
+    #[serde(default)]
+    give: json::Goods,
+    /// What the caller wants for it.
+    #[serde(default)]
+    want: json::Goods,
+    /// How long the offer stands, in milliseconds: at most 7 days, and a day if it is left out.
+    #[serde(default)]
+    #[schema(maximum = 604_800_000)]
+    for_ms: Option<u64>,
+}
+
+/// Offer another player a trade.
+#[utoipa::path(
+    post, path = "/v1/trades", tag = "trades", request_body = NewTrade,
+    params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: the same offer with the same key is made once, and is answered the same for ten minutes")),
+    responses(
+        (status = 201, description = "The other player can accept it now.", body = json::TradeAnswer),
+        (status = 400, description = "A field off the grid, or a name that no player can have.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        ForPlayers,
+        Usual,
+    ),
+    security(("token" = []))
+)]
+pub async fn offer(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    (Key(key), seen): (Key, Seen),
+    Body(body): Body<NewTrade>,
+) -> Result<Response, Problem> {
+    let player = app.access.commander(&headers)?;
+    let with = PlayerName::new(body.with.trim()).map_err(|error| Problem::bad_request(format!("`with`: {error}")))?;
+    let for_ms = body.for_ms.unwrap_or(USUAL_MS);
+    if for_ms > LONGEST_MS {
+        return Err(Problem::bad_request("`for_ms`: an offer stands for at most 7 days"));
+    }
+    let offer = Bargain::Offer { with, gives: body.give.read(), wants: body.want.read(), for_ms };
+    bargain(&app, player, key.as_deref(), seen, offer).await
+}
+
+/// Accept an offer: everything in it changes hands, or nothing.
+#[utoipa::path(
+    post, path = "/v1/trades/{trade}/accept", tag = "trades",
+    params(
+        ("trade" = String, Path, description = "The trade's name", example = "scrat-7"),
+        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: with the same key, the answer stays the same for ten minutes")
+    ),
+    responses(
+        (status = 200, description = "Everything has changed hands.", body = json::TradeAnswer),
+        (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
+        ForPlayers,
+        Usual,
+    ),
+    security(("token" = []))
+)]
+pub async fn accept(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    (Key(key), seen): (Key, Seen),
+    Name(trade): Name,
+) -> Result<Response, Problem> {
+    let player = app.access.commander(&headers)?;
+    bargain(&app, player, key.as_deref(), seen, Bargain::Accept(named(&trade)?)).await
+}
+
+/// Decline an offer, or take one's own back.
+#[utoipa::path(
+    post, path = "/v1/trades/{trade}/decline", tag = "trades",
+    params(
+        ("trade" = String, Path, description = "The trade's name", example = "scrat-7"),
+        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: with the same key, the answer stays the same for ten minutes")
+    ),
+    responses(
+        (status = 200, description = "Nobody can accept it any more.", body = json::TradeAnswer),
+        (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
+        ForPlayers,
+        Usual,
+    ),
+    security(("token" = []))
+)]
+pub async fn decline(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    (Key(key), seen): (Key, Seen),
+    Name(trade): Name,
+) -> Result<Response, Problem> {
+    let player = app.access.commander(&headers)?;
+    bargain(&app, player, key.as_deref(), seen, Bargain::Decline(named(&trade)?)).await
+}
+
+/// The caller's trades: offers by and to the player, and the last ones that have ended.
+#[utoipa::path(
+    get, path = "/v1/trades", tag = "trades",
+    responses(
+        (status = 200, description = "The trades, by their names.", body = json::TradesAnswer),
+        (status = 400, description = "`Icefarm-Session` comes from no answer.", body = Details, content_type = "application/problem+json"),
+        (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
+        (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    ),
+    security(("token" = []))
+)]
+pub async fn list(State(app): State<Arc<App>>, headers: HeaderMap, seen: Seen) -> Result<Response, Problem> {
+    let client = app.client()?;
+    let player = app.access.commander(&headers)?;
+    let found = client.player(player.as_str()).map_err(|error| Problem::of(&error))?.trades().await;
+    let (trades, receipt) = found.map_err(|error| Problem::of(&error))?;
+    Ok(seen.tell(fresh(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
+}
+
+fn named(trade: &str) -> Result<world::TradeId, Problem> {
+    trade.parse().map_err(|error: world::trade::NotATrade| Problem::bad_request(error.to_string()))
+}
+
+async fn bargain(
+    app: &App,
+    player: PlayerName,
+    key: Option<&str>,
+    seen: Seen,
+    wanted: Bargain,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    if wanted.is_too_much() {
+        // (A node would not even read it.)
+        let refusal = json::Problem::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
+        return Ok(fresh(StatusCode::CONFLICT, &refusal));
+    }
+    app.limits.commands(player, COST).inspect_err(|_| app.meters.limited.increment(1))?;
+    if let Some(key) = key {
+        app.keys.note(player, key, &wanted)?;
+    }
+    let numbered = key.map(|key| idempotency::keyed(player, key, &wanted));
+    let who = client.player(player.as_str()).map_err(|error| Problem::of(&error))?;
+    match who.bargain(wanted.clone(), numbered).await {
+        Ok(traded) => {
+            let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
+            Ok(seen.tell(fresh(status, &json::TradeAnswer::new(&wanted, &traded)), &traded.receipts))
+        }
+        Err(error) => {
+            let receipt = if let Error::Rejected(_, receipt) = &error { Some(*receipt) } else { None };
+            let response = match error {
+                Error::Rejected(..) => fresh(StatusCode::CONFLICT, &json::Problem::of_trade(&error, &client.rules())),
+                _ => Problem::of(&error).into_response(),
+            };
+            Ok(seen.tell(response, receipt.as_slice()))
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Reading a rectangle of land.
+
+use super::extract::{Asked, field, level};
+use super::responses::{Usual, fresh};
+use super::session::Seen;
+use crate::protocol::problem::{Details, Problem};
+use crate::server::http::Peer;
+use crate::state::App;
+use axum::Extension;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use serde::Deserialize;
+use std::sync::Arc;
+use utoipa::IntoParams;
+use world::Rect;
+use world::grid::GridError;
+
+/// Looking at so many fields costs as much as another request.
+const FIELDS_A_REQUEST: u32 = 1_024;
+
+/// Which rectangle. Its numbers are text here, so that a wrong one can be refused in plain words.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct View {
+    /// Its north-west corner.
+    #[param(value_type = u32, maximum = 999_999)]
+    x: String,
+    /// Its north-west corner.
+    #[param(value_type = u32, maximum = 999_999)]
+    y: String,
+    /// How many fields from there to the east; 64 by default.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    w: Option<String>,
+    /// How many fields from there to the south; 32 by default. At most 65,536 fields in all.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    h: Option<String>,
+    /// `strong`, `bounded:MS`, `session` or `eventual`.
+    #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
+    read: Option<String>,
+}
+
+/// The owned fields of a rectangle. All others are nobody's.
+#[utoipa::path(
+    get, path = "/v1/view", tag = "fields",
+    params(View),
+    responses(
+        (status = 200, description = "The owned fields, and a receipt of each shard. There is no snapshot across shards.", body = json::ViewAnswer),
+        (status = 400, description = "Off the grid, or there is no such level.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "More than 65,536 fields.", body = Details, content_type = "application/problem+json"),
+        Usual,
+    )
+)]
+pub async fn view(
+    State(app): State<Arc<App>>,
+    Extension(peer): Extension<Peer>,
+    seen: Seen,
+    Asked(asked): Asked<View>,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    let View { x, y, w, h, read } = asked;
+    let (w, h) = (side("w", w.as_deref(), 64)?, side("h", h.as_deref(), 32)?);
+    let rect = Rect::new(field(&x, &y)?, w, h).map_err(|error| match error {
+        GridError::Size { w: 1.., h: 1.., .. } => Problem::too_large(error.to_string()),
+        _ => Problem::bad_request(error.to_string()),
+    })?;
+    let options = level(read.as_deref())?;
+    app.charge(peer, rect.w() * rect.h() / FIELDS_A_REQUEST)?;
+    let read = seen.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await;
+    let read = read.map_err(|error| Problem::of(&error))?;
+    let answer = fresh(StatusCode::OK, &json::ViewAnswer::new(rect, &read, &client.rules()));
+    Ok(seen.tell(answer, &read.receipts))
+}
+
+/// How many fields `text` says, or as many as usual.
+fn side(name: &str, text: Option<&str>, usual: u32) -> Result<u32, Problem> {
+    let Some(text) = text else { return Ok(usual) };
+    let wrong = |_| Problem::bad_request(format!("{name}={text}: a side has a whole number of fields, 1 to 65536"));
+    text.parse().map_err(wrong)
+}

@@ -1,0 +1,60 @@
+//! Liveness and readiness: whether the process is alive, and whether it serves.
+
+use crate::protocol::problem::Problem;
+use crate::routes::operator_auth::Stranger;
+use axum::{
+    Extension, Router,
+    extract::State,
+    http::{StatusCode, header},
+    response::{IntoResponse, Response},
+    routing::get,
+};
+use serde_json::json;
+use std::sync::Arc;
+
+/// Whether the node is ready; the gateway asks its node through this trait.
+pub trait Readiness: Send + Sync + 'static {
+    /// What keeps this node from serving claims; empty when it is ready. Called on every `/readyz`, on the runtime's own threads: it must
+    /// not block.
+    fn missing(&self) -> Vec<Missing>;
+
+    /// Whether the node will stop in a moment, so that connections should not be kept for another request.
+    fn stops(&self) -> bool {
+        false
+    }
+}
+
+/// One thing that keeps a node from serving.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Missing {
+    /// The kind of thing, for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping`. Stable.
+    pub what: &'static str,
+    /// Which one it is and why, for people.
+    pub detail: String,
+}
+
+pub(crate) fn routes(readiness: Arc<dyn Readiness>) -> Router {
+    Router::new().route("/healthz", get(healthz)).route("/readyz", get(readyz)).with_state(readiness)
+}
+
+/// Both answers can change every second.
+const NO_STORE: (header::HeaderName, &str) = (header::CACHE_CONTROL, "no-store");
+
+async fn healthz() -> impl IntoResponse {
+    ([NO_STORE], "ok\n")
+}
+
+async fn readyz(State(readiness): State<Arc<dyn Readiness>>, stranger: Option<Extension<Stranger>>) -> Response {
+    let missing = readiness.missing();
+    if missing.is_empty() {
+        return ([NO_STORE], "ready\n").into_response();
+    }
+    let told = |m: &Missing| match stranger {
+        Some(_) => json!({ "what": m.what }),
+        None => json!({ "what": m.what, "detail": m.detail }),
+    };
+    let list: Vec<_> = missing.iter().map(told).collect();
+    let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", "This node does not serve claims yet")
+        .with("missing", list.into());
+    ([NO_STORE], problem).into_response()
+}

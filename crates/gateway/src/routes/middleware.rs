@@ -1,0 +1,56 @@
+//! Middleware in front of the routes: the per-address rate limit, CORS, and closing connections before shutdown.
+
+use super::api::SESSION;
+use super::health::Readiness;
+use crate::error::StartError;
+use crate::server::http::{Peer, parting};
+use crate::state::App;
+use axum::Extension;
+use axum::extract::{Request, State};
+use axum::http::{HeaderName, HeaderValue, Method, header};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use std::sync::Arc;
+use std::time::Duration;
+use tower_http::cors::{AllowOrigin, CorsLayer};
+
+/// Closes connections once the node is about to stop: a proxy must not reuse one that is being closed.
+pub async fn part_soon(State(readiness): State<Arc<dyn Readiness>>, request: Request, next: Next) -> Response {
+    let response = next.run(request).await;
+    if readiness.stops() { parting(response) } else { response }
+}
+
+/// Limits the requests of each address. (Monitoring routes are exempt: they must answer when the node is busy.)
+pub async fn limit(
+    State(app): State<Arc<App>>,
+    Extension(Peer(peer)): Extension<Peer>,
+    mut request: Request,
+    next: Next,
+) -> Response {
+    app.meters.requests.increment(1);
+    let caller = app.limits.caller(peer, request.headers());
+    request.extensions_mut().insert(Peer(caller));
+    match app.charge(Peer(caller), 1) {
+        Ok(()) => next.run(request).await,
+        Err(problem) => problem.into_response(),
+    }
+}
+
+pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
+    let allowed = if origins.iter().any(|origin| origin == "*") {
+        AllowOrigin::any()
+    } else {
+        let known = origins.iter().map(|origin| {
+            let value = HeaderValue::from_str(origin).ok().filter(|_| origin.contains("://"));
+            value.ok_or_else(|| StartError::Origin(origin.clone()))
+        });
+        AllowOrigin::list(known.collect::<Result<Vec<_>, _>>()?)
+    };
+    let key = HeaderName::from_static("idempotency-key");
+    Ok(CorsLayer::new()
+        .allow_origin(allowed)
+        .allow_methods([Method::GET, Method::POST])
+        .allow_headers([header::AUTHORIZATION, header::CONTENT_TYPE, key, SESSION.clone()])
+        .expose_headers([header::RETRY_AFTER, SESSION.clone()])
+        .max_age(Duration::from_hours(1)))
+}

@@ -1,0 +1,49 @@
+//! All HTTP routes. They depend on the shared [`App`]; nothing but `startup` depends on them.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `api` | the JSON API under `/v1`, and its OpenAPI document |
+//! | `socket` | the WebSocket at `/v1/ws` |
+//! | `pages` | the embedded web pages |
+//! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
+//! | `operator_auth` | restricts routes to operators |
+//! | `middleware` | rate limit, CORS, closing connections before shutdown |
+
+pub mod api;
+pub mod health;
+pub mod metrics;
+pub mod middleware;
+pub mod operator_auth;
+mod pages;
+pub mod socket;
+
+use crate::server::http::{Service, complete, full};
+use crate::state::App;
+use axum::Router;
+use axum::middleware::from_fn_with_state;
+use health::Readiness;
+use metrics::Figures;
+use std::sync::Arc;
+use tower_http::compression::CompressionLayer;
+use tower_http::cors::CorsLayer;
+
+/// All routes, with their middleware.
+pub fn service(app: &Arc<App>, readiness: Arc<dyn Readiness>, figures: Arc<dyn Figures>, cors: CorsLayer) -> Service {
+    let limited = api::routes(app.clone())
+        .merge(socket::routes(app.clone()))
+        .layer(from_fn_with_state(app.clone(), middleware::limit));
+    let monitoring = metrics::routes(figures)
+        .layer(from_fn_with_state(app.clone(), operator_auth::only))
+        .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::know)));
+    // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
+    let routes = complete(monitoring.merge(pages::routes(&app.others)).merge(limited))
+        .layer(from_fn_with_state(readiness, middleware::part_soon))
+        .layer(cors.clone())
+        .layer(CompressionLayer::new());
+    Service { routes, full: full().layer(cors) }
+}
+
+/// The routes that report on the node itself.
+pub fn own_routes(readiness: Arc<dyn Readiness>, figures: Arc<dyn Figures>) -> Router {
+    health::routes(readiness).merge(metrics::routes(figures))
+}

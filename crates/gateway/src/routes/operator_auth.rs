@@ -1,0 +1,71 @@
+//! What only operators may see, if the node is set up so: addresses, paths and processes.
+
+use crate::protocol::problem::Problem;
+use crate::state::App;
+use axum::extract::{Request, State};
+use axum::http::{HeaderMap, StatusCode};
+use axum::middleware::Next;
+use axum::response::{IntoResponse, Response};
+use client::Client;
+use std::sync::Arc;
+use transport::Subject;
+
+/// Marks requests that arrive at the operators' own address, where no token is needed.
+#[derive(Clone, Copy, Debug)]
+pub struct OwnDoor;
+
+/// Marks requests of strangers, who are told no addresses and no paths.
+#[derive(Clone, Copy, Debug)]
+pub struct Stranger;
+
+/// Lets only operators through, if the node is set up so.
+pub async fn only(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+    match admit(&app, &request) {
+        Ok(()) => next.run(request).await,
+        Err(problem) => problem.into_response(),
+    }
+}
+
+/// Lets every request through, and marks those of strangers.
+pub async fn know(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+    if admit(&app, &request).is_err() {
+        request.extensions_mut().insert(Stranger);
+    }
+    next.run(request).await
+}
+
+fn admit(app: &App, request: &Request) -> Result<(), Problem> {
+    if !app.access.operators_only() || request.extensions().get::<OwnDoor>().is_some() {
+        return Ok(());
+    }
+    sign_in(app, request.headers())
+}
+
+fn sign_in(app: &App, headers: &HeaderMap) -> Result<(), Problem> {
+    match app.access.subject_of(headers)? {
+        Some(Subject::LocalOperator | Subject::Observer) => Ok(()),
+        Some(Subject::Player(_) | Subject::Gateway(_)) => {
+            Err(Problem::not_allowed(format!("this is for the cluster's operators: {HOW}")))
+        }
+        None => {
+            let title = "This is for the cluster's operators";
+            Err(Problem::new(StatusCode::UNAUTHORIZED, "operators-only", title).detail(HOW))
+        }
+    }
+}
+
+/// A client with the token of a request, which must be an operator's: what it orders is the operator's order, not the gateway's.
+pub async fn client(app: &App, headers: &HeaderMap) -> Result<Client, Problem> {
+    match app.access.signed(headers)? {
+        Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,
+        Some(_) => Err(Problem::not_allowed(format!("only an operator may change this: {ORDERING}"))),
+        None => {
+            let title = "This is for the cluster's operators";
+            Err(Problem::new(StatusCode::UNAUTHORIZED, "operators-only", title).detail(ORDERING))
+        }
+    }
+}
+
+const ORDERING: &str =
+    "send `Authorization: Bearer TOKEN`; `icefarm cluster token --operator` makes a token that may change the cluster";
+const HOW: &str = "send `Authorization: Bearer TOKEN`; `icefarm cluster token` makes a token that can read everything and change nothing";

@@ -1,0 +1,112 @@
+//! The web page, as built from `game-client` and embedded in this program.
+
+use crate::cluster::peer_gateways::Others;
+use crate::protocol::messages::OtherNode;
+use crate::protocol::problem::Problem;
+use axum::Router;
+use axum::extract::Path;
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use rust_embed::{EmbeddedFile, RustEmbed};
+
+#[derive(RustEmbed)]
+#[folder = "../../game-client/dist"]
+#[allow_missing = true]
+struct Built;
+
+/// Files named by the hash of their content never change.
+const FOREVER: &str = "public, max-age=31536000, immutable";
+/// For all other files the browser asks each time, and mostly learns that its copy is still good.
+const ASK: &str = "no-cache";
+
+/// The routes of the page's files. Pages may connect to `others` besides their own node.
+pub fn routes(others: &Others) -> Router {
+    let page = |name: &'static str| {
+        let others = others.clone();
+        get(move |headers: HeaderMap| async move { serve(name, &headers, &policy(&others.now()), ASK) })
+    };
+    let beside = others.clone();
+    let asset = get(move |Path(name): Path<String>, headers: HeaderMap| async move {
+        serve(&format!("assets/{name}"), &headers, &policy(&beside.now()), FOREVER)
+    });
+    Router::new()
+        .route("/", page("index.html"))
+        .route("/console", page("console.html"))
+        .route("/favicon.ico", page("favicon.svg"))
+        .route("/favicon.svg", page("favicon.svg"))
+        .route("/assets/{*name}", asset)
+}
+
+/// The content security policy: pages run only what this program serves, and connect only to the nodes.
+fn policy(others: &[OtherNode]) -> String {
+    let pages = others.iter().map(|other| other.http.clone());
+    let sockets = others.iter().filter_map(|other| other.http.strip_prefix("http").map(|rest| format!("ws{rest}")));
+    let connect: Vec<String> = pages.chain(sockets).collect();
+    format!(
+        "default-src 'self'; connect-src 'self' {}; img-src 'self' data: blob:; worker-src 'self'; object-src 'none'; \
+         base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
+        connect.join(" ")
+    )
+}
+
+fn serve(name: &str, headers: &HeaderMap, policy: &str, keep: &'static str) -> Response {
+    let Some(file) = Built::get(name) else { return missing(name) };
+    let hash = file.metadata.sha256_hash();
+    let tag = format!("\"{:016x}\"", u64::from_be_bytes(*hash.first_chunk().expect("it has 32 bytes")));
+    let known = headers.get_all(header::IF_NONE_MATCH).iter().any(|tags| is_among(&tag, tags));
+    let common = [
+        (header::CACHE_CONTROL, keep.to_owned()),
+        (header::ETAG, tag),
+        (header::CONTENT_SECURITY_POLICY, policy.to_owned()),
+        (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
+        (header::REFERRER_POLICY, "no-referrer".to_owned()),
+        (HeaderName::from_static("cross-origin-opener-policy"), "same-origin".to_owned()),
+    ];
+    if known {
+        return (StatusCode::NOT_MODIFIED, common).into_response();
+    }
+    let EmbeddedFile { data, metadata } = file;
+    let kind =
+        HeaderValue::from_str(metadata.mimetype()).unwrap_or(HeaderValue::from_static("application/octet-stream"));
+    (common, [(header::CONTENT_TYPE, kind)], data).into_response()
+}
+
+/// Whether these tags, which the browser sends, include `tag`. (Proxies that compress add `W/`, and may list several.)
+fn is_among(tag: &str, tags: &HeaderValue) -> bool {
+    let mut tags = tags.to_str().unwrap_or_default().split(',').map(str::trim);
+    tags.any(|known| known == "*" || known.strip_prefix("W/").unwrap_or(known) == tag)
+}
+
+fn missing(name: &str) -> Response {
+    let detail = if name == "index.html" {
+        "this program was built without its web page: `cargo xtask up` builds both".to_owned()
+    } else {
+        format!("the web page has no {name}")
+    };
+    Problem::new(StatusCode::NOT_FOUND, "no-such-path", "There is nothing at this path").detail(detail).into_response()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_page_that_is_known_by_one_of_several_tags_is_not_sent_again() {
+        let known = |tags: &str| is_among("\"ab\"", &tags.parse().unwrap());
+        assert!(["\"ab\"", "W/\"ab\"", "\"x\", W/\"ab\"", "*"].into_iter().all(known));
+        assert!(!["", "ab", "\"abc\"", "\"x\", \"y\""].into_iter().any(known));
+    }
+
+    #[test]
+    fn pages_may_connect_to_the_nodes_and_nowhere_else() {
+        let other = |node: &str, http: &str| OtherNode { node: node.into(), region: "VA".into(), http: http.into() };
+        let policy = policy(&[other("n2", "http://10.0.0.2:8080"), other("n3", "https://c.example:443")]);
+        let connect = policy.split("; ").find(|rule| rule.starts_with("connect-src")).unwrap();
+        assert_eq!(
+            connect,
+            "connect-src 'self' http://10.0.0.2:8080 https://c.example:443 ws://10.0.0.2:8080 wss://c.example:443"
+        );
+        assert!(policy.starts_with("default-src 'self';") && !policy.contains("unsafe"));
+    }
+}

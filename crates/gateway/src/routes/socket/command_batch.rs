@@ -1,0 +1,103 @@
+//! The commands of one message, on their way to the cluster and back.
+
+use crate::cluster::{commands, idempotency};
+use crate::protocol::messages::{FromGateway, Outcome};
+use crate::protocol::problem::Problem;
+use crate::state::App;
+use client::{Client, Error, Given};
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+use wire::Receipt;
+use wire::{ClientId, RequestNo};
+use world::{Command, PlayerName, Purchase, RuleBook, Verb};
+
+/// The result of a task that ran beside the session.
+pub struct Answered {
+    pub answer: FromGateway,
+    /// What the client has seen with it: a later view shows at least that.
+    pub seen: Vec<Receipt>,
+}
+
+/// What all commands of a message have in common.
+#[derive(Clone)]
+pub struct Giving {
+    pub app: Arc<App>,
+    pub sdk: Client,
+    pub rules: Arc<RuleBook>,
+    pub player: PlayerName,
+    /// The client that has numbered the commands, and its lowest number without an answer.
+    pub client: ClientId,
+    pub floor: RequestNo,
+    /// Whether the message holds one command only.
+    pub is_alone: bool,
+    /// The form in which that command is sent, if it buys a field at a named version.
+    pub purchase: Option<Purchase>,
+    /// Where the answers go.
+    pub answers: mpsc::Sender<Answered>,
+}
+
+impl Giving {
+    /// Gives the commands, each in a task of its own. The message and its answers are told apart by ids from `id` on.
+    pub fn begin(self, id: u32, all: Vec<(RequestNo, Command)>) {
+        if all.len() > 1 && all.iter().all(|(_, command)| command.verb() == Some(Verb::Buy)) {
+            tokio::spawn(self.begin_purchases(id, all));
+            return;
+        }
+        for (nth, (number, meant)) in (0..).zip(all) {
+            tokio::spawn(self.clone().give(id.wrapping_add(nth), number, meant));
+        }
+    }
+
+    /// One wallet pays for them all.
+    async fn begin_purchases(self, id: u32, all: Vec<(RequestNo, Command)>) {
+        let (numbers, mut meant): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+        let rounds = match self.sdk.player(self.player.as_str()) {
+            Ok(player) => player.share_out(&mut meant).await,
+            Err(_) => [(0..meant.len()).collect(), Vec::new()],
+        };
+        for round in rounds {
+            let purchase = |nth: usize| {
+                let id = id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX));
+                self.clone().give(id, numbers[nth], meant[nth])
+            };
+            round.into_iter().map(purchase).collect::<JoinSet<()>>().join_all().await;
+        }
+    }
+
+    /// Sends a command to the cluster.
+    ///
+    /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
+    /// send it.
+    async fn send(&self, number: RequestNo, meant: Command) -> client::Answered {
+        let numbered = Some((number, Given { client: self.client, floor: self.floor }));
+        if let Some(purchase) = self.purchase {
+            let bought = commands::buy(&self.sdk, self.player, purchase, numbered).await;
+            if !matches!(bought.result, Err(Error::Invalid { .. })) {
+                return bought;
+            }
+        }
+        commands::give(&self.sdk, self.player, meant, numbered).await
+    }
+
+    async fn give(self, id: u32, number: RequestNo, meant: Command) {
+        let given = self.send(number, meant).await;
+        let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
+        let answer = match given.result {
+            result if idempotency::is_to_another(&meant, &result) => {
+                self.app.numbers.forget_number(self.client, number);
+                let problem = Problem::number_reused(number).details();
+                if self.is_alone {
+                    FromGateway::Problem { id: Some(id), problem }
+                } else {
+                    // (A problem would speak of all fields that the message names.)
+                    answered(Outcome::Refused(json::Problem::Invalid { message: problem.sentence() }))
+                }
+            }
+            Ok(done) => answered(Outcome::Done(json::Done::new(&done, &self.rules))),
+            Err(error) => answered(Outcome::Refused(json::Problem::of_command(&error, self.purchase, &self.rules))),
+        };
+        // The client may have gone; it will ask again.
+        let _ = self.answers.send(Answered { answer, seen: given.receipts }).await;
+    }
+}

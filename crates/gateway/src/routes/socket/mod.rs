@@ -1,0 +1,70 @@
+//! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `session` | one connection, from `hello` to `bye` |
+//! | `command_batch` | runs the commands of one message |
+//! | `viewport` | converts a `look` message into blocks |
+
+mod command_batch;
+mod session;
+mod viewport;
+
+pub use crate::cluster::commands::MANY as MAX_EACH;
+use crate::protocol::messages::MAX_MESSAGE;
+use crate::protocol::problem::Problem;
+use crate::state::App;
+use axum::Router;
+use axum::extract::State;
+use axum::extract::ws::WebSocketUpgrade;
+use axum::extract::ws::rejection::WebSocketUpgradeRejection;
+use axum::http::{HeaderMap, header};
+use axum::response::{IntoResponse, Response};
+use axum::routing::get;
+use std::sync::Arc;
+pub use viewport::{MAX_BLOCKS, MAX_SIDE};
+
+/// The read buffer of each client: clients send little. (The library's default is 128 KiB.)
+const READ_BUFFER: usize = 4 << 10;
+/// Unsent data is buffered up to this size; a single message may be larger.
+const WRITE_BUFFER: usize = 64 << 10;
+/// The largest message to a client: the contents of a full mailbox, and one large frame.
+const MAX_WRITE: usize = 8 << 20;
+
+pub(crate) fn routes(app: Arc<App>) -> Router {
+    Router::new().route("/v1/ws", get(open)).with_state(app)
+}
+
+async fn open(
+    State(app): State<Arc<App>>,
+    headers: HeaderMap,
+    upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
+) -> Result<Response, Problem> {
+    let upgrade =
+        upgrade.map_err(|error| Problem::bad_request(format!("this is a WebSocket: {}", error.body_text())))?;
+    if !is_welcome(&app, &headers) {
+        return Err(Problem::not_allowed("pages of this origin may not connect: see `allow_origins` in node.toml"));
+    }
+    if *app.stopping.borrow() {
+        return Err(Problem::stopping());
+    }
+    let Ok(place) = app.sockets.clone().try_acquire_owned() else {
+        return Err(Problem::full("this node has as many WebSockets as it may: use another node"));
+    };
+    let upgrade = upgrade
+        .max_message_size(MAX_MESSAGE)
+        .max_frame_size(MAX_MESSAGE)
+        .read_buffer_size(READ_BUFFER)
+        .write_buffer_size(WRITE_BUFFER)
+        .max_write_buffer_size(MAX_WRITE);
+    Ok(upgrade.on_upgrade(move |socket| session::run(socket, app, place)).into_response())
+}
+
+/// Whether pages from the request's origin may connect. (Other programs are not bound by this: they can name any origin.)
+fn is_welcome(app: &App, headers: &HeaderMap) -> bool {
+    let (Some(allowed), Some(origin)) = (&app.origins, headers.get(header::ORIGIN)) else { return true };
+    let own = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+    let origin = origin.to_str().unwrap_or_default();
+    let is_own = own.is_some_and(|host| origin.split_once("://").is_some_and(|(_, of)| of == host));
+    is_own || allowed.iter().any(|allowed| allowed == origin)
+}

@@ -1,0 +1,445 @@
+//! One connection, from hello to bye.
+//!
+//! One task does all of it: it handles the client's messages, and sends the contents of the client's mailbox and the answers to its
+//! commands, which run in tasks of their own. While the network does not take what it sends, it does not read either: a client that does
+//! not read is not heard.
+
+use super::command_batch::{Answered, Giving};
+use super::viewport;
+use crate::access::rate_limits::Limit;
+use crate::cluster::{commands, idempotency};
+use crate::live::{LookError, Mailbox, ViewerId, message, new_rules};
+use crate::protocol::messages::{
+    Command, Each, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, Outcome, PROTOCOL, ReadField, ToGateway, Welcome,
+};
+use crate::protocol::problem::Problem;
+use crate::server::http::told_to_stop;
+use crate::state::App;
+use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
+use client::{Client, FieldRead, ReadOptions};
+use futures_util::SinkExt;
+use paxos::Slot;
+use placement::ShardId;
+use serde::Deserialize;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use wire::{ClientId, Level, Receipt, RequestNo};
+use world::command::NotAVerb;
+use world::{FieldId, PlayerName};
+
+/// A connection without a hello after this long is closed.
+const HELLO_WITHIN: Duration = Duration::from_secs(10);
+/// A client that takes no data for this long counts as gone.
+const TAKEN_WITHIN: Duration = Duration::from_secs(30);
+/// A client that is silent for this long counts as gone, so clients must ping. Browsers let a page in the background do so only once a
+/// minute.
+const HEARD_WITHIN: Duration = Duration::from_mins(3);
+/// How many commands and reads of one client may be in progress at a time.
+const UNDER_WAY: usize = 512;
+/// How many messages of a client are handled in a second; twice as many in a burst.
+const MESSAGES_PER_S: u32 = 256;
+/// How many bytes a close frame has for the reason.
+const CLOSE_REASON: usize = 123;
+/// After this many malformed messages the connection is closed.
+const MISTAKES: u32 = 16;
+
+/// Why a connection ends.
+struct End {
+    code: u16,
+    problem: Option<Problem>,
+}
+
+impl End {
+    fn gone() -> Self {
+        Self { code: close_code::NORMAL, problem: None }
+    }
+
+    fn refused(problem: Problem) -> Self {
+        Self { code: close_code::POLICY, problem: Some(problem) }
+    }
+}
+
+/// Serves one client until the client leaves, breaks the protocol, or the node stops.
+pub async fn run(mut socket: WebSocket, app: Arc<App>, place: OwnedSemaphorePermit) {
+    let viewer = ViewerId(app.next_viewer());
+    let end = match greet(&mut socket, &app).await {
+        Ok(session) => {
+            let end = session.serve(&mut socket, viewer).await;
+            app.hub.leave(viewer).await;
+            end
+        }
+        Err(end) => end,
+    };
+    // A client that has gone gets no reason.
+    let _ = timeout(Duration::from_secs(2), part(&mut socket, end)).await;
+    drop(place);
+}
+
+async fn part(socket: &mut WebSocket, end: End) {
+    let reason = end.problem.as_ref().map_or_else(String::new, |problem| problem.details().sentence());
+    if let Some(problem) = end.problem {
+        let bye = FromGateway::Bye { problem: problem.details() };
+        let _ = socket.send(Message::Binary(encoded(&bye).into())).await;
+    }
+    let reason = &reason[..reason.floor_char_boundary(CLOSE_REASON)];
+    let _ = socket.send(Message::Close(Some(CloseFrame { code: end.code, reason: reason.into() }))).await;
+    let _ = socket.flush().await;
+}
+
+struct Session {
+    app: Arc<App>,
+    client: Client,
+    player: Option<PlayerName>,
+    /// The client id under which its commands are numbered.
+    identity: Option<ClientId>,
+    seen: Vec<(u32, u64)>,
+    /// The same: what the client had seen when it came.
+    brought: Arc<wire::Session>,
+    /// The version of the rules in the welcome.
+    rules: u32,
+    mailbox: Arc<Mailbox>,
+}
+
+/// Reads the first message, and answers it.
+async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
+    let first = timeout(HELLO_WITHIN, next(socket)).await.map_err(|_| {
+        let late = format!("no `hello` arrived within {} s", HELLO_WITHIN.as_secs());
+        End::refused(Problem::late(late))
+    })??;
+    let hello = match understood(&first) {
+        Ok(ToGateway::Hello(hello)) => hello,
+        Ok(_) => return Err(End::refused(Problem::bad_request("the first message must be `hello`"))),
+        Err(problem) => return Err(End { code: close_code::PROTOCOL, problem: Some(problem) }),
+    };
+    let Hello { protocol, client: instance, token, mut seen } = hello;
+    if protocol != PROTOCOL {
+        let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
+        return Err(End::refused(Problem::other_protocol(other)));
+    }
+    let fits = (16..=64).contains(&instance.len())
+        && instance.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
+    if !fits {
+        let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
+        return Err(End::refused(Problem::bad_request(what)));
+    }
+    let player = token.as_deref().map(|token| app.access.player(token)).transpose().map_err(End::refused)?;
+    let client = app.client().map_err(|problem| End { code: close_code::AGAIN, problem: Some(problem) })?;
+    let rules = client.rules();
+    let welcome = Welcome {
+        protocol: PROTOCOL,
+        cluster: app.cluster.clone(),
+        node: app.node.clone(),
+        region: app.region.clone(),
+        seed: client.seed().0,
+        time_ms: client.time().0,
+        player: player.map(|player| player.to_string()),
+        rules: json::Rules::new(&rules),
+        each: u32::try_from(commands::MANY).expect("a few hundred"),
+        nodes: app.others.now(),
+    };
+    send(socket, encoded(&FromGateway::Welcome(Box::new(welcome)))).await?;
+    let identity = player.map(|player| idempotency::instance(player, &instance));
+    let rules = rules.version;
+    let mut brought = wire::Session::default();
+    seen.truncate(MAX_SEEN);
+    for (shard, slot) in &seen {
+        brought.saw(ShardId(*shard), Slot(*slot));
+    }
+    let brought = Arc::new(brought);
+    Ok(Session { app: app.clone(), client, player, identity, seen, brought, rules, mailbox: Arc::default() })
+}
+
+impl Session {
+    async fn serve(self, socket: &mut WebSocket, viewer: ViewerId) -> End {
+        let hub = self.app.hub.clone();
+        hub.join(viewer, self.mailbox.clone()).await;
+        for (shard, slot) in &self.seen {
+            hub.seen(viewer, ShardId(*shard), Slot(*slot)).await;
+        }
+        let (answers_in, mut answers) = mpsc::channel::<Answered>(UNDER_WAY);
+        let (mut under_way, mut mistakes, mut version) = (0, 0, self.rules);
+        let mut stopping = self.app.stopping.clone();
+        let messages = Limit::new(MESSAGES_PER_S);
+        let mut deaf_until = None;
+        let mut heard_at = Instant::now();
+        loop {
+            let done = tokio::select! {
+                () = sleep_until(deaf_until.unwrap_or_else(Instant::now)), if deaf_until.is_some() => {
+                    deaf_until = None;
+                    Ok(())
+                }
+                told = timeout_at(heard_at + HEARD_WITHIN, next(socket)), if deaf_until.is_none() => {
+                    heard_at = Instant::now();
+                    deaf_until = messages.take(1).err().map(|wait_ms| Instant::now() + Duration::from_millis(wait_ms));
+                    let told = match told {
+                        Ok(Ok(told)) => told,
+                        Ok(Err(end)) => return end,
+                        Err(_) => {
+                            let silent = format!("silent for {} s: clients must ping", HEARD_WITHIN.as_secs());
+                            return End::refused(Problem::late(silent));
+                        }
+                    };
+                    let heard = match understood(&told) {
+                        Ok(heard) => self.handle(heard, viewer, &answers_in, &mut under_way).await,
+                        Err(problem) => {
+                            mistakes += 1;
+                            if mistakes >= MISTAKES {
+                                return End { code: close_code::PROTOCOL, problem: Some(problem) };
+                            }
+                            Some(FromGateway::Problem { id: label(&told), problem: problem.details() })
+                        }
+                    };
+                    match heard {
+                        Some(answer) => send(socket, encoded(&answer)).await,
+                        None => Ok(()),
+                    }
+                }
+                Some(Answered { answer, seen }) = answers.recv() => {
+                    under_way -= 1;
+                    for Receipt { shard, slot, .. } in seen {
+                        hub.seen(viewer, shard, slot).await;
+                    }
+                    send(socket, encoded(&answer)).await
+                }
+                post = self.mailbox.take() => {
+                    let Some(post) = post else {
+                        return End { code: close_code::AWAY, problem: Some(Problem::stopping()) };
+                    };
+                    let (mut frames, rules) = (post.frames, self.client.rules());
+                    if rules.version != version {
+                        version = rules.version;
+                        frames.push(new_rules(&rules));
+                    }
+                    let message = message(&frames);
+                    let bytes = message.len();
+                    let sent = send(socket, message).await;
+                    self.app.meters.sent(bytes, post.since.map(|since| since.elapsed()));
+                    if post.behind {
+                        hub.drained(viewer).await;
+                    }
+                    sent
+                }
+                () = told_to_stop(&mut stopping) => {
+                    return End { code: close_code::AWAY, problem: Some(Problem::stopping()) };
+                }
+            };
+            if let Err(end) = done {
+                return end;
+            }
+        }
+    }
+
+    /// Handles a message; returns the answer if there is one at once.
+    async fn handle(
+        &self,
+        heard: ToGateway,
+        viewer: ViewerId,
+        answers: &mpsc::Sender<Answered>,
+        under_way: &mut usize,
+    ) -> Option<FromGateway> {
+        match heard {
+            ToGateway::Ping { id } => Some(FromGateway::Pong { id, time_ms: self.client.time().0 }),
+            ToGateway::Hello(_) => {
+                let again = Problem::bad_request("`hello` was already sent");
+                Some(FromGateway::Problem { id: None, problem: again.details() })
+            }
+            ToGateway::Look(look) => Some(self.look(&look, viewer).await),
+            ToGateway::Command(command) => refused(command.id, self.command(&command, answers, under_way)),
+            ToGateway::Each(each) => refused(each.id, self.each(&each, answers, under_way)),
+            ToGateway::Field(field) => refused(field.id, self.field(&field, answers, under_way)),
+        }
+    }
+
+    async fn look(&self, look: &Look, viewer: ViewerId) -> FromGateway {
+        let seen = async {
+            let (blocks, sure) = (viewport::blocks(look)?, viewport::sure(look.read.as_deref())?);
+            let count = u32::try_from(blocks.len()).expect("a view has few blocks");
+            let looked = self.app.hub.look(viewer, sure, blocks).await;
+            looked.map(|()| count).map_err(|error| match error {
+                LookError::TooFast { retry_after_ms } => {
+                    self.app.meters.limited.increment(1);
+                    Problem::too_many("this viewer", retry_after_ms)
+                }
+                LookError::TooMuch => Problem::full(error.to_string()),
+            })
+        };
+        match seen.await {
+            Ok(blocks) => FromGateway::Looking { id: look.id, blocks },
+            Err(problem) => FromGateway::Problem { id: Some(look.id), problem: problem.details() },
+        }
+    }
+
+    /// The player, and the client that numbers its commands.
+    fn giver(&self) -> Result<(PlayerName, ClientId), Problem> {
+        match (self.player, self.identity) {
+            (Some(player), Some(client)) => Ok((player, client)),
+            _ => {
+                Err(Problem::no_token().detail("send a token with `hello`: `POST /v1/players` gives a new player one"))
+            }
+        }
+    }
+
+    fn command(
+        &self,
+        command: &Command,
+        answers: &mpsc::Sender<Answered>,
+        under_way: &mut usize,
+    ) -> Result<(), Problem> {
+        let Command { id, number, floor, x, y, .. } = *command;
+        let each =
+            Each { id, number, floor, r#do: command.r#do.clone(), fields: vec![(x, y)], words: command.words.clone() };
+        self.each(&each, answers, under_way)
+    }
+
+    /// Gives the same command for every field that it names; all are admitted, or none.
+    fn each(&self, each: &Each, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
+        let (player, client) = self.giver()?;
+        let Each { id, number, floor, .. } = *each;
+        if number == 0 || floor == 0 || floor > number {
+            let numbers = format!("number {number} and floor {floor}: 1 <= floor <= number");
+            return Err(Problem::bad_request(numbers));
+        }
+        if each.fields.is_empty() || each.fields.len() > commands::MANY {
+            let (named, most) = (each.fields.len(), commands::MANY);
+            return Err(Problem::bad_request(format!("`fields` has {named} fields: 1 to {most} are allowed")));
+        }
+        // Fields that shared the last number would get each other's answers.
+        if number.checked_add(each.fields.len() as u64 - 1).is_none() {
+            return Err(Problem::bad_request(format!(
+                "number {number}: the last field's must be at most {}",
+                u64::MAX
+            )));
+        }
+        let verb = each.r#do.parse().map_err(|error: NotAVerb| Problem::bad_request(error.to_string()))?;
+        let rules = self.client.rules();
+        let meant = |&(x, y): &(u32, u32)| {
+            let field = FieldId::new(x, y).map_err(|error| Problem::bad_request(error.to_string()))?;
+            commands::command(verb, field, &each.words, &rules)
+        };
+        let all = each.fields.iter().map(meant).collect::<Result<Vec<_>, _>>()?;
+        let all: Vec<_> = (0..).zip(all).map(|(nth, meant)| (RequestNo(number + nth), meant)).collect();
+        let purchase = all.first().and_then(|(_, command)| each.words.purchase(*command));
+        if purchase.is_some() && all.len() > 1 {
+            return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
+        }
+        self.app.limits.commands(player, all.len()).inspect_err(|_| self.app.meters.limited.increment(1))?;
+        self.app.numbers.note_numbers(client, &all)?;
+        begin(under_way, all.len())?;
+        let giving = Giving {
+            app: self.app.clone(),
+            sdk: self.client.clone(),
+            rules,
+            player,
+            client,
+            floor: RequestNo(floor),
+            is_alone: all.len() == 1,
+            purchase,
+            answers: answers.clone(),
+        };
+        giving.begin(id, all);
+        Ok(())
+    }
+
+    fn field(&self, asked: &ReadField, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
+        let field = FieldId::new(asked.x, asked.y).map_err(|error| Problem::bad_request(error.to_string()))?;
+        let options = match asked.read.as_deref() {
+            None => ReadOptions::usual(),
+            Some(read) => {
+                let level = read.parse::<Level>();
+                ReadOptions::at(level.map_err(|error| Problem::bad_request(format!("read '{read}': {error}")))?)
+            }
+        };
+        begin(under_way, 1)?;
+        let (sdk, answers, id, brought) = (self.client.clone(), answers.clone(), asked.id, self.brought.clone());
+        tokio::spawn(async move {
+            let rules = sdk.rules();
+            let mut read = sdk.field(field, options).await;
+            // The SDK knows what has gone through this gateway. What the client saw before it came, a strong read always shows.
+            if let Ok(FieldRead { receipt, .. }) = &read
+                && receipt.level == Level::Session
+                && !sdk.shows_all(&brought, client::Read::Field(field), &[*receipt])
+            {
+                read = sdk.field(field, ReadOptions::strong()).await;
+            }
+            let seen = read.iter().map(|read| read.receipt).collect();
+            let result = match read {
+                Ok(read) => Outcome::Field(json::FieldAnswer::new(&read, &rules)),
+                Err(error) => Outcome::Refused(json::Problem::of(&error, &rules)),
+            };
+            let answer = FromGateway::Answer { id, number: None, result };
+            let _ = answers.send(Answered { answer, seen }).await;
+        });
+        Ok(())
+    }
+}
+
+/// What is said at once of a request that was begun, or was not.
+fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
+    begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
+}
+
+/// Counts so many more requests in progress, if there is room.
+fn begin(under_way: &mut usize, count: usize) -> Result<(), Problem> {
+    if *under_way + count > UNDER_WAY {
+        return Err(Problem::too_many("this connection", 50));
+    }
+    *under_way += count;
+    Ok(())
+}
+
+/// The client's next message.
+async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, End> {
+    loop {
+        match socket.recv().await {
+            Some(Ok(Message::Binary(bytes))) => return Ok(bytes.into()),
+            Some(Ok(Message::Text(_))) => {
+                let text = Problem::bad_request("messages are binary: MessagePack, not text");
+                return Err(End { code: close_code::UNSUPPORTED, problem: Some(text) });
+            }
+            // (The library answers pings itself.)
+            Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
+            Some(Ok(Message::Close(_))) | None => return Err(End::gone()),
+            Some(Err(error)) => {
+                let too_large = error.to_string().contains("too long");
+                if too_large {
+                    let large = Problem::too_large(format!("a message has at most {MAX_MESSAGE} bytes"));
+                    return Err(End { code: close_code::SIZE, problem: Some(large) });
+                }
+                return Err(End::gone());
+            }
+        }
+    }
+}
+
+/// The id of a malformed message, if it can be read, so that the client knows which message was refused.
+fn label(bytes: &[u8]) -> Option<u32> {
+    #[derive(Deserialize)]
+    struct Labelled {
+        id: u32,
+    }
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    Labelled::deserialize(&mut reader).ok().map(|Labelled { id }| id)
+}
+
+fn understood(bytes: &[u8]) -> Result<ToGateway, Problem> {
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    ToGateway::deserialize(&mut reader)
+        .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
+}
+
+async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), End> {
+    match timeout(TAKEN_WITHIN, socket.send(Message::Binary(bytes.into()))).await {
+        Ok(Ok(())) => Ok(()),
+        Ok(Err(_)) => Err(End::gone()),
+        Err(_) => {
+            let slow = format!("the client read nothing for {} s", TAKEN_WITHIN.as_secs());
+            Err(End::refused(Problem::bad_request(slow)))
+        }
+    }
+}
+
+fn encoded(message: &FromGateway) -> Vec<u8> {
+    rmp_serde::to_vec_named(message).expect("our messages have a MessagePack form")
+}
