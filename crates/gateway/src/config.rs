@@ -24,7 +24,7 @@ pub struct Settings {
     /// Where the node stands in an emulated network.
     pub far: Option<Far>,
     /// The settings that may change while it runs.
-    pub live: watch::Receiver<Live>,
+    pub live: watch::Receiver<ReloadableSettings>,
     /// Whether players use HTTPS to reach a proxy, which then uses HTTP.
     pub behind_https: bool,
     /// The origins whose pages may use the API; `*` for all.
@@ -38,12 +38,12 @@ pub struct Settings {
     /// How many files the process may open for connections. If they are too few for `sockets` and `connections`, fewer are allowed.
     pub files: usize,
     /// How long clients may keep the gateway waiting, and the gateway its clients.
-    pub times: Times,
+    pub times: Timeouts,
 }
 
 /// The settings that may change while a gateway runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Live {
+pub struct ReloadableSettings {
     /// A certificate for the public address; if there is one, the gateway serves HTTPS. (Whether it does cannot change while it runs.)
     pub certificate: Option<CertificateFiles>,
     /// The most commands that a player may give in a second.
@@ -67,7 +67,7 @@ pub struct CertificateFiles {
 
 /// How long clients may keep a server waiting, and the server its clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Times {
+pub struct Timeouts {
     /// A header must be complete this long after its connection fell idle, or the connection is closed. Load balancers keep idle
     /// connections for a minute.
     pub header: Duration,
@@ -79,7 +79,7 @@ pub struct Times {
     pub grace: Duration,
 }
 
-impl Default for Times {
+impl Default for Timeouts {
     fn default() -> Self {
         Self {
             header: Duration::from_secs(75),

@@ -2,7 +2,7 @@
 //!
 //! The gateway is a client of the cluster like any other ([`link`](mod@link)): it sends its callers' requests, and does not know which
 //! node leads which shard. It knows three things of its own node, through small traits and a [`Tap`]: whether the node is ready
-//! ([`Readiness`]), its metrics ([`Figures`]), and what its replicas apply to the land that is being watched here. The gateway runs on a
+//! ([`Readiness`]), its metrics ([`MetricsSource`]), and what its replicas apply to the land that is being watched here. The gateway runs on a
 //! thread of its own, so the node decides just as fast however many viewers there are.
 //!
 //! | path | answer |
@@ -46,15 +46,15 @@ mod startup;
 mod state;
 
 pub use access::tokens::{GATEWAY_TOKEN, PLAYERS_KEY};
-pub use config::{CertificateFiles, Live, Settings, Times};
+pub use config::{CertificateFiles, ReloadableSettings, Settings, Timeouts};
 pub use error::{BindError, StartError};
-pub use live::{Sight, Tap, TapEnd, tap};
+pub use live::{NodeTap, Tap, TapRequest, tap};
 pub use meters::Meters;
 pub use protocol::messages;
 pub use routes::api::document;
 pub use routes::health::{Missing, Readiness};
-pub use routes::metrics::{Figures, Rendering};
-pub use routes::own_routes;
+pub use routes::metrics::{MetricsSource, Rendering};
+pub use routes::monitoring_routes;
 pub use routes::socket::{MAX_BLOCKS, MAX_EACH, MAX_SIDE};
 pub use server::listener::bind;
-pub use startup::{Listeners, OwnNode, Running, start};
+pub use startup::{Listeners, LocalNode, Running, start};

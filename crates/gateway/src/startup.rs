@@ -5,12 +5,12 @@ use crate::access::tokens::Access;
 use crate::cluster::idempotency::Keys;
 use crate::cluster::link::{Address, Link};
 use crate::cluster::peer_gateways::Others;
-use crate::config::{Live, Settings};
+use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
 use crate::live::{Hub, Tap};
 use crate::meters::Meters;
 use crate::routes::operator_auth::OwnDoor;
-use crate::routes::{self, health::Readiness, metrics::Figures, middleware::cors};
+use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{Places, Room};
 use crate::server::http::{Service, serve, told_to_stop};
 use crate::server::tls::{Certificate, Watched, acceptor};
@@ -37,11 +37,11 @@ const RENEWED: Duration = Duration::from_mins(1);
 const ADMIN: Room = Room { served: 56, refused: 8, files: 64 };
 
 /// What a gateway gets from its node.
-pub struct OwnNode {
+pub struct LocalNode {
     /// Whether it is ready.
     pub readiness: Arc<dyn Readiness>,
     /// The node's metrics.
-    pub figures: Arc<dyn Figures>,
+    pub figures: Arc<dyn MetricsSource>,
     /// The changes that its replicas apply.
     pub tap: Tap,
     /// The gateway's own metrics, which the node publishes.
@@ -81,7 +81,7 @@ pub struct Listeners {
 }
 
 /// Starts a gateway on a thread of its own.
-pub fn start(listeners: Listeners, settings: Settings, node: OwnNode) -> Result<Running, StartError> {
+pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Result<Running, StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
     let access = Access::load(settings.tokens, &settings.keys)?;
     crate::access::tokens::own_token(&settings.keys)?;
@@ -114,7 +114,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: OwnNode) -> Result<
 async fn run(
     listeners: Listeners,
     settings: Settings,
-    node: OwnNode,
+    node: LocalNode,
     access: Access,
     tls: Option<(TlsAcceptor, Arc<Certificate>)>,
     cors: CorsLayer,
@@ -123,7 +123,7 @@ async fn run(
     let system = |doing| move |source| StartError::System { doing, source };
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
     let admin = listeners.admin.map(tokio::net::TcpListener::from_std).transpose().map_err(system("listen"))?;
-    let OwnNode { readiness, figures, tap, meters } = node;
+    let LocalNode { readiness, figures, tap, meters } = node;
     let link = Link::begin(Address {
         cluster: settings.tokens.cluster,
         node: settings.node,
@@ -184,7 +184,7 @@ async fn run(
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.
-async fn follow(app: Arc<App>, mut live: watch::Receiver<Live>, certificate: Option<Arc<Certificate>>) {
+async fn follow(app: Arc<App>, mut live: watch::Receiver<ReloadableSettings>, certificate: Option<Arc<Certificate>>) {
     let mut watched = certificate.map(Watched::new);
     loop {
         let now = live.borrow_and_update().clone();

@@ -5,7 +5,7 @@ use axum::extract::ws::WebSocketUpgrade;
 use axum::routing::any;
 use gateway::server::connection_limits::{Places, Room};
 use gateway::server::http::{Service, complete, full, serve};
-use gateway::{BindError, Figures, Missing, Readiness, Rendering, Times, bind, own_routes};
+use gateway::{BindError, MetricsSource, Missing, Readiness, Rendering, Timeouts, bind, monitoring_routes};
 use metrics::Counter;
 use serde_json::{Value, json};
 use std::{
@@ -37,7 +37,7 @@ impl Readiness for Node {
     }
 }
 
-impl Figures for Node {
+impl MetricsSource for Node {
     fn render(&self, per_shard: bool) -> Rendering {
         let stopping = !self.0.lock().unwrap().is_empty();
         Box::pin(async move { (!stopping).then(|| format!("shards {per_shard}\n")) })
@@ -55,14 +55,14 @@ struct Server {
 
 impl Server {
     fn start() -> Self {
-        Self::with(Times::default())
+        Self::with(Timeouts::default())
     }
 
-    fn with(times: Times) -> Self {
+    fn with(times: Timeouts) -> Self {
         Self::with_room(times, Room { served: 1_024, refused: 64, files: 2_048 })
     }
 
-    fn with_room(times: Times, room: Room) -> Self {
+    fn with_room(times: Timeouts, room: Room) -> Self {
         let listener = tokio::net::TcpListener::from_std(bind(ANY_PORT.parse().unwrap()).unwrap()).unwrap();
         let addr = listener.local_addr().unwrap();
         let node = Arc::new(Node::default());
@@ -71,7 +71,7 @@ impl Server {
         let open = |upgrade: WebSocketUpgrade| async move {
             upgrade.on_upgrade(|mut socket| async move { while socket.recv().await.is_some() {} })
         };
-        let routes = complete(own_routes(state, node.clone()).route("/socket", any(open)));
+        let routes = complete(monitoring_routes(state, node.clone()).route("/socket", any(open)));
         let refused = Arc::new(AtomicU64::new(0));
         let places = Places::new(room, Counter::from_arc(refused.clone()));
         let service = Service { routes, full: full() };
@@ -201,7 +201,7 @@ async fn garbage_is_refused_and_the_next_client_is_served() {
 
 #[tokio::test]
 async fn a_client_that_never_finishes_its_header_is_closed() {
-    let server = Server::with(Times { header: Duration::from_millis(50), ..Times::default() });
+    let server = Server::with(Timeouts { header: Duration::from_millis(50), ..Timeouts::default() });
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: ").await.unwrap();
     let heard = Heard::read(&mut stream).await;
@@ -210,7 +210,7 @@ async fn a_client_that_never_finishes_its_header_is_closed() {
 
 #[tokio::test]
 async fn a_client_that_never_takes_its_answers_is_closed() {
-    let server = Server::with(Times { taken: Duration::from_millis(100), ..Times::default() });
+    let server = Server::with(Timeouts { taken: Duration::from_millis(100), ..Timeouts::default() });
     let stream = TcpStream::connect(server.addr).await.unwrap();
     let (mut answers, mut requests) = stream.into_split();
     // The system buffers some megabytes; then neither direction moves any more.
@@ -227,7 +227,7 @@ async fn a_client_that_never_takes_its_answers_is_closed() {
 
 #[tokio::test]
 async fn a_caller_beyond_the_limit_is_told_so_at_once_and_the_next_is_served_when_somebody_has_gone() {
-    let server = Server::with_room(Times::default(), Room { served: 2, refused: 8, files: 16 });
+    let server = Server::with_room(Timeouts::default(), Room { served: 2, refused: 8, files: 16 });
     let (first, _second) = (server.open("/healthz", "").await, server.open("/healthz", "").await);
     assert_eq!(first.1, 200);
     for refused in 1..=20 {
@@ -252,7 +252,7 @@ async fn a_caller_beyond_the_limit_is_told_so_at_once_and_the_next_is_served_whe
 
 #[tokio::test]
 async fn of_many_callers_at_once_none_waits_for_the_others() {
-    let server = Arc::new(Server::with_room(Times::default(), Room { served: 3, refused: 256, files: 512 }));
+    let server = Arc::new(Server::with_room(Timeouts::default(), Room { served: 3, refused: 256, files: 512 }));
     let mut callers = JoinSet::new();
     for _ in 0..256 {
         let server = server.clone();
@@ -266,7 +266,7 @@ async fn of_many_callers_at_once_none_waits_for_the_others() {
 
 #[tokio::test]
 async fn when_few_places_are_left_callers_do_not_keep_theirs() {
-    let server = Server::with_room(Times::default(), Room { served: 8, refused: 8, files: 64 });
+    let server = Server::with_room(Timeouts::default(), Room { served: 8, refused: 8, files: 64 });
     let mut kept = Vec::new();
     for _ in 0..32 {
         kept.push(server.open_one("/healthz", "", 200).await);
@@ -277,7 +277,7 @@ async fn when_few_places_are_left_callers_do_not_keep_theirs() {
 async fn websockets_take_no_place_from_requests() {
     const UPGRADE: &str = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
                            Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
-    let server = Server::with_room(Times::default(), Room { served: 1, refused: 8, files: 32 });
+    let server = Server::with_room(Timeouts::default(), Room { served: 1, refused: 8, files: 32 });
     let mut sockets = Vec::new();
     for _ in 0..8 {
         sockets.push(server.open_one("/socket", UPGRADE, 101).await);

@@ -136,7 +136,11 @@ impl Level {
 }
 
 /// Reads the node's files again whenever the process is told to (SIGHUP). What may not change while it runs waits for the next start.
-fn follow_files(path: &Path, config: &NodeConfig, level: Level) -> Result<watch::Receiver<node::Live>, Failure> {
+fn follow_files(
+    path: &Path,
+    config: &NodeConfig,
+    level: Level,
+) -> Result<watch::Receiver<node::ReloadableSettings>, Failure> {
     let mut told = listen(SignalKind::hangup())?;
     let (live, follower) = watch::channel(config.public.live.clone());
     let speaks_https = config.public.live.certificate.is_some();

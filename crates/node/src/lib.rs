@@ -50,5 +50,5 @@ mod telemetry;
 pub use config::{ConfigError, NodeConfig, NodeFile};
 pub use driver::{LET_GO, Node};
 pub use error::NodeError;
-pub use gateway::{GATEWAY_TOKEN, Live, PLAYERS_KEY};
+pub use gateway::{GATEWAY_TOKEN, PLAYERS_KEY, ReloadableSettings};
 pub use inspection::inspect;

@@ -67,7 +67,7 @@ impl TryFrom<String> for Network {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Public {
     /// The settings that may change while the node runs.
-    pub live: gateway::Live,
+    pub live: gateway::ReloadableSettings,
     /// The log level, if the file sets one.
     pub log: Option<String>,
     /// The address at which operators find the console and everything else without a token.
@@ -145,7 +145,7 @@ impl Public {
         let certificate =
             certificate.map(|(chain, key)| CertificateFiles { chain: directory.join(chain), key: directory.join(key) });
         Ok(Self {
-            live: gateway::Live {
+            live: gateway::ReloadableSettings {
                 certificate,
                 commands_per_s: http.commands_per_s,
                 requests_per_s: http.requests_per_s,

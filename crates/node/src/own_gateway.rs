@@ -2,7 +2,7 @@
 
 use crate::config::NodeConfig;
 use crate::error::NodeError;
-use gateway::Sight;
+use gateway::TapRequest;
 use host::{Host, Now};
 use paxos::NodeId;
 use tokio::sync::watch;
@@ -12,7 +12,7 @@ use transport::Far;
 pub fn settings(
     config: &NodeConfig,
     far: Option<Far>,
-    live: watch::Receiver<gateway::Live>,
+    live: watch::Receiver<gateway::ReloadableSettings>,
     files: usize,
 ) -> gateway::Settings {
     let node = |(id, row): &(NodeId, crate::config::NodeRow)| client::NodeEntry {
@@ -36,20 +36,20 @@ pub fn settings(
         sockets: public.sockets,
         connections: public.connections,
         files,
-        times: gateway::Times { header: public.idle, ..gateway::Times::default() },
+        times: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
     }
 }
 
 /// Carries out a request of the gateway.
-pub fn grant(host: &mut Host, now: Now, wish: Sight) {
+pub fn grant(host: &mut Host, now: Now, wish: TapRequest) {
     match wish {
-        Sight::Look { block, done } => {
+        TapRequest::Subscribe { block, done } => {
             host.subscribe(block);
             // If the gateway no longer waits, it still gets the changes.
             let _ = done.send(());
         }
-        Sight::Away(block) => host.unsubscribe(block),
-        Sight::Fresh(answer) => _ = answer.send(host.freshness(now)),
+        TapRequest::Unsubscribe(block) => host.unsubscribe(block),
+        TapRequest::Freshness(answer) => _ = answer.send(host.freshness(now)),
     }
 }
 
@@ -57,7 +57,7 @@ pub fn grant(host: &mut Host, now: Now, wish: Sight) {
 pub struct Waiting {
     pub listeners: gateway::Listeners,
     pub settings: gateway::Settings,
-    pub node: gateway::OwnNode,
+    pub node: gateway::LocalNode,
 }
 
 impl Waiting {

@@ -1,7 +1,7 @@
 //! Rate limits: requests from an address, commands of a player, and land shown to a viewer.
 
 use super::proxies;
-use crate::config::Live;
+use crate::config::ReloadableSettings;
 use crate::protocol::problem::Problem;
 use axum::http::HeaderMap;
 use governor::clock::{Clock, DefaultClock};
@@ -22,7 +22,7 @@ pub struct Limits(RwLock<Arc<Current>>);
 
 #[derive(Debug)]
 struct Current {
-    live: Live,
+    live: ReloadableSettings,
     addresses: DefaultKeyedRateLimiter<IpAddr>,
     players: DefaultKeyedRateLimiter<PlayerName>,
     clock: DefaultClock,
@@ -30,12 +30,12 @@ struct Current {
 
 impl Limits {
     /// Limits each address and each player to the given number a second, and to twice as many in a burst.
-    pub fn new(live: Live) -> Self {
+    pub fn new(live: ReloadableSettings) -> Self {
         Self(RwLock::new(Arc::new(Current::new(live))))
     }
 
     /// Replaces the limits, if they have changed.
-    pub fn set(&self, live: Live) {
+    pub fn set(&self, live: ReloadableSettings) {
         if self.current().live != live {
             *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(Current::new(live));
         }
@@ -64,7 +64,7 @@ impl Limits {
 }
 
 impl Current {
-    fn new(live: Live) -> Self {
+    fn new(live: ReloadableSettings) -> Self {
         Self {
             addresses: RateLimiter::keyed(quota(live.requests_per_s)),
             players: RateLimiter::keyed(quota(live.commands_per_s)),
@@ -145,7 +145,7 @@ mod tests {
 
     #[test]
     fn each_may_ask_so_often_and_who_asks_more_hears_when_to_come_back() {
-        let live = Live {
+        let live = ReloadableSettings {
             certificate: None,
             commands_per_s: 2,
             requests_per_s: 5,
@@ -167,7 +167,7 @@ mod tests {
             (429, &"urn:icefarm:problem:too-many-requests".into())
         );
         assert!((1..=500).contains(&details["retry_after_ms"].as_u64().unwrap()), "{details}");
-        limits.set(Live { commands_per_s: 50, ..live });
+        limits.set(ReloadableSettings { commands_per_s: 50, ..live });
         assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "as it has been told since");
     }
 

@@ -1,7 +1,7 @@
 //! Requests to the cluster: each is a task that passes its answer to the hub.
 
 use super::ids::{Key, Losses, ViewerId};
-use super::tap::Sight;
+use super::tap::TapRequest;
 use crate::cluster::link::Link;
 use client::{CensusRead, Client, Error, ReadOptions, ViewRead};
 use paxos::Slot;
@@ -42,7 +42,7 @@ pub enum Heard {
 #[derive(Clone, Debug)]
 pub struct Sources {
     pub link: Link,
-    pub sights: mpsc::Sender<Sight>,
+    pub sights: mpsc::Sender<TapRequest>,
     pub heard: mpsc::Sender<Heard>,
 }
 
@@ -126,7 +126,7 @@ impl Sources {
     /// How fresh each of this node's replicas is; empty if the node does not answer.
     pub async fn fresh(&self) -> Vec<Receipt> {
         let (answer, receipts) = oneshot::channel();
-        if self.sights.send(Sight::Fresh(answer)).await.is_err() {
+        if self.sights.send(TapRequest::Freshness(answer)).await.is_err() {
             return Vec::new();
         }
         receipts.await.unwrap_or_default()
@@ -135,12 +135,12 @@ impl Sources {
     /// Ends the subscription to changes in `block`.
     pub async fn look_away(&self, block: Block) {
         // A node that has ended reports nothing anyway.
-        let _ = self.sights.send(Sight::Away(block)).await;
+        let _ = self.sights.send(TapRequest::Unsubscribe(block)).await;
     }
 
     async fn look(&self, block: Block) {
         let (done, looks) = oneshot::channel();
-        if self.sights.send(Sight::Look { block, done }).await.is_ok() {
+        if self.sights.send(TapRequest::Subscribe { block, done }).await.is_ok() {
             let _ = looks.await;
         }
     }

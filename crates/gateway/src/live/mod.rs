@@ -30,4 +30,4 @@ pub use frames::{message, new_rules};
 pub use hub::{Hub, LookError, Sure};
 pub use ids::ViewerId;
 pub use mailbox::Mailbox;
-pub use tap::{Sight, Tap, TapEnd, tap};
+pub use tap::{NodeTap, Tap, TapRequest, tap};

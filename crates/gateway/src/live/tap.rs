@@ -13,18 +13,18 @@ const TURNS: usize = 256;
 
 /// A request from the gateway to its node.
 #[derive(Debug)]
-pub enum Sight {
+pub enum TapRequest {
     /// Report changes in this block from now on.
-    Look {
+    Subscribe {
         /// The block.
         block: Block,
         /// Notified once changes are being reported.
         done: oneshot::Sender<()>,
     },
     /// Stop reporting changes in this block.
-    Away(Block),
+    Unsubscribe(Block),
     /// Report how fresh each replica is.
-    Fresh(oneshot::Sender<Vec<Receipt>>),
+    Freshness(oneshot::Sender<Vec<Receipt>>),
 }
 
 /// The changes of one turn.
@@ -39,33 +39,33 @@ pub struct Told {
 /// The gateway's end of the channel.
 #[derive(Debug)]
 pub struct Tap {
-    pub(crate) sights: mpsc::Sender<Sight>,
+    pub(crate) sights: mpsc::Sender<TapRequest>,
     pub(crate) told: mpsc::Receiver<Told>,
 }
 
 /// The node's end of the channel.
 #[derive(Debug)]
-pub struct TapEnd {
-    sights: mpsc::Receiver<Sight>,
+pub struct NodeTap {
+    sights: mpsc::Receiver<TapRequest>,
     told: mpsc::Sender<Told>,
     lost: bool,
 }
 
 /// Creates the channel.
-pub fn tap() -> (Tap, TapEnd) {
+pub fn tap() -> (Tap, NodeTap) {
     let (sights_in, sights) = mpsc::channel(SIGHTS);
     let (told_in, told) = mpsc::channel(TURNS);
-    (Tap { sights: sights_in, told }, TapEnd { sights, told: told_in, lost: false })
+    (Tap { sights: sights_in, told }, NodeTap { sights, told: told_in, lost: false })
 }
 
-impl TapEnd {
+impl NodeTap {
     /// The next request. `None` means that the gateway has ended.
-    pub async fn wish(&mut self) -> Option<Sight> {
+    pub async fn next_request(&mut self) -> Option<TapRequest> {
         self.sights.recv().await
     }
 
     /// The next request, if there is one.
-    pub fn try_wish(&mut self) -> Option<Sight> {
+    pub fn try_next_request(&mut self) -> Option<TapRequest> {
         self.sights.try_recv().ok()
     }
 
@@ -76,7 +76,7 @@ impl TapEnd {
     }
 
     /// Reports the changes of a turn; never waits.
-    pub fn tell(&mut self, news: Vec<News>) {
+    pub fn publish(&mut self, news: Vec<News>) {
         let at = Instant::now();
         if self.lost {
             // The gateway gets no further changes before it knows that it has missed some.
@@ -99,15 +99,15 @@ mod tests {
         let (mut gateway, mut node) = tap();
         let news = |slot| vec![News { shard: ShardId(1), slot: Slot(slot), changes: None }];
         for slot in 0..TURNS as u64 + 5 {
-            node.tell(news(slot));
+            node.publish(news(slot));
         }
         for slot in 0..TURNS as u64 {
             assert_eq!(gateway.told.recv().await.unwrap().news, Some(news(slot)));
         }
-        node.tell(news(1_000));
+        node.publish(news(1_000));
         assert_eq!(gateway.told.recv().await.unwrap().news, None);
         assert_eq!(gateway.told.recv().await.unwrap().news, Some(news(1_000)));
-        node.tell(Vec::new());
+        node.publish(Vec::new());
         assert!(gateway.told.try_recv().is_err(), "nothing is not told");
     }
 }

@@ -25,7 +25,7 @@
 //! | `unknown-query` | 400 | `/metrics` was asked with a query other than `?per=shard` |
 //! | `no-figures` | 503 | the node is stopping, or too many callers ask for its metrics at a time |
 //! | `not-ready` | 503 | `/readyz` while something is missing; `missing` lists it |
-//! | `timed-out` | 503 | there was no answer within [`Times::answer`](crate::Times) |
+//! | `timed-out` | 503 | there was no answer within [`Timeouts::answer`](crate::Times) |
 
 use axum::{
     http::{HeaderValue, StatusCode, header},

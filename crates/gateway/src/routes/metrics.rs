@@ -14,19 +14,19 @@ use std::{future::Future, pin::Pin, sync::Arc};
 pub type Rendering = Pin<Box<dyn Future<Output = Option<String>> + Send>>;
 
 /// The node's metrics; the gateway asks its node through this trait.
-pub trait Figures: Send + Sync + 'static {
+pub trait MetricsSource: Send + Sync + 'static {
     /// Renders all metrics of the node in Prometheus' text format; if `per_shard` is set, with a line for each shard.
     fn render(&self, per_shard: bool) -> Rendering;
 }
 
-pub(crate) fn routes(figures: Arc<dyn Figures>) -> Router {
+pub(crate) fn routes(figures: Arc<dyn MetricsSource>) -> Router {
     Router::new().route("/metrics", get(metrics)).with_state(figures)
 }
 
 /// The format's own media type; Prometheus asks for it by name.
 const FORMAT: (header::HeaderName, &str) = (header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8");
 
-async fn metrics(State(figures): State<Arc<dyn Figures>>, RawQuery(query): RawQuery) -> Response {
+async fn metrics(State(figures): State<Arc<dyn MetricsSource>>, RawQuery(query): RawQuery) -> Response {
     let per_shard = match query.as_deref().unwrap_or_default() {
         "" => false,
         "per=shard" => true,

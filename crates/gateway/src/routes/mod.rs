@@ -22,13 +22,18 @@ use crate::state::App;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use health::Readiness;
-use metrics::Figures;
+use metrics::MetricsSource;
 use std::sync::Arc;
 use tower_http::compression::CompressionLayer;
 use tower_http::cors::CorsLayer;
 
 /// All routes, with their middleware.
-pub fn service(app: &Arc<App>, readiness: Arc<dyn Readiness>, figures: Arc<dyn Figures>, cors: CorsLayer) -> Service {
+pub fn service(
+    app: &Arc<App>,
+    readiness: Arc<dyn Readiness>,
+    figures: Arc<dyn MetricsSource>,
+    cors: CorsLayer,
+) -> Service {
     let limited = api::routes(app.clone())
         .merge(socket::routes(app.clone()))
         .layer(from_fn_with_state(app.clone(), middleware::limit));
@@ -44,6 +49,6 @@ pub fn service(app: &Arc<App>, readiness: Arc<dyn Readiness>, figures: Arc<dyn F
 }
 
 /// The routes that report on the node itself.
-pub fn own_routes(readiness: Arc<dyn Readiness>, figures: Arc<dyn Figures>) -> Router {
+pub fn monitoring_routes(readiness: Arc<dyn Readiness>, figures: Arc<dyn MetricsSource>) -> Router {
     health::routes(readiness).merge(metrics::routes(figures))
 }

@@ -1,6 +1,6 @@
 //! The server: accepting connections, routing, bounds on everything, and an orderly end.
 
-use crate::config::Times;
+use crate::config::Timeouts;
 use crate::protocol::problem::Problem;
 use crate::server::connection_limits::{Admitted, Places};
 use axum::{
@@ -46,7 +46,7 @@ const UNSENT: u32 = 64 << 10;
 
 /// The times of a connection for which there is no room. Its caller is answered as soon as it asks something, and must not keep others from
 /// being told.
-const REFUSED: Times = Times {
+const REFUSED: Timeouts = Timeouts {
     header: Duration::from_secs(1),
     answer: Duration::from_secs(1),
     taken: Duration::from_secs(1),
@@ -83,7 +83,7 @@ pub async fn serve(
     listener: TcpListener,
     service: Service,
     tls: Option<TlsAcceptor>,
-    times: Times,
+    times: Timeouts,
     places: Places,
     shutdown: impl Future<Output = ()> + Send,
 ) -> io::Result<()> {
@@ -148,7 +148,7 @@ async fn no_room() -> Problem {
 }
 
 /// Bounds the size of bodies, the time to answer, and how long a connection keeps its place.
-fn bounded(routes: Router, times: Times, places: Places) -> Router {
+fn bounded(routes: Router, times: Timeouts, places: Places) -> Router {
     let answer = move |request, next| {
         let places = places.clone();
         async move {
@@ -234,7 +234,7 @@ type Conversation = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// How a connection is served.
 struct Terms {
-    times: Times,
+    times: Timeouts,
     /// Whether it may be used for more than one request.
     keep_alive: bool,
     /// Whether the server is about to end.

@@ -1,8 +1,10 @@
 //! Two gateways of one cluster, and just enough of HTTP and WebSocket to talk to them.
 
 use crate::nodes::{Cluster, SEED, land};
-use gateway::{Figures, GATEWAY_TOKEN, Meters, Missing, PLAYERS_KEY, Readiness, Rendering, TapEnd, Times, bind, tap};
-use gateway::{Listeners, Live, OwnNode, Running, Settings};
+use gateway::{
+    GATEWAY_TOKEN, Meters, MetricsSource, Missing, NodeTap, PLAYERS_KEY, Readiness, Rendering, Timeouts, bind, tap,
+};
+use gateway::{Listeners, LocalNode, ReloadableSettings, Running, Settings};
 use paxos::NodeId;
 use serde_json::Value;
 use std::net::SocketAddr;
@@ -27,7 +29,7 @@ impl Readiness for Ready {
     }
 }
 
-impl Figures for Ready {
+impl MetricsSource for Ready {
     fn render(&self, _: bool) -> Rendering {
         Box::pin(async { None })
     }
@@ -39,7 +41,7 @@ pub struct Gateways {
     players: TokenKey,
     addrs: Vec<SocketAddr>,
     /// What they run on ends with them.
-    _running: Vec<(Running, TapEnd, watch::Sender<Live>)>,
+    _running: Vec<(Running, NodeTap, watch::Sender<ReloadableSettings>)>,
 }
 
 impl Gateways {
@@ -55,7 +57,7 @@ impl Gateways {
         for node in [1, 2].map(NodeId) {
             let public = bind("127.0.0.1:0".parse().unwrap()).unwrap();
             addrs.push(public.local_addr().unwrap());
-            let (live_in, live) = watch::channel(Live {
+            let (live_in, live) = watch::channel(ReloadableSettings {
                 certificate: None,
                 commands_per_s: 1_000,
                 requests_per_s: 1_000,
@@ -76,10 +78,10 @@ impl Gateways {
                 sockets: 16,
                 connections: 16,
                 files: 64,
-                times: Times::default(),
+                times: Timeouts::default(),
             };
             let (tap, end) = tap();
-            let own = OwnNode { readiness: Arc::new(Ready), figures: Arc::new(Ready), tap, meters: Meters::noop() };
+            let own = LocalNode { readiness: Arc::new(Ready), figures: Arc::new(Ready), tap, meters: Meters::noop() };
             running.push((gateway::start(Listeners { public, admin: None }, settings, own).unwrap(), end, live_in));
         }
         let gateways = Self { cluster, players, addrs, _running: running };

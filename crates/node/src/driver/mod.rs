@@ -9,7 +9,7 @@ use crate::own_gateway;
 use crate::page_thread::{PageDone, PageJob, PageThread};
 use crate::ready::{Data, Ready};
 use crate::telemetry::{Ask, Disk, Telemetry};
-use gateway::TapEnd;
+use gateway::NodeTap;
 use host::{Doubt, Host, Mono, Turn};
 use paxos::NodeId;
 use placement::Membership;
@@ -69,7 +69,7 @@ pub struct Node {
     /// The gateway, until it is started.
     gateway: Option<own_gateway::Waiting>,
     /// The gateway's subscriptions, and the way to report changes to it.
-    tap: TapEnd,
+    tap: NodeTap,
     ready: Arc<Ready>,
     /// How long the node announces that it will stop before it does.
     drain: Duration,
@@ -161,7 +161,7 @@ impl Node {
                 network.bad_frames += self.garbled + self.clients.garbled();
                 self.telemetry.answer(ask, &survey, network, self.clients.len(), disk);
             }
-            Some(wish) = self.tap.wish() => own_gateway::grant(&mut self.host, clock::now(), wish),
+            Some(wish) = self.tap.next_request() => own_gateway::grant(&mut self.host, clock::now(), wish),
             () = sleep_until(tick) => {}
             () = stop => return Ok(false),
         }
@@ -172,7 +172,7 @@ impl Node {
             self.page_done(done)?;
         }
         let now = clock::now();
-        while let Some(wish) = self.tap.try_wish() {
+        while let Some(wish) = self.tap.try_next_request() {
             own_gateway::grant(&mut self.host, now, wish);
         }
         self.look_at_disk(now)?;
@@ -411,7 +411,7 @@ impl Node {
         if turn.map_changed {
             self.old_clients.outdate(self.clients.behind(FeatureLevel::LEVELLED));
         }
-        self.tap.tell(turn.news);
+        self.tap.publish(turn.news);
         for read in turn.log_reads {
             self.submit_log(LogJob::Read(read))?;
         }

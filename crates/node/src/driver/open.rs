@@ -15,7 +15,7 @@ use crate::page_thread::{self, PageThread};
 use crate::ready::{Data, Ready};
 use crate::telemetry::{self, Telemetry};
 use gateway::Listeners;
-use gateway::OwnNode;
+use gateway::LocalNode;
 use host::{Host, HostConfig, Memories, Mono, RecoveredShard, UpgradeConfig};
 use paxos::{NodeId, Recovered};
 use placement::Membership;
@@ -50,7 +50,10 @@ const TURN_FIELDS: usize = 65_536;
 
 impl Node {
     /// Opens the stores, binds the ports, and recovers. It must be called inside a tokio runtime. The gateway follows `live`.
-    pub async fn open(config: NodeConfig, live: watch::Receiver<gateway::Live>) -> Result<Self, NodeError> {
+    pub async fn open(
+        config: NodeConfig,
+        live: watch::Receiver<gateway::ReloadableSettings>,
+    ) -> Result<Self, NodeError> {
         let system = |doing| move |source| NodeError::System { doing, source };
         let files = descriptors::raise();
         let mut world = config.world()?;
@@ -208,7 +211,7 @@ impl Node {
         let gateway = Waiting {
             listeners: Listeners { public: http, admin },
             settings: own_gateway::settings(&config, far, live, descriptors::for_connections(files)),
-            node: OwnNode {
+            node: LocalNode {
                 readiness: ready.clone(),
                 figures: Arc::new(figures),
                 tap: gateways_tap,

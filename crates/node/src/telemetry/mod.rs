@@ -19,7 +19,7 @@ mod process;
 mod words;
 
 use commands::Commands;
-use gateway::{Figures, Meters, Rendering};
+use gateway::{Meters, MetricsSource, Rendering};
 use health::Health;
 use host::{Mono, ShardSurvey, Survey, Turn};
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram, with_local_recorder};
@@ -57,7 +57,7 @@ pub struct Ask {
 #[derive(Debug)]
 pub struct Asking(mpsc::Sender<Ask>);
 
-impl Figures for Asking {
+impl MetricsSource for Asking {
     fn render(&self, per_shard: bool) -> Rendering {
         let (answer, rendered) = oneshot::channel();
         let asked = self.0.try_send(Ask { per_shard, answer });

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::live::fetcher::Question;
-use crate::live::tap::Sight;
+use crate::live::tap::TapRequest;
 use wire::News;
 use wire::news::Changes;
 use world::{FieldId, FieldView, Terrain, Zoom};
@@ -13,7 +13,7 @@ const SHARD: ShardId = ShardId(4);
 struct Stage {
     state: HubState,
     heard: mpsc::Receiver<Heard>,
-    sights: mpsc::Receiver<Sight>,
+    sights: mpsc::Receiver<TapRequest>,
     boxes: Vec<Arc<Mailbox>>,
 }
 
@@ -47,7 +47,7 @@ impl Stage {
         loop {
             tokio::select! {
                 biased;
-                Some(sight) = self.sights.recv() => if let Sight::Look { done, .. } = sight {
+                Some(sight) = self.sights.recv() => if let TapRequest::Subscribe { done, .. } = sight {
                     let _ = done.send(());
                 },
                 Some(heard) = self.heard.recv() => {
@@ -456,7 +456,7 @@ async fn scenes_that_nobody_sees_give_way_to_new_ones_and_scenes_in_view_do_not(
     assert_eq!((&kept[..12], stage.state.scenes.len()), (&[true; 12][..], 20), "{kept:?}");
     let mut away = 0;
     while let Ok(sight) = stage.sights.try_recv() {
-        away += usize::from(matches!(sight, Sight::Away(_)));
+        away += usize::from(matches!(sight, TapRequest::Unsubscribe(_)));
     }
     assert_eq!(away, 4, "the node is told that nobody looks there");
 }
