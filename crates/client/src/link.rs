@@ -15,6 +15,8 @@ use transport::{ClientConnection, ClientEndpoint, ClientReceiver, ClientSender, 
 use wire::codec::encode_named;
 use wire::{Answer, Greeting, Hello, Welcome};
 
+const _: () = assert!(wire::client::VERSION == 1, "the ALPN name in `transport` must carry the protocol version");
+
 /// A call that has gone on for this long sends its next packet only a second or more later.
 const LONG_CALL: Duration = Duration::from_millis(900);
 

@@ -1,12 +1,13 @@
 //! The `client.toml` file, which says where a cluster is and who the client is there.
 
 use crate::{learned, profile_file};
+use auth::SignedToken;
 use paxos::NodeId;
 use std::fmt;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use transport::{ClusterId, SignedToken, modes};
+use transport::{ClusterId, modes};
 use world::PlayerName;
 
 /// The size limit for profiles, in bytes.

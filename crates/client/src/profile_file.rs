@@ -2,13 +2,14 @@
 //! entries are refused, and every error names file, line and field.
 
 use crate::profile::{NodeEntry, Profile, ProfileError};
+use auth::SignedToken;
 use paxos::NodeId;
 use serde::Deserialize;
 use std::fmt::Write;
 use std::ops::Range;
 use std::path::Path;
 use toml::Spanned;
-use transport::{ClusterId, SignedToken};
+use transport::ClusterId;
 use world::PlayerName;
 
 /// The most nodes a profile may name.

@@ -1,12 +1,13 @@
 //! The gateway's configuration, as its node passes it in.
 
+use auth::TokenKeys;
 use client::NodeEntry;
 use ipnet::IpNet;
 use paxos::NodeId;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::{Far, TokenKeys};
+use transport::Far;
 
 /// The gateway's settings.
 #[derive(Clone, Debug)]

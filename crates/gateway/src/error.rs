@@ -1,9 +1,9 @@
 //! The errors that prevent a gateway from starting.
 
+use auth::TokenKeyError;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use transport::TokenKeyError;
 
 /// Why a gateway could not start.
 #[derive(Debug, thiserror::Error)]

@@ -4,10 +4,10 @@ use crate::starts::Memories;
 use crate::upgrade::UpgradeConfig;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
-use placement::{Founding, KeyId, PolicyBook, Roster, ShardId, ShardInfo, ShardMap, WorldId};
+use placement::{Founding, KeyId, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
 use shard::{RestoreError, Stored};
 use std::collections::BTreeMap;
-use wire::NodeReport;
+use wire::{NodeReport, Roster};
 use world::{FeatureLevel, RuleBook};
 
 /// What a node is told about itself and its cluster.

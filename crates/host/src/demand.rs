@@ -4,10 +4,10 @@
 //! In a cluster with one region nothing is counted.
 
 use paxos::NodeId;
-use placement::{Roster, ShardId};
+use placement::ShardId;
 use std::collections::BTreeMap;
 use wire::peer::Asked;
-use wire::{Level, Request, RequestBody};
+use wire::{Level, Request, RequestBody, Roster};
 
 /// See the module.
 #[derive(Debug, Default)]

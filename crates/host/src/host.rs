@@ -64,13 +64,13 @@ use crate::upgrade::{Kept, Upgrade};
 use crate::vetting::Vetting;
 use crate::writes::Writes;
 use paxos::{Incarnation, NodeId, QuorumSystem, Slot, Value};
-use placement::{Founding, KeyId, Layout, Location, Membership, Roster, ShardId, ShardInfo, ShardMap, Start, WorldId};
+use placement::{Founding, KeyId, Layout, Location, Membership, ShardId, ShardInfo, ShardMap, Start, WorldId};
 use rand_core::SeedableRng;
 use rand_xoshiro::Xoshiro256PlusPlus;
 use shard::{Born, Genesis, Replica, Restored};
 use std::collections::BTreeMap;
 use wire::peer::PartOf;
-use wire::{NodeFigures, NodeReport, Welcome};
+use wire::{NodeFigures, NodeReport, Roster, Welcome};
 use world::land::PageError;
 use world::{Block, ChunkId, FeatureLevel, Land, Millis, RuleBook};
 

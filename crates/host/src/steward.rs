@@ -27,14 +27,14 @@ mod reshaping;
 use crate::clock::Mono;
 use paxos::NodeId;
 use picture::{Picture, change};
-use placement::directory::{Directory, Duty, Ending, Job, Order, Task};
+use placement::directory::{Duty, Ending, Job, Task};
 use placement::planner::{Limits, NodeView, Plan, ShardView};
-use placement::{ClusterPolicy, Roster, ShardId};
+use placement::{ClusterPolicy, ShardId};
 use players::Players;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, Surveyed};
-use wire::{DirectoryAnswer, DirectoryAsk, Unmet, Why};
+use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, Roster, Unmet, Why};
 use world::Millis;
 
 /// A node's report counts for this long, in microseconds.

@@ -5,11 +5,11 @@ use crate::starts::Doubt;
 use crate::upgrade::Kept;
 use bytes::Bytes;
 use paxos::{Incarnation, Message, NodeId, Record, Slot, Value};
-use placement::{Founding, JobId, Lives, Membership, Order, Roster, ShardId};
+use placement::{Founding, JobId, Lives, Membership, ShardId};
 use shard::{Cut, Replica};
 use std::collections::BTreeMap;
 use wire::peer::{Epoch, Frame, PartOf, PeerMessage};
-use wire::{News, PeerRefusal};
+use wire::{News, Order, PeerRefusal, Roster};
 use world::ChunkId;
 
 /// Everything that a turn asks the driver to do: frames, releases and the write in this order, the rest in any. Answers leave after the

@@ -8,9 +8,9 @@
 
 use crate::clock::Mono;
 use paxos::{Incarnation, NodeId};
-use placement::{KeyId, Past, Roster, WorldId};
+use placement::{KeyId, Past, WorldId};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::{Introduction, PeerRefusal};
+use wire::{Introduction, PeerRefusal, Roster};
 use world::FeatureLevel;
 
 /// A working steward surveys every node within this time, in microseconds, and sends it the latest roster.

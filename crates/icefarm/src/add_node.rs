@@ -3,6 +3,7 @@
 use crate::exit::{Exit, Failure};
 use crate::founding::{Keys, Site, folders, founded, make_home, parse_site, profile_nodes, was_removed, write};
 use crate::{stdout, wan, words};
+use auth::TokenKey;
 use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{NodeRow, read_text};
@@ -11,7 +12,7 @@ use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
-use transport::{ClusterCa, TokenKey};
+use transport::ClusterCa;
 
 /// `icefarm cluster add-node`.
 #[derive(Clone, Debug, clap::Args)]

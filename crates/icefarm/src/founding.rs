@@ -14,6 +14,7 @@ use crate::exit::{Exit, Failure};
 use crate::ports;
 use crate::stdout;
 use crate::wan::{self, RegionsText};
+use auth::{Subject, Token, TokenKey};
 use client::NodeEntry;
 use client::Profile;
 use node::NodeFile;
@@ -28,7 +29,7 @@ use std::net::{Ipv4Addr, SocketAddr, TcpListener, ToSocketAddrs, UdpSocket};
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
 use storage::replace_durably;
-use transport::{Address, ClusterCa, ClusterId, Subject, Token, TokenKey, draw_cluster_id};
+use transport::{Address, ClusterCa, ClusterId, draw_cluster_id};
 use world::Millis;
 use world::rules::World;
 

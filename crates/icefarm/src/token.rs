@@ -4,11 +4,11 @@ use crate::cli::Globals;
 use crate::exit::{Exit, Failure};
 use crate::founding::now;
 use crate::stdout;
+use auth::{Subject, Token, TokenKey};
 use client::Profile;
 use serde_json::json;
 use std::path::PathBuf;
 use std::time::Duration;
-use transport::{Subject, Token, TokenKey};
 use world::{Millis, PlayerName};
 
 /// The longest life of a token that expires. It keeps the expiry, in milliseconds, below 2^53.

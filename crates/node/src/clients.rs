@@ -1,11 +1,11 @@
 //! The connected clients, and what each may ask.
 
+use auth::{Subject, TokenKeys};
 use bytes::Bytes;
 use host::Mono;
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{HashMap, VecDeque};
-use transport::{Subject, TokenKeys};
 use wire::client::{Hello, VERSION};
 use wire::codec;
 use wire::{
@@ -256,7 +256,7 @@ mod tests {
     use super::*;
 
     fn keys() -> TokenKeys {
-        let key = || transport::TokenKey::create().expect("a key").public();
+        let key = || auth::TokenKey::create().expect("a key").public();
         TokenKeys { cluster: transport::ClusterId(1), operator: key(), players: key() }
     }
 

@@ -4,6 +4,7 @@
 
 use crate::live::Public;
 use crate::maxima;
+use auth::{TokenKeys, TokenPublic};
 use paxos::NodeId;
 use placement::map::LayoutError;
 use placement::{PolicyBook, PolicyError};
@@ -12,7 +13,7 @@ use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use transport::{Address, ClusterId, TokenKeys, TokenPublic};
+use transport::{Address, ClusterId};
 use world::rules::{World, WorldFileError};
 
 /// Why a configuration was refused.

@@ -2,11 +2,12 @@
 
 use crate::config::ConfigError;
 use crate::founding::FoundingError;
+use auth::TokenKeyError;
 use gateway::{BindError, StartError};
 use paxos::NodeId;
 use std::path::PathBuf;
 use storage::{DataError, LogError, PagesError};
-use transport::{IdentityError, KeyFileError, TokenKeyError, TransportError};
+use transport::{IdentityError, KeyFileError, TransportError};
 use world::land::PageError;
 
 /// Why a node could not start, or had to stop.

@@ -3,11 +3,12 @@
 
 use crate::config::{Layout, NodeConfig};
 use paxos::{NodeId, Recovered};
-use placement::{Contradiction, Founding, Roster, ShardInfo};
+use placement::{Contradiction, Founding, ShardInfo};
 use shard::{Genesis, Stored};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use storage::DataDir;
+use wire::Roster;
 use wire::codec::CodecError;
 use world::{Bucket, WorldSeed};
 

@@ -4,13 +4,14 @@
 use crate::mark::Mark;
 use host::Kept;
 use paxos::{Incarnation, NodeId};
-use placement::{Founding, Lives, Roster};
+use placement::{Founding, Lives};
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
 use storage::{DataDir, DataError, Upgrade};
 use tokio::sync::mpsc;
+use wire::Roster;
 
 /// What is to be remembered durably. The driver hands in one batch at a time and gathers the next one meanwhile, in which a newer note takes
 /// the place of an older one. So nothing piles up behind a slow disk.
@@ -55,7 +56,7 @@ impl Notes {
             data.keep_upgrade(Upgrade { born, hold: (hold.number, hold.on) })?;
         }
         if let Some(roster) = self.roster.take() {
-            unless_full(data.keep_roster(roster), "the cluster's nodes are not written down")?;
+            unless_full(data.keep_roster(&roster), "the cluster's nodes are not written down")?;
         }
         if let Some(lives) = &self.lives
             && !unless_full(data.keep_lives(lives), "other nodes' starts are not written down")?

@@ -7,6 +7,8 @@
 //! state of whichever shard holds that bucket. So it needs no group of its own that would have to be founded, and it
 //! has the leases, checkpoints and members of that shard.
 //!
+//! The types that carry the game's rule book are generic over it (`R`). `wire` has aliases for the concrete types.
+//!
 //! Invariants: the id of a removed node is never used again. A shard has at most one move under way.
 
 use crate::ended::Ended;
@@ -14,13 +16,12 @@ use crate::homes::{Chosen, Home};
 use crate::map::ShardId;
 use crate::record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
 use paxos::NodeId;
+use primitives::{Bucket, Edition, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::mem;
 use std::str::FromStr;
-use world::rules::NotASuccessor;
-use world::{Bucket, FeatureLevel, Millis, RuleBook};
 
 /// The shard that holds this bucket also holds the directory.
 pub const HOME: Bucket = Bucket(0);
@@ -62,8 +63,8 @@ pub struct Listed {
 }
 
 /// The part of the directory that every node keeps: who belongs to the cluster, and where to find them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Roster {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Roster<R> {
     /// Grows with every change.
     pub version: u64,
     /// The nodes.
@@ -71,12 +72,35 @@ pub struct Roster {
     /// The nodes that were removed. Nobody lets them in.
     pub removed: BTreeSet<NodeId>,
     /// The world's latest rules, which every shard adopts. Below feature level 3 they are listed only once they have changed.
-    pub rules: Option<Box<RuleBook>>,
+    pub rules: Option<Box<R>>,
     /// The shards that have ended.
     pub ended: Ended,
     /// The cluster record. It is empty, and not sent, below feature level 3.
     #[serde(default, skip_serializing_if = "ClusterRecord::is_empty")]
     pub record: ClusterRecord,
+}
+
+impl<R> Roster<R> {
+    /// A copy without the rule book, which is not stored with the roster.
+    pub fn without_rules<S>(&self) -> Roster<S> {
+        let Self { version, nodes, removed, rules: _, ended, record } = self;
+        Roster {
+            version: *version,
+            nodes: nodes.clone(),
+            removed: removed.clone(),
+            rules: None,
+            ended: ended.clone(),
+            record: record.clone(),
+        }
+    }
+}
+
+// Not derived, because that would require `R: Default`.
+impl<R> Default for Roster<R> {
+    fn default() -> Self {
+        let (nodes, removed, ended, record) = Default::default();
+        Self { version: 0, nodes, removed, rules: None, ended, record }
+    }
 }
 
 /// The number of a job. Jobs are numbered from 1.
@@ -235,7 +259,7 @@ pub struct PastMove {
 
 /// A change of the directory. Repeating one has no further effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Order {
+pub enum Order<R> {
     /// A node is found here.
     List(NodeId, Location),
     /// Begins a job. `of` is the number of shards concerned.
@@ -260,9 +284,9 @@ pub enum Order {
     /// The leaders of these shards should be in these regions.
     Homes(Vec<(ShardId, String, Chosen)>),
     /// The world goes on with these rules.
-    Rules(Box<RuleBook>),
+    Rules(Box<R>),
     /// Records the world's id and its present rules, unless there is a record of them.
-    Identify(WorldId, Box<RuleBook>),
+    Identify(WorldId, Box<R>),
     /// Records the keys of these nodes, unless they have one on record.
     Keys(Vec<(NodeId, KeyId)>),
     /// An operator applies this policy.
@@ -270,10 +294,10 @@ pub enum Order {
     /// The files of all nodes agree on this policy.
     PolicyFiles(Box<ClusterPolicy>),
     /// An operator's order that was validated against this [revision](Directory::revision). At any other it is refused.
-    AtRevision(u64, Box<Order>),
+    AtRevision(u64, Box<Self>),
 }
 
-impl Order {
+impl<R> Order<R> {
     /// The feature level with which the order was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
@@ -296,7 +320,7 @@ impl Order {
 
 /// Why an order was refused.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum OrderError {
+pub enum OrderError<E> {
     /// The directory does not list the node.
     #[error("there is no node {0}: `icefarm admin nodes` lists them")]
     NoSuchNode(NodeId),
@@ -305,15 +329,15 @@ pub enum OrderError {
     NoSuchJob(JobId),
     /// The world cannot go on with these rules.
     #[error(transparent)]
-    NotASuccessor(#[from] NotASuccessor),
+    NotASuccessor(#[from] E),
     /// Another order was applied after this one had been validated. A retry validates it again.
     #[error("another order came first")]
     Conflict,
 }
 
 /// The directory. It changes by [`Directory::apply`] alone.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Directory {
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Directory<R> {
     version: u64,
     nodes: BTreeMap<NodeId, Listed>,
     removed: BTreeSet<NodeId>,
@@ -323,7 +347,7 @@ pub struct Directory {
     past: VecDeque<PastMove>,
     homes: BTreeMap<ShardId, Home>,
     /// The rules that an operator has given last.
-    rules: Option<Box<RuleBook>>,
+    rules: Option<Box<R>>,
     /// When an operator last placed something by hand, and whether nodes have not been evened out since.
     by_hand: (Millis, bool),
     ended: Ended,
@@ -347,14 +371,22 @@ impl ThirdLevel {
     }
 }
 
-impl Directory {
+// Not derived, because that would require `R: Default`.
+impl<R> Default for Directory<R> {
+    fn default() -> Self {
+        let (nodes, removed, last_job, jobs, moves, past, homes, by_hand, ended, third) = Default::default();
+        Self { version: 0, nodes, removed, last_job, jobs, moves, past, homes, rules: None, by_hand, ended, third }
+    }
+}
+
+impl<R: Edition> Directory<R> {
     /// Whether it is known here that `shard` has ended.
     pub fn has_ended(&self, shard: ShardId) -> bool {
         self.ended.has(shard)
     }
 
     /// Carries out an order at this log time. Returns the job that the order began or was about, if any.
-    pub fn apply(&mut self, now: Millis, order: Order) -> Result<Option<JobId>, OrderError> {
+    pub fn apply(&mut self, now: Millis, order: Order<R>) -> Result<Option<JobId>, OrderError<R::Error>> {
         match order {
             Order::List(node, location) => {
                 let listed = self.nodes.get(&node).map(|listed| &listed.location);
@@ -462,7 +494,7 @@ impl Directory {
     }
 
     /// Applies an operator's order, unless what it was validated against has changed.
-    fn apply_at(&mut self, now: Millis, revision: u64, order: Order) -> Result<Option<JobId>, OrderError> {
+    fn apply_at(&mut self, now: Millis, revision: u64, order: Order<R>) -> Result<Option<JobId>, OrderError<R::Error>> {
         // The steward's own moves are too frequent to count as revisions.
         let is_moving =
             matches!(&order, Order::Moves(moves) if moves.iter().any(|next| self.moves.contains_key(&next.shard)));
@@ -480,7 +512,7 @@ impl Directory {
         self.third.revision += u64::from(self.third.record.policy != before.policy);
     }
 
-    fn begin(&mut self, now: Millis, task: Task, of: u32) -> Result<JobId, OrderError> {
+    fn begin(&mut self, now: Millis, task: Task, of: u32) -> Result<JobId, OrderError<R::Error>> {
         match task {
             // (Whoever wants a drained node to lead nothing does not want it back: an undrain says that.)
             Task::DrainLeaders(node) => self.change_duty(node, |duty| duty.max(Duty::Follow))?,
@@ -507,13 +539,13 @@ impl Directory {
         Ok(self.last_job)
     }
 
-    fn change_duty(&mut self, node: NodeId, change: impl Fn(Duty) -> Duty) -> Result<(), OrderError> {
+    fn change_duty(&mut self, node: NodeId, change: impl Fn(Duty) -> Duty) -> Result<(), OrderError<R::Error>> {
         let listed = self.nodes.get_mut(&node).ok_or(OrderError::NoSuchNode(node))?;
         listed.duty = change(listed.duty);
         Ok(())
     }
 
-    fn under_way(&mut self, job: JobId) -> Result<&mut Job, OrderError> {
+    fn under_way(&mut self, job: JobId) -> Result<&mut Job, OrderError<R::Error>> {
         self.jobs.get_mut(&job).filter(|job| job.ending.is_none()).ok_or(OrderError::NoSuchJob(job))
     }
 
@@ -557,7 +589,7 @@ impl Directory {
     }
 
     /// The world's latest rules: see [`Roster::rules`].
-    pub fn rules(&self) -> Option<&RuleBook> {
+    pub fn rules(&self) -> Option<&R> {
         self.rules.as_deref()
     }
 
@@ -567,7 +599,7 @@ impl Directory {
     }
 
     /// What all nodes have to know. `version` is the one that a node knows already; `None` if there is nothing newer.
-    pub fn roster_after(&self, version: u64) -> Option<Roster> {
+    pub fn roster_after(&self, version: u64) -> Option<Roster<R>> {
         (self.version > version).then(|| Roster {
             version: self.version,
             nodes: self.nodes.iter().map(|(node, listed)| (*node, listed.location.clone())).collect(),
@@ -622,6 +654,19 @@ impl Directory {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    type Directory = super::Directory<NoRules>;
+
+    #[derive(Clone, PartialEq)]
+    struct NoRules;
+
+    impl Edition for NoRules {
+        type Error = ();
+
+        fn check_successor(&self, _: &Self) -> Result<(), ()> {
+            Ok(())
+        }
+    }
 
     const N4: NodeId = NodeId(4);
     const NOW: Millis = Millis(7);

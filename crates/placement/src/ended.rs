@@ -1,10 +1,10 @@
 //! The shards that have ended: each became a part of the one before it.
 
 use crate::map::ShardId;
+use primitives::Bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
-use world::Bucket;
 
 /// Where shards began that have ended. Of those that began at one bucket, only the last is kept: it tells of all before it.
 ///

@@ -2,10 +2,10 @@
 
 use crate::map::{LayoutError, ShardMap};
 use paxos::NodeId;
+use primitives::WorldSeed;
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
-use world::WorldSeed;
 
 /// What a cluster was founded with. Later changes of members are in the shards' own logs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

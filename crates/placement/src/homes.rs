@@ -4,9 +4,9 @@
 //! that is shortest on average. It suggests a move only if the move pays for itself, so a shard whose players are everywhere stays where it is.
 
 use crate::map::ShardId;
+use primitives::Millis;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use world::Millis;
 
 /// A move must save at least this much of a claim's time, in microseconds, and a fifth of it.
 pub(crate) const WORTH: u64 = 10_000;

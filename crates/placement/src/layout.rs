@@ -50,7 +50,7 @@ impl Layout {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::WorldSeed;
+    use primitives::WorldSeed;
 
     #[test]
     fn a_layout_has_the_levels_of_reads_and_the_founders() {

@@ -6,10 +6,10 @@ use crate::level::Level;
 use crate::membership::Membership;
 use crate::policy::ReadLevels;
 use paxos::NodeId;
+use primitives::Bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fmt;
-use world::Bucket;
 
 /// A shard: a contiguous range of buckets and the Paxos group that replicates it. Ids are never used twice.
 ///

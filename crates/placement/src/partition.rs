@@ -10,10 +10,10 @@
 //! | [`Partitioner::RoundRobin`] | even over the world, nearly so within a city | as many shards as chunks in sight |
 
 use crate::{ShardId, ShardMap};
+use primitives::grid::CHUNKS;
+use primitives::{Bucket, ChunkId, Rect, WorldSeed};
 use serde::{Deserialize, Serialize};
 use std::{collections::BTreeSet, fmt, str::FromStr};
-use world::grid::CHUNKS;
-use world::{Bucket, ChunkId, Rect, WorldSeed};
 
 /// The side of the square of cells that [`Partitioner::Range`] lays over the grid: 256 x 256 cells, one for each bucket.
 const CELLS: u32 = 256;

@@ -18,9 +18,9 @@ use crate::directory::{Duty, Move, Reason};
 use crate::homes::{Homes, WORTH};
 use crate::map::ShardId;
 use paxos::{NodeId, QuorumSystem};
+use primitives::Bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use world::Bucket;
 
 /// An empty shard costs about as much as this many fields.
 const EMPTY: u64 = 10_000;

@@ -15,9 +15,9 @@ use crate::deciding::Deciding;
 use crate::level::Level;
 use crate::map::ShardId;
 use crate::region::RegionName;
+use primitives::Bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-use world::Bucket;
 
 /// The most voters that a shard may have.
 pub(crate) const MAX_REPLICAS: usize = 9;

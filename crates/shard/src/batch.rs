@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
-use placement::{Order, ShardId};
+use placement::ShardId;
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError};
-use wire::{Envelope, Ticket};
+use wire::{Envelope, Order, Ticket};
 use world::land::Payment;
 use world::{
     Bargain, Bucket, Command, Errand, ErrandId, FeatureLevel, Millis, PlayerName, Purchase, Report, RuleBook, WorldSeed,

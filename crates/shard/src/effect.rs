@@ -2,9 +2,9 @@
 
 use crate::vantage::Mono;
 use paxos::{Message, NodeId, Record, Slot, Token};
-use placement::{JobId, Order, ShardId};
+use placement::{JobId, ShardId};
 use std::collections::VecDeque;
-use wire::{Answer, AnswerBody, Receipt, Refusal};
+use wire::{Answer, AnswerBody, Order, Receipt, Refusal};
 use world::land::Payment;
 use world::{ChunkId, Errand, Report};
 

@@ -94,7 +94,7 @@ fn lines() -> BTreeSet<String> {
     trace::<placement::Deciding>(&mut tracer, &samples);
     trace::<wire::PolicySource>(&mut tracer, &samples);
     trace::<wire::PeerRefusal>(&mut tracer, &samples);
-    trace::<placement::directory::Order>(&mut tracer, &samples);
+    trace::<wire::Order>(&mut tracer, &samples);
     trace::<wire::JobState>(&mut tracer, &samples);
     trace::<wire::DirectoryAsk>(&mut tracer, &samples);
     trace::<wire::DirectoryAnswer>(&mut tracer, &samples);

@@ -33,11 +33,11 @@ use checkpoint::Checkpoint;
 use leadership::Leadership;
 use paxos::{Configuration, Liveness, Message, NodeId, QuorumSystem, Recovered, Slot, Token, Value};
 use placement::directory::HOME;
-use placement::{Order, OrderError, ShardId, ShardInfo};
+use placement::{ShardId, ShardInfo};
 use wire::peer::ShardChange;
 use wire::{
-    AnswerBody, Change, Checksum, DirectoryAnswer, Envelope, Level, News, Query, Receipt, Refusal, ReplicaReport,
-    Ticket,
+    AnswerBody, Change, Checksum, DirectoryAnswer, Envelope, Level, News, Order, OrderError, Query, Receipt, Refusal,
+    ReplicaReport, Ticket,
 };
 use world::land::{PageError, Payment};
 use world::trade::Odd;

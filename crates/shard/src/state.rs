@@ -14,11 +14,11 @@ use crate::requests::{Place, Requests, Verdict};
 use crate::shares::CROWDED;
 use bytes::Bytes;
 use paxos::{Configuration, Recovered, Slot, Value};
-use placement::{Directory, Ended, JobId, Order, OrderError, ShardId};
+use placement::{Ended, JobId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use wire::codec::{self, CodecError};
-use wire::{ClientId, Refusal, RequestNo, Ticket};
+use wire::{ClientId, Directory, Order, OrderError, Refusal, RequestNo, Ticket};
 use world::land::{PageError, PageKey, Readiness};
 use world::{Asker, Bucket, ChunkId, Concluded, FeatureLevel, FieldId, Land, Mark, Millis, Outcome, Run, Shift};
 

@@ -14,11 +14,11 @@ use crate::random::Random;
 use crate::sabotage::Sabotage;
 use host::{Host, Kept, Memories, Mono, Now, Turn};
 use paxos::{Ballot, Configuration, Incarnation, NodeId, Slot};
-use placement::{Founding, KeyId, Lives, Membership, Roster, ShardId, WorldId};
+use placement::{Founding, KeyId, Lives, Membership, ShardId, WorldId};
 use shard::{RestoreError, Restored, Stored};
 pub use start::Found;
 use std::collections::BTreeMap;
-use wire::Welcome;
+use wire::{Roster, Welcome};
 use world::FeatureLevel;
 
 /// A machine. Its disk and clocks outlive its process.

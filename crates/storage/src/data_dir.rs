@@ -35,6 +35,7 @@ use meta::Meta;
 use paxos::{NodeId, Recovered};
 use peers::Peers;
 use placement::{ClusterId, Founding, Lives, Membership, Past, Roster, ShardId, Start};
+use primitives::FeatureLevel;
 use starts::Starts;
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -42,7 +43,6 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use world::FeatureLevel;
 
 /// Space for the small files and for the temporary files that replace them.
 const SPARE_BYTES: u64 = 64 << 10;
@@ -55,7 +55,7 @@ pub struct DataDir {
     met: Peers,
     upgrade: Upgrade,
     founding: Option<Founding>,
-    roster: Roster,
+    roster: Roster<()>,
     starts: Starts,
     /// The files are copies of those a node wrote, and it is not yet known whether they are the newest.
     copied: bool,
@@ -301,13 +301,14 @@ impl DataDir {
         Ok(())
     }
 
-    /// Which nodes belong to the cluster, as this node last heard.
-    pub fn roster(&self) -> &Roster {
-        &self.roster
+    /// Which nodes belong to the cluster, as this node last heard. The rule book is not stored.
+    pub fn roster<R>(&self) -> Roster<R> {
+        self.roster.without_rules()
     }
 
     /// Stores which nodes belong to the cluster.
-    pub fn keep_roster(&mut self, roster: Roster) -> Result<(), DataError> {
+    pub fn keep_roster<R>(&mut self, roster: &Roster<R>) -> Result<(), DataError> {
+        let roster = roster.without_rules();
         // A full disk may refuse this. The spare space is for files without which the node could not start again.
         note::write(&self.path.join("ROSTER"), &roster)?;
         self.roster = roster;

@@ -9,13 +9,13 @@ use crate::node::{REMOVED, Shared, TAKEN};
 use crate::peer::run_peer;
 use crate::quic;
 use paxos::NodeId;
+use primitives::FeatureLevel;
 use quinn::{Connection, Incoming, RecvStream, SendStream};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
-use world::FeatureLevel;
 
 /// Takes connections until the endpoint closes.
 pub(crate) async fn accept_forever(shared: Arc<Shared>) {

@@ -5,8 +5,8 @@
 //! nothing but that answer. Without `ANY`, TLS only says that there is no common protocol, and neither side learns
 //! which of them is out of date.
 
+use primitives::FeatureLevel;
 use quinn::crypto::rustls::HandshakeData;
-use world::FeatureLevel;
 
 /// The protocols between nodes, the newest first. A program of the first release drops a whole frame if it does not
 /// know one message in it. So messages added later are sent only under the later name, and each connection shows which
@@ -16,12 +16,10 @@ pub(crate) const NODES: [(&str, FeatureLevel); 3] = [
     ("icefarm-node/2", FeatureLevel::LEVELLED),
     ("icefarm-node/1", FeatureLevel::FIRST),
 ];
-/// The protocol between a client and a node. Its number is [`wire::client::VERSION`].
+/// The protocol between a client and a node. Its number is `wire::client::VERSION`, which `client` asserts.
 pub(crate) const CLIENT: &str = "icefarm-client/1";
 /// Agreed on only if there is no other common protocol.
 pub(crate) const ANY: &str = "icefarm-versions";
-
-const _: () = assert!(wire::client::VERSION == 1, "the name of the client protocol must carry its version");
 
 /// The protocol that both sides agreed on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

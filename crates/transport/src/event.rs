@@ -8,12 +8,12 @@
 use bytes::Bytes;
 use paxos::NodeId;
 use placement::KeyId;
+use primitives::FeatureLevel;
 use std::collections::VecDeque;
 use std::fmt;
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
-use world::FeatureLevel;
 
 /// One client connection at one node. Its number is never used again while the node runs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]

@@ -65,7 +65,7 @@ pub enum WanError {
 /// Reads `wan.toml` and the regions that it names.
 pub fn read(path: &Path) -> Result<Wan, WanError> {
     let text = |path: &Path| {
-        let read = std::fs::read(path).and_then(|bytes| world::text::decode(bytes).map_err(io::Error::other));
+        let read = std::fs::read(path).and_then(|bytes| primitives::text::decode(bytes).map_err(io::Error::other));
         read.map_err(|source| WanError::Read { path: path.to_owned(), source })
     };
     let content = |path: &Path, problem: String| WanError::Content { path: path.to_owned(), problem };

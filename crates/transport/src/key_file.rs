@@ -42,7 +42,7 @@ pub enum KeyFileError {
 }
 
 /// Writes a file that only its owner may read (mode 0600), replacing an existing one atomically.
-pub(crate) fn write_secret(path: &Path, content: &[u8]) -> Result<(), KeyFileError> {
+pub fn write_secret(path: &Path, content: &[u8]) -> Result<(), KeyFileError> {
     write(path, content, 0o600)
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn write_public(path: &Path, content: &[u8]) -> Result<(), KeyFileErr
 }
 
 /// Reads a file that only its owner may read.
-pub(crate) fn read_secret(path: &Path) -> Result<Vec<u8>, KeyFileError> {
+pub fn read_secret(path: &Path) -> Result<Vec<u8>, KeyFileError> {
     let file = File::open(path).map_err(failed("open", path))?;
     let metadata = file.metadata().map_err(failed("look at", path))?;
     if let Some(mode) = modes::exposed(&metadata) {

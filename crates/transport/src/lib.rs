@@ -3,7 +3,7 @@
 //! One UDP socket per node carries everything. A *peer* is another node of the cluster: both sides prove their identity
 //! with certificates from the cluster's own authority ([`identity`]). Of two nodes the one with the higher id dials;
 //! the other one dials only if that does not work. A *client* connects without a certificate, checks the node's, and
-//! proves its identity with a [`token`] in its first frame, which the layer above reads. Either way a connection is one
+//! proves its identity with a token in its first frame, which the layer above reads. Either way a connection is one
 //! stream of length-prefixed frames in each direction, and this crate does not look into the frames.
 //!
 //! Guarantees:
@@ -28,9 +28,8 @@ mod event;
 pub mod far;
 pub mod floor;
 mod frame;
-mod hex;
 pub mod identity;
-mod key_file;
+pub mod key_file;
 mod lookup;
 pub mod modes;
 mod node;
@@ -39,9 +38,7 @@ mod outbox;
 mod peer;
 mod quic;
 mod race;
-mod recovery;
 mod stats;
-pub mod token;
 pub mod wan;
 
 pub use address::{Address, AddressError};
@@ -59,4 +56,3 @@ pub use lookup::look_up;
 pub use node::{PeerStatus, SendClientError, SendError, Transport, TransportError};
 pub use placement::{ClusterId, ClusterIdError};
 pub use stats::Stats;
-pub use token::{SignedToken, Subject, Token, TokenError, TokenKey, TokenKeyError, TokenKeys, TokenPublic};

@@ -16,6 +16,7 @@ use crate::stats::{Counters, Stats};
 use bytes::Bytes;
 use paxos::NodeId;
 use placement::ClusterId;
+use primitives::FeatureLevel;
 use quinn::{Endpoint, Runtime, TokioRuntime};
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::io;
@@ -26,7 +27,6 @@ use std::time::Duration;
 use tokio::sync::Semaphore;
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
-use world::FeatureLevel;
 
 /// Why a transport could not be set up.
 #[derive(Debug, thiserror::Error)]

@@ -17,6 +17,7 @@ use crate::identity::key_id;
 use crate::node::{PeerStatus, Shared};
 use crate::quic;
 use paxos::NodeId;
+use primitives::FeatureLevel;
 use quinn::{RecvStream, SendStream};
 use std::future::Future;
 use std::net::SocketAddr;
@@ -24,7 +25,6 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use tokio::task::AbortHandle;
 use tokio::time::{Instant, sleep, timeout};
-use world::FeatureLevel;
 
 /// One other node of the cluster.
 #[derive(Debug)]

@@ -8,6 +8,16 @@ use placement::planner::{Plan, ShardView};
 use placement::{ClusterPolicy, JobId, ShardId, Survival};
 use serde::{Deserialize, Serialize};
 use world::RuleBook;
+use world::rules::NotASuccessor;
+
+/// The cluster directory, with the game's rule book.
+pub type Directory = placement::Directory<RuleBook>;
+/// A change to the [`Directory`].
+pub type Order = placement::Order<RuleBook>;
+/// Why an [`Order`] was refused.
+pub type OrderError = placement::OrderError<NotASuccessor>;
+/// The part of the [`Directory`] that every node caches.
+pub type Roster = placement::Roster<RuleBook>;
 
 /// A request to the directory. Repeating one has no further effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -31,7 +31,9 @@ pub use client::{
     ReplicaReport, Reply, Request, RequestBody, RequestNo, Ticket, Welcome,
 };
 pub use consistency::Receipt;
-pub use directory::{DirectoryAnswer, DirectoryAsk, JobReport, JobState, RegionReport, Why};
+pub use directory::{
+    Directory, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Order, OrderError, RegionReport, Roster, Why,
+};
 pub use holdings::{Holdings, LedHoldings, Tally};
 pub use introduction::{FileDigests, Introduction, PeerRefusal};
 pub use located::Located;

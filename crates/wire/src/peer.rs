@@ -4,11 +4,11 @@
 //! all its shards. The transport has proven the sender's identity.
 
 use crate::codec::{self, CodecError};
-use crate::{Change, Checksum, Introduction, PeerRefusal, Receipt, Standing};
+use crate::{Change, Checksum, Introduction, PeerRefusal, Receipt, Roster, Standing};
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
-use placement::{Founding, Lives, Location, Roster, ShardId, Start};
+use placement::{Founding, Lives, Location, ShardId, Start};
 use serde::{Deserialize, Serialize};
 use world::land::Payment;
 use world::{Bucket, Errand, Millis, PlayerName, Report};

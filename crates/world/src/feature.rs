@@ -1,10 +1,4 @@
-//! Feature levels: what every node of a cluster can read.
-//!
-//! Nodes are upgraded one by one, and may be downgraded again, so programs of different versions apply the same log and
-//! read each other's messages. A cluster therefore has a *feature level*, a number that is raised once every node can
-//! read the formats that belong to it. The level decides which formats may be written and sent, never which ones a
-//! program understands: a program still reads everything that any earlier level wrote, and still treats it as it was
-//! treated then.
+//! The [`FeatureLevel`] of each command, errand and outcome.
 //!
 //! Every format that is stored or sent has a *gate*, a function `since` that names the level it came with. Each gate
 //! names every variant, so a new variant does not compile until it has a level. The players' commands have their levels
@@ -13,46 +7,8 @@
 
 use crate::errand::{Chore, Report};
 use crate::{Command, Outcome, Rejection, Verb};
-use serde::{Deserialize, Serialize};
-use std::fmt;
 
-/// A feature level: the number that stands for what every node of a cluster can read.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct FeatureLevel(pub u32);
-
-impl FeatureLevel {
-    /// The level of the first release.
-    pub const FIRST: Self = Self(1);
-    /// From this level on, a shard's log states its level, and nodes tell each other which program they run.
-    pub const LEVELLED: Self = Self(2);
-    /// From this level on, the directory records the world's id, the nodes' keys and the policy.
-    pub const THIRD: Self = Self(3);
-    /// The newest level that this program knows.
-    pub const NEWEST: Self = Self::THIRD;
-
-    /// The first version of the program that reads this level.
-    pub fn first_version(self) -> &'static str {
-        match self {
-            Self::FIRST => "0.1.0",
-            Self::LEVELLED => "0.2.0",
-            _ => "0.3.0",
-        }
-    }
-}
-
-/// Data that states no level comes from the first release.
-impl Default for FeatureLevel {
-    fn default() -> Self {
-        Self::FIRST
-    }
-}
-
-impl fmt::Display for FeatureLevel {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.0.fmt(f)
-    }
-}
+pub use primitives::FeatureLevel;
 
 impl Command {
     /// The feature level that the command came with.

@@ -7,14 +7,10 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`grid`] | coordinates: fields, chunks, rectangles, and how they pack into integers |
 //! | [`zoom`] | levels of detail, and their blocks |
-//! | [`name`] | player names |
 //! | [`banner`] | the eight groups that players fall into on a map zoomed far out |
 //! | [`quantity`] | units: milliseconds, acorns |
 //! | [`feature`] | feature levels: what every node of a cluster can read |
-//! | [`bucket`] | where a chunk or a player hashes to |
-//! | [`text`] | text files as people's editors save them |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
 //! | [`rules`] | the rule book: characters, crops, buildings, limits |
 //! | [`command`] | what players may ask, and what they hear |
@@ -25,19 +21,15 @@
 //! | [`land`] | one shard's part of the world, and `apply` |
 
 pub mod banner;
-pub mod bucket;
 pub mod command;
 pub mod errand;
 pub mod feature;
-pub mod grid;
 pub mod land;
-pub mod name;
 pub mod purchase;
 pub mod quantity;
 pub mod rejection;
 pub mod rules;
 pub mod terrain;
-pub mod text;
 pub mod trade;
 pub mod zoom;
 
@@ -49,6 +41,7 @@ pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
+pub use primitives::{bucket, grid, name, text};
 pub use purchase::Purchase;
 pub use quantity::{Acorns, Millis};
 pub use rejection::Rejection;

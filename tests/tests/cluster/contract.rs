@@ -1,5 +1,6 @@
 //! What users script against: commands, exit statuses, the shape of every JSON object, and messages that help.
 
+use auth::{Subject, Token, TokenKey};
 use client::Profile;
 use cluster_tests::cli::{Answer, run};
 use cluster_tests::{Cli, Cluster, Options, Scratch, program, until};
@@ -14,7 +15,6 @@ use std::os::unix::ffi::OsStringExt;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
-use transport::{Subject, Token, TokenKey};
 use world::rules::World;
 use world::{Bucket, ChunkId, FieldId, Millis, Rect, Terrain};
 

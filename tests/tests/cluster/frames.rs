@@ -1,13 +1,14 @@
 //! Invalid input from the network: garbage, truncated, oversized, replayed or foreign frames. The node refuses it, closes at most that
 //! connection, and goes on serving all other clients.
 
+use auth::{Subject, Token, TokenKey};
 use client::{Client, ConnectError, Profile, ReadOptions};
 use cluster_tests::raw::Raw;
 use cluster_tests::wait::until;
 use cluster_tests::{Cluster, Operator, Options};
 use paxos::NodeId;
 use std::time::Duration;
-use transport::{ClusterCa, NodeIdentity, Subject, Token, TokenKey, draw_cluster_id};
+use transport::{ClusterCa, NodeIdentity, draw_cluster_id};
 use wire::codec::{MAX_CLIENT_FRAME, encode, encode_named};
 use wire::{
     Answer, AnswerBody, ClientId, Envelope, Greeting, Hello, Level, Query, Refusal, Reply, Request, RequestBody,

@@ -1,8 +1,8 @@
 use crate::nodes::*;
+use auth::TokenKey;
 use client::{Client, ConnectError, Error, Options, Profile, RequestOptions};
 use paxos::NodeId;
 use std::time::Duration;
-use transport::TokenKey;
 use world::CharacterId;
 
 #[tokio::test]

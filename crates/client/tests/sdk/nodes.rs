@@ -1,6 +1,7 @@
 //! Simulated nodes: they have real transports and real greetings, but the world is a single map of owners. Each node
 //! can be told to misbehave.
 
+use auth::{Subject, Token, TokenKey, TokenPublic};
 use client::{NodeEntry, Options, Profile, RequestOptions};
 use paxos::{Ballot, NodeId, Slot};
 use placement::ShardMap;
@@ -10,9 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, SystemTime};
-use transport::{
-    ClusterCa, ClusterId, Event, EventReceiver, Subject, Token, TokenKey, TokenPublic, Transport, TransportConfig,
-};
+use transport::{ClusterCa, ClusterId, Event, EventReceiver, Transport, TransportConfig};
 use wire::codec::{encode, encode_named};
 use wire::{
     Answer, AnswerBody, Envelope, Greeting, Hello, Holdings, Level, NodeReport, Query, Receipt, Refusal, ReplicaReport,

@@ -1,12 +1,12 @@
 //! Authentication: bearer tokens, and the tokens that new players get.
 
 use crate::protocol::problem::Problem;
+use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
 use axum::http::{HeaderMap, header};
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
-use transport::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
 use world::{Millis, PlayerName};
 
 /// The file among a node's keys with the secret half of the key that signs players' tokens.

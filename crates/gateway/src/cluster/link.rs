@@ -2,6 +2,7 @@
 
 use crate::access::tokens;
 use crate::protocol::problem::Problem;
+use auth::{SignedToken, TokenKeyError};
 use client::{Client, ConnectError, NodeEntry, Options, Profile};
 use paxos::NodeId;
 use placement::ClusterId;
@@ -9,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::{Far, SignedToken, TokenKeyError};
+use transport::Far;
 
 /// The interval between two attempts to find the cluster.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -131,7 +132,7 @@ impl Way {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use transport::{Subject, Token, TokenKey};
+    use auth::{Subject, Token, TokenKey};
 
     #[tokio::test]
     async fn another_link_has_a_client_of_its_own_and_a_clone_has_not() {

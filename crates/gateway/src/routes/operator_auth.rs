@@ -2,13 +2,13 @@
 
 use crate::protocol::problem::Problem;
 use crate::state::App;
+use auth::Subject;
 use axum::extract::{Request, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client::Client;
 use std::sync::Arc;
-use transport::Subject;
 
 /// Marks requests that arrive at the operators' own address, where no token is needed.
 #[derive(Clone, Copy, Debug)]

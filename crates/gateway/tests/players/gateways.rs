@@ -1,6 +1,7 @@
 //! Two gateways of one cluster, and just enough of HTTP and WebSocket to talk to them.
 
 use crate::nodes::{Cluster, SEED, land};
+use auth::{Subject, Token, TokenKey, TokenKeys};
 use gateway::{
     GATEWAY_TOKEN, Meters, MetricsSource, Missing, NodeTap, PLAYERS_KEY, Readiness, Rendering, Timeouts, bind, tap,
 };
@@ -14,7 +15,6 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
-use transport::{Subject, Token, TokenKey, TokenKeys};
 use world::{Bucket, Millis};
 
 /// How long a test waits for what must come.

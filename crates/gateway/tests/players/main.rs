@@ -6,9 +6,10 @@ mod gateways;
 #[path = "../../../client/tests/sdk/nodes.rs"]
 mod nodes;
 
+use auth::{Subject, Token, TokenKey};
 use gateways::{Gateways, two_fields_of_a_shard};
 use serde_json::json;
-use transport::{ClusterId, Subject, Token, TokenKey};
+use transport::ClusterId;
 use world::Millis;
 
 #[tokio::test]

@@ -6,11 +6,11 @@ use crate::steward::{Act, Reply};
 use paxos::NodeId;
 use placement::directory::{HOME, Task};
 use placement::planner::ShardView;
-use placement::{Order, Roster, ShardId, ShardMap};
+use placement::{ShardId, ShardMap};
 use shard::{Origin, Replica};
 use std::collections::BTreeMap;
 use wire::peer::{PeerMessage, ShardChange, Surveyed};
-use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, Refusal, Request};
+use wire::{AnswerBody, DirectoryAnswer, DirectoryAsk, Order, Refusal, Request, Roster};
 use world::{FeatureLevel, Land};
 
 /// Finds where a shard is to be split, or which of two is to end. An error says why that cannot be.

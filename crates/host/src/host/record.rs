@@ -3,9 +3,9 @@
 use crate::clock::Mono;
 use crate::host::Host;
 use paxos::NodeId;
-use placement::{ClusterPolicy, Directory, Order, PolicyBook, ReadLevels};
+use placement::{ClusterPolicy, PolicyBook, ReadLevels};
 use shard::state::State;
-use wire::{PolicyReport, PolicySource};
+use wire::{Directory, Order, PolicyReport, PolicySource};
 use world::FeatureLevel;
 
 impl Host {

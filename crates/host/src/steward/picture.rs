@@ -2,13 +2,13 @@
 
 use super::Act;
 use paxos::NodeId;
-use placement::directory::{Directory, Duty, Ending, Job, Move, Order, Reason, Task};
+use placement::directory::{Duty, Ending, Job, Move, Reason, Task};
 use placement::planner::{Evens, Handover, Limits, NodeView, Plan, ShardView, plan};
 use placement::{Homes, JobId, ShardId};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::ShardChange;
-use wire::{Change, DirectoryAnswer, JobReport, JobState};
+use wire::{Change, Directory, DirectoryAnswer, JobReport, JobState, Order};
 
 /// What operators do by hand is known after this, in milliseconds, and nodes' clocks may differ by a part of it.
 const LATE: u64 = 5_000;

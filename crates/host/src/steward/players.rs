@@ -3,13 +3,13 @@
 use super::{Act, Picture, change};
 use crate::clock::Mono;
 use paxos::NodeId;
-use placement::directory::{Directory, Duty, Task};
+use placement::directory::{Duty, Task};
 use placement::homes::{Chosen, Distances, better};
 use placement::planner::{NodeView, ShardView};
 use placement::{Deciding, Homes, Policies, Policy, Seat, ShardId, Survival, Survive};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{Asked, ShardChange, Surveyed};
-use wire::{Change, RegionReport};
+use wire::{Change, Directory, RegionReport};
 
 /// The most shards that get another home, a standby or a vote at a time.
 const AT_ONCE: usize = 16;

@@ -60,7 +60,7 @@ impl Node {
         let identity = NodeIdentity::load(&config.keys, config.cluster, config.node)?;
         // The directory comes first: if the node is running already, the error should say so instead of naming a port.
         let mut data = take_directory(&config).await?;
-        let roster = data.roster().clone();
+        let roster: wire::Roster = data.roster();
         if roster.removed.contains(&config.node) {
             return Err(NodeError::Removed { node: config.node, data: config.data });
         }

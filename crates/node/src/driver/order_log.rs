@@ -1,10 +1,10 @@
 //! Logs what operators change, and the jobs that the cluster begins by itself.
 
+use placement::JobId;
 use placement::directory::{Ending, Reason};
 use placement::homes::Chosen;
-use placement::{JobId, Order};
 use tracing::info;
-use wire::{RequestBody, UpgradeOrder};
+use wire::{Order, RequestBody, UpgradeOrder};
 
 /// Logs an order that the directory has applied. The steward's routine orders are left out.
 pub(super) fn applied(order: &Order, job: Option<JobId>) {

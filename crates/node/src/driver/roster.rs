@@ -3,9 +3,8 @@
 use super::Node;
 use crate::error::NodeError;
 use paxos::NodeId;
-use placement::Roster;
 use shard::ConnId;
-use wire::{Answer, AnswerBody, Located};
+use wire::{Answer, AnswerBody, Located, Roster};
 use world::FeatureLevel;
 
 /// The most nodes that a client is told of at once. It can ask any of them for the others.

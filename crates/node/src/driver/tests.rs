@@ -5,9 +5,10 @@ use super::*;
 use crate::NodeConfig;
 use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Timing};
 use crate::note_thread::{NoteThread, Notes};
+use auth::TokenKey;
 use host::Now;
 use paxos::Incarnation;
-use placement::{KeyId, Roster, Start};
+use placement::{KeyId, Start};
 use std::fs;
 use std::future::pending;
 use std::path::{Path, PathBuf};
@@ -15,9 +16,9 @@ use std::pin::pin;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::mpsc::{SyncSender, sync_channel};
 use storage::DataDir;
-use transport::{ClusterCa, ClusterId, TokenKey, draw_cluster_id};
+use transport::{ClusterCa, ClusterId, draw_cluster_id};
 use wire::peer::{Epoch, Frame, PeerMessage};
-use wire::{Hold, Standing};
+use wire::{Hold, Roster, Standing};
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
@@ -182,7 +183,7 @@ async fn a_node_that_stops_writes_down_what_is_left_and_lets_its_directory_go() 
     let data = DataDir::open(&home.0.join("data"), home.1, N1, Incarnation(9)).expect("nobody holds it");
     assert!(data.met().keys().eq([&N1, &N2]));
     assert!(data.lives()[&N2].iter().map(|(_, start)| start.boot).eq([7]));
-    assert_eq!(data.roster().version, 3);
+    assert_eq!(data.roster::<()>().version, 3);
 }
 
 #[tokio::test]

@@ -1,6 +1,6 @@
 use super::*;
 use paxos::NodeId;
-use world::FieldId;
+use primitives::FieldId;
 
 const SEED: WorldSeed = WorldSeed(20_020_315);
 

@@ -3,9 +3,9 @@
 use super::file::{failover_value, home_value, quorum_value, survive_value};
 use super::{Policy, PolicyBook, Seat, Survive, covered};
 use crate::map::ShardId;
+use primitives::Bucket;
+use primitives::Difference;
 use std::collections::{BTreeMap, BTreeSet};
-use world::Bucket;
-use world::rules::Difference;
 
 /// The fewest of `voters` that the most crowded region can be left with, given the number of nodes in each region.
 /// `None` if there are fewer nodes than voters.

@@ -8,9 +8,9 @@ use crate::machine::{Machine, key_of};
 use crate::network::index;
 use paxos::{Incarnation, NodeId};
 use placement::directory::{Duty, HOME, Task};
-use placement::{KeyId, Lives, PolicyBook, Roster, Start, WorldId};
+use placement::{KeyId, Lives, PolicyBook, Start, WorldId};
 use wire::peer::{Frame, PeerMessage};
-use wire::{DirectoryAsk, FileDigests, Introduction};
+use wire::{DirectoryAsk, FileDigests, Introduction, Roster};
 use world::FeatureLevel;
 
 /// What is set aside while all nodes run with empty data directories.

@@ -2,13 +2,13 @@
 
 use crate::support::*;
 use paxos::NodeId;
+use placement::ClusterPolicy;
 use placement::directory::{Duty, Task};
-use placement::{ClusterPolicy, Directory};
 use sim::clock::SECOND;
 use sim::cluster::Cluster;
 use sim::plan::Plan;
 use sim::sabotage::Sabotage;
-use wire::{DirectoryAsk, Level};
+use wire::{Directory, DirectoryAsk, Level};
 
 fn directory(cluster: &Cluster) -> &Directory {
     let host = cluster.machine(steward(cluster).expect("a steward")).host().expect("it runs");

@@ -3,9 +3,9 @@
 use crate::{LogError, PagesError, fsops};
 use paxos::NodeId;
 use placement::ClusterId;
+use primitives::FeatureLevel;
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
-use world::FeatureLevel;
 
 /// Why a data directory was refused.
 #[derive(Debug, thiserror::Error)]

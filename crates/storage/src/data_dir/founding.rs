@@ -12,7 +12,7 @@
 
 use super::note::Note;
 use placement::Founding;
-use world::WorldSeed;
+use primitives::WorldSeed;
 
 impl Note for Founding {
     fn render(&self) -> String {

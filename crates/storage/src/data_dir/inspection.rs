@@ -61,7 +61,7 @@ impl DataDir {
         note::read::<Peers>(&path.join("PEERS"))?;
         note::read::<Upgrade>(&path.join("UPGRADE"))?;
         note::read::<Founding>(&path.join("FOUNDING"))?;
-        note::read::<Roster>(&path.join("ROSTER"))?;
+        note::read::<Roster<()>>(&path.join("ROSTER"))?;
         Starts::read(path)?;
         // The pages come first, because they say how much of the log must exist.
         let store = FilePages::open_to_read(&super::pages_path(path), identity, CACHE)?;

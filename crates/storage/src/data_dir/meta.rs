@@ -18,8 +18,8 @@
 
 use super::DataError;
 use crate::{Identity, fsops};
+use primitives::FeatureLevel;
 use std::path::Path;
-use world::FeatureLevel;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The format of the file at the first feature level.

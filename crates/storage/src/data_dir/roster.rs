@@ -16,10 +16,10 @@
 
 use super::note::Note;
 use placement::{ClusterRecord, Location, PolicyBook, Roster, ShardId};
+use primitives::Bucket;
 use std::fmt::Write as _;
-use world::Bucket;
 
-impl Note for Roster {
+impl Note for Roster<()> {
     fn render(&self) -> String {
         let format = if self.record.is_empty() { 1 } else { 2 };
         let mut text = format!("icefarm roster {format}\nversion {}\n", self.version);

@@ -9,7 +9,7 @@
 //! ```
 
 use super::note::Note;
-use world::FeatureLevel;
+use primitives::FeatureLevel;
 
 /// What a node remembers of upgrades. (The default describes directories made by the first release.)
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -3,12 +3,12 @@
 
 use paxos::NodeId;
 use placement::KeyId;
+use primitives::FeatureLevel;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::{sleep, timeout};
 use transport::{ClusterCa, Event, EventReceiver, Transport, TransportConfig, draw_cluster_id};
-use world::FeatureLevel;
 
 pub const N1: NodeId = NodeId(1);
 pub const N2: NodeId = NodeId(2);

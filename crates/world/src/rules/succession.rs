@@ -4,6 +4,8 @@ use super::{Effects, RuleBook};
 use crate::command::EntryKind;
 use std::collections::{BTreeMap, BTreeSet};
 
+pub use primitives::Difference;
+
 /// Why a running world cannot go on with a rule book.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotASuccessor {
@@ -29,15 +31,12 @@ pub enum NotASuccessor {
     },
 }
 
-/// A value that two editions do not share.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Difference {
-    /// What it is about, such as `crops.lichen.yields`.
-    pub what: String,
-    /// The value before; `None` if there was none.
-    pub before: Option<String>,
-    /// The value afterwards; `None` if there is none.
-    pub after: Option<String>,
+impl primitives::Edition for RuleBook {
+    type Error = NotASuccessor;
+
+    fn check_successor(&self, next: &Self) -> Result<(), NotASuccessor> {
+        self.check_successor(next)
+    }
 }
 
 impl RuleBook {

@@ -10,9 +10,8 @@
 mod continents;
 mod hills;
 mod noise;
-mod seed;
 
-pub use seed::{Landscape, WorldSeed};
+pub use primitives::{Landscape, WorldSeed};
 
 use crate::FieldId;
 use continents::Continents;

@@ -4,9 +4,9 @@ use crate::host::Host;
 use crate::moves::Moves;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
 use paxos::{Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
-use placement::{Membership, Roster, ShardId};
+use placement::{Membership, ShardId};
 use wire::peer::ShardChange;
-use wire::{AnswerBody, Change, RequestBody};
+use wire::{AnswerBody, Change, RequestBody, Roster};
 use world::{Block, Bucket, FeatureLevel, FieldId, Millis, RuleBook, Zoom};
 
 const SHARD: ShardId = ShardId(1);

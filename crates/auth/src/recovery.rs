@@ -6,9 +6,9 @@
 use crate::TokenKey;
 use data_encoding::{Encoding, Specification};
 use placement::ClusterId;
+use primitives::PlayerName;
 use ring::hmac;
 use std::sync::LazyLock;
-use world::PlayerName;
 
 const CONTEXT: &[u8] = b"icefarm-recovery/1\0";
 /// Bytes in a code: too many to guess through a gateway that limits requests, yet only 16 letters to write down.

@@ -4,10 +4,10 @@
 //! covers a fixed prefix, so that it is not valid for anything else. Nothing in a token is decoded before its signature
 //! has been checked.
 
-use crate::hex;
-use crate::key_file::{self, KeyFileError};
+use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use paxos::NodeId;
 use placement::ClusterId;
+use primitives::{Millis, PlayerName};
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
@@ -15,12 +15,12 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
-use world::{Millis, PlayerName};
+use transport::key_file::{self, KeyFileError};
 
 const CONTEXT: &[u8] = b"icefarm-token/1\0";
 const SIGNATURE: usize = 64;
 /// The most bytes in a token.
-pub const MAX_TOKEN: usize = 512;
+const MAX_TOKEN: usize = 512;
 
 /// The subject that a token speaks for.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -246,7 +246,7 @@ impl SignedToken {
 
     /// The token as hexadecimal text.
     pub fn to_hex(&self) -> String {
-        hex::encode(&self.0)
+        HEX.encode(&self.0)
     }
 }
 
@@ -268,7 +268,8 @@ impl FromStr for SignedToken {
     type Err = TokenTextError;
 
     fn from_str(text: &str) -> Result<Self, TokenTextError> {
-        let bytes = hex::decode(text).filter(|bytes| bytes.len() > SIGNATURE && bytes.len() <= MAX_TOKEN);
+        let bytes =
+            HEX.decode(text.as_bytes()).ok().filter(|bytes| bytes.len() > SIGNATURE && bytes.len() <= MAX_TOKEN);
         bytes.map(Self).ok_or(TokenTextError { what: "a token", len: text.len() })
     }
 }
@@ -277,20 +278,20 @@ impl FromStr for TokenPublic {
     type Err = TokenTextError;
 
     fn from_str(text: &str) -> Result<Self, TokenTextError> {
-        let bytes = hex::decode(text).and_then(|bytes| bytes.try_into().ok());
+        let bytes = HEX.decode(text.as_bytes()).ok().and_then(|bytes| bytes.try_into().ok());
         bytes.map(Self).ok_or(TokenTextError { what: "a token's public key", len: text.len() })
     }
 }
 
 impl fmt::Display for TokenPublic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&hex::encode(&self.0))
+        f.write_str(&HEX.encode(&self.0))
     }
 }
 
 impl fmt::Debug for TokenPublic {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "token public key {}", &hex::encode(&self.0)[..8])
+        write!(f, "token public key {}", &HEX.encode(&self.0)[..8])
     }
 }
 

@@ -47,11 +47,13 @@ impl PlayerName {
     }
 
     /// The name.
+    #[inline]
     pub fn as_str(&self) -> &str {
         std::str::from_utf8(self.as_bytes()).expect("checked when it was made")
     }
 
     /// The name's UTF-8.
+    #[inline]
     pub fn as_bytes(&self) -> &[u8] {
         &self.bytes[..usize::from(self.len)]
     }
@@ -75,12 +77,14 @@ impl PlayerName {
 }
 
 impl PartialOrd for PlayerName {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
 impl Ord for PlayerName {
+    #[inline]
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         // Names compare as their strings do: the unused bytes are 0, which no name contains.
         self.bytes.cmp(&other.bytes)

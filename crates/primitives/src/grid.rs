@@ -53,49 +53,58 @@ pub struct FieldId {
 
 impl FieldId {
     /// The field at column `x`, row `y`.
+    #[inline]
     pub fn new(x: u32, y: u32) -> Result<Self, GridError> {
         if x < GRID && y < GRID { Ok(Self { x, y }) } else { Err(GridError::OffGrid { x: x.into(), y: y.into() }) }
     }
 
     /// Column.
+    #[inline]
     pub fn x(self) -> u32 {
         self.x
     }
 
     /// Row.
+    #[inline]
     pub fn y(self) -> u32 {
         self.y
     }
 
     /// The chunk that the field lies in.
+    #[inline]
     pub fn chunk(self) -> ChunkId {
         ChunkId((self.y / CHUNK) << CHUNK_X_BITS | (self.x / CHUNK))
     }
 
     /// Its place within its chunk: `(y % 64) * 64 + x % 64`.
+    #[inline]
     pub fn offset(self) -> u16 {
         u16::try_from((self.y % CHUNK) * CHUNK + self.x % CHUNK).expect("4,096 offsets fit 16 bits")
     }
 
     /// `y << 20 | x`.
+    #[inline]
     pub fn pack(self) -> u64 {
         u64::from(self.y) << X_BITS | u64::from(self.x)
     }
 }
 
 impl PartialOrd for FieldId {
+    #[inline]
     fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
         Some(self.cmp(other))
     }
 }
 
 impl Ord for FieldId {
+    #[inline]
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
         self.pack().cmp(&other.pack())
     }
 }
 
 impl From<FieldId> for u64 {
+    #[inline]
     fn from(field: FieldId) -> Self {
         field.pack()
     }
@@ -104,6 +113,7 @@ impl From<FieldId> for u64 {
 impl TryFrom<u64> for FieldId {
     type Error = GridError;
 
+    #[inline]
     fn try_from(packed: u64) -> Result<Self, GridError> {
         let (x, y) = (packed & ((1 << X_BITS) - 1), packed >> X_BITS);
         match (u32::try_from(x), u32::try_from(y)) {
@@ -147,6 +157,7 @@ pub struct ChunkId(u32);
 
 impl ChunkId {
     /// The chunk at chunk column `cx`, chunk row `cy` (each below [`CHUNKS`]).
+    #[inline]
     pub fn new(cx: u32, cy: u32) -> Result<Self, GridError> {
         if cx < CHUNKS && cy < CHUNKS {
             Ok(Self(cy << CHUNK_X_BITS | cx))
@@ -156,21 +167,25 @@ impl ChunkId {
     }
 
     /// Chunk column.
+    #[inline]
     pub fn cx(self) -> u32 {
         self.0 & ((1 << CHUNK_X_BITS) - 1)
     }
 
     /// Chunk row.
+    #[inline]
     pub fn cy(self) -> u32 {
         self.0 >> CHUNK_X_BITS
     }
 
     /// `(y / 64) << 14 | (x / 64)`.
+    #[inline]
     pub fn pack(self) -> u32 {
         self.0
     }
 
     /// The field at `offset` within this chunk; `None` where the grid's edge cuts the chunk off.
+    #[inline]
     pub fn field(self, offset: u16) -> Option<FieldId> {
         let offset = u32::from(offset);
         if offset >= CHUNK * CHUNK {
@@ -181,6 +196,7 @@ impl ChunkId {
 }
 
 impl From<ChunkId> for u32 {
+    #[inline]
     fn from(chunk: ChunkId) -> Self {
         chunk.0
     }
@@ -189,6 +205,7 @@ impl From<ChunkId> for u32 {
 impl TryFrom<u32> for ChunkId {
     type Error = GridError;
 
+    #[inline]
     fn try_from(packed: u32) -> Result<Self, GridError> {
         Self::new(packed & ((1 << CHUNK_X_BITS) - 1), packed >> CHUNK_X_BITS)
     }
@@ -214,6 +231,7 @@ impl Rect {
     pub const MAX_FIELDS: u64 = 65_536;
 
     /// The rectangle of `w` x `h` fields whose north-west corner is `corner`; any part beyond the grid's edge is cut off.
+    #[inline]
     pub fn new(corner: FieldId, w: u32, h: u32) -> Result<Self, GridError> {
         let fields = u64::from(w) * u64::from(h);
         if fields == 0 || fields > Self::MAX_FIELDS {
@@ -223,21 +241,25 @@ impl Rect {
     }
 
     /// North-west corner.
+    #[inline]
     pub fn corner(self) -> FieldId {
         self.corner
     }
 
     /// Width in fields.
+    #[inline]
     pub fn w(self) -> u32 {
         self.w
     }
 
     /// Height in fields.
+    #[inline]
     pub fn h(self) -> u32 {
         self.h
     }
 
     /// All its fields, row by row.
+    #[inline]
     pub fn fields(self) -> impl Iterator<Item = FieldId> {
         let (x, y) = (self.corner().x(), self.corner().y());
         let row = move |dy| (0..self.w()).filter_map(move |dx| FieldId::new(x + dx, y + dy).ok());
@@ -245,12 +267,14 @@ impl Rect {
     }
 
     /// Whether `field` lies inside.
+    #[inline]
     pub fn contains(self, field: FieldId) -> bool {
         (self.corner.x..self.corner.x + self.w).contains(&field.x)
             && (self.corner.y..self.corner.y + self.h).contains(&field.y)
     }
 
     /// The chunks that the rectangle touches, row by row.
+    #[inline]
     pub fn chunks(self) -> impl Iterator<Item = ChunkId> {
         let columns = self.corner.x / CHUNK..=(self.corner.x + self.w - 1) / CHUNK;
         let rows = self.corner.y / CHUNK..=(self.corner.y + self.h - 1) / CHUNK;
@@ -259,6 +283,7 @@ impl Rect {
 }
 
 impl From<Rect> for (FieldId, u32, u32) {
+    #[inline]
     fn from(rect: Rect) -> Self {
         (rect.corner, rect.w, rect.h)
     }
@@ -267,6 +292,7 @@ impl From<Rect> for (FieldId, u32, u32) {
 impl TryFrom<(FieldId, u32, u32)> for Rect {
     type Error = GridError;
 
+    #[inline]
     fn try_from((corner, w, h): (FieldId, u32, u32)) -> Result<Self, GridError> {
         Self::new(corner, w, h)
     }

@@ -1,0 +1,8 @@
+//! Client authentication: signed tokens that name a client's [`Subject`], and recovery codes with which a player obtains a new token.
+
+mod recovery;
+mod token;
+
+pub use token::{
+    SignedToken, Subject, Token, TokenError, TokenKey, TokenKeyError, TokenKeys, TokenPublic, TokenTextError,
+};

@@ -1,0 +1,29 @@
+//! Ids and units that the game and the engine share. Crates that need only these do not depend on `world`, which re-exports them.
+//!
+//! | module | content |
+//! |---|---|
+//! | [`bucket`] | the hash space that shards divide |
+//! | [`edition`] | successive editions of a configuration |
+//! | [`feature`] | feature levels |
+//! | [`grid`] | coordinates: fields, chunks and rectangles |
+//! | [`name`] | player names |
+//! | [`seed`] | the world's seed |
+//! | [`text`] | decoding of hand-edited text files |
+//! | [`time`] | log time |
+
+pub mod bucket;
+pub mod edition;
+pub mod feature;
+pub mod grid;
+pub mod name;
+pub mod seed;
+pub mod text;
+pub mod time;
+
+pub use bucket::Bucket;
+pub use edition::{Difference, Edition};
+pub use feature::FeatureLevel;
+pub use grid::{ChunkId, FieldId, Rect};
+pub use name::PlayerName;
+pub use seed::{Landscape, WorldSeed};
+pub use time::Millis;
