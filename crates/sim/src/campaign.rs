@@ -13,9 +13,9 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
 /// The most failures that are described.
-const TOLD: usize = 10;
+const MAX_REPORTED_FAILURES: usize = 10;
 /// How many lines of the diagram are shown of a failure.
-const EXCERPT: usize = 45;
+const TRACE_EXCERPT_LINES: usize = 45;
 
 /// What to play.
 #[derive(Clone, Copy, Debug)]
@@ -31,13 +31,13 @@ pub struct Campaign {
     /// Whether to print the diagrams.
     pub traced: bool,
     /// Whether shards are split and merged all the time.
-    pub reshaped: bool,
+    pub with_splits: bool,
 }
 
 impl Campaign {
     fn plan(&self, seed: u64) -> Plan {
         let plan = Plan::of_seed(seed);
-        if self.reshaped { plan.reshaped() } else { plan }
+        if self.with_splits { plan.with_splits() } else { plan }
     }
 
     /// The seed with this index, unless the campaign ends before it.
@@ -47,7 +47,7 @@ impl Campaign {
 
     /// The flags that a command needs to play the same plans.
     fn flags(&self) -> &'static str {
-        if self.reshaped { " --reshape" } else { "" }
+        if self.with_splits { " --reshape" } else { "" }
     }
 
     fn is_out_of_time(&self, elapsed: Duration) -> bool {
@@ -63,25 +63,25 @@ pub struct Summary {
     /// The digests of all runs, mixed in order.
     pub digest: u64,
     /// How many seeds were played.
-    pub played: u64,
+    pub completed: u64,
     /// The failures, by seed.
     pub failures: BTreeMap<u64, String>,
 }
 
 /// Plays a campaign, and calls `tell` with each run's report as it ends (in any order).
-pub fn play(campaign: &Campaign, mut tell: impl FnMut(&Report)) -> Summary {
+pub fn run_campaign(campaign: &Campaign, mut on_report: impl FnMut(&Report)) -> Summary {
     let began = Instant::now();
     let next = AtomicU64::new(0);
-    let enough = AtomicBool::new(false);
+    let stop = AtomicBool::new(false);
     let (sender, receiver) = mpsc::sync_channel::<Report>(64);
     let mut stats = Stats::default();
     let mut digests: BTreeMap<u64, u64> = BTreeMap::new();
     let mut failures = BTreeMap::new();
     std::thread::scope(|scope| {
         for _ in 0..campaign.jobs.max(1) {
-            let (sender, next, enough) = (sender.clone(), &next, &enough);
+            let (sender, next, stop) = (sender.clone(), &next, &stop);
             scope.spawn(move || {
-                while !enough.load(Ordering::Relaxed) {
+                while !stop.load(Ordering::Relaxed) {
                     let Some(seed) = campaign.seed(next.fetch_add(1, Ordering::Relaxed)) else { return };
                     let report = run(campaign.plan(seed), campaign.traced);
                     // The time is checked after a seed, so that no campaign passes without having played one.
@@ -93,13 +93,13 @@ pub fn play(campaign: &Campaign, mut tell: impl FnMut(&Report)) -> Summary {
         }
         drop(sender);
         for report in receiver {
-            tell(&report);
+            on_report(&report);
             stats = stats.plus(&report.stats);
             digests.insert(report.seed, report.digest);
             if let Some(failure) = &report.failure {
                 failures.insert(report.seed, failure.clone());
-                if failures.len() >= TOLD {
-                    enough.store(true, Ordering::Relaxed);
+                if failures.len() >= MAX_REPORTED_FAILURES {
+                    stop.store(true, Ordering::Relaxed);
                 }
             }
         }
@@ -108,44 +108,45 @@ pub fn play(campaign: &Campaign, mut tell: impl FnMut(&Report)) -> Summary {
     for &of_seed in digests.values() {
         digest.mix(of_seed);
     }
-    Summary { stats, digest: digest.value(), played: digests.len() as u64, failures }
+    Summary { stats, digest: digest.value(), completed: digests.len() as u64, failures }
 }
 
 /// Plays a campaign for a person to follow. Returns whether all went well. An error means that `out` takes no more.
-pub fn perform(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
+pub fn run_and_report(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
     let began = Instant::now();
-    let mut progress = Progress { began, told: began, played: 0, failed: 0, on_terminal: io::stderr().is_terminal() };
+    let mut progress =
+        Progress { began, shown_at: began, completed: 0, failed: 0, on_terminal: io::stderr().is_terminal() };
     let mut written = Ok(());
-    let summary = play(campaign, |report| {
+    let summary = run_campaign(campaign, |report| {
         for line in &report.lines {
             if written.is_ok() {
                 written = writeln!(out, "{line}");
             }
         }
-        progress.tell(campaign, report);
+        progress.update(campaign, report);
     });
-    progress.end();
+    progress.clear_line();
     written?;
-    for (seed, failure) in summary.failures.iter().take(TOLD) {
+    for (seed, failure) in summary.failures.iter().take(MAX_REPORTED_FAILURES) {
         describe(campaign, *seed, failure, out)?;
     }
-    let (played, failed) = (summary.played, summary.failures.len());
-    if failed >= TOLD {
+    let (completed, failed) = (summary.completed, summary.failures.len());
+    if failed >= MAX_REPORTED_FAILURES {
         writeln!(out, "stopped after {failed} failures")?;
     }
     write!(out, "{}", summary.stats)?;
     let seconds = began.elapsed().as_secs_f64();
     #[allow(clippy::cast_precision_loss, reason = "shown with one digit")]
-    let rate = played as f64 / seconds.max(1e-9);
-    writeln!(out, "{played} seeds in {seconds:.1} s ({rate:.1} a second), {failed} failed")?;
+    let rate = completed as f64 / seconds.max(1e-9);
+    writeln!(out, "{completed} seeds in {seconds:.1} s ({rate:.1} a second), {failed} failed")?;
     if campaign.time_limit.is_some() {
-        let (from, next) = (campaign.from, campaign.from.saturating_add(played));
+        let (from, next) = (campaign.from, campaign.from.saturating_add(completed));
         let flags = campaign.flags();
-        writeln!(out, "repeat with --from {from} --seeds {played}{flags}, or continue with --from {next}")?;
+        writeln!(out, "repeat with --from {from} --seeds {completed}{flags}, or continue with --from {next}")?;
     }
-    let missing = coverage::missing(&summary.stats, played);
+    let missing = coverage::missing(&summary.stats, completed);
     if !missing.is_empty() {
-        writeln!(out, "NEVER MET, though {played} seeds should have: {}", missing.join(", "))?;
+        writeln!(out, "NEVER MET, though {completed} seeds should have: {}", missing.join(", "))?;
     }
     writeln!(out, "digest {:016x}", summary.digest)?;
     out.flush()?;
@@ -155,12 +156,12 @@ pub fn perform(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
 /// Describes one failure: what failed, what led to it, and how to see it again.
 fn describe(campaign: &Campaign, seed: u64, failure: &str, out: &mut impl Write) -> io::Result<()> {
     let plan = campaign.plan(seed);
-    let (nodes, voters, shards, weather) = (plan.nodes, plan.voters, plan.shards, plan.weather);
+    let (nodes, voters, shards, network_faults) = (plan.nodes, plan.voters, plan.shards, plan.network_faults);
     let lines = run(plan, true).lines;
     writeln!(out, "seed {seed} FAILED: {failure}")?;
-    writeln!(out, "  {nodes} nodes, {voters} voters, {shards} shards, {weather:?}")?;
+    writeln!(out, "  {nodes} nodes, {voters} voters, {shards} shards, {network_faults:?}")?;
     writeln!(out, "  the last of {} lines (seconds, from -> to, message; then what came of it):", lines.len())?;
-    for line in lines.iter().skip(lines.len().saturating_sub(EXCERPT)) {
+    for line in lines.iter().skip(lines.len().saturating_sub(TRACE_EXCERPT_LINES)) {
         writeln!(out, "    {}", shorten(line))?;
     }
     writeln!(out, "  faults until then:")?;
@@ -183,33 +184,33 @@ fn shorten(line: &str) -> String {
 /// How far a campaign has come.
 struct Progress {
     began: Instant,
-    told: Instant,
-    played: u64,
+    shown_at: Instant,
+    completed: u64,
     failed: u64,
     on_terminal: bool,
 }
 
 impl Progress {
-    fn tell(&mut self, campaign: &Campaign, report: &Report) {
-        self.played += 1;
+    fn update(&mut self, campaign: &Campaign, report: &Report) {
+        self.completed += 1;
         if let Some(failure) = &report.failure {
             self.failed += 1;
             // At once: a campaign may go on for hours.
-            self.end();
+            self.clear_line();
             eprintln!("seed {} failed: {failure}", report.seed);
         }
         let every = if self.on_terminal { Duration::from_millis(200) } else { Duration::from_secs(5) };
-        if self.told.elapsed() < every {
+        if self.shown_at.elapsed() < every {
             return;
         }
-        self.told = Instant::now();
+        self.shown_at = Instant::now();
         #[allow(clippy::cast_precision_loss, reason = "shown with one digit")]
-        let rate = self.played as f64 / self.began.elapsed().as_secs_f64().max(1e-9);
+        let rate = self.completed as f64 / self.began.elapsed().as_secs_f64().max(1e-9);
         let done = match campaign.time_limit {
             Some(limit) => {
-                format!("{} seeds in {} of {} s", self.played, self.began.elapsed().as_secs(), limit.as_secs())
+                format!("{} seeds in {} of {} s", self.completed, self.began.elapsed().as_secs(), limit.as_secs())
             }
-            None => format!("{} of {} seeds", self.played, campaign.seeds),
+            None => format!("{} of {} seeds", self.completed, campaign.seeds),
         };
         let line = format!("{done}, {rate:.1} a second, {} failed", self.failed);
         if self.on_terminal {
@@ -221,7 +222,7 @@ impl Progress {
         }
     }
 
-    fn end(&self) {
+    fn clear_line(&self) {
         if self.on_terminal {
             eprint!("\r\x1b[K");
         }

@@ -13,10 +13,10 @@ pub const MS: u64 = 1_000;
 pub const SECOND: u64 = 1_000_000;
 
 /// No run lasts this long (some days): up to here the arithmetic of a drift does not overflow.
-const FOREVER: u64 = 1 << 40;
+const MAX_RUN_TIME: u64 = 1 << 40;
 
 /// What a correct wall clock shows when a run begins: some day in 2026.
-const DAWN: u64 = 1_780_000_000_000;
+const WALL_CLOCK_START_MS: u64 = 1_780_000_000_000;
 
 impl Time {
     /// This moment and `micros` more.
@@ -51,14 +51,14 @@ pub struct Clock {
 impl Clock {
     /// What the clocks show at `time`.
     pub fn read(&self, time: Time) -> Now {
-        let wall = (DAWN + time.0 / MS).saturating_add_signed(self.wall_ahead_ms);
+        let wall = (WALL_CLOCK_START_MS + time.0 / MS).saturating_add_signed(self.wall_ahead_ms);
         Now { mono: Mono(self.mono(time)), wall: Millis(wall) }
     }
 
     /// The first moment at which the monotonic clock shows `mono` or later.
     pub fn when(&self, mono: Mono) -> Time {
         let elapsed = mono.0.saturating_sub(self.began);
-        if elapsed > FOREVER {
+        if elapsed > MAX_RUN_TIME {
             return Time(u64::MAX);
         }
         let guess = elapsed * 1_000_000 / 1_000_000_u64.saturating_add_signed(self.drift_ppm);
@@ -71,7 +71,7 @@ impl Clock {
     }
 
     fn mono(&self, time: Time) -> u64 {
-        debug_assert!(time.0 <= FOREVER, "runs last minutes");
+        debug_assert!(time.0 <= MAX_RUN_TIME, "runs last minutes");
         let drift = time.0.cast_signed() * self.drift_ppm / 1_000_000;
         self.began + time.0.saturating_add_signed(drift)
     }

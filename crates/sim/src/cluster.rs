@@ -20,46 +20,46 @@
 //! | `faults` | faults strike |
 //! | `ending` | the end of a run |
 
+mod clients;
+mod config_edits;
 mod connections;
-mod copies;
-mod edits;
-mod ending;
-mod faults;
-mod mistakes;
+mod driver;
+mod health_check;
+mod injection;
+mod lifecycle;
 mod operator;
-mod play;
-mod power;
-mod serve;
-mod standstill;
+mod operator_errors;
+mod recovery;
+mod rollbacks;
 mod upgrades;
-mod watch;
+mod watchers;
 
-use crate::agenda::Agenda;
 use crate::clock::{Clock, MS, SECOND, Time};
 use crate::digest::Digest;
 use crate::disk::Disk;
+use crate::event_queue::EventQueue;
 use crate::fault::Fault;
-use crate::judge::{Counted, Judge, PlayerNo};
+use crate::interceptor::Interceptor;
 use crate::machine::Machine;
-use crate::meddle::Meddler;
 use crate::network::{Network, index};
+use crate::oracle::{Oracle, OracleStats, PlayerNo};
 use crate::plan::Plan;
 use crate::player::Player;
 use crate::random::Random;
-use crate::sites::{self, Sites};
 use crate::stats::Stats;
+use crate::test_world::{self, FieldPool};
 use crate::trace::Trace;
 use bytes::Bytes;
 use connections::Connections;
-use ending::Ending;
-use mistakes::Unmounted;
+use health_check::HealthCheck;
 use operator::Operator;
+use operator_errors::Unmounted;
 use paxos::NodeId;
 use placement::{Founding, ShardId, ShardMap};
+use recovery::Recovery;
 use shard::ConnId;
-use standstill::Standstill;
 use std::collections::BTreeMap;
-use watch::Watch;
+use watchers::Watch;
 use wire::peer::Frame;
 use wire::{Answer, Request, Welcome};
 use world::FieldId;
@@ -74,15 +74,15 @@ pub enum Event {
     /// A machine's timer.
     Tick(NodeId, u64),
     /// The log's next job is done.
-    Log(NodeId, u64),
+    LogDone(NodeId, u64),
     /// The pages' next job is done.
-    Page(NodeId, u64),
+    PageDone(NodeId, u64),
     /// A client tries to connect.
     Connect(PlayerNo, NodeId),
     /// A client is greeted.
     Welcome(PlayerNo, NodeId, ConnId, Box<Welcome>),
     /// A client's connection breaks.
-    Broken(PlayerNo, NodeId, ConnId),
+    Disconnect(PlayerNo, NodeId, ConnId),
     /// Requests reach a machine.
     Requests(PlayerNo, NodeId, ConnId, Vec<Request>),
     /// Answers reach a client.
@@ -96,9 +96,9 @@ pub enum Event {
     /// The operator looks after broken disks.
     Operate,
     /// The observer checks whether all is well.
-    Look,
+    CheckRecovery,
     /// The observer reads what the nodes report of the shards' health.
-    Sample,
+    SampleHealth,
 }
 
 /// A frame on its way: as values, or as the bytes that would really travel.
@@ -120,32 +120,32 @@ pub struct Cluster {
     /// The shards, as the log has them by now.
     map: ShardMap,
     /// The claimable fields, shard by shard.
-    sites: Vec<Sites>,
+    pools: Vec<FieldPool>,
     /// The fields that all players fight for.
     hot: Vec<FieldId>,
 
     /// The current time of the run.
     now: Time,
-    agenda: Agenda<Event>,
+    queue: EventQueue<Event>,
     random: Random,
 
     network: Network,
     /// Interferes with single messages, if a scenario needs that.
-    meddler: Meddler,
+    interceptor: Interceptor,
     connections: Connections,
     /// The machines, in the order of their nodes.
     machines: Vec<Machine>,
     operator: Operator,
     /// The machines with their disks, while all run with empty data directories.
     unmounted: Option<Unmounted>,
-    standstill: Standstill,
+    health_check: HealthCheck,
     /// The clients.
     players: Vec<Player>,
     /// What each player watches.
     watches: Vec<Option<Watch>>,
-    ending: Ending,
+    recovery: Recovery,
 
-    judge: Judge,
+    oracle: Oracle,
     stats: Stats,
     /// How often each shard got a new leader.
     elections: BTreeMap<ShardId, u64>,
@@ -158,9 +158,10 @@ impl Cluster {
     pub fn new(plan: Plan, traced: bool) -> Self {
         let mut random = Random::new(plan.seed);
         let nodes: Vec<NodeId> = (1..=plan.nodes).map(NodeId).collect();
-        let founding = Founding { seed: sites::SEED, shards: plan.shards, voters: plan.voters, nodes: nodes.clone() };
+        let founding =
+            Founding { seed: test_world::SEED, shards: plan.shards, voters: plan.voters, nodes: nodes.clone() };
         let map = founding.map().expect("plans have layouts that work");
-        let network = Network::new(plan.latency.clone(), plan.jitter, plan.weather);
+        let network = Network::new(plan.latency.clone(), plan.jitter, plan.network_faults);
         let machines: Vec<Machine> = nodes
             .iter()
             .zip(plan.clocks.iter().zip(&plan.disks).zip(&plan.tunings))
@@ -175,30 +176,30 @@ impl Cluster {
                 Player::new(number, plan.nodes, clock, plan.options.clone(), &mut random)
             })
             .collect();
-        let sites = Sites::of(&map);
-        let hot = (0..plan.hot_fields).filter_map(|nth| sites[nth % sites.len()].field(nth / sites.len())).collect();
+        let pools = FieldPool::of(&map);
+        let hot = (0..plan.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
         let mut cluster = Self {
             now: Time(0),
-            agenda: Agenda::new(),
+            queue: EventQueue::new(),
             random,
             network,
-            meddler: Meddler::default(),
+            interceptor: Interceptor::default(),
             connections: Connections::default(),
             machines,
             operator: Operator::default(),
             unmounted: None,
-            standstill: Standstill::default(),
+            health_check: HealthCheck::default(),
             watches: vec![None; players.len()],
             players,
-            ending: Ending::new(sites.len()),
-            judge: Judge::new(map.clone()),
+            recovery: Recovery::new(pools.len()),
+            oracle: Oracle::new(map.clone()),
             stats: Stats::default(),
             elections: BTreeMap::new(),
             trace: Trace::new(traced),
             digest: Digest::EMPTY,
             plan,
             map,
-            sites,
+            pools,
             hot,
         };
         cluster.digest.mix(cluster.plan.seed);
@@ -207,31 +208,31 @@ impl Cluster {
         }
         for player in 0..cluster.players.len() {
             for node in 1..=cluster.plan.nodes {
-                cluster.agenda.plan(Time(MS), Event::Connect(player, NodeId(node)));
+                cluster.queue.schedule(Time(MS), Event::Connect(player, NodeId(node)));
             }
             if cluster.plan.act_every > 0 {
                 let first = cluster.random.below(cluster.plan.act_every);
-                cluster.agenda.plan(Time(100 * MS + first), Event::Act(player));
+                cluster.queue.schedule(Time(100 * MS + first), Event::Act(player));
             }
         }
         for (at, fault) in std::mem::take(&mut cluster.plan.script) {
-            cluster.agenda.plan(at, Event::Fault(Box::new(fault)));
+            cluster.queue.schedule(at, Event::Fault(Box::new(fault)));
         }
         cluster
     }
 
     /// Runs until everything is well after the calm, something is broken, or patience ends.
-    pub fn play(&mut self) {
-        while !self.ending.is_well() && self.judge.violation().is_none() && self.step() {}
-        if self.judge.violation().is_none() {
-            self.conclude();
+    pub fn run_to_end(&mut self) {
+        while !self.recovery.is_complete() && self.oracle.violation().is_none() && self.step() {}
+        if self.oracle.violation().is_none() {
+            self.check_final_state();
         }
     }
 
     /// Lets `micros` pass.
     pub fn run_for(&mut self, micros: u64) {
         let until = self.now.plus(micros);
-        while self.judge.violation().is_none() && self.agenda.next_at().is_some_and(|at| at <= until) {
+        while self.oracle.violation().is_none() && self.queue.next_at().is_some_and(|at| at <= until) {
             self.step();
         }
         self.now = until;
@@ -241,7 +242,7 @@ impl Cluster {
     pub fn run_until(&mut self, micros: u64, mut done: impl FnMut(&Self) -> bool) -> bool {
         let until = self.now.plus(micros);
         while !done(self) {
-            if self.judge.violation().is_some() || self.agenda.next_at().is_none_or(|at| at > until) {
+            if self.oracle.violation().is_some() || self.queue.next_at().is_none_or(|at| at > until) {
                 return false;
             }
             self.step();
@@ -277,7 +278,7 @@ impl Cluster {
     }
 
     /// The machines of the nodes that were not removed from the cluster.
-    fn enrolled(&self) -> impl Iterator<Item = &Machine> {
+    fn member_machines(&self) -> impl Iterator<Item = &Machine> {
         self.machines.iter().filter(|machine| !machine.is_retired())
     }
 
@@ -302,18 +303,18 @@ impl Cluster {
     }
 
     /// The claimable fields, shard by shard.
-    pub fn sites(&self) -> &[Sites] {
-        &self.sites
+    pub fn pools(&self) -> &[FieldPool] {
+        &self.pools
     }
 
     /// What interferes with single messages.
-    pub fn meddler(&mut self) -> &mut Meddler {
-        &mut self.meddler
+    pub fn interceptor(&mut self) -> &mut Interceptor {
+        &mut self.interceptor
     }
 
     /// The observer.
-    pub fn judge(&self) -> &Judge {
-        &self.judge
+    pub fn oracle(&self) -> &Oracle {
+        &self.oracle
     }
 
     /// What has happened, counted. (The observer counts for itself.)
@@ -333,44 +334,44 @@ impl Cluster {
 
     /// Everything that has happened, counted, and the diagram of it.
     pub fn into_results(self) -> (Stats, Vec<String>) {
-        let Counted { stops, raised_logs, whole_trades, receipts, reads } = self.judge.counted();
-        let stats = Stats { stops, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
+        let OracleStats { reconfigurations, raised_logs, whole_trades, receipts, reads } = self.oracle.stats();
+        let stats = Stats { reconfigurations, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
         (stats, self.trace.into_lines())
     }
 
     /// Carries out the next event. False if there is none.
     fn step(&mut self) -> bool {
-        let Some((at, event)) = self.agenda.pop() else { return false };
+        let Some((at, event)) = self.queue.pop() else { return false };
         self.now = at;
         self.stats.events += 1;
         self.stats.simulated = at.0;
         if self.stats.events > MAX_EVENTS {
-            self.judge.object(at, "progress", format!("{MAX_EVENTS} events and no end: time stands still"));
+            self.oracle.report(at, "progress", format!("{MAX_EVENTS} events and no end: time stands still"));
         }
         self.digest.mix(at.0);
-        self.happen(event);
+        self.dispatch(event);
         true
     }
 
-    fn happen(&mut self, event: Event) {
+    fn dispatch(&mut self, event: Event) {
         match event {
             Event::Frame(_, node, ..)
             | Event::Turn(node, _)
             | Event::Tick(node, _)
-            | Event::Log(node, _)
-            | Event::Page(node, _)
-            | Event::Requests(_, node, ..) => self.at_machine(node, event),
+            | Event::LogDone(node, _)
+            | Event::PageDone(node, _)
+            | Event::Requests(_, node, ..) => self.handle_machine_event(node, event),
             Event::Connect(player, node) => self.connect(player, node),
             Event::Welcome(player, node, conn, welcome) => self.welcome(player, node, conn, &welcome),
-            Event::Broken(player, node, conn) => self.break_connection(player, node, conn),
-            Event::Answers(player, node, conn, answers) => self.at_player(player, node, conn, answers),
+            Event::Disconnect(player, node, conn) => self.break_connection(player, node, conn),
+            Event::Answers(player, node, conn, answers) => self.receive_answers(player, node, conn, answers),
             Event::Act(player) => self.act(player),
             Event::Wake(player) => self.wake(player),
-            Event::Fault(fault) => self.strike(&fault),
-            Event::Operate if self.unmounted.is_some() => self.agenda.plan(self.now.plus(100 * MS), Event::Operate),
+            Event::Fault(fault) => self.inject(&fault),
+            Event::Operate if self.unmounted.is_some() => self.queue.schedule(self.now.plus(100 * MS), Event::Operate),
             Event::Operate => self.operate(),
-            Event::Sample => self.sample_health(),
-            Event::Look => self.look(),
+            Event::SampleHealth => self.sample_health(),
+            Event::CheckRecovery => self.check_recovery(),
         }
     }
 }

@@ -26,7 +26,7 @@ pub enum Role {
     /// It has not yet reached the configuration that it joined with.
     Joining,
     /// There is no replica, or the message is about all shards.
-    Stranger,
+    NoReplica,
 }
 
 impl Role {
@@ -35,7 +35,7 @@ impl Role {
 
     /// The role of a replica, if there is one.
     pub fn of(replica: Option<&Replica>) -> Self {
-        let Some(replica) = replica else { return Self::Stranger };
+        let Some(replica) = replica else { return Self::NoReplica };
         if replica.is_leader() {
             Self::Leader
         } else if replica.is_campaigning() {
@@ -78,7 +78,7 @@ impl DerefMut for Received {
 
 /// How many clusters must have been played before something that was never met counts as missing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Seen {
+enum Expected {
     /// As few as CI plays.
     Often,
     /// As many as a night plays.
@@ -87,7 +87,7 @@ enum Seen {
     Never,
 }
 
-impl Seen {
+impl Expected {
     fn within(self) -> u64 {
         match self {
             Self::Often => 1_000,
@@ -139,10 +139,10 @@ const KINDS: [(&str, &str); 36] = [
 ];
 
 /// Counters that only a long campaign moves.
-const RARE: [&str; 2] = ["damage met", "starts part-way"];
+const RARE_COUNTERS: [&str; 2] = ["damage met", "starts part-way"];
 /// Counters that need not move: so few players overload no node, and clients whose clocks are nearly right are not
 /// ahead of the log.
-const SPARED: [&str; 2] = ["overloaded", "too far ahead"];
+const OPTIONAL_COUNTERS: [&str; 2] = ["overloaded", "too far ahead"];
 
 /// The kind of a message, as an index into a [`Received`].
 pub fn kind(message: &PeerMessage) -> usize {
@@ -221,18 +221,20 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
 /// What a campaign of this many clusters should have met and did not.
 pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
     let counters = stats.named().into_iter().map(|(name, count)| {
-        let seen = match name {
-            name if SPARED.contains(&name) => Seen::Never,
-            name if RARE.contains(&name) => Seen::Rarely,
-            _ => Seen::Often,
+        let frequency = match name {
+            name if OPTIONAL_COUNTERS.contains(&name) => Expected::Never,
+            name if RARE_COUNTERS.contains(&name) => Expected::Rarely,
+            _ => Expected::Often,
         };
-        (name.to_owned(), count, seen)
+        (name.to_owned(), count, frequency)
     });
-    let messages = KINDS.iter().zip(stats.received.iter()).flat_map(|((name, seen), counts)| {
-        let cells = seen.chars().zip(counts).zip(ROLES);
-        cells.map(move |((seen, &count), role)| (format!("{name} received by a {role}"), count, expected(seen)))
+    let messages = KINDS.iter().zip(stats.received.iter()).flat_map(|((name, frequency), counts)| {
+        let cells = frequency.chars().zip(counts).zip(ROLES);
+        cells.map(move |((frequency, &count), role)| {
+            (format!("{name} received by a {role}"), count, expected(frequency))
+        })
     });
-    let missed = counters.chain(messages).filter(|(_, count, seen)| *count == 0 && seeds >= seen.within());
+    let missed = counters.chain(messages).filter(|(_, count, frequency)| *count == 0 && seeds >= frequency.within());
     missed.map(|(what, ..)| what).collect()
 }
 
@@ -240,11 +242,11 @@ pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
 const ROLES: [&str; Role::COUNT] =
     ["follower", "candidate", "leader", "standby", "former member", "joiner", "stranger"];
 
-fn expected(seen: char) -> Seen {
-    match seen {
-        'o' => Seen::Often,
-        'r' => Seen::Rarely,
-        _ => Seen::Never,
+fn expected(frequency: char) -> Expected {
+    match frequency {
+        'o' => Expected::Often,
+        'r' => Expected::Rarely,
+        _ => Expected::Never,
     }
 }
 
@@ -288,8 +290,11 @@ mod tests {
 
     #[test]
     fn every_cell_of_the_table_says_how_soon_it_must_be_met() {
-        for (name, seen) in KINDS {
-            assert!(seen.len() == Role::COUNT && seen.chars().all(|c| "or.".contains(c)), "{name}: {seen}");
+        for (name, frequency) in KINDS {
+            assert!(
+                frequency.len() == Role::COUNT && frequency.chars().all(|c| "or.".contains(c)),
+                "{name}: {frequency}"
+            );
         }
     }
 }

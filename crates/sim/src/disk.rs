@@ -3,12 +3,14 @@
 //!
 //! Jobs of one kind are done in order, but a job that waits for space lets read-only jobs pass, as the node's threads do.
 
+mod model;
+
 use crate::clock::{MS, Time};
-use crate::inventory::Inventory;
 use crate::random::Random;
 use crate::sabotage::Sabotage;
 use bytes::Bytes;
 use host::{LogRead, PartRead, RecoveredShard, Write};
+pub use model::DiskModel;
 use paxos::{Record, Recovered, Slot, Value};
 use placement::{Membership, ShardId, ShardMap};
 use shard::{Cut, Reshaped, Stored};
@@ -25,7 +27,7 @@ const PART_BYTES: usize = 700;
 
 /// How fast a disk is, in microseconds.
 #[derive(Clone, Copy, Debug)]
-pub struct Speed {
+pub struct DiskSpeed {
     /// The least time that a sync takes.
     pub sync: u64,
     /// The most that is added to that.
@@ -44,23 +46,23 @@ enum LogJob {
 /// A job for the pages.
 #[derive(Clone, Debug)]
 enum PageJob {
-    Cut(ShardId, Cut),
+    Checkpoint(ShardId, Cut),
     Load(ShardId, ChunkId),
     ReadPart(PartRead),
-    LetGo(ShardId),
+    Unpin(ShardId),
     Stage(PartOf),
     Memberships(Vec<(ShardId, Membership)>),
 }
 
 impl PageJob {
     fn is_write(&self) -> bool {
-        !matches!(self, Self::Load(..) | Self::ReadPart(_) | Self::LetGo(_))
+        !matches!(self, Self::Load(..) | Self::ReadPart(_) | Self::Unpin(_))
     }
 }
 
 /// The result of a job.
 #[derive(Debug)]
-pub enum Done {
+pub enum Completion {
     /// There was no job.
     Nothing,
     /// The job cannot be done until there is space, and must be tried again.
@@ -89,7 +91,7 @@ pub enum Done {
 
 /// The effect of a power failure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Loss {
+pub struct CrashLoss {
     /// How many records had been handed in and were not yet durable.
     pub unsynced: usize,
     /// How many of those records reached the disk all the same: always the first ones.
@@ -139,7 +141,7 @@ pub struct Disk {
     /// The disk does nothing until this time.
     stalled_until: Time,
     /// How fast the disk is.
-    speed: Speed,
+    speed: DiskSpeed,
     /// Whether the disk has no space left.
     full: bool,
     /// How many writes still fit on a full disk, because its reserve has given way to them.
@@ -151,7 +153,7 @@ pub struct Disk {
     /// How many writes of the pages have found the disk full.
     refusals: u64,
     /// What the observer knows to be on the disk.
-    inventory: Inventory,
+    model: DiskModel,
 }
 
 /// A copy of what a disk held while its machine was off.
@@ -159,7 +161,7 @@ pub struct Disk {
 pub struct DiskCopy {
     log: MemoryLog,
     pages: MemoryPages,
-    inventory: Inventory,
+    model: DiskModel,
 }
 
 /// How many writes the reserve of a full disk has room for.
@@ -167,7 +169,7 @@ const RESERVE: u32 = 12;
 
 impl Disk {
     /// An empty disk.
-    pub fn new(speed: Speed) -> Self {
+    pub fn new(speed: DiskSpeed) -> Self {
         Self {
             log: MemoryLog::new(),
             pages: MemoryPages::new(),
@@ -183,30 +185,30 @@ impl Disk {
             failing: false,
             refused: false,
             refusals: 0,
-            inventory: Inventory::default(),
+            model: DiskModel::default(),
         }
     }
 
     /// Replaces the disk with an empty one of the same speed; returns what the observer knew of the former contents.
-    pub fn replace(&mut self) -> Inventory {
+    pub fn replace(&mut self) -> DiskModel {
         let empty = Self::new(self.speed);
-        std::mem::replace(self, empty).inventory
+        std::mem::replace(self, empty).model
     }
 
     /// Copies everything that is on the disk.
     pub fn copy(&self) -> DiskCopy {
-        DiskCopy { log: self.log.clone(), pages: self.pages.clone(), inventory: self.inventory.clone() }
+        DiskCopy { log: self.log.clone(), pages: self.pages.clone(), model: self.model.clone() }
     }
 
     /// Replaces what the disk holds with a copy; returns what the observer knew of the former contents.
-    pub fn put_back(&mut self, copy: DiskCopy) -> Inventory {
+    pub fn restore(&mut self, copy: DiskCopy) -> DiskModel {
         (self.log, self.pages) = (copy.log, copy.pages);
-        std::mem::replace(&mut self.inventory, copy.inventory)
+        std::mem::replace(&mut self.model, copy.model)
     }
 
     /// What the observer knows to be on the disk.
-    pub fn inventory(&self) -> &Inventory {
-        &self.inventory
+    pub fn model(&self) -> &DiskModel {
+        &self.model
     }
 
     /// The position at which the disk's log ends.
@@ -221,7 +223,7 @@ impl Disk {
 
     /// Takes a write; returns when it will be done.
     pub fn write(&mut self, now: Time, random: &mut Random, write: Write) -> Time {
-        self.inventory.hand_in(&write.records);
+        self.model.submit(&write.records);
         self.log_jobs.push_back(LogJob::Write(write));
         self.log_time(now, random)
     }
@@ -233,8 +235,8 @@ impl Disk {
     }
 
     /// Takes a checkpoint; returns when it will be done.
-    pub fn cut(&mut self, now: Time, random: &mut Random, shard: ShardId, cut: Cut) -> Time {
-        self.page_jobs.push_back(PageJob::Cut(shard, cut));
+    pub fn checkpoint(&mut self, now: Time, random: &mut Random, shard: ShardId, cut: Cut) -> Time {
+        self.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         self.page_time(now, random)
     }
 
@@ -251,8 +253,8 @@ impl Disk {
     }
 
     /// Has the pages let go of the checkpoint of this shard that is held for other nodes.
-    pub fn let_go(&mut self, now: Time, random: &mut Random, shard: ShardId) -> Time {
-        self.page_jobs.push_back(PageJob::LetGo(shard));
+    pub fn unpin(&mut self, now: Time, random: &mut Random, shard: ShardId) -> Time {
+        self.page_jobs.push_back(PageJob::Unpin(shard));
         self.page_time(now, random)
     }
 
@@ -306,10 +308,10 @@ impl Disk {
     }
 
     /// Makes the disk work well again. (What is damaged stays so.)
-    pub fn mend(&mut self) {
+    pub fn repair(&mut self) {
         self.failing = false;
         self.stalled_until = Time(0);
-        self.speed = Speed { sync: self.speed.sync.min(2 * MS), jitter: MS, pages: 2 };
+        self.speed = DiskSpeed { sync: self.speed.sync.min(2 * MS), jitter: MS, pages: 2 };
     }
 
     fn has_room(&self) -> bool {
@@ -323,35 +325,35 @@ impl Disk {
     }
 
     /// Does the log's next job.
-    pub fn finish_log(&mut self) -> Result<Done, DiskError> {
+    pub fn finish_log(&mut self) -> Result<Completion, DiskError> {
         match self.log_jobs.front() {
-            Some(LogJob::Write(_)) if !self.has_room() => return Ok(Done::Full),
+            Some(LogJob::Write(_)) if !self.has_room() => return Ok(Completion::Full),
             Some(LogJob::Write(_)) if self.failing => return Err(DiskError::Sync),
             Some(LogJob::Write(_)) => self.take_room(),
             _ => {}
         }
         Ok(match self.log_jobs.pop_front() {
-            None => Done::Nothing,
+            None => Completion::Nothing,
             Some(LogJob::Write(Write { id, records })) => {
                 self.append(records)?;
                 self.log.sync()?;
-                Done::Written(id, self.reached())
+                Completion::Written(id, self.reached())
             }
             Some(LogJob::Read(read)) => {
                 let values = self.log.read(read.shard, read.after.next(), READ_BYTES)?;
-                Done::Read(read, values)
+                Completion::Read(read, values)
             }
         })
     }
 
     /// Does the pages' next job.
-    pub fn finish_page(&mut self) -> Result<Done, DiskError> {
+    pub fn finish_page(&mut self) -> Result<Completion, DiskError> {
         if self.full && !self.failing && !self.refused && self.page_jobs.front().is_some_and(PageJob::is_write) {
             self.refuse_page()?;
         }
         let next = self.page_jobs.iter().position(|job| self.has_room() || self.may_pass(job));
         let Some(job) = next.and_then(|next| self.page_jobs.remove(next)) else {
-            return Ok(if self.page_jobs.is_empty() { Done::Nothing } else { Done::Full });
+            return Ok(if self.page_jobs.is_empty() { Completion::Nothing } else { Completion::Full });
         };
         if self.failing && job.is_write() {
             return Err(DiskError::Sync);
@@ -391,7 +393,7 @@ impl Disk {
         // The power may fail before the retry, so the observer must know now of a checkpoint that was installed or split off.
         for (shard, base) in self.pages.bases()? {
             if base > Slot::ZERO && !bases.contains(&(shard, base)) {
-                self.inventory.install(shard, base);
+                self.model.install(shard, base);
             }
         }
         match result {
@@ -400,35 +402,35 @@ impl Disk {
         }
     }
 
-    fn perform(&mut self, job: PageJob) -> Result<Done, DiskError> {
+    fn perform(&mut self, job: PageJob) -> Result<Completion, DiskError> {
         Ok(match job {
-            PageJob::Cut(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Merged(half, last)) }) => {
-                self.inventory.checkpoint(shard, slot);
-                self.inventory.forget(half);
+            PageJob::Checkpoint(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Merged(child, last)) }) => {
+                self.model.checkpoint(shard, slot);
+                self.model.forget(child);
                 let cut = storage::Cut { shard, slot, head, pages };
-                let last = storage::Cut { shard: half, slot: last.slot, head: last.head, pages: last.pages };
+                let last = storage::Cut { shard: child, slot: last.slot, head: last.head, pages: last.pages };
                 self.pages.merge(&cut, &last, &shard::state::goes_along)?;
-                Done::Merged(shard, slot, half)
+                Completion::Merged(shard, slot, child)
             }
-            PageJob::Cut(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Split(half)) }) => {
-                self.inventory.checkpoint(shard, slot);
+            PageJob::Checkpoint(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Split(child)) }) => {
+                self.model.checkpoint(shard, slot);
                 let cut = storage::Cut { shard, slot, head, pages };
                 let other =
-                    storage::Cut { shard: half.shard, slot, head: half.head.clone(), pages: half.pages.clone() };
-                let begins = self.pages.split(&cut, &other, half.number, &|key| half.share(key))?;
+                    storage::Cut { shard: child.shard, slot, head: child.head.clone(), pages: child.pages.clone() };
+                let begins = self.pages.split(&cut, &other, child.number, &|key| child.share(key))?;
                 if begins {
-                    self.inventory.install(half.shard, slot);
+                    self.model.install(child.shard, slot);
                 }
-                Done::Split(shard, slot, half.shard, begins)
+                Completion::Split(shard, slot, child.shard, begins)
             }
-            PageJob::Cut(shard, cut) => {
+            PageJob::Checkpoint(shard, cut) => {
                 let slot = cut.slot;
                 self.commit(shard, cut)?;
-                Done::Checkpointed(shard, slot)
+                Completion::Checkpointed(shard, slot)
             }
             PageJob::Load(shard, chunk) => {
                 let page = self.pages.page(shard, &PageKey::Chunk(chunk).to_bytes())?;
-                Done::Chunk(shard, chunk, page)
+                Completion::Chunk(shard, chunk, page)
             }
             PageJob::ReadPart(read) => {
                 let PartRead { shard, slot, after, .. } = &read;
@@ -437,26 +439,26 @@ impl Disk {
                     let after = after.clone();
                     PartOf { shard: *shard, slot, after, head, pages, last }
                 });
-                Done::PartRead(read, found)
+                Completion::PartRead(read, found)
             }
-            PageJob::LetGo(shard) => {
+            PageJob::Unpin(shard) => {
                 self.pages.let_go(shard);
-                Done::Nothing
+                Completion::Nothing
             }
             PageJob::Stage(PartOf { shard, slot, after, head, pages, last }) => {
                 let fits = self.pages.stage(shard, slot, after.as_deref(), &pages)?;
                 if fits && last {
-                    Done::Installed(shard, self.install(shard, slot, &head)?)
+                    Completion::Installed(shard, self.install(shard, slot, &head)?)
                 } else {
-                    Done::Staged(shard, fits)
+                    Completion::Staged(shard, fits)
                 }
             }
             PageJob::Memberships(moves) => {
                 for (shard, _) in moves.iter().filter(|(_, membership)| matches!(membership, Membership::Left(_))) {
-                    self.inventory.forget(*shard);
+                    self.model.forget(*shard);
                 }
                 self.pages.set_memberships(&moves)?;
-                Done::Moved(moves)
+                Completion::Moved(moves)
             }
         })
     }
@@ -466,7 +468,7 @@ impl Disk {
             Err(PagesError::Backwards { .. }) => return Ok(None),
             other => other?,
         }
-        self.inventory.install(shard, slot);
+        self.model.install(shard, slot);
         Ok(self.stored(shard)?)
     }
 
@@ -485,7 +487,7 @@ impl Disk {
     }
 
     /// Simulates a power failure, or the end of the process. The first part of the writes under way may survive.
-    pub fn crash(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<Loss, DiskError> {
+    pub fn crash(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<CrashLoss, DiskError> {
         let jobs = std::mem::take(&mut self.log_jobs);
         let frames: Vec<Vec<(ShardId, Record)>> = jobs
             .into_iter()
@@ -507,10 +509,10 @@ impl Disk {
         // No process waits for the dead machine's jobs any more.
         (self.sync_ends, self.next_sync_ends, self.pages_free_at) = (Time(0), None, Time(0));
         if sabotage == Sabotage::Amnesia {
-            (self.log, self.pages, self.inventory) = (MemoryLog::new(), MemoryPages::new(), Inventory::default());
+            (self.log, self.pages, self.model) = (MemoryLog::new(), MemoryPages::new(), DiskModel::default());
         }
-        self.inventory.lose_unsynced();
-        Ok(Loss { unsynced, survived, torn_frame })
+        self.model.lose_unsynced();
+        Ok(CrashLoss { unsynced, survived, torn_frame })
     }
 
     /// The records that recovery would find in the frames that were not synced: those of whole frames, up to the first
@@ -538,9 +540,9 @@ impl Disk {
 
     /// Flips a bit in something that the disk had confirmed, and that a later write knew to be there. Returns a
     /// description of what was hit, if the disk holds any such thing.
-    pub fn rot(&mut self, random: &mut Random) -> Option<String> {
+    pub fn corrupt(&mut self, random: &mut Random) -> Option<String> {
         if random.chance(700_000) {
-            let held: Vec<(ShardId, Slot)> = self.inventory.durable().collect();
+            let held: Vec<(ShardId, Slot)> = self.model.durable().collect();
             let (shard, slot) = *held.get(random.index(held.len()))?;
             return self.log.flip(shard, slot).then(|| format!("slot {slot} of shard {shard} in the log"));
         }
@@ -593,14 +595,14 @@ impl Disk {
     }
 
     fn append(&mut self, records: Vec<(ShardId, Record)>) -> Result<(), DiskError> {
-        self.inventory.persist(&records);
+        self.model.persist(&records);
         let records: Vec<LogRecord> = records.into_iter().map(|(shard, record)| LogRecord { shard, record }).collect();
         self.log.append(&records)?;
         Ok(())
     }
 
     fn commit(&mut self, shard: ShardId, cut: Cut) -> Result<(), DiskError> {
-        self.inventory.checkpoint(shard, cut.slot);
+        self.model.checkpoint(shard, cut.slot);
         let Cut { slot, head, pages, .. } = cut;
         self.pages.commit(&[storage::Cut { shard, slot, head, pages }])?;
         Ok(())
@@ -635,15 +637,15 @@ mod tests {
 
     #[test]
     fn a_write_that_finds_the_disk_full_may_be_durable_and_is_reported_once_after_its_retry() {
-        let mut disk = Disk::new(Speed { sync: 1, jitter: 1, pages: 1 });
+        let mut disk = Disk::new(DiskSpeed { sync: 1, jitter: 1, pages: 1 });
         let (shard, slot) = (ShardId(1), Slot(7));
         let cut = Cut { slot, head: Bytes::new(), pages: Vec::new(), reshaped: None };
-        disk.page_jobs.push_back(PageJob::Cut(shard, cut));
+        disk.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         (disk.full, disk.reserve) = (true, 0);
-        assert!(matches!(disk.finish_page(), Ok(Done::Full)));
+        assert!(matches!(disk.finish_page(), Ok(Completion::Full)));
         assert_eq!(disk.pages.shards().expect("sound"), [(shard, slot)]);
         disk.clear_space();
-        assert!(matches!(disk.finish_page(), Ok(Done::Checkpointed(ShardId(1), Slot(7)))));
-        assert!(matches!(disk.finish_page(), Ok(Done::Nothing)));
+        assert!(matches!(disk.finish_page(), Ok(Completion::Checkpointed(ShardId(1), Slot(7)))));
+        assert!(matches!(disk.finish_page(), Ok(Completion::Nothing)));
     }
 }

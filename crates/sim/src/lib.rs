@@ -17,33 +17,33 @@
 //! | [`plan`], [`fault`] | what a seed plays, and what goes wrong in it |
 //! | [`cluster`] | the event loop; knows all parts |
 //! | [`machine`], [`disk`], [`network`], [`clock`] | the simulated surroundings of a node |
-//! | [`levels`] | programs of different feature levels side by side |
-//! | [`player`], [`sites`] | a client, and the land where it plays |
-//! | [`judge`], [`inventory`] | the observer, and what it knows to be on a disk |
-//! | [`meddle`] | a hook into the network, for scenarios in which one message must go astray |
+//! | [`releases`] | programs of different feature levels side by side |
+//! | [`player`], [`test_world`] | a client, and the land where it plays |
+//! | [`oracle`] | the observer, and what it knows to be on a disk |
+//! | [`interceptor`] | a hook into the network, for scenarios in which one message must go astray |
 //! | [`sabotage`] | broken surroundings, so that tests see the observer object |
 //! | [`trace`], [`stats`], [`coverage`], [`digest`] | reports on a run, and the events that a campaign should have met |
-//! | [`agenda`], [`random`] | the events to come, and chance |
+//! | [`event_queue`], [`random`] | the events to come, and chance |
 
-pub mod agenda;
 pub mod campaign;
 pub mod clock;
 pub mod cluster;
 pub mod coverage;
 pub mod digest;
 pub mod disk;
+pub mod event_queue;
 pub mod fault;
-pub mod inventory;
-pub mod judge;
-pub mod levels;
+
+pub mod interceptor;
 pub mod machine;
-pub mod meddle;
 pub mod network;
+pub mod oracle;
 pub mod plan;
 pub mod player;
 pub mod random;
+pub mod releases;
 pub mod run;
 pub mod sabotage;
-pub mod sites;
 pub mod stats;
+pub mod test_world;
 pub mod trace;

@@ -2,21 +2,21 @@
 //!
 //! As a node's driver does, the machine keeps what the node must remember, and then tells the node so.
 
-mod start;
+mod boot;
 
 use crate::clock::{Clock, Time};
 use crate::cluster::Event;
-use crate::disk::{Disk, DiskCopy, DiskError, Loss};
-use crate::inventory::Inventory;
-use crate::levels::Levels;
+use crate::disk::DiskModel;
+use crate::disk::{CrashLoss, Disk, DiskCopy, DiskError};
 use crate::plan::Tuning;
 use crate::random::Random;
+use crate::releases::LevelState;
 use crate::sabotage::Sabotage;
+pub use boot::BootState;
 use host::{Host, Kept, Memories, Mono, Now, Turn};
 use paxos::{Ballot, Configuration, Incarnation, NodeId, Slot};
 use placement::{Founding, KeyId, Lives, Membership, ShardId, WorldId};
 use shard::{RestoreError, Restored, Stored};
-pub use start::Found;
 use std::collections::BTreeMap;
 use wire::{Roster, Welcome};
 use world::FeatureLevel;
@@ -31,31 +31,31 @@ pub struct Machine {
     /// How the cluster began, according to the node's file.
     file: Founding,
     /// Whether the node's world file asks for a single replica of each shard, unlike the others' files.
-    has_odd_policy: bool,
+    has_divergent_policy: bool,
     /// The mark beside the node's keys: the first disk with which it was part of the world, and the world's id.
     mark: Option<(Incarnation, Option<WorldId>)>,
     /// The nodes that this node knows: it lets no other node in.
     nodes: Vec<NodeId>,
     /// Counts the starts of the process, so that an event planned for one process does not reach the next.
-    life: u64,
+    generation: u64,
     process: Option<Process>,
 
     disk: Disk,
-    notes: Notes,
+    metadata: Metadata,
     /// How the cluster began, according to the node's disk, once that is certain.
     founding: Option<Founding>,
     /// The longest support that the node has given with this disk.
-    promised: u64,
+    longest_grant: u64,
     incarnation: Incarnation,
     /// Whether the disk holds something other than it once confirmed, so that it is to be replaced.
-    doomed: bool,
+    damaged: bool,
     /// Whether the node was removed from the cluster, so that nobody needs the machine any more.
     retired: bool,
-    copy: Option<Copy>,
+    copy: Option<DiskImage>,
     /// What the disk had held before it was set back, as long as no node has said whether anything was forgotten.
-    forgotten: Option<Inventory>,
+    before_rollback: Option<DiskModel>,
     /// What the observer knows of the disks that the machine had before.
-    graves: BTreeMap<Incarnation, Inventory>,
+    former_disks: BTreeMap<Incarnation, DiskModel>,
 }
 
 /// A node's process, and what ends with it.
@@ -76,7 +76,7 @@ struct Process {
 
 /// What a disk holds beside its log and its pages.
 #[derive(Clone, Debug, Default)]
-struct Notes {
+struct Metadata {
     /// Counts the node's starts with this disk.
     boot: u64,
     /// The incarnations of other nodes' disks that this node has met.
@@ -86,21 +86,21 @@ struct Notes {
     /// What the disk remembers of this node's starts and of the other nodes' starts.
     memories: Memories,
     /// The node's program, and the feature level of its data.
-    levels: Levels,
+    levels: LevelState,
     /// For each shard, the slot up to which this node has installed another node's checkpoint.
     installed: BTreeMap<ShardId, Slot>,
 }
 
 /// Everything that was on a disk while its machine was off.
 #[derive(Debug)]
-struct Copy {
+struct DiskImage {
     disk: DiskCopy,
-    notes: Notes,
+    metadata: Metadata,
 }
 
 /// What has changed in a node's replicas.
 #[derive(Debug, Default)]
-pub struct News {
+pub struct ReplicaChanges {
     /// The shards in which slots were applied: after this one, up to that one.
     pub applied: Vec<(ShardId, Slot, Slot)>,
     /// The shards that the node leads under a new ballot.
@@ -115,21 +115,21 @@ impl Machine {
             clock,
             tuning,
             file,
-            has_odd_policy: false,
+            has_divergent_policy: false,
             mark: None,
             nodes: Vec::new(),
-            life: 0,
+            generation: 0,
             process: None,
             disk,
-            notes: Notes::default(),
+            metadata: Metadata::default(),
             founding: None,
-            promised: 0,
-            incarnation: first_life(id),
-            doomed: false,
+            longest_grant: 0,
+            incarnation: first_incarnation(id),
+            damaged: false,
             retired: false,
             copy: None,
-            forgotten: None,
-            graves: BTreeMap::new(),
+            before_rollback: None,
+            former_disks: BTreeMap::new(),
         }
     }
 
@@ -139,8 +139,8 @@ impl Machine {
     }
 
     /// How often the process was started.
-    pub fn life(&self) -> u64 {
-        self.life
+    pub fn generation(&self) -> u64 {
+        self.generation
     }
 
     /// The time that the machine's clocks show.
@@ -174,13 +174,13 @@ impl Machine {
     }
 
     /// Whether the node's world file has another policy than the others'.
-    pub fn has_odd_policy(&self) -> bool {
-        self.has_odd_policy
+    pub fn has_divergent_policy(&self) -> bool {
+        self.has_divergent_policy
     }
 
     /// Gives the node's world file another policy than the others have, or the same again.
-    pub fn edit_policy(&mut self, is_odd: bool) {
-        self.has_odd_policy = is_odd;
+    pub fn edit_policy(&mut self, is_divergent: bool) {
+        self.has_divergent_policy = is_divergent;
     }
 
     /// Whether the node has left its mark.
@@ -191,12 +191,12 @@ impl Machine {
     /// This machine, which is off, with an empty data directory in the place of its disk.
     #[must_use]
     pub fn unmounted(&self, empty: Disk) -> Self {
-        let Self { life, mark, retired, has_odd_policy, .. } = *self;
-        let incarnation = Incarnation(self.incarnation.0 + (life << 40));
+        let Self { generation, mark, retired, has_divergent_policy, .. } = *self;
+        let incarnation = Incarnation(self.incarnation.0 + (generation << 40));
         Self {
-            has_odd_policy,
+            has_divergent_policy,
             mark,
-            life,
+            generation,
             incarnation,
             retired,
             ..Self::new(self.id, self.clock, empty, self.tuning, self.file.clone())
@@ -205,7 +205,7 @@ impl Machine {
 
     /// Takes the place of the machine that [`Machine::unmounted`] made.
     pub fn mount(&mut self, unmounted: &Self) {
-        self.life = unmounted.life;
+        self.generation = unmounted.generation;
     }
 
     /// Whether this node lets `node` in.
@@ -258,7 +258,7 @@ impl Machine {
     }
 
     /// Gives `event` back, unless the process is paused: then the event waits until the process goes on.
-    pub fn let_through(&mut self, event: Event) -> Option<Event> {
+    pub fn hold_if_paused(&mut self, event: Event) -> Option<Event> {
         let Some(held) = self.process.as_mut().and_then(|process| process.held.as_mut()) else { return Some(event) };
         held.push(event);
         None
@@ -295,22 +295,22 @@ impl Machine {
     }
 
     /// What has changed in the replicas since this was last asked.
-    pub fn take_news(&mut self) -> News {
-        let mut news = News::default();
-        let Some(Process { host, applied, leads, .. }) = &mut self.process else { return news };
+    pub fn take_changes(&mut self) -> ReplicaChanges {
+        let mut changes = ReplicaChanges::default();
+        let Some(Process { host, applied, leads, .. }) = &mut self.process else { return changes };
         for (shard, replica) in host.replicas() {
             let before = applied.get(&shard).copied().unwrap_or_default();
             if replica.applied() != before {
                 applied.insert(shard, replica.applied());
-                news.applied.push((shard, before, replica.applied()));
+                changes.applied.push((shard, before, replica.applied()));
             }
             let paxos = replica.paxos();
             if paxos.is_leader() && leads.get(&shard) != Some(&paxos.promised()) {
                 leads.insert(shard, paxos.promised());
-                news.elected.push((shard, paxos.promised()));
+                changes.elected.push((shard, paxos.promised()));
             }
         }
-        news
+        changes
     }
 
     /// The shards that the node has led since it started.
@@ -319,7 +319,7 @@ impl Machine {
     }
 
     /// Ends the process. The disk loses all or some of what was not synced.
-    pub fn end(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<Loss, DiskError> {
+    pub fn kill(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<CrashLoss, DiskError> {
         self.process = None;
         self.disk.crash(random, sabotage)
     }
@@ -329,7 +329,7 @@ impl Machine {
 impl Machine {
     /// Keeps which incarnation of another node's disk the node has met.
     pub fn meet(&mut self, other: NodeId, incarnation: Incarnation) {
-        self.notes.met.insert(other, incarnation);
+        self.metadata.met.insert(other, incarnation);
         if let Some(host) = self.host_mut() {
             host.handle_met(other, incarnation);
         }
@@ -337,7 +337,7 @@ impl Machine {
 
     /// Keeps what the node remembers of the others' starts.
     pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
-        self.notes.memories.lives = lives;
+        self.metadata.memories.lives = lives;
         if let Some(host) = self.host_mut() {
             host.handle_lives_kept();
         }
@@ -345,7 +345,7 @@ impl Machine {
 
     /// Keeps the level of the disk's data. Returns whether the data was raised to it.
     pub fn keep_levels(&mut self, kept: Kept) -> bool {
-        let raised = self.notes.levels.keep(kept);
+        let raised = self.metadata.levels.keep(kept);
         if let Some(host) = self.host_mut() {
             host.handle_kept(kept);
         }
@@ -358,16 +358,16 @@ impl Machine {
             self.leave_mark(roster.record.world);
         }
         // (Disks do not keep the rules.)
-        self.notes.roster = Roster { rules: None, ..roster };
+        self.metadata.roster = Roster { rules: None, ..roster };
         self.host().is_some_and(Host::is_removed)
     }
 
     /// Keeps how the cluster began, now that it is certain. Returns whether the node had it otherwise, and must restart.
     pub fn keep_founding(&mut self, founding: Founding) -> bool {
-        let otherwise = self.host().is_some_and(|host| *host.founding() != founding);
+        let differs = self.host().is_some_and(|host| *host.founding() != founding);
         self.leave_mark(None);
         self.founding = Some(founding);
-        otherwise
+        differs
     }
 
     /// Earlier releases know nothing of marks.
@@ -381,7 +381,7 @@ impl Machine {
     /// Tells the node that another node's checkpoint is in place, or was refused as too old.
     pub fn installed(&mut self, shard: ShardId, stored: Option<&Stored>) -> Result<(), RestoreError> {
         if let Some(stored) = stored {
-            self.notes.installed.insert(shard, stored.slot);
+            self.metadata.installed.insert(shard, stored.slot);
         }
         let restored = stored.map(Restored::new).transpose()?;
         if let Some(host) = self.host_mut() {
@@ -391,12 +391,12 @@ impl Machine {
     }
 
     /// Tells the node that a shard that was split off begins on its disk with everything up to `slot`, or that it was known.
-    pub fn split(&mut self, half: ShardId, slot: Slot, begins: bool) {
+    pub fn split(&mut self, child: ShardId, slot: Slot, begins: bool) {
         if begins {
-            self.notes.installed.insert(half, slot);
+            self.metadata.installed.insert(child, slot);
         }
         if let Some(host) = self.host_mut() {
-            host.handle_split(half, begins);
+            host.handle_split(child, begins);
         }
     }
 
@@ -407,7 +407,7 @@ impl Machine {
         for (shard, membership) in moves {
             process.applied.remove(shard);
             if matches!(membership, Membership::Left(_)) {
-                self.notes.installed.remove(shard);
+                self.metadata.installed.remove(shard);
             }
         }
     }
@@ -431,13 +431,13 @@ impl Machine {
     }
 
     /// The node's program, and the feature level of its data.
-    pub fn levels(&self) -> &Levels {
-        &self.notes.levels
+    pub fn levels(&self) -> &LevelState {
+        &self.metadata.levels
     }
 
     /// The slot of `shard` up to which this node has installed another node's checkpoint.
     pub fn installed_through(&self, shard: ShardId) -> Slot {
-        self.notes.installed.get(&shard).copied().unwrap_or_default()
+        self.metadata.installed.get(&shard).copied().unwrap_or_default()
     }
 
     /// Gives the disk space again. Returns whether the node was told so, because it knew that its disk was full.
@@ -458,20 +458,20 @@ impl Machine {
     }
 
     /// Flips a bit on the disk. Returns a description of what was hit, if the disk holds anything that counts.
-    pub fn rot(&mut self, random: &mut Random) -> Option<String> {
-        let what = self.disk.rot(random)?;
-        self.doomed = true;
+    pub fn corrupt(&mut self, random: &mut Random) -> Option<String> {
+        let what = self.disk.corrupt(random)?;
+        self.damaged = true;
         Some(what)
     }
 
     /// Notes that the disk was found to hold something other than it once confirmed.
-    pub fn condemn_disk(&mut self) {
-        self.doomed = true;
+    pub fn mark_damaged(&mut self) {
+        self.damaged = true;
     }
 
     /// Whether the disk is to be replaced, because it holds something other than it once confirmed.
-    pub fn is_doomed(&self) -> bool {
-        self.doomed
+    pub fn is_damaged(&self) -> bool {
+        self.damaged
     }
 
     /// Notes that the node was removed from the cluster.
@@ -486,22 +486,22 @@ impl Machine {
 
     /// Whether the machine is off and waits for a new disk.
     pub fn needs_disk(&self) -> bool {
-        self.doomed && self.process.is_none()
+        self.damaged && self.process.is_none()
     }
 
     /// Replaces the disk with a new, empty one.
     pub fn replace_disk(&mut self) {
         let known = self.disk.replace();
-        self.graves.insert(self.incarnation, self.forgotten.take().unwrap_or(known));
+        self.former_disks.insert(self.incarnation, self.before_rollback.take().unwrap_or(known));
         self.incarnation = Incarnation(self.incarnation.0 + (1 << 32));
-        (self.doomed, self.promised, self.founding) = (false, 0, None);
-        self.notes = Notes::default();
+        (self.damaged, self.longest_grant, self.founding) = (false, 0, None);
+        self.metadata = Metadata::default();
     }
 
     /// Copies the disk, if the machine is off and the disk is sound.
     pub fn copy_disk(&mut self) {
-        if self.process.is_none() && self.is_sound() {
-            self.copy = Some(Copy { disk: self.disk.copy(), notes: self.notes.clone() });
+        if self.process.is_none() && self.is_intact() {
+            self.copy = Some(DiskImage { disk: self.disk.copy(), metadata: self.metadata.clone() });
         }
     }
 
@@ -512,49 +512,49 @@ impl Machine {
 
     /// Replaces what the disk holds with the copy of it; `shows` is whether the files show that they are copies. Returns
     /// whether there was a copy.
-    pub fn set_back(&mut self, shows: bool) -> bool {
-        let Some(Copy { disk, notes }) = self.copy.take() else { return false };
-        self.forgotten = Some(self.disk.put_back(disk));
-        self.notes = notes;
-        self.notes.memories.copied = shows;
+    pub fn roll_back(&mut self, shows: bool) -> bool {
+        let Some(DiskImage { disk, metadata }) = self.copy.take() else { return false };
+        self.before_rollback = Some(self.disk.restore(disk));
+        self.metadata = metadata;
+        self.metadata.memories.copied = shows;
         true
     }
 
     /// The other nodes know of nothing newer than what the disk holds.
     pub fn trust_disk(&mut self) {
-        (self.notes.memories.copied, self.forgotten) = (false, None);
+        (self.metadata.memories.copied, self.before_rollback) = (false, None);
     }
 
     /// What the observer knows of the disk that `configuration` means by this node, be it the present disk or an earlier one.
-    pub fn inventory(&self, configuration: &Configuration) -> Option<&Inventory> {
-        let life = life_of(configuration, self.id);
-        let own = self.forgotten.as_ref().unwrap_or(self.disk.inventory());
-        if life == self.incarnation { Some(own) } else { self.graves.get(&life) }
+    pub fn model(&self, configuration: &Configuration) -> Option<&DiskModel> {
+        let counted = incarnation_in(configuration, self.id);
+        let own = self.before_rollback.as_ref().unwrap_or(self.disk.model());
+        if counted == self.incarnation { Some(own) } else { self.former_disks.get(&counted) }
     }
 
     /// Whether the machine has the disk that `configuration` means, and the disk is sound.
-    pub fn is_genuine(&self, configuration: &Configuration) -> bool {
-        self.is_sound() && life_of(configuration, self.id) == self.incarnation
+    pub fn is_intact_member(&self, configuration: &Configuration) -> bool {
+        self.is_intact() && incarnation_in(configuration, self.id) == self.incarnation
     }
 
     /// Whether the disk holds everything that it once confirmed.
-    pub fn is_sound(&self) -> bool {
-        !self.doomed && self.forgotten.is_none()
+    pub fn is_intact(&self) -> bool {
+        !self.damaged && self.before_rollback.is_none()
     }
 
     /// Whether the disk was set back, and no node has said yet whether anything was forgotten.
-    pub fn is_set_back(&self) -> bool {
-        self.forgotten.is_some()
+    pub fn is_rolled_back(&self) -> bool {
+        self.before_rollback.is_some()
     }
 
     /// The node's roster, as its disk has it.
     pub fn roster(&self) -> &Roster {
-        &self.notes.roster
+        &self.metadata.roster
     }
 
     /// Whether the disk was never replaced.
     pub fn has_first_disk(&self) -> bool {
-        self.graves.is_empty()
+        self.former_disks.is_empty()
     }
 }
 
@@ -564,12 +564,12 @@ pub fn key_of(node: NodeId) -> KeyId {
 }
 
 /// The incarnation of a node's first disk.
-fn first_life(node: NodeId) -> Incarnation {
+fn first_incarnation(node: NodeId) -> Incarnation {
     Incarnation(u64::from(node.0))
 }
 
 /// The incarnation of a node's disk that counts. (If a configuration does not name it, it is the first one: all members
 /// met before any disk was replaced.)
-fn life_of(configuration: &Configuration, node: NodeId) -> Incarnation {
-    configuration.incarnations.get(&node).copied().unwrap_or_else(|| first_life(node))
+fn incarnation_in(configuration: &Configuration, node: NodeId) -> Incarnation {
+    configuration.incarnations.get(&node).copied().unwrap_or_else(|| first_incarnation(node))
 }

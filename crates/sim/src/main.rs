@@ -59,8 +59,8 @@ fn main() -> ExitCode {
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
     let jobs = if trace { 1 } else { jobs.unwrap_or_else(cores) };
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
-    let campaign = Campaign { seeds, time_limit: minutes, from, jobs, traced: trace, reshaped: reshape };
-    match campaign::perform(&campaign, &mut out) {
+    let campaign = Campaign { seeds, time_limit: minutes, from, jobs, traced: trace, with_splits: reshape };
+    match campaign::run_and_report(&campaign, &mut out) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::from(1),
         Err(error) => {

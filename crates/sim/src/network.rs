@@ -1,22 +1,22 @@
 //! The network between machines: what it does to a message, and which links are cut.
 
 use crate::clock::MS;
-use crate::meddle::Fate;
+use crate::interceptor::Delivery;
 use crate::random::Random;
 use paxos::NodeId;
 use std::collections::BTreeSet;
 
 /// What the network does to all messages.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Weather {
+pub struct NetworkFaults {
     /// How many are lost, per million.
     pub loss: u32,
     /// How many are delivered twice, per million.
     pub duplicates: u32,
     /// How many are delivered late, per million, so that later ones overtake them.
-    pub stragglers: u32,
+    pub delayed: u32,
     /// How late they are at most, in microseconds.
-    pub straggle: u64,
+    pub max_delay: u64,
 }
 
 /// The network.
@@ -26,13 +26,13 @@ pub struct Network {
     latency: Vec<Vec<u64>>,
     jitter: u64,
     /// What it does to messages.
-    weather: Weather,
-    cut: BTreeSet<(NodeId, NodeId)>,
+    faults: NetworkFaults,
+    blocked: BTreeSet<(NodeId, NodeId)>,
 }
 
 /// How to cut a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Cut {
+pub enum Partition {
     /// These nodes on one side, all others on the other.
     Sides(Vec<NodeId>),
     /// Nothing arrives in this direction; the other direction works.
@@ -45,8 +45,8 @@ pub enum Cut {
 
 impl Network {
     /// A network without cuts: `latency[a][b]` is from node a + 1 to node b + 1.
-    pub fn new(latency: Vec<Vec<u64>>, jitter: u64, weather: Weather) -> Self {
-        Self { latency, jitter, weather, cut: BTreeSet::new() }
+    pub fn new(latency: Vec<Vec<u64>>, jitter: u64, faults: NetworkFaults) -> Self {
+        Self { latency, jitter, faults, blocked: BTreeSet::new() }
     }
 
     /// How many machines it joins.
@@ -56,7 +56,7 @@ impl Network {
 
     /// Whether messages pass from `from` to `to`. A machine always reaches itself.
     pub fn is_open(&self, from: NodeId, to: NodeId) -> bool {
-        from == to || !self.cut.contains(&(from, to))
+        from == to || !self.blocked.contains(&(from, to))
     }
 
     /// Whether messages pass both ways.
@@ -66,65 +66,65 @@ impl Network {
 
     /// Whether no link is cut.
     pub fn is_whole(&self) -> bool {
-        self.cut.is_empty()
+        self.blocked.is_empty()
     }
 
     /// Cuts the network like this, and in no other way.
-    pub fn cut(&mut self, how: &Cut) {
+    pub fn partition(&mut self, partition: &Partition) {
         let nodes: Vec<NodeId> = (1..).map(NodeId).take(self.machines()).collect();
-        self.cut = nodes
+        self.blocked = nodes
             .iter()
             .flat_map(|&from| nodes.iter().map(move |&to| (from, to)))
-            .filter(|&(from, to)| from != to && how.cuts(from, to))
+            .filter(|&(from, to)| from != to && partition.blocks(from, to))
             .collect();
     }
 
     /// Opens all links again.
     pub fn heal(&mut self) {
-        self.cut.clear();
+        self.blocked.clear();
     }
 
     /// Ends the bad weather.
-    pub fn clear_weather(&mut self) {
-        self.weather = Weather::default();
+    pub fn clear_faults(&mut self) {
+        self.faults = NetworkFaults::default();
     }
 
     /// Opens all links again, and ends the bad weather.
-    pub fn calm(&mut self) {
+    pub fn repair_all(&mut self) {
         self.heal();
-        self.clear_weather();
+        self.clear_faults();
     }
 
     /// When the copies of a message arrive, in microseconds from now: none, one or two.
-    pub fn delays(&self, random: &mut Random, fate: Fate, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
-        match fate {
-            Fate::Pass => self.pass(random, from, to),
-            Fate::Lose => [None, None],
-            Fate::Late(micros) => [Some(micros), None],
-            Fate::Again(micros) => [Some(self.delay(random, from, to)), Some(micros)],
+    pub fn delays(&self, random: &mut Random, delivery: Delivery, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
+        match delivery {
+            Delivery::Normal => self.pass(random, from, to),
+            Delivery::Drop => [None, None],
+            Delivery::Delay(micros) => [Some(micros), None],
+            Delivery::Duplicate(micros) => [Some(self.delay(random, from, to)), Some(micros)],
         }
     }
 
     fn pass(&self, random: &mut Random, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
-        if !self.is_open(from, to) || random.chance(self.weather.loss) {
+        if !self.is_open(from, to) || random.chance(self.faults.loss) {
             return [None, None];
         }
         let first = self.delay(random, from, to);
         let second =
-            random.chance(self.weather.duplicates).then(|| self.delay(random, from, to) + random.below(100 * MS));
+            random.chance(self.faults.duplicates).then(|| self.delay(random, from, to) + random.below(100 * MS));
         [Some(first), second]
     }
 
     /// How long one message takes, in microseconds.
     pub fn delay(&self, random: &mut Random, from: NodeId, to: NodeId) -> u64 {
         let base = self.latency[index(from)][index(to)];
-        let late = if random.chance(self.weather.stragglers) { random.below(self.weather.straggle) } else { 0 };
+        let late = if random.chance(self.faults.delayed) { random.below(self.faults.max_delay) } else { 0 };
         base + random.below(self.jitter) + late
     }
 }
 
-impl Cut {
-    fn cuts(&self, from: NodeId, to: NodeId) -> bool {
+impl Partition {
+    fn blocks(&self, from: NodeId, to: NodeId) -> bool {
         match self {
             Self::Sides(side) => side.contains(&from) != side.contains(&to),
             Self::OneWay(a, b) => (from, to) == (*a, *b),
@@ -149,19 +149,19 @@ pub fn index(node: NodeId) -> usize {
 mod tests {
     use super::*;
 
-    fn open(how: &Cut) -> Vec<(u32, u32)> {
-        let mut network = Network::new(vec![vec![1; 3]; 3], 1, Weather::default());
-        network.cut(how);
+    fn open(partition: &Partition) -> Vec<(u32, u32)> {
+        let mut network = Network::new(vec![vec![1; 3]; 3], 1, NetworkFaults::default());
+        network.partition(partition);
         let pairs = (1..=3).flat_map(|a| (1..=3).map(move |b| (a, b))).filter(|(a, b)| a != b);
         pairs.filter(|&(a, b)| network.is_open(NodeId(a), NodeId(b))).collect()
     }
 
     #[test]
     fn each_cut_leaves_exactly_the_ways_its_name_says() {
-        assert_eq!(open(&Cut::Sides(vec![NodeId(1)])), [(2, 3), (3, 2)]);
-        assert_eq!(open(&Cut::OneWay(NodeId(1), NodeId(2))), [(1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]);
-        let chain = Cut::Chain(vec![NodeId(1), NodeId(2), NodeId(3)]);
+        assert_eq!(open(&Partition::Sides(vec![NodeId(1)])), [(2, 3), (3, 2)]);
+        assert_eq!(open(&Partition::OneWay(NodeId(1), NodeId(2))), [(1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]);
+        let chain = Partition::Chain(vec![NodeId(1), NodeId(2), NodeId(3)]);
         assert_eq!(open(&chain), [(1, 2), (2, 1), (2, 3), (3, 2)]);
-        assert_eq!(open(&Cut::Star(NodeId(3))), [(1, 3), (2, 3), (3, 1), (3, 2)]);
+        assert_eq!(open(&Partition::Star(NodeId(3))), [(1, 3), (2, 3), (3, 1), (3, 2)]);
     }
 }

@@ -1,11 +1,11 @@
 //! What a run is to be: drawn from its seed, or set by a test.
 
 use crate::clock::{Clock, MS, SECOND, Time};
-use crate::disk::Speed;
+use crate::disk::DiskSpeed;
 use crate::fault::{self, Fault};
-use crate::levels::Programs;
-use crate::network::Weather;
+use crate::network::NetworkFaults;
 use crate::random::Random;
+use crate::releases::Releases;
 use crate::sabotage::Sabotage;
 use client_proto::Options;
 use paxos::NodeId;
@@ -42,10 +42,10 @@ pub struct Plan {
     pub latency: Vec<Vec<u64>>,
     /// The most that is added to the latency.
     pub jitter: u64,
-    /// What the network does to messages until [`Fault::Calm`].
-    pub weather: Weather,
+    /// What the network does to messages until [`Fault::RepairAll`].
+    pub network_faults: NetworkFaults,
     /// How fast each machine's disk is.
-    pub disks: Vec<Speed>,
+    pub disks: Vec<DiskSpeed>,
     /// Each machine's clocks.
     pub clocks: Vec<Clock>,
     /// How many of the clients also watch land.
@@ -57,13 +57,13 @@ pub struct Plan {
     /// Each machine's tuning.
     pub tunings: Vec<Tuning>,
     /// Whether nodes come back with other tunings than they had.
-    pub retuned: bool,
+    pub retune_on_restart: bool,
     /// The greatest drift that nodes expect of each other's clocks.
     pub clock_drift_ppm: u64,
     /// A shard is checkpointed after this many bytes.
     pub checkpoint_bytes: usize,
     /// Whether logs are trimmed even if some replicas lag: those then take snapshots.
-    pub pressed: bool,
+    pub trim_eagerly: bool,
     /// The most bytes of a checkpoint that are sent in a second.
     pub snapshot_rate: u64,
     /// How long a checkpoint that was given to another node is kept for it.
@@ -75,17 +75,17 @@ pub struct Plan {
     /// About how many fields reads show in a turn.
     pub turn_fields: usize,
     /// Whether the operator brings nodes back whose disks were lost, and lets no others take their places.
-    pub loyal: bool,
+    pub always_readd: bool,
     /// Whether frames travel as bytes.
     pub encode: bool,
     /// Which programs the machines have.
-    pub programs: Programs,
+    pub releases: Releases,
     /// What goes wrong, in order.
     pub script: Vec<(Time, Fault)>,
     /// The run goes on at least until then.
-    pub at_least: Time,
+    pub min_duration: Time,
     /// How long after the calm everything must be well.
-    pub patience: u64,
+    pub recovery_timeout: u64,
     /// What is broken on purpose.
     pub sabotage: Sabotage,
 }
@@ -96,7 +96,7 @@ pub struct Tuning {
     /// How long a peer may be silent before it is counted out.
     pub election_timeout: u64,
     /// How long the node supports another at a time.
-    pub support: u64,
+    pub lease_grant: u64,
     /// Whether the node's leaders answer alone.
     pub leases: bool,
 }
@@ -123,8 +123,8 @@ impl Plan {
         };
         let mut plan = Self::quiet(seed, nodes, voters, shards);
         let wan = random.chance(250_000);
-        let sites = nodes as usize;
-        for a in 0..sites {
+        let count = nodes as usize;
+        for a in 0..count {
             for b in 0..a {
                 let one_way = if wan { random.between(5, 90) * MS } else { random.between(50, 900) };
                 (plan.latency[a][b], plan.latency[b][a]) = (one_way, one_way);
@@ -143,12 +143,16 @@ impl Plan {
             let rate = random.below(most);
             if on { u32::try_from(rate).unwrap_or(0) } else { 0 }
         };
-        plan.weather =
-            Weather { loss: rate(80_000), duplicates: rate(60_000), stragglers: rate(20_000), straggle: 3 * SECOND };
+        plan.network_faults = NetworkFaults {
+            loss: rate(80_000),
+            duplicates: rate(60_000),
+            delayed: rate(20_000),
+            max_delay: 3 * SECOND,
+        };
         for disk in &mut plan.disks {
             let slow = random.chance(150_000);
             let sync = if slow { random.between(5_000, 40_000) } else { random.between(80, 3_000) };
-            *disk = Speed { sync, jitter: sync, pages: random.between(1, 12) };
+            *disk = DiskSpeed { sync, jitter: sync, pages: random.between(1, 12) };
         }
         let drifts = random.chance(600_000);
         for clock in &mut plan.clocks {
@@ -161,10 +165,10 @@ impl Plan {
                 clock.wall_ahead_ms = i64::try_from(random.below(2_000)).unwrap_or(0) - 1_000;
             }
         }
-        plan.retuned = random.chance(300_000);
+        plan.retune_on_restart = random.chance(300_000);
         plan.turn_delay = *random.pick(&[0, 0, 20, 300]);
         plan.checkpoint_bytes = *random.pick(&[300, 1_500, 6_000, 40_000, 1 << 20]);
-        plan.pressed = random.chance(300_000);
+        plan.trim_eagerly = random.chance(300_000);
         plan.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.memory_bytes };
         plan.turn_fields = *random.pick(&[1, 10, 65_536, 65_536]);
         plan.players = usize::try_from(random.between(4, 7)).unwrap_or(4);
@@ -178,13 +182,13 @@ impl Plan {
         let all: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
         if !large && random.chance(250_000) {
-            fault::stand_still(&mut plan.script);
+            fault::freeze_faults(&mut plan.script);
         }
-        plan.programs = Programs::draw(&mut random);
+        plan.releases = Releases::draw(&mut random);
         plan.snapshot_kept = *random.pick(&[2, 8, 60]) * SECOND;
         plan.act_until = Time(24 * SECOND);
         plan.min_commands = 200;
-        plan.at_least = Time(30 * SECOND);
+        plan.min_duration = Time(30 * SECOND);
         plan
     }
 
@@ -196,9 +200,9 @@ impl Plan {
 
     /// The same, in which shards are also split or merged all the time.
     #[must_use]
-    pub fn reshaped(mut self) -> Self {
-        let reshapes = (1..10).map(|nth| (Time(nth * 2 * SECOND), Fault::Reshape(self.seed * 7 + nth * 5)));
-        self.script.extend(reshapes);
+    pub fn with_splits(mut self) -> Self {
+        let splits = (1..10).map(|nth| (Time(nth * 2 * SECOND), Fault::SplitOrMerge(self.seed * 7 + nth * 5)));
+        self.script.extend(splits);
         self.script.sort_by_key(|(at, _)| *at);
         self
     }
@@ -221,27 +225,27 @@ impl Plan {
             deciding: Deciding::Majority,
             latency: (0..count).map(|a| (0..count).map(|b| if a == b { 20 } else { 300 }).collect()).collect(),
             jitter: 100,
-            weather: Weather::default(),
-            disks: vec![Speed { sync: 500, jitter: 200, pages: 4 }; count],
+            network_faults: NetworkFaults::default(),
+            disks: vec![DiskSpeed { sync: 500, jitter: 200, pages: 4 }; count],
             clocks: vec![Clock::default(); count],
             turn_delay: 0,
             probe_every: 250 * MS,
-            tunings: vec![Tuning { election_timeout: SECOND, support: SECOND, leases: true }; count],
-            retuned: false,
+            tunings: vec![Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: true }; count],
+            retune_on_restart: false,
             clock_drift_ppm: MAX_DRIFT_PPM,
             checkpoint_bytes: 1 << 20,
-            pressed: false,
+            trim_eagerly: false,
             snapshot_rate: 1 << 20,
             snapshot_kept: 60 * SECOND,
             memory_bytes: 1 << 20,
             turn_fields: 65_536,
             options: Options { request_timeout: Duration::from_secs(5), ..Options::default() },
-            loyal: false,
+            always_readd: false,
             encode: false,
-            programs: Programs::Held,
+            releases: Releases::Held,
             script: Vec::new(),
-            at_least: Time(0),
-            patience: 15 * SECOND,
+            min_duration: Time(0),
+            recovery_timeout: 15 * SECOND,
             sabotage: Sabotage::None,
         }
     }

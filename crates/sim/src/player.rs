@@ -1,10 +1,10 @@
 //! One client: its player, its connections, and what it decides to do.
 
 use crate::clock::{Clock, Time};
-use crate::judge::Begun;
 use crate::network::index;
+use crate::oracle::Invocation;
 use crate::random::Random;
-use crate::sites::Sites;
+use crate::test_world::FieldPool;
 use client_proto::{ClientProto, Failure, Now, OpId, Options, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
@@ -16,26 +16,26 @@ use world::{
 };
 
 /// The first of the fields that are reserved for the test of liveness.
-const KEPT_FROM: usize = 150;
+const FIRST_RESERVED_FIELD: usize = 150;
 /// How many fields are reserved.
-const KEPT: usize = 40;
+const LIVENESS_FIELDS: usize = 40;
 
 /// What a player does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Intent {
+pub enum Operation {
     /// Give this command.
-    Do(Command),
+    Command(Command),
     /// Buy a field at the version that was seen.
     Purchase(Purchase),
     /// Ask this question.
-    Ask(Read, Level, Option<NodeId>),
+    Read(Read, Level, Option<NodeId>),
     /// Offer a trade, or accept or decline one.
-    Haggle(Haggle),
+    Trade(TradeAction),
 }
 
 /// What a player wants concerning a trade of at most one field on each side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Haggle {
+pub enum TradeAction {
     /// Offers a field or acorns to another player, for the same.
     Offer(PlayerName, (Option<FieldId>, u64), (Option<FieldId>, u64)),
     /// Accepts this offer, in which the first field would be gained and the second one given.
@@ -44,7 +44,7 @@ pub enum Haggle {
     Decline(TradeId),
 }
 
-impl Haggle {
+impl TradeAction {
     fn bargain(self) -> Bargain {
         let goods = |(field, acorns): (Option<FieldId>, u64)| Goods {
             fields: field.into_iter().collect(),
@@ -64,13 +64,13 @@ impl Haggle {
 #[derive(Clone, Debug)]
 pub struct Pending {
     /// What the player wants.
-    pub intent: Intent,
+    pub operation: Operation,
     /// What the observer knows of its beginning.
-    pub begun: Begun,
+    pub invocation: Invocation,
     /// Its number, if it is a command.
     pub number: Option<RequestNo>,
     /// The shard that it is to show alive.
-    pub audition: Option<usize>,
+    pub probed_shard: Option<usize>,
 }
 
 /// A client.
@@ -187,21 +187,21 @@ impl Player {
     }
 
     /// Begins something, without sending anything yet; `None` if it cannot just now. [`Player::wait_for`] must follow.
-    pub fn begin(&mut self, time: Time, intent: Intent) -> Option<OpId> {
+    pub fn begin(&mut self, time: Time, operation: Operation) -> Option<OpId> {
         let now = self.now(time);
-        let started = match intent {
-            Intent::Do(command) => self.proto.start_command(now, self.name, command),
-            Intent::Purchase(purchase) => self.proto.start_purchase(now, self.name, purchase, None),
-            Intent::Ask(read, level, from) => self.proto.start_read(now, read, Some(level), from),
-            Intent::Haggle(haggle) => self.proto.start_bargain(now, self.name, Box::new(haggle.bargain()), None),
+        let started = match operation {
+            Operation::Command(command) => self.proto.start_command(now, self.name, command),
+            Operation::Purchase(purchase) => self.proto.start_purchase(now, self.name, purchase, None),
+            Operation::Read(read, level, from) => self.proto.start_read(now, read, Some(level), from),
+            Operation::Trade(action) => self.proto.start_bargain(now, self.name, Box::new(action.bargain()), None),
         };
         started.ok()
     }
 
     /// Waits for the outcome of what it has begun.
-    pub fn wait_for(&mut self, op: OpId, intent: Intent, begun: Begun, audition: Option<usize>) {
+    pub fn wait_for(&mut self, op: OpId, operation: Operation, invocation: Invocation, probed_shard: Option<usize>) {
         let number = self.proto.request_no(op);
-        self.pending.insert(op, Pending { intent, begun, number, audition });
+        self.pending.insert(op, Pending { operation, invocation, number, probed_shard });
     }
 
     /// Takes what the client wants sent to each node.
@@ -280,76 +280,78 @@ impl Player {
     }
 
     /// The field whose claim shows that a shard is alive.
-    pub fn audition_field(sites: &Sites, attempt: usize) -> Option<FieldId> {
-        sites.field(KEPT_FROM + attempt % KEPT)
+    pub fn liveness_field(pools: &FieldPool, attempt: usize) -> Option<FieldId> {
+        pools.field(FIRST_RESERVED_FIELD + attempt % LIVENESS_FIELDS)
     }
 
     /// A field that players claim only to see whether its shard decides.
-    pub fn probe_field(sites: &Sites) -> Option<FieldId> {
-        sites.field(KEPT_FROM + KEPT)
+    pub fn health_field(pools: &FieldPool) -> Option<FieldId> {
+        pools.field(FIRST_RESERVED_FIELD + LIVENESS_FIELDS)
     }
 
     /// Decides what to do next. `hot` are the fields that all players fight for; this is player `me` of `players`.
-    pub fn think(
+    pub fn next_operation(
         &mut self,
         random: &mut Random,
-        sites: &[Sites],
+        pools: &[FieldPool],
         hot: &[FieldId],
         me: usize,
         players: usize,
-    ) -> Intent {
+    ) -> Operation {
         if !self.registered && random.chance(300_000) {
-            return Intent::Do(Command::Register);
+            return Operation::Command(Command::Register);
         }
         if let Some(command) = self.tampering.pop() {
-            return Intent::Do(command);
+            return Operation::Command(command);
         }
         if let Some(purchase) = self.for_sale.take_if(|_| random.chance(300_000)) {
-            return Intent::Purchase(purchase);
+            return Operation::Purchase(purchase);
         }
         if !self.offers.is_empty() && random.chance(500_000) {
-            return self.haggle(random, hot, (me, players));
+            return self.trade(random, hot, (me, players));
         }
         let field = *random.pick(hot);
         let character = CharacterId(0);
         match random.below(100) {
-            0..18 => Intent::Do(Command::Claim { field, character }),
-            18..26 => Intent::Do(Command::Abandon { field }),
-            26..29 => Intent::Do(command(Verb::Buy, field, random)),
-            29..34 => Intent::Ask(Read::Field(field), Level::Strong, None),
-            34..37 => Intent::Ask(Read::Field(field), Level::Eventual, None),
-            37..42 => Intent::Ask(Read::Field(field), Level::Session, None),
+            0..18 => Operation::Command(Command::Claim { field, character }),
+            18..26 => Operation::Command(Command::Abandon { field }),
+            26..29 => Operation::Command(command(Verb::Buy, field, random)),
+            29..34 => Operation::Read(Read::Field(field), Level::Strong, None),
+            34..37 => Operation::Read(Read::Field(field), Level::Eventual, None),
+            37..42 => Operation::Read(Read::Field(field), Level::Session, None),
             42..46 => {
-                Intent::Ask(Read::Field(field), Level::Bounded(*random.pick(&[50, 100, 300, 1_000, 5_000])), None)
+                Operation::Read(Read::Field(field), Level::Bounded(*random.pick(&[50, 100, 300, 1_000, 5_000])), None)
             }
             46..48 => {
                 let level = *random.pick(&[Level::Strong, Level::Session, Level::Bounded(500)]);
-                Intent::Ask(Read::Player(self.name), level, None)
+                Operation::Read(Read::Player(self.name), level, None)
             }
             48..66 => {
-                let shard = &sites[random.index(sites.len())];
-                let nth = hot.len() + me + players * (self.claimed / sites.len());
+                let shard = &pools[random.index(pools.len())];
+                let nth = hot.len() + me + players * (self.claimed / pools.len());
                 self.claimed += 1;
-                let field = shard.field(nth).filter(|_| nth < KEPT_FROM).unwrap_or(field);
-                Intent::Do(Command::Claim { field, character })
+                let field = shard.field(nth).filter(|_| nth < FIRST_RESERVED_FIELD).unwrap_or(field);
+                Operation::Command(Command::Claim { field, character })
             }
-            66..75 => self.haggle(random, hot, (me, players)),
-            _ => Intent::Do(self.work(random, field)),
+            66..75 => self.trade(random, hot, (me, players)),
+            _ => Operation::Command(self.work(random, field)),
         }
     }
 
     /// Looks for offers, deals with one, or makes one.
-    fn haggle(&mut self, random: &mut Random, hot: &[FieldId], (me, players): (usize, usize)) -> Intent {
+    fn trade(&mut self, random: &mut Random, hot: &[FieldId], (me, players): (usize, usize)) -> Operation {
         if let Some(trade) = self.offers.pop() {
             let (id, with) = (trade.offer.id, trade.offer.with);
             let first = |goods: &Goods| goods.fields.first().copied();
-            return Intent::Haggle(match random.below(10) {
-                0..8 if with == self.name => Haggle::Accept(id, first(&trade.offer.gives), first(&trade.offer.wants)),
-                _ => Haggle::Decline(id),
+            return Operation::Trade(match random.below(10) {
+                0..8 if with == self.name => {
+                    TradeAction::Accept(id, first(&trade.offer.gives), first(&trade.offer.wants))
+                }
+                _ => TradeAction::Decline(id),
             });
         }
         if random.chance(500_000) {
-            return Intent::Ask(Read::Trades(self.name), Level::Strong, None);
+            return Operation::Read(Read::Trades(self.name), Level::Strong, None);
         }
         // (What nobody else competes for stays with its owner.)
         let own: Vec<FieldId> = self.mine.iter().filter(|field| hot.contains(field)).copied().collect();
@@ -358,7 +360,7 @@ impl Player {
         let (gives, wants) = (side(own, 700_000), side(hot, 250_000));
         let with = (me + 1 + random.index((players - 1).clamp(1, 2))) % players;
         let with = PlayerName::new(&format!("p{with}")).expect("a name");
-        Intent::Haggle(Haggle::Offer(with, gives, wants))
+        Operation::Trade(TradeAction::Offer(with, gives, wants))
     }
 
     /// Hears of offers that stand. It takes an offer of its own back only if it has many.
@@ -433,11 +435,11 @@ mod tests {
     fn players_do_everything_that_can_be_done_with_a_field() {
         let mut random = Random::new(7);
         let mut player = Player::new(0, 3, Clock::default(), Options::default(), &mut random);
-        let (sites, hot) = ([Sites::default()], ["1,2".parse().unwrap()]);
-        let mut thinks = || player.think(&mut random, &sites, &hot, 0, 1);
+        let (pools, hot) = ([FieldPool::default()], ["1,2".parse().unwrap()]);
+        let mut thinks = || player.next_operation(&mut random, &pools, &hot, 0, 1);
         let done: Vec<Verb> = std::iter::repeat_with(&mut thinks)
             .take(2_000)
-            .filter_map(|intent| if let Intent::Do(command) = intent { command.verb() } else { None })
+            .filter_map(|operation| if let Operation::Command(command) = operation { command.verb() } else { None })
             .collect();
         let missing: Vec<&Verb> = Verb::ALL.iter().filter(|verb| !done.contains(verb)).collect();
         assert!(missing.is_empty(), "no simulated player will ever {missing:?}");

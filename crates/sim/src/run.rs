@@ -1,7 +1,7 @@
 //! One seed, from its plan to the verdict.
 
 use crate::cluster::Cluster;
-use crate::judge::Violation;
+use crate::oracle::Violation;
 use crate::plan::Plan;
 use crate::stats::Stats;
 use std::cell::{Cell, RefCell};
@@ -35,10 +35,10 @@ pub fn run(plan: Plan, traced: bool) -> Report {
     let seed = plan.seed;
     let mut cluster = Cluster::new(plan, traced);
     RUNNING.set(true);
-    let played = panic::catch_unwind(AssertUnwindSafe(|| cluster.play()));
+    let result = panic::catch_unwind(AssertUnwindSafe(|| cluster.run_to_end()));
     RUNNING.set(false);
-    let failure = if played.is_ok() {
-        cluster.judge().violation().map(Violation::to_string)
+    let failure = if result.is_ok() {
+        cluster.oracle().violation().map(Violation::to_string)
     } else {
         let what = PANIC.with(|panic| panic.borrow_mut().take());
         Some(format!("an assertion failed at {}: {}", cluster.now(), what.unwrap_or_default()))

@@ -17,7 +17,7 @@ pub enum Sabotage {
     /// A crash wipes the disk, and the node comes back under its old name.
     Amnesia,
     /// Writes are reported durable when they are handed in.
-    EarlyReports,
+    EarlyDurability,
     /// The network acknowledges every Accept in its receiver's name, as if no quorum were needed.
     ForgedVotes,
     /// The network confirms every leader's ballot in its voters' names.
@@ -31,30 +31,30 @@ pub enum Sabotage {
     /// The second answer to a request is not the first.
     ChangedRepeats,
     /// Strong answers claim a bound that they do not have.
-    VagueReceipts,
+    WrongBounds,
     /// Watchers are told of all changes but one.
     LostChanges,
     /// Views lack the last field.
     ShortViews,
     /// Leaders seem to say that less is chosen than is.
-    LowCovers,
+    LowWatermarks,
     /// Requests lose on their way what their client has already seen.
     ForgottenSessions,
     /// Checkpoints come back from the disk as if their logs had never left the first feature level.
     ForgottenLevels,
     /// Nothing shows that a disk was set back: neither its files, nor what others remember of its starts.
-    ForgottenStarts,
+    HiddenRollbacks,
     /// Files decide how the cluster began, whatever disks and other nodes say.
-    BelievedFiles,
+    TrustedConfigFiles,
     /// Nodes leave no mark outside their data directory.
     LostMarks,
     /// Nodes seem to say that their disks take writes, and that they serve the first shard.
-    CheerfulHealth,
+    FalseHealth,
 }
 
 impl Sabotage {
     /// Alters a checkpoint's head on its way from the disk.
-    pub(crate) fn forget_level(self, head: &mut Bytes) {
+    pub(crate) fn alter_checkpoint(self, head: &mut Bytes) {
         // The head is an array of seven that begins with its version, 4, and ends with level and checksum. It becomes
         // one of five, of version 3.
         if let (Self::ForgottenLevels, [0x97, 4, rest @ .., 2 | 3, 0xcf, _, _, _, _, _, _, _, _]) = (self, &head[..]) {
@@ -88,7 +88,7 @@ impl Sabotage {
     }
 
     /// Alters a frame on its way.
-    pub(crate) fn alter(self, frame: &mut Frame) {
+    pub(crate) fn alter_frame(self, frame: &mut Frame) {
         for message in &mut frame.messages {
             match (self, message) {
                 (Self::InflatedPayments, PeerMessage::Pay { payment, .. }) => {
@@ -99,12 +99,12 @@ impl Sabotage {
                         versions.clear();
                     }
                 }
-                (Self::ForgottenStarts, PeerMessage::Remembered { lives, .. }) => *lives = Lives::default(),
-                (Self::CheerfulHealth, PeerMessage::Health(health)) => {
+                (Self::HiddenRollbacks, PeerMessage::Remembered { lives, .. }) => *lives = Lives::default(),
+                (Self::FalseHealth, PeerMessage::Health(health)) => {
                     health.writable = true;
                     health.served = Some(vec![placement::ShardId(1)]);
                 }
-                (Self::LowCovers, PeerMessage::Heard(heard)) => {
+                (Self::LowWatermarks, PeerMessage::Heard(heard)) => {
                     for slot in heard.cover.changed.iter_mut().filter_map(|(_, slot)| slot.as_mut()) {
                         *slot = slot.prev();
                     }
@@ -115,7 +115,7 @@ impl Sabotage {
     }
 
     /// Alters requests on their way.
-    pub(crate) fn mislead(self, requests: &mut [Request]) {
+    pub(crate) fn alter_requests(self, requests: &mut [Request]) {
         for request in requests {
             if let (Self::ForgottenSessions, RequestBody::Read { after, .. }) = (self, &mut request.body) {
                 *after = paxos::Slot::ZERO;
@@ -124,7 +124,7 @@ impl Sabotage {
     }
 
     /// Alters an answer on its way.
-    pub(crate) fn pervert(self, answer: &mut Answer, repeated: bool) {
+    pub(crate) fn alter_answer(self, answer: &mut Answer, repeated: bool) {
         let nobody = PlayerName::new("nobody").expect("a name");
         match (self, &mut answer.body) {
             (Self::WrongOwners, AnswerBody::Applied { outcome, .. }) if answer.id.is_multiple_of(13) => match outcome {
@@ -140,7 +140,7 @@ impl Sabotage {
                 let all = rows.unpack().flatten();
                 *rows = all.take(rows.len().saturating_sub(1)).collect();
             }
-            (Self::VagueReceipts, AnswerBody::Read { receipt, .. }) => receipt.bound_ms = Some(7),
+            (Self::WrongBounds, AnswerBody::Read { receipt, .. }) => receipt.bound_ms = Some(7),
             _ => {}
         }
     }

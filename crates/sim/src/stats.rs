@@ -62,7 +62,7 @@ counters! {
     /// Jobs that found the disk full.
     full_waits = "waits for space",
     /// Nodes that were told that their disk is full.
-    full_told = "told: disk full",
+    full_notices = "told: disk full",
     /// Nodes that ended because a sync had failed.
     failed_syncs = "failed syncs",
     /// Bits that flipped on disks.
@@ -74,9 +74,9 @@ counters! {
     /// Disks replaced by empty ones.
     wipes = "disks replaced",
     /// Disks set back to an older copy.
-    set_back = "disks set back",
+    rollbacks = "disks set back",
     /// Disks that were set back and that their nodes gave up.
-    given_up = "disks given up",
+    discarded_disks = "disks given up",
     /// Copies that were trusted because no node knew of anything newer.
     trusted = "copies trusted",
     /// Files edited.
@@ -84,7 +84,7 @@ counters! {
     /// Files that were refused for what they said.
     refused_files = "files refused",
     /// Nodes that had from a file how the cluster began, and were corrected.
-    taught = "nodes taught",
+    corrected_foundings = "nodes taught",
     /// Policies edited in one node's file.
     policy_edits = "policies edited",
     /// Starts of all nodes with empty data directories.
@@ -112,11 +112,11 @@ counters! {
     /// Nodes removed from the cluster.
     removed = "nodes removed",
     /// Replicas that began because their shard was split off.
-    halves = "replicas split off",
+    splits = "replicas split off",
     /// Replicas that ended because their shard became a part of another one.
     merged = "replicas merged",
     /// Changes of a shard's members chosen.
-    stops = "stops",
+    reconfigurations = "stops",
     /// Replicas that joined.
     joins = "joins",
     /// Replicas that left.
@@ -132,7 +132,7 @@ counters! {
     /// Parts of checkpoints read for others.
     parts = "checkpoint parts",
     /// Shards whose checkpoints were no longer held for others.
-    let_go = "checkpoints let go",
+    unpinned = "checkpoints let go",
     /// Checkpoints of others installed.
     installed = "checkpoints installed",
     /// Elections that were won.
@@ -156,7 +156,7 @@ counters! {
     /// Reads whose receipts were checked against their session.
     session_reads = "reads checked",
     /// Questions about several fields at once.
-    bunches = "fields read together",
+    batched_reads = "fields read together",
     /// Views answered.
     viewed = "views answered",
     /// Answers to watchers.
@@ -172,7 +172,7 @@ counters! {
     /// Power failures that lost records which had not been synced.
     torn = "torn tails",
     /// Power failures that some unsynced records survived.
-    half_torn = "half-torn tails",
+    partly_torn = "half-torn tails",
     /// Frames that reached the disk only in part.
     torn_frames = "torn frames",
     /// Restarts that found a checkpoint.
@@ -208,7 +208,7 @@ counters! {
     /// Refusals: too much to do.
     overloaded = "overloaded",
     /// Turns that had no room for all reads.
-    cut_short = "turns cut short",
+    truncated_turns = "turns cut short",
     /// Refusals: dated too far ahead of the log.
     too_far_ahead = "too far ahead",
     /// Refusals: no proof that this is fresh enough.

@@ -6,7 +6,7 @@ use wire::peer::{Frame, Heard, PeerMessage};
 use wire::{Answer, AnswerBody, Request, RequestBody};
 
 /// The most lines that a diagram keeps; the oldest go first.
-const KEPT: usize = 2_000_000;
+const MAX_LINES: usize = 2_000_000;
 
 /// The diagram, if it is wanted.
 #[derive(Clone, Debug, Default)]
@@ -16,14 +16,14 @@ pub struct Trace {
 
 impl Trace {
     /// A diagram that is kept, or not.
-    pub fn new(kept: bool) -> Self {
-        Self { lines: kept.then(std::collections::VecDeque::new) }
+    pub fn new(enabled: bool) -> Self {
+        Self { lines: enabled.then(std::collections::VecDeque::new) }
     }
 
     /// Writes a line, if the diagram is kept.
     pub fn note(&mut self, at: Time, line: impl FnOnce() -> String) {
         if let Some(lines) = &mut self.lines {
-            if lines.len() == KEPT {
+            if lines.len() == MAX_LINES {
                 lines.pop_front();
             }
             lines.push_back(format!("{at:>12} {}", line()));

@@ -1,6 +1,6 @@
 //! The connections between clients and nodes.
 
-use crate::judge::PlayerNo;
+use crate::oracle::PlayerNo;
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::BTreeMap;

@@ -1,9 +1,9 @@
 //! Machines are upgraded and downgraded while everything else goes on, and an operator raises the cluster's level.
 
 use super::Cluster;
-use crate::levels::Programs;
 use crate::machine::{Machine, key_of};
 use crate::network::index;
+use crate::releases::Releases;
 use host::Kept;
 use paxos::NodeId;
 use shard::ConnId;
@@ -12,13 +12,13 @@ use world::FeatureLevel;
 
 impl Cluster {
     /// Chooses a program for the next start of `node`, by the highest feature level that it reads.
-    pub(super) fn choose_program(&mut self, node: NodeId) -> FeatureLevel {
-        let (programs, calm) = (self.plan.programs, self.calm_since().is_some());
+    pub(super) fn choose_release(&mut self, node: NodeId) -> FeatureLevel {
+        let (releases, calm) = (self.plan.releases, self.repaired_at().is_some());
         let is_old =
-            matches!(programs, Programs::Mixed(_)) && !calm && self.unmounted.is_none() && self.random.chance(400_000);
+            matches!(releases, Releases::Mixed(_)) && !calm && self.unmounted.is_none() && self.random.chance(400_000);
         let old = is_old.then(|| *self.random.pick(&[FeatureLevel::FIRST, FeatureLevel::LEVELLED]));
         let reads = old.filter(|old| self.may_run(node, *old)).unwrap_or(FeatureLevel::NEWEST);
-        let reads = if programs == Programs::First { FeatureLevel::FIRST } else { reads };
+        let reads = if releases == Releases::First { FeatureLevel::FIRST } else { reads };
         let levels = self.machines[index(node)].levels();
         self.stats.upgrades += u64::from(levels.is_upgrade(reads));
         self.stats.downgrades += u64::from(reads < levels.reads());
@@ -30,7 +30,7 @@ impl Cluster {
         let is_readable = |machine: &Machine| machine.levels().data() <= reads;
         let machine = &self.machines[index(node)];
         is_readable(machine)
-            && !machine.is_set_back()
+            && !machine.is_rolled_back()
             && (machine.has_first_disk() || self.machines.iter().all(is_readable))
     }
 

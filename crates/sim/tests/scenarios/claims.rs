@@ -1,9 +1,9 @@
 //! Players who want the same field, and players who ask twice.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::Success;
 use sim::clock::{MS, SECOND};
-use sim::meddle::Fate;
+use sim::interceptor::Delivery;
 use sim::plan::Plan;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -29,7 +29,7 @@ fn three_nodes_two_players_one_field_two_entry_nodes_at_one_moment_one_owner_and
             other => panic!("the loser was told {other:?}"),
         };
         assert_eq!(told, winner);
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -37,7 +37,7 @@ fn three_nodes_two_players_one_field_two_entry_nodes_at_one_moment_one_owner_and
 fn a_claim_whose_answer_is_lost_with_its_leader_is_retried_at_the_new_one_and_hears_the_first_answer_once_applied() {
     let mut cluster = cluster(3);
     let field = field(&cluster, 0);
-    cluster.meddler().answers(|node, _, _| if node == N1 { Fate::Lose } else { Fate::Pass });
+    cluster.interceptor().answers(|node, _, _| if node == N1 { Delivery::Drop } else { Delivery::Normal });
     let op = claim(&mut cluster, 1, field);
     let before = applied(&cluster, N1);
     assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before), "it is applied, but nobody hears");
@@ -47,7 +47,7 @@ fn a_claim_whose_answer_is_lost_with_its_leader_is_retried_at_the_new_one_and_he
     // Had the claim been applied again, the player would hear that it already owns the field.
     assert!(is_claimed(&answer), "{answer:?}");
     assert_eq!(version(answer), 1);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -58,22 +58,22 @@ fn a_duplicate_of_a_claim_that_arrives_late_hears_the_first_answer_and_changes_n
     // Answers are held back so that the client's floor stays low and the leader remembers.
     let answers = Rc::new(Cell::new(0));
     let seen = Rc::clone(&answers);
-    cluster.meddler().requests(|_, _, _| Fate::Again(3 * SECOND));
-    cluster.meddler().answers(move |_, _, answers| {
+    cluster.interceptor().requests(|_, _, _| Delivery::Duplicate(3 * SECOND));
+    cluster.interceptor().answers(move |_, _, answers| {
         let applied = |answer: &&wire::Answer| matches!(&answer.body, AnswerBody::Applied { .. });
         seen.set(seen.get() + answers.iter().filter(applied).count());
-        Fate::Pass
+        Delivery::Normal
     });
     must_claim(&mut cluster, 1, field);
     assert_eq!(answers.get(), 1);
     cluster.run_for(4 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     assert_eq!(answers.get(), 2, "the duplicate is answered, and with the same words: the observer compares");
-    cluster.meddler().stop();
+    cluster.interceptor().clear();
     let op = read(&mut cluster, 2, field, Level::Strong, None);
     let read = result(&mut cluster, 2, op, 5);
     assert!(matches!(&read, Ok(Success::Field { field, .. }) if field.version == 1), "{read:?}");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -81,20 +81,20 @@ fn a_leader_that_dies_between_apply_and_answer_leaves_the_claim_in_place() {
     for survivors in 0..8 {
         let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(survivors, 3, 3, 1) });
         let field = field(&cluster, 0);
-        cluster.meddler().answers(|_, _, _| Fate::Late(100 * MS));
+        cluster.interceptor().answers(|_, _, _| Delivery::Delay(100 * MS));
         let op = claim(&mut cluster, 1, field);
         let before = applied(&cluster, N1);
         assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before));
         for node in [N1, N2, N3] {
             cluster.crash(node);
         }
-        cluster.meddler().stop();
+        cluster.interceptor().clear();
         for node in [N1, N2, N3] {
             cluster.start(node);
         }
         let answer = result(&mut cluster, 1, op, 10);
         assert!(is_claimed(&answer) && version(answer.clone()) == 1, "{answer:?}");
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 

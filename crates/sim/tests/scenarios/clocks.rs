@@ -1,6 +1,6 @@
 //! Wall clocks that are wrong, and are corrected.
 
-use crate::support::*;
+use crate::harness::*;
 use sim::clock::{MS, SECOND};
 use sim::cluster::Cluster;
 
@@ -48,7 +48,7 @@ fn three_nodes_all_clocks_set_by_minutes_an_hour_or_a_day_and_corrected_claims_g
                     cluster.run_for(16 * SECOND);
                 }
             }
-            calm_and_check(&mut cluster);
+            recover_and_check(&mut cluster);
         }
     }
 }
@@ -68,6 +68,6 @@ fn three_nodes_one_clock_a_day_off_dates_nothing_whoever_leads() {
         }
         let (passed, ran) = (cluster.now().0 / MS - begin.0, log_time(&cluster) - begin.1);
         assert!(ran.abs_diff(passed) < 3_000, "{ran} ms in {passed}");
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }

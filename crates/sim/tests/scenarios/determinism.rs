@@ -1,11 +1,12 @@
 //! A seed determines its run.
 
-use sim::campaign::{Campaign, play};
+use sim::campaign::{Campaign, run_campaign};
 use sim::plan::Plan;
 use sim::run::run;
 use std::time::Duration;
 
-const CAMPAIGN: Campaign = Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, reshaped: true };
+const CAMPAIGN: Campaign =
+    Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, with_splits: true };
 
 #[test]
 fn the_same_seed_played_twice_goes_the_same_way() {
@@ -21,9 +22,9 @@ fn the_same_seed_played_twice_goes_the_same_way() {
 
 #[test]
 fn a_campaign_has_one_digest_on_any_number_of_threads() {
-    let on = |jobs| play(&Campaign { jobs, ..CAMPAIGN }, |_| ());
+    let on = |jobs| run_campaign(&Campaign { jobs, ..CAMPAIGN }, |_| ());
     let (one, three) = (on(1), on(3));
-    assert_eq!((one.digest, one.stats, one.played), (three.digest, three.stats, 40));
+    assert_eq!((one.digest, one.stats, one.completed), (three.digest, three.stats, 40));
     assert!(one.failures.is_empty(), "{:?}", one.failures);
 }
 
@@ -31,8 +32,8 @@ fn a_campaign_has_one_digest_on_any_number_of_threads() {
 fn a_campaign_with_a_time_limit_plays_consecutive_seeds_and_can_be_repeated_by_their_count() {
     let mut seeds = Vec::new();
     let limited = Campaign { seeds: u64::MAX, time_limit: Some(Duration::ZERO), jobs: 3, ..CAMPAIGN };
-    let timed = play(&limited, |report| seeds.push(report.seed));
+    let timed = run_campaign(&limited, |report| seeds.push(report.seed));
     seeds.sort_unstable();
     assert_eq!(seeds, [100, 101, 102], "each thread finishes the seed that it has started");
-    assert_eq!(timed.digest, play(&Campaign { seeds: timed.played, ..CAMPAIGN }, |_| ()).digest);
+    assert_eq!(timed.digest, run_campaign(&Campaign { seeds: timed.completed, ..CAMPAIGN }, |_| ()).digest);
 }

@@ -1,9 +1,9 @@
 //! Disks that fill up, fail, rot, and are replaced.
 
-use crate::support::*;
+use crate::harness::*;
 use paxos::{Incarnation, NodeId};
 use sim::clock::{MS, SECOND};
-use sim::disk::Speed;
+use sim::disk::DiskSpeed;
 use sim::plan::Plan;
 use wire::{Change, Level};
 
@@ -30,12 +30,12 @@ fn three_nodes_one_disk_full_claims_go_on_and_with_two_full_nothing_is_acknowled
     let third = field(&cluster, 2);
     let op = claim(&mut cluster, 0, third);
     cluster.run_for(3 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     assert_eq!((cluster.result(0, op), applied(&cluster, N1)), (None, before), "one disk of three took it");
     cluster.clear_space(N2);
     cluster.clear_space(N3);
     assert!(is_claimed(&result(&mut cluster, 0, op, 10)));
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -58,7 +58,7 @@ fn three_nodes_a_node_that_dies_on_a_full_disk_starts_again_when_there_is_space_
         let op = read(&mut cluster, 1, field, Level::Strong, None);
         assert_eq!(owner(result(&mut cluster, 1, op, 10)), Some(whose));
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn three_nodes_a_sync_that_fails_ends_the_leader_which_acknowledges_nothing_any_
     let answer = result(&mut cluster, 0, op, 10);
     assert!(is_claimed(&answer) && leader(&cluster) != Some(N1), "the others go on: {answer:?}");
     cluster.start(N1);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
     assert!(applied(&cluster, N1) > paxos::Slot::ZERO, "it is back");
 }
 
@@ -86,15 +86,15 @@ fn three_nodes_a_bit_flipped_on_one_disk_is_damage_the_disk_is_replaced_and_its_
             must_claim(&mut cluster, 0, field);
         }
         let before = incarnation(&cluster, N2);
-        assert!((0..50).any(|_| cluster.rot(N2)), "there is something to rot");
-        assert!(!cluster.rot(N3), "that would be one too many");
+        assert!((0..50).any(|_| cluster.corrupt(N2)), "there is something to rot");
+        assert!(!cluster.corrupt(N3), "that would be one too many");
         cluster.crash(N2);
         cluster.start(N2);
         found_at_start += cluster.stats().damaged_starts;
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
         assert_ne!(incarnation(&cluster, N2), before);
         assert_eq!(cluster.stats().wipes, 1);
-        let configuration = cluster.judge().configuration(SHARD).expect("it has one");
+        let configuration = cluster.oracle().configuration(SHARD).expect("it has one");
         assert!(configuration.quorum.contains(N2) && configuration.incarnations[&N2] == incarnation(&cluster, N2));
     }
     assert!(found_at_start >= 3, "only {found_at_start} starts were refused");
@@ -128,13 +128,13 @@ fn wiped_and_added_again(mut cluster: sim::cluster::Cluster) {
     cluster.machine_mut(N2).replace_disk();
     cluster.start(N2);
     cluster.run_for(2 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     cluster.crash(N3);
     let before = applied(&cluster, N1);
     let late = field(&cluster, 1);
     let op = claim(&mut cluster, 0, late);
     cluster.run_for(8 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     assert!(!cluster.result(0, op).is_some_and(is_claimed), "n1 and a vote that does not count");
     assert_eq!(applied(&cluster, N1), before);
     cluster.start(N3);
@@ -142,7 +142,7 @@ fn wiped_and_added_again(mut cluster: sim::cluster::Cluster) {
     cluster.crash(N3);
     let last = field(&cluster, 2);
     must_claim(&mut cluster, 0, last);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -156,12 +156,12 @@ fn a_shard_that_has_moved_on_is_not_founded_again_by_two_of_its_first_nodes_on_e
         assert!(cluster.wipe(node), "the shard does not need it");
     }
     // These two nodes hear only each other.
-    cluster.cut(&sim::network::Cut::Sides(vec![N1, N2]));
+    cluster.partition(&sim::network::Partition::Sides(vec![N1, N2]));
     for node in [N1, N2] {
         cluster.start(node);
     }
     cluster.run_for(10 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     for node in [N1, N2] {
         assert!(!cluster.paxos(node, SHARD).is_some_and(paxos::Replica::is_leader), "{node} leads what it has lost");
     }
@@ -171,7 +171,7 @@ fn a_shard_that_has_moved_on_is_not_founded_again_by_two_of_its_first_nodes_on_e
     let whose = name(&cluster, 0);
     let op = read(&mut cluster, 3, claimed, Level::Strong, None);
     assert_eq!(owner(result(&mut cluster, 3, op, 5)), Some(whose));
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -179,16 +179,16 @@ fn a_node_added_again_on_an_empty_disk_and_then_removed_lets_go_of_the_shard() {
     let mut cluster = five();
     assert!(cluster.wipe(N2));
     cluster.start(N2);
-    assert!(cluster.run_until(20 * SECOND, |cluster| cluster.business().is_none()), "the operator is at work");
+    assert!(cluster.run_until(20 * SECOND, |cluster| cluster.pending_repair().is_none()), "the operator is at work");
     change(&mut cluster, SHARD, Change::Add(N2), |configuration| configuration.contains(N2));
     change(&mut cluster, SHARD, Change::Remove(N2), |configuration| !configuration.contains(N2));
     assert!(cluster.run_until(10 * SECOND, |cluster| cluster.paxos(N2, SHARD).is_none()), "it still holds the shard");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn a_node_that_joins_hears_from_nodes_whose_disks_were_replaced_since_it_met_them() {
-    let mut cluster = cluster_of(Plan { players: 5, loyal: true, ..Plan::quiet(7, 5, 3, 1) });
+    let mut cluster = cluster_of(Plan { players: 5, always_readd: true, ..Plan::quiet(7, 5, 3, 1) });
     let n4 = NodeId(4);
     let claimed = field(&cluster, 0);
     must_claim(&mut cluster, 0, claimed);
@@ -197,20 +197,20 @@ fn a_node_that_joins_hears_from_nodes_whose_disks_were_replaced_since_it_met_the
         assert!(cluster.wipe(node), "{node} can be spared");
         cluster.start(node);
         // The operator repairs the loss, perhaps with n5.
-        let done = |cluster: &sim::cluster::Cluster| cluster.business().is_none();
-        assert!(cluster.run_until(60 * SECOND, done), "{:?}", cluster.business());
+        let done = |cluster: &sim::cluster::Cluster| cluster.pending_repair().is_none();
+        assert!(cluster.run_until(60 * SECOND, done), "{:?}", cluster.pending_repair());
         let n5 = NodeId(5);
-        if cluster.judge().configuration(SHARD).is_some_and(|configuration| configuration.quorum.contains(n5)) {
+        if cluster.oracle().configuration(SHARD).is_some_and(|configuration| configuration.quorum.contains(n5)) {
             change(&mut cluster, SHARD, Change::Remove(node), |configuration| !configuration.contains(node));
             replace(&mut cluster, SHARD, n5, node);
         }
-        assert!(cluster.judge().configuration(SHARD).is_some_and(|configuration| !configuration.contains(n4)));
+        assert!(cluster.oracle().configuration(SHARD).is_some_and(|configuration| !configuration.contains(n4)));
     }
     replace(&mut cluster, SHARD, N2, n4);
     let whose = name(&cluster, 0);
     let op = read(&mut cluster, 3, claimed, Level::Session, Some(n4));
     assert_eq!(owner(result(&mut cluster, 3, op, 5)), Some(whose));
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -221,30 +221,30 @@ fn no_disk_is_replaced_that_a_change_under_way_is_about_to_count_on() {
     must_claim(&mut cluster, 0, claimed);
     let leader = leader(&cluster).expect("claims are served");
     let others: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
-    assert!(cluster.may_lose(others[1]), "either can be spared so far");
+    assert!(cluster.can_lose_disk(others[1]), "either can be spared so far");
     cluster.ask_for(leader, SHARD, Change::Remove(others[0]));
     // Nothing of the change has been written or sent, yet the two voters that it leaves must already be spared.
     assert!(!cluster.wipe(others[1]), "with it, {leader} alone would be left of two voters");
     assert!(cluster.run_until(5 * SECOND, |cluster| {
-        cluster.judge().configuration(SHARD).is_some_and(|configuration| !configuration.contains(others[0]))
+        cluster.oracle().configuration(SHARD).is_some_and(|configuration| !configuration.contains(others[0]))
     }));
     assert!(!cluster.wipe(others[1]), "now neither");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn patience_begins_when_slow_disks_have_done_what_they_were_about() {
-    let slow = Speed { sync: 10 * MS, jitter: 1, pages: 1_000 };
+    let slow = DiskSpeed { sync: 10 * MS, jitter: 1, pages: 1_000 };
     let mut cluster = cluster_of(Plan { disks: vec![slow; 3], checkpoint_bytes: 1, ..Plan::quiet(7, 3, 3, 1) });
     let claimed = field(&cluster, 0);
     must_claim(&mut cluster, 0, claimed);
     let now = cluster.now();
-    cluster.calm();
-    let since = cluster.calm_since().expect("all is mended");
+    cluster.repair_all();
+    let since = cluster.repaired_at().expect("all is mended");
     assert!(
         since.since(now) > 5 * SECOND,
         "a checkpoint of 10 s is being written, and {since} is not much after {now}"
     );
-    cluster.play();
-    sound(&cluster);
+    cluster.run_to_end();
+    assert_no_violation(&cluster);
 }

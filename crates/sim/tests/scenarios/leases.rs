@@ -1,15 +1,15 @@
 //! Leaders that answer alone, and moments at which they must not.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::Failure;
 use paxos::{Ballot, Message, NodeId};
 use sim::clock::{MS, SECOND, Time};
 use sim::cluster::Cluster;
 use sim::fault::Fault;
-use sim::levels::Programs;
-use sim::meddle::Fate;
-use sim::network::{Cut, index};
+use sim::interceptor::Delivery;
+use sim::network::{Partition, index};
 use sim::plan::{Plan, Tuning};
+use sim::releases::Releases;
 use sim::run::run;
 use std::cell::Cell;
 use std::rc::Rc;
@@ -22,7 +22,7 @@ fn n1_reads_while_n3_claims(cluster: &mut Cluster, contested: FieldId) {
     let _ = read(cluster, 0, contested, Level::Strong, Some(N1));
     let _ = claim(cluster, 2, contested);
     cluster.run_for(75 * MS);
-    sound(cluster);
+    assert_no_violation(cluster);
 }
 
 #[test]
@@ -35,7 +35,7 @@ fn three_nodes_strong_reads_go_on_while_the_leader_hands_over_again_and_again_an
             let to = [N1, N2, N3][usize::try_from((nth + seed) % 3).expect("small")];
             plan.script.push((Time(SECOND + nth * 311 * MS), Fault::Transfer(0, to)));
         }
-        plan.script.push((end, Fault::Calm));
+        plan.script.push((end, Fault::RepairAll));
         let report = run(Plan { act_until: end, ..plan }, false);
         assert_eq!(report.failure, None, "seed {seed}");
         transfers += report.stats.transfers;
@@ -54,7 +54,7 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
         // seconds, and everything else that it says about the shard is lost until then.
         let sent = Rc::new(Cell::new(Ballot::ZERO));
         let seen = Rc::clone(&sent);
-        cluster.meddler().frames(move |from, to, frame| {
+        cluster.interceptor().frames(move |from, to, frame| {
             let prepare = paxos_of(frame).find_map(|message| match message {
                 Message::Prepare { ballot, released: Some(released), .. } if *released == old => Some(*ballot),
                 _ => None,
@@ -62,10 +62,10 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
             match prepare.filter(|_| from == N3 && (to == N2 || reaches_leader)) {
                 Some(ballot) if seen.get() == Ballot::ZERO || seen.get() == ballot => {
                     seen.set(ballot);
-                    Fate::Late(LATE)
+                    Delivery::Delay(LATE)
                 }
-                _ if from == N3 && paxos_of(frame).next().is_some() => Fate::Lose,
-                _ => Fate::Pass,
+                _ if from == N3 && paxos_of(frame).next().is_some() => Delivery::Drop,
+                _ => Delivery::Normal,
             }
         });
         let begin = cluster.now();
@@ -83,7 +83,7 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
         if !reaches_leader {
             assert_eq!((leader(&cluster), ballot(&cluster, N1), ballot(&cluster, N2)), (Some(N1), anew, anew));
         }
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -92,17 +92,17 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
 #[test]
 fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_restart_and_its_lease_is_its_own() {
     // (Later programs elect no node before they have heard of its start.)
-    let mut cluster = cluster_of(Plan { players: 3, programs: Programs::First, ..Plan::quiet(7, 3, 3, 1) });
+    let mut cluster = cluster_of(Plan { players: 3, releases: Releases::First, ..Plan::quiet(7, 3, 3, 1) });
     let (old, contested) = (ballot(&cluster, N1), field(&cluster, 0));
     let probes =
         |frame: &Frame| frame.messages.iter().any(|m| matches!(m, PeerMessage::Probe(_) | PeerMessage::Heard(_)));
     // Between n1 and n3 no Paxos messages arrive, so n3 does not vote; between n1 and n2 no probes do, so n2 votes
     // unaware of the restart.
     let between = |a: NodeId, b: NodeId, (from, to)| (from, to) == (a, b) || (from, to) == (b, a);
-    cluster.meddler().frames(move |from, to, frame| {
+    cluster.interceptor().frames(move |from, to, frame| {
         let lost = between(N1, N2, (from, to)) && probes(frame);
         let lost = lost || between(N1, N3, (from, to)) && paxos_of(frame).next().is_some();
-        if lost { Fate::Lose } else { Fate::Pass }
+        if lost { Delivery::Drop } else { Delivery::Normal }
     });
     cluster.crash(N1);
     cluster.start(N1);
@@ -112,22 +112,22 @@ fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_res
     assert_eq!(ballot(&cluster, N2), anew);
     // n2 hears of the restart, but n1 does not hear of n2, and what n1 says about the shard reaches no node any more.
     // The other two elect another leader.
-    cluster.meddler().frames(move |from, to, frame| {
+    cluster.interceptor().frames(move |from, to, frame| {
         let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
         let heard = frame.messages.iter().any(|message| matches!(message, PeerMessage::Heard(_)));
-        if paxos || to == N1 && from == N2 && heard { Fate::Lose } else { Fate::Pass }
+        if paxos || to == N1 && from == N2 && heard { Delivery::Drop } else { Delivery::Normal }
     });
     let another = |cluster: &Cluster| matches!(leader(cluster), Some(N2 | N3)) && ballot(cluster, N2) > anew;
     assert!(cluster.run_until(10 * SECOND, another), "n2 and n3 have a leader of their own");
     // Now n1 hears n2 again, which supports n1, but not its ballot.
-    cluster.meddler().frames(move |from, to, frame| {
+    cluster.interceptor().frames(move |from, to, frame| {
         let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
-        if paxos { Fate::Lose } else { Fate::Pass }
+        if paxos { Delivery::Drop } else { Delivery::Normal }
     });
     for _ in 0..20 {
         n1_reads_while_n3_claims(&mut cluster, contested);
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -136,7 +136,7 @@ fn three_nodes_in_a_chain_the_middle_restarts_with_its_clock_set_back_and_honour
         let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(seed, 3, 3, 1) });
         let contested = field(&cluster, 0);
         // n1 leads by the support of n2 alone; n3 hears n2, would like to lead, and is bound by nothing.
-        cluster.cut(&Cut::Chain(vec![N1, N2, N3]));
+        cluster.partition(&Partition::Chain(vec![N1, N2, N3]));
         cluster.run_for(3 * SECOND);
         cluster.crash(N2);
         cluster.machine_mut(N2).set_wall_clock(-3_600_000);
@@ -144,7 +144,7 @@ fn three_nodes_in_a_chain_the_middle_restarts_with_its_clock_set_back_and_honour
         for _ in 0..20 {
             n1_reads_while_n3_claims(&mut cluster, contested);
         }
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -156,7 +156,7 @@ fn three_nodes_one_apart_refuses_a_bounded_read_and_the_bound_of_what_it_shows_g
         let old = field(&cluster, 0);
         must_claim(&mut cluster, 0, old);
         cluster.run_for(SECOND);
-        cluster.cut(&Cut::Sides(vec![apart]));
+        cluster.partition(&Partition::Sides(vec![apart]));
         cluster.run_for(4 * SECOND);
         let bounded = read(&mut cluster, player, old, Level::Bounded(500), Some(apart));
         let refused = result(&mut cluster, player, bounded, 20);
@@ -172,7 +172,7 @@ fn three_nodes_one_apart_refuses_a_bounded_read_and_the_bound_of_what_it_shows_g
         cluster.run_for(SECOND);
         let second = bound(&mut cluster);
         assert!((2_000..30_000).contains(&first) && second >= first + 1_000, "{apart}: {first} {second}");
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -186,7 +186,7 @@ fn three_nodes_a_leader_whose_disk_stalls_for_seconds_gives_way_and_claims_go_on
     assert!(gave_way, "it still leads");
     let second = field(&cluster, 1);
     must_claim(&mut cluster, 1, second);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -200,7 +200,7 @@ fn three_nodes_a_follower_whose_disk_stalls_for_seconds_keeps_nobody_waiting() {
         assert!(cluster.run_until(50 * MS, |cluster| cluster.result(0, op).is_some()), "claim {nth} waits");
     }
     assert_eq!((leader(&cluster), ballot(&cluster, N1)), (Some(N1), before));
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -209,7 +209,7 @@ fn three_nodes_a_leader_that_supports_for_longer_than_the_others_relies_on_no_mo
     let contested = field(&cluster, 0);
     // An operator shortens the times of one node after the other, and has not come to n1 yet.
     for (node, time) in [(N1, 3 * SECOND), (N2, SECOND / 2), (N3, SECOND / 2)] {
-        cluster.machine_mut(node).tune(Tuning { election_timeout: time, support: time, leases: true });
+        cluster.machine_mut(node).tune(Tuning { election_timeout: time, lease_grant: time, leases: true });
         cluster.crash(node);
         cluster.start(node);
         cluster.run_for(5 * SECOND);
@@ -217,12 +217,12 @@ fn three_nodes_a_leader_that_supports_for_longer_than_the_others_relies_on_no_mo
     assert!(cluster.transfer(SHARD, N1) || leader(&cluster) == Some(N1));
     cluster.run_for(SECOND);
     assert_eq!(leader(&cluster), Some(N1));
-    cluster.cut(&Cut::Sides(vec![N1]));
+    cluster.partition(&Partition::Sides(vec![N1]));
     for _ in 0..40 {
         n1_reads_while_n3_claims(&mut cluster, contested);
     }
     assert!(leader(&cluster).is_some_and(|leader| leader != N1), "n2 and n3 have gone on");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -230,7 +230,7 @@ fn three_nodes_without_leases_a_bounded_read_is_proven_by_a_quorum() {
     let mut cluster = cluster(3);
     let claimed = field(&cluster, 0);
     for node in [N1, N2, N3] {
-        cluster.machine_mut(node).tune(Tuning { election_timeout: SECOND, support: SECOND, leases: false });
+        cluster.machine_mut(node).tune(Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: false });
         cluster.crash(node);
         cluster.start(node);
         cluster.run_for(3 * SECOND);
@@ -242,12 +242,12 @@ fn three_nodes_without_leases_a_bounded_read_is_proven_by_a_quorum() {
     }
     // Without a quorum to ask, nothing is proven.
     let leader = leader(&cluster).expect("somebody leads");
-    cluster.cut(&Cut::Sides(vec![leader]));
+    cluster.partition(&Partition::Sides(vec![leader]));
     let op = read(&mut cluster, index(leader), claimed, Level::Bounded(100), Some(leader));
     let Err(Failure::Unavailable { .. }) = result(&mut cluster, index(leader), op, 10) else {
         panic!("it was answered")
     };
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -263,16 +263,16 @@ fn five_nodes_a_member_with_a_new_disk_counts_for_leases_again_and_then_nothing_
     cluster.run_for(SECOND);
     cluster.start(N3);
     let votes = |cluster: &Cluster| {
-        let configuration = cluster.judge().configuration(SHARD).expect("it has one");
+        let configuration = cluster.oracle().configuration(SHARD).expect("it has one");
         configuration.quorum.voters().len() == 5
-            && cluster.machines().iter().all(|machine| machine.is_genuine(&configuration))
+            && cluster.machines().iter().all(|machine| machine.is_intact_member(&configuration))
     };
-    assert!(cluster.run_until(20 * SECOND, votes), "{:?}", cluster.judge().configuration(SHARD));
+    assert!(cluster.run_until(20 * SECOND, votes), "{:?}", cluster.oracle().configuration(SHARD));
     cluster.run_for(2 * SECOND);
     let restless =
         |cluster: &Cluster| cluster.machines().iter().find_map(|machine| machine.host().and_then(host::Host::restless));
     assert_eq!(restless(&cluster), None, "everybody counts for everybody's leases");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -286,16 +286,16 @@ fn three_nodes_a_leader_cut_off_takes_a_voters_new_disk_for_nobody_who_has_pledg
         assert!(cluster.transfer(SHARD, N1));
     }
     assert!(cluster.run_until(5 * SECOND, |cluster| leader(cluster) == Some(N1)));
-    cluster.cut(&Cut::Sides(vec![N1]));
+    cluster.partition(&Partition::Sides(vec![N1]));
     assert!(cluster.run_until(5 * SECOND, |cluster| leader(cluster) != Some(N1)), "n2 and n3 go on");
     must_claim(&mut cluster, 2, contested);
     // n2 is the same node to n1, in its first life, and counts its epochs as it did before.
     assert!(cluster.wipe(N2));
     cluster.start(N2);
     cluster.heal();
-    cluster.cut(&Cut::Chain(vec![N1, N2, N3]));
+    cluster.partition(&Partition::Chain(vec![N1, N2, N3]));
     for _ in 0..20 {
         n1_reads_while_n3_claims(&mut cluster, contested);
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }

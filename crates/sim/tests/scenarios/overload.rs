@@ -1,13 +1,13 @@
 //! More than a cluster can do: it says so, loses nothing that it has accepted, and does not hurt clients that ask for
 //! something else.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::{Failure, OpId, Options, Read, Reason, Success};
 use placement::ShardId;
 use sim::clock::{MS, SECOND};
 use sim::cluster::Cluster;
 use sim::plan::Plan;
-use sim::player::Intent;
+use sim::player::Operation;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, atomic};
 use wire::Level;
@@ -24,7 +24,7 @@ fn busy_cluster(nodes: u32, shards: u32) -> Cluster {
 
 /// The slots at which this many commands of one player were done, in the order in which they were given.
 fn slots(cluster: &mut Cluster, count: usize) -> Vec<u64> {
-    let ops = cluster.begin_all(0, (0..count).map(|_| Intent::Do(Command::Register)));
+    let ops = cluster.begin_all(0, (0..count).map(|_| Operation::Command(Command::Register)));
     let slot = |result: Result<Success, Failure>| match result {
         Ok(Success::Command { receipt, .. }) => receipt.slot.0,
         other => panic!("{other:?}"),
@@ -37,7 +37,7 @@ fn results(cluster: &mut Cluster, player: usize, ops: &[OpId]) -> Vec<Result<Suc
     let mut came = Vec::new();
     for _ in 0..600 {
         cluster.run_for(100 * MS);
-        sound(cluster);
+        assert_no_violation(cluster);
         let next = ops[came.len()..].iter().map_while(|op| cluster.result(player, *op)).cloned();
         came.extend(next.collect::<Vec<_>>());
         if came.len() == ops.len() {
@@ -56,7 +56,7 @@ fn three_nodes_commands_are_answered_in_the_order_of_their_arrival() {
     assert!(slots.is_sorted(), "some were overtaken");
     assert_eq!(cluster.stats().overloaded, 0);
     assert!(slots.last() > slots.first(), "they did not all fit into one batch");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -67,7 +67,7 @@ fn three_nodes_a_leader_whose_queue_is_full_refuses_loses_nothing_and_serves_all
     let refused = cluster.stats().overloaded;
     assert!(refused > 3_000, "{refused} refusals");
     assert_eq!(leader(&cluster), Some(N1), "that is no reason for another leader");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -77,10 +77,10 @@ fn three_nodes_reads_beyond_what_may_wait_are_refused_and_come_again() {
     must_claim(&mut cluster, 0, field);
     cluster.run_for(SECOND);
     // n2 hears nothing of n1 for a while, so a bound can be proven only later.
-    cluster.cut(&sim::network::Cut::Sides(vec![N2]));
+    cluster.partition(&sim::network::Partition::Sides(vec![N2]));
     cluster.run_for(200 * MS);
     // (Fields asked for at one moment would travel in one question.)
-    let ask = Intent::Ask(Read::Wallet(name(&cluster, 0)), Level::Bounded(100), Some(N2));
+    let ask = Operation::Read(Read::Wallet(name(&cluster, 0)), Level::Bounded(100), Some(N2));
     let ops = cluster.begin_all(1, std::iter::repeat_n(ask, 17_000));
     cluster.run_for(50 * MS);
     let refused = cluster.stats().overloaded;
@@ -91,7 +91,7 @@ fn three_nodes_reads_beyond_what_may_wait_are_refused_and_come_again() {
         matches!(failed, Err(Failure::Unavailable { reason: Reason::TooStale, .. }))
     };
     assert!(answered.len() > 10_000 && failed.iter().all(too_stale), "{} answered", answered.len());
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -105,7 +105,7 @@ fn three_nodes_more_land_is_asked_for_than_a_turn_shows_and_all_of_it_is_shown_i
         0,
         (0..300).map(|x| {
             let corner = FieldId::new(x, field.y()).expect("on the grid");
-            Intent::Ask(
+            Operation::Read(
                 Read::View(Rect::new(corner, 65_536, 1).expect("no more than may be")),
                 Level::Eventual,
                 Some(N1),
@@ -116,9 +116,9 @@ fn three_nodes_more_land_is_asked_for_than_a_turn_shows_and_all_of_it_is_shown_i
     let whole = |shown: &Result<Success, Failure>| matches!(shown, Ok(Success::View { fields, .. }) if fields.unpack().iter().any(|shown| shown.field == field));
     assert!(shown.iter().all(whole), "{:?}", shown.iter().find(|shown| !whole(shown)));
     // 300 times 1,024 chunks, a quarter of them in each shard.
-    let turns = cluster.stats().cut_short;
+    let turns = cluster.stats().truncated_turns;
     assert!((4..=40).contains(&turns), "{turns} turns had no room for more");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -131,24 +131,24 @@ fn three_nodes_a_disk_that_stalls_keeps_nobody_waiting_in_the_shards_of_others()
     cluster.stall(slow, 600 * MS);
     for nth in 0..10 {
         for &shard in &others {
-            let field = cluster.sites()[shard as usize - 1].field(100 + nth).expect("there are enough");
+            let field = cluster.pools()[shard as usize - 1].field(100 + nth).expect("there are enough");
             let player = [N1, N2].iter().position(|node| *node != slow).expect("one of them");
             let op = claim(&mut cluster, player, field);
             let soon = cluster.run_until(20 * MS, |cluster| cluster.result(player, op).is_some());
             assert!(soon, "a claim in shard {shard} waits for {slow}'s disk");
         }
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 /// Counts the messages between replicas from now on.
 fn counted(cluster: &mut Cluster) -> Arc<AtomicU64> {
     let count: Arc<AtomicU64> = Arc::default();
     let seen = Arc::clone(&count);
-    cluster.meddler().frames(move |_, _, frame| {
+    cluster.interceptor().frames(move |_, _, frame| {
         let messages = frame.messages.iter().filter(|message| matches!(message, PeerMessage::Paxos { .. })).count();
         seen.fetch_add(messages as u64, Ordering::Relaxed);
-        sim::meddle::Fate::Pass
+        sim::interceptor::Delivery::Normal
     });
     count
 }
@@ -157,7 +157,7 @@ fn counted(cluster: &mut Cluster) -> Arc<AtomicU64> {
 fn three_nodes_strong_reads_under_a_lease_cost_no_message_between_replicas() {
     for (support, least, most) in [(SECOND, 0, 0), (MS, 1_000, u64::MAX)] {
         let mut plan = Plan { players: 3, ..Plan::quiet(7, 3, 3, 1) };
-        plan.tunings.iter_mut().for_each(|tuning| tuning.support = support);
+        plan.tunings.iter_mut().for_each(|tuning| tuning.lease_grant = support);
         let mut cluster = cluster_of(plan);
         let field = field(&cluster, 0);
         must_claim(&mut cluster, 0, field);
@@ -172,7 +172,7 @@ fn three_nodes_strong_reads_under_a_lease_cost_no_message_between_replicas() {
             (least..=most).contains(&messages),
             "{messages} messages for 1,000 reads with support for {support} us"
         );
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -189,7 +189,7 @@ fn three_nodes_the_shards_of_a_dead_node_are_taken_over_together() {
         };
         assert!(cluster.run_until(3 * SECOND, |cluster| all(cluster)), "they have leaders again");
         let frames = cluster.stats().frames - before;
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
         frames
     };
     let (few, many) = (frames(8), frames(256));

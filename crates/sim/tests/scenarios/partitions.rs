@@ -1,12 +1,12 @@
 //! Networks cut in two, in chains and in stars.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::{Applied, Failure, Reason};
 use paxos::NodeId;
 use placement::ShardId;
 use sim::clock::SECOND;
-use sim::meddle::Fate;
-use sim::network::Cut;
+use sim::interceptor::Delivery;
+use sim::network::Partition;
 use sim::plan::Plan;
 use std::collections::BTreeMap;
 use wire::Level;
@@ -19,7 +19,7 @@ fn three_nodes_one_apart_the_majority_claims_on_the_minority_refuses_strong_and_
     let (old, new) = (field(&cluster, 0), field(&cluster, 1));
     must_claim(&mut cluster, 0, old);
     cluster.run_for(SECOND);
-    cluster.cut(&Cut::Sides(vec![N1]));
+    cluster.partition(&Partition::Sides(vec![N1]));
     cluster.run_for(3 * SECOND);
     // The leader was n1; the others have another leader by now.
     must_claim(&mut cluster, 1, new);
@@ -39,7 +39,7 @@ fn three_nodes_one_apart_the_majority_claims_on_the_minority_refuses_strong_and_
     assert_eq!(owner(result(&mut cluster, 0, eventual, 5)), Some(here));
     let unseen = read(&mut cluster, 0, new, Level::Eventual, Some(N1));
     assert_eq!(owner(result(&mut cluster, 0, unseen, 5)), None, "what the majority did cannot have come here");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
     let strong = read(&mut cluster, 0, new, Level::Strong, None);
     let there = name(&cluster, 1);
     assert_eq!(owner(result(&mut cluster, 0, strong, 5)), Some(there));
@@ -49,15 +49,15 @@ fn three_nodes_one_apart_the_majority_claims_on_the_minority_refuses_strong_and_
 fn five_nodes_in_a_star_the_hub_alone_reaches_a_quorum_and_leads_within_four_election_time_outs() {
     for hub in (1..=5).map(NodeId) {
         let mut cluster = cluster(5);
-        cluster.cut(&Cut::Star(hub));
+        cluster.partition(&Partition::Star(hub));
         let led = cluster.run_until(4 * ELECTION_TIMEOUT, |cluster| {
             cluster.paxos(hub, SHARD).is_some_and(paxos::Replica::is_leader) && leader(cluster) == Some(hub)
         });
-        sound(&cluster);
+        assert_no_violation(&cluster);
         assert!(led, "{hub} does not lead");
         let (player, field) = (hub.0 as usize - 1, field(&cluster, 0));
         must_claim(&mut cluster, player, field);
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -67,7 +67,7 @@ fn five_nodes_in_a_star_the_hub_leads_256_shards_within_four_election_time_outs(
     let mut cluster = cluster_of(Plan { players: 5, ..Plan::quiet(7, 5, 5, 256) });
     let shards: Vec<ShardId> = cluster.map().shards().iter().map(|info| info.shard).collect();
     assert_eq!(shards.len(), 256);
-    cluster.cut(&Cut::Star(N3));
+    cluster.partition(&Partition::Star(N3));
     let begin = cluster.now();
     let mut led = BTreeMap::new();
     let all = cluster.run_until(4 * ELECTION_TIMEOUT, |cluster| {
@@ -78,35 +78,33 @@ fn five_nodes_in_a_star_the_hub_leads_256_shards_within_four_election_time_outs(
         }
         led.len() == shards.len()
     });
-    sound(&cluster);
+    assert_no_violation(&cluster);
     println!("the hub led the last of them after {:?} us", led.values().max());
     assert!(all, "it leads {} of them", led.len());
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn five_nodes_in_a_star_whose_hub_has_the_shortest_log_it_leads_all_the_same_and_nothing_is_lost() {
     let mut cluster = cluster(5);
     // n3 misses a few claims.
-    cluster.meddler().frames(
-        |_, to, frame| {
-            if to == N3 && paxos_of(frame).next().is_some() { Fate::Lose } else { Fate::Pass }
-        },
-    );
+    cluster.interceptor().frames(|_, to, frame| {
+        if to == N3 && paxos_of(frame).next().is_some() { Delivery::Drop } else { Delivery::Normal }
+    });
     let fields: Vec<_> = (0..6).map(|nth| field(&cluster, nth)).collect();
     for &field in &fields {
         must_claim(&mut cluster, 0, field);
     }
     assert!(applied(&cluster, N3) < applied(&cluster, N1));
-    cluster.cut(&Cut::Star(N3));
-    cluster.meddler().stop();
+    cluster.partition(&Partition::Star(N3));
+    cluster.interceptor().clear();
     assert!(cluster.run_until(4 * ELECTION_TIMEOUT, |cluster| leader(cluster) == Some(N3)), "n3 does not lead");
     let whose = name(&cluster, 0);
     for field in fields {
         let op = read(&mut cluster, 2, field, Level::Strong, None);
         assert_eq!(owner(result(&mut cluster, 2, op, 5)), Some(whose));
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -114,7 +112,7 @@ fn three_nodes_in_a_chain_claims_go_on_and_the_leader_changes_once_at_most() {
     for order in [[N1, N2, N3], [N2, N1, N3], [N2, N3, N1]] {
         let mut cluster = cluster(3);
         let before = elections(&cluster);
-        cluster.cut(&Cut::Chain(order.to_vec()));
+        cluster.partition(&Partition::Chain(order.to_vec()));
         // The node in the middle reaches all others, so a client near it reaches the leader wherever that is.
         let player = order[1].0 as usize - 1;
         for nth in 0..20 {
@@ -124,7 +122,7 @@ fn three_nodes_in_a_chain_claims_go_on_and_the_leader_changes_once_at_most() {
         }
         let changes = elections(&cluster) - before;
         assert!(changes <= 1, "{order:?}: {changes} elections in 20 s");
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -132,43 +130,43 @@ fn three_nodes_in_a_chain_claims_go_on_and_the_leader_changes_once_at_most() {
 fn three_nodes_one_follower_cut_off_for_long_returns_and_the_leader_keeps_its_ballot() {
     let mut cluster = cluster(3);
     let before = ballot(&cluster, N1);
-    cluster.cut(&Cut::Sides(vec![N3]));
+    cluster.partition(&Partition::Sides(vec![N3]));
     cluster.run_for(12 * SECOND);
     let claimed = field(&cluster, 0);
     must_claim(&mut cluster, 0, claimed);
     cluster.heal();
     cluster.run_for(5 * SECOND);
-    sound(&cluster);
+    assert_no_violation(&cluster);
     assert_eq!(leader(&cluster), Some(N1));
     assert_eq!([N1, N2, N3].map(|node| ballot(&cluster, node)), [before; 3]);
     assert_eq!(applied(&cluster, N3), applied(&cluster, N1), "it has caught up");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn three_nodes_one_hears_nobody_but_is_heard_the_leader_keeps_its_ballot() {
     let mut cluster = cluster(3);
     let before = ballot(&cluster, N1);
-    cluster.cut(&Cut::OneWay(N1, N3));
+    cluster.partition(&Partition::OneWay(N1, N3));
     for nth in 0..5 {
         let field = field(&cluster, nth);
         must_claim(&mut cluster, 1, field);
         cluster.run_for(2 * SECOND);
     }
     assert_eq!((leader(&cluster), ballot(&cluster, N1)), (Some(N1), before));
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn three_nodes_idle_shard_its_leader_cut_off_the_next_command_finds_another() {
     let mut cluster = cluster(3);
     cluster.run_for(30 * SECOND);
-    cluster.cut(&Cut::Sides(vec![N1]));
+    cluster.partition(&Partition::Sides(vec![N1]));
     let field = field(&cluster, 0);
     let op = claim(&mut cluster, 1, field);
     let answer = result(&mut cluster, 1, op, 5);
     assert!(is_claimed(&answer), "{answer:?}");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
@@ -184,7 +182,7 @@ fn three_nodes_idle_nothing_is_said_but_probes() {
 fn three_nodes_leader_paused_while_another_is_elected_wakes_up_alone_and_answers_no_strong_read_with_what_was() {
     let mut cluster = cluster(3);
     let field = field(&cluster, 0);
-    cluster.cut(&Cut::Sides(vec![N1]));
+    cluster.partition(&Partition::Sides(vec![N1]));
     cluster.pause(N1);
     must_claim(&mut cluster, 1, field);
     // The read is the first thing that the old leader finds when it wakes up, before it can notice anything.
@@ -193,5 +191,5 @@ fn three_nodes_leader_paused_while_another_is_elected_wakes_up_alone_and_answers
     cluster.resume(N1);
     let answer = result(&mut cluster, 0, strong, 20);
     assert!(answer.is_err(), "alone, it cannot know: {answer:?}");
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }

@@ -4,9 +4,9 @@
 use paxos::NodeId;
 use sim::clock::{MS, SECOND, Time};
 use sim::fault::Fault;
-use sim::levels::Programs;
-use sim::network::Cut;
+use sim::network::Partition;
 use sim::plan::Plan;
+use sim::releases::Releases;
 use sim::run::run;
 use sim::sabotage::Sabotage;
 
@@ -37,7 +37,7 @@ fn bounce(plan: &mut Plan) {
         let at = Time(2 * SECOND + nth * 450 * MS);
         script.extend([(at, Fault::Crash(node)), (at.plus(100 * MS), Fault::Start(node))]);
     }
-    script.push((Time(21 * SECOND), Fault::Calm));
+    script.push((Time(21 * SECOND), Fault::RepairAll));
     plan.script = script;
 }
 
@@ -53,7 +53,7 @@ fn a_disk_that_forgets_in_a_crash_is_seen() {
 
 #[test]
 fn writes_reported_durable_too_early_are_seen() {
-    let failure = first_failure(5, Sabotage::EarlyReports, |_| ());
+    let failure = first_failure(5, Sabotage::EarlyDurability, |_| ());
     is_one_of(&failure, &["durability"]);
 }
 
@@ -74,10 +74,10 @@ fn cut_slow_leader_off(plan: &mut Plan) {
     }
     for nth in 0..5 {
         let at = Time(SECOND + nth * 4 * SECOND);
-        let cut = Fault::Cut(Cut::Sides(vec![NodeId(1)]));
+        let cut = Fault::Partition(Partition::Sides(vec![NodeId(1)]));
         plan.script.extend([(at, cut), (at.plus(2_500 * MS), Fault::Heal)]);
     }
-    plan.script.push((Time(21 * SECOND), Fault::Calm));
+    plan.script.push((Time(21 * SECOND), Fault::RepairAll));
 }
 
 #[test]
@@ -87,7 +87,7 @@ fn stale_strong_reads_under_a_ballot_that_nobody_confirmed_are_seen() {
         plan.sabotage = Sabotage::ForgedConfirmations;
         // No lease is ever long enough to be useful.
         for tuning in &mut plan.tunings {
-            tuning.support = MS;
+            tuning.lease_grant = MS;
         }
     });
     is_one_of(&failure, &["linearizability", "receipts"]);
@@ -119,7 +119,7 @@ fn a_repeated_answer_that_is_not_the_first_is_seen() {
 
 #[test]
 fn a_strong_answer_without_its_bound_is_seen() {
-    let failure = first_failure(3, Sabotage::VagueReceipts, |_| ());
+    let failure = first_failure(3, Sabotage::WrongBounds, |_| ());
     is_one_of(&failure, &["receipts"]);
 }
 
@@ -137,7 +137,7 @@ fn a_field_that_a_view_lacks_is_seen() {
 
 #[test]
 fn a_bound_that_rests_on_less_than_was_chosen_is_seen() {
-    let failure = first_failure(20, Sabotage::LowCovers, |_| ());
+    let failure = first_failure(20, Sabotage::LowWatermarks, |_| ());
     is_one_of(&failure, &["receipts"]);
 }
 
@@ -150,8 +150,8 @@ fn a_session_that_is_forgotten_on_its_way_is_seen() {
 #[test]
 fn a_cluster_that_stays_cut_is_seen() {
     let failure = first_failure(3, Sabotage::None, |plan| {
-        plan.script.retain(|(_, fault)| *fault == Fault::Calm);
-        plan.script.push((Time(20 * SECOND + 1), Fault::Cut(Cut::Sides(vec![NodeId(1)]))));
+        plan.script.retain(|(_, fault)| *fault == Fault::RepairAll);
+        plan.script.push((Time(20 * SECOND + 1), Fault::Partition(Partition::Sides(vec![NodeId(1)]))));
     });
     is_one_of(&failure, &["liveness"]);
 }
@@ -168,7 +168,7 @@ fn a_cluster_that_nobody_broke_is_well_under_the_same_scripts() {
 #[test]
 fn a_replica_that_applies_at_another_feature_level_than_the_others_is_seen() {
     let failure = first_failure(20, Sabotage::ForgottenLevels, |plan| {
-        plan.programs = Programs::New;
+        plan.releases = Releases::Newest;
         plan.checkpoint_bytes = 300;
         bounce(plan);
     });
@@ -177,6 +177,6 @@ fn a_replica_that_applies_at_another_feature_level_than_the_others_is_seen() {
 
 #[test]
 fn a_trade_of_goods_that_have_changed_is_seen() {
-    let failure = first_failure(40, Sabotage::ForgottenAppraisals, |plan| plan.programs = Programs::New);
+    let failure = first_failure(40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
     is_one_of(&failure, &["goods as offered"]);
 }

@@ -1,17 +1,17 @@
 //! Shards that are split and merged while players play, leaders change and nodes are away.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::{Failure, Read};
 use paxos::NodeId;
 use placement::ShardId;
 use sim::campaign::{self, Campaign, Summary};
 use sim::clock::{MS, SECOND, Time};
 use sim::cluster::Cluster;
-use sim::judge::PlayerNo;
-use sim::levels::Programs;
-use sim::meddle::Fate;
+use sim::interceptor::Delivery;
+use sim::oracle::PlayerNo;
 use sim::plan::Plan;
-use sim::player::Intent;
+use sim::player::Operation;
+use sim::releases::Releases;
 use std::collections::BTreeMap;
 use wire::peer::PeerMessage;
 use wire::{DirectoryAsk, Level};
@@ -20,10 +20,10 @@ use world::{FeatureLevel, FieldId, Rect};
 #[test]
 fn clusters_of_all_kinds_split_and_merge_again_and_again_under_every_fault_and_keep_their_promises() {
     const SEEDS: u64 = 100;
-    let campaign = Campaign { seeds: SEEDS, time_limit: None, from: 1, jobs: 2, traced: false, reshaped: true };
-    let Summary { stats, failures, .. } = campaign::play(&campaign, |_| ());
+    let campaign = Campaign { seeds: SEEDS, time_limit: None, from: 1, jobs: 2, traced: false, with_splits: true };
+    let Summary { stats, failures, .. } = campaign::run_campaign(&campaign, |_| ());
     assert_eq!(failures, BTreeMap::new());
-    assert!(stats.halves > SEEDS && stats.merged > SEEDS / 2, "{} halves, {} merged", stats.halves, stats.merged);
+    assert!(stats.splits > SEEDS && stats.merged > SEEDS / 2, "{} halves, {} merged", stats.splits, stats.merged);
 }
 
 /// Has `player` look at a field at each of `nodes`. Nobody who answers may miss the owner. Returns how many answered.
@@ -46,16 +46,16 @@ fn see(cluster: &mut Cluster, player: PlayerNo, field: FieldId, level: Level, no
 #[test]
 fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind_what_both_shards_have_shown() {
     for step in 0..12 {
-        let mut cluster = listed(step, 3, 2);
-        let half = split(&mut cluster, SHARD);
-        let fields = [SHARD, half].map(|shard| field_of(&cluster, shard, 0));
+        let mut cluster = managed_cluster(step, 3, 2);
+        let child = split(&mut cluster, SHARD);
+        let fields = [SHARD, child].map(|shard| field_of(&cluster, shard, 0));
         for field in fields {
             must_claim(&mut cluster, 0, field);
         }
         cluster.run_for(SECOND);
-        order(&mut cluster, DirectoryAsk::Merge(SHARD, half));
+        order(&mut cluster, DirectoryAsk::Merge(SHARD, child));
         cluster.run_for(step * 15 * MS);
-        let leads = if step % 2 == 0 { SHARD } else { half };
+        let leads = if step % 2 == 0 { SHARD } else { child };
         let dies = cluster.leader(leads).or_else(|| leader(&cluster)).expect("somebody leads");
         cluster.crash(dies);
         let alive: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != dies).collect();
@@ -67,7 +67,7 @@ fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind
         let land = Rect::new(corner, 60, 24).expect("it is small");
         let mut shown = 0;
         for _ in 0..10 {
-            let view = Intent::Ask(Read::View(land), Level::Bounded(1_000), None);
+            let view = Operation::Read(Read::View(land), Level::Bounded(1_000), None);
             let view = cluster.begin(other, view).expect("it has a connection");
             for field in fields {
                 shown += see(&mut cluster, other, field, Level::Bounded(1_000), &alive);
@@ -77,8 +77,8 @@ fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind
             cluster.run_for(50 * MS);
         }
         assert!(shown > 0, "step {step}: nobody showed anything");
-        let done = cluster.run_until(30 * SECOND, |cluster| cluster.map().get(half).is_none());
-        assert!(done, "step {step}: {half:?} does not end without {dies}");
+        let done = cluster.run_until(30 * SECOND, |cluster| cluster.map().get(child).is_none());
+        assert!(done, "step {step}: {child:?} does not end without {dies}");
         // Nobody still shows what the shard had when it ended.
         let later = field_of(&cluster, SHARD, 10);
         must_claim(&mut cluster, 0, later);
@@ -86,18 +86,18 @@ fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind
         cluster.run_for(SECOND);
         see(&mut cluster, other, later, Level::Bounded(1_000), &alive);
         see(&mut cluster, 0, later, Level::Session, &alive);
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
 #[test]
 fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for_the_other() {
     for pauses in [true, false] {
-        let mut cluster = listed(7, 3, 2);
+        let mut cluster = managed_cluster(7, 3, 2);
         let first = split(&mut cluster, SHARD);
         let fields: Vec<FieldId> = (0..4).map(|nth| field_of(&cluster, first, nth)).collect();
         must_claim(&mut cluster, 0, fields[0]);
-        let away = if steward(&cluster) == Some(N3) { N2 } else { N3 };
+        let away = if controller(&cluster) == Some(N3) { N2 } else { N3 };
         if pauses {
             cluster.pause(away);
         } else {
@@ -114,9 +114,9 @@ fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for
         cluster.resume(away);
         cluster.start(away);
         let knows = |cluster: &Cluster| {
-            let ended = [first, second].iter().all(|half| cluster.paxos(away, *half).is_none());
+            let ended = [first, second].iter().all(|child| cluster.paxos(away, *child).is_none());
             let is_ready = cluster.machine(away).host().is_some_and(host::Host::is_ready);
-            ended && is_ready && applied(cluster, away) == cluster.judge().applied(SHARD)
+            ended && is_ready && applied(cluster, away) == cluster.oracle().applied(SHARD)
         };
         assert!(cluster.run_until(20 * SECOND, knows), "{away} keeps what has ended");
         assert!(cluster.run_until(10 * SECOND, |cluster| cluster.players()[0].is_connected()));
@@ -126,71 +126,71 @@ fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for
                 fail(&cluster, &format!("{away} does not show {field}"));
             }
         }
-        calm_and_check(&mut cluster);
+        recover_and_check(&mut cluster);
     }
 }
 
 #[test]
 fn three_nodes_a_shard_is_split_and_merged_without_any_checkpoint_from_node_to_node() {
-    let mut cluster = listed(7, 3, 2);
+    let mut cluster = managed_cluster(7, 3, 2);
     for nth in 0..12 {
-        let half = split(&mut cluster, SHARD);
-        for shard in [SHARD, half] {
+        let child = split(&mut cluster, SHARD);
+        for shard in [SHARD, child] {
             let field = field_of(&cluster, shard, nth);
             must_claim(&mut cluster, nth % 3, field);
         }
-        merge(&mut cluster, half);
+        merge(&mut cluster, child);
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
     assert_eq!(cluster.stats().installed, 0);
 }
 
 #[test]
 fn three_nodes_two_restart_alone_after_a_shard_has_ended_and_do_not_found_it_again() {
-    let mut cluster = listed(7, 3, 2);
-    let half = split(&mut cluster, SHARD);
-    let field = field_of(&cluster, half, 0);
+    let mut cluster = managed_cluster(7, 3, 2);
+    let child = split(&mut cluster, SHARD);
+    let field = field_of(&cluster, child, 0);
     must_claim(&mut cluster, 0, field);
-    merge(&mut cluster, half);
+    merge(&mut cluster, child);
     for node in [N1, N2, N3] {
         cluster.crash(node);
     }
     cluster.start(N1);
     cluster.start(N2);
     cluster.run_for(10 * SECOND);
-    sound(&cluster);
-    assert!([N1, N2].iter().all(|node| cluster.paxos(*node, half).is_none()), "they were a majority of its voters");
+    assert_no_violation(&cluster);
+    assert!([N1, N2].iter().all(|node| cluster.paxos(*node, child).is_none()), "they were a majority of its voters");
     let other = field_of(&cluster, SHARD, 10);
     must_claim(&mut cluster, 0, other);
     cluster.start(N3);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn three_nodes_a_voter_hears_of_a_split_only_after_the_other_two_have_used_both_halves() {
     for late in [N1, N2, N3] {
-        let mut cluster = listed(7, 3, 2);
+        let mut cluster = managed_cluster(7, 3, 2);
         if leader(&cluster) == Some(late) {
             let other = if late == N1 { N2 } else { N1 };
             assert!(cluster.transfer(SHARD, other));
             cluster.run_for(SECOND);
         }
-        cluster.meddler().frames(move |_, to, frame| {
+        cluster.interceptor().frames(move |_, to, frame| {
             let tells = |message: &PeerMessage| matches!(message, PeerMessage::Paxos { shard, .. } if *shard == SHARD);
-            if to == late && frame.messages.iter().any(tells) { Fate::Lose } else { Fate::Pass }
+            if to == late && frame.messages.iter().any(tells) { Delivery::Drop } else { Delivery::Normal }
         });
-        let half = split(&mut cluster, SHARD);
+        let child = split(&mut cluster, SHARD);
         for nth in 0..5 {
-            for shard in [SHARD, half] {
+            for shard in [SHARD, child] {
                 let field = field_of(&cluster, shard, nth);
                 must_claim(&mut cluster, nth % 2, field);
             }
         }
-        assert!(applied(&cluster, late) < cluster.judge().applied(SHARD), "{late} has heard everything");
-        cluster.meddler().stop();
-        let caught_up = |cluster: &Cluster| cluster.paxos(late, half).is_some();
-        assert!(cluster.run_until(10 * SECOND, caught_up), "{late} does not vote in {half:?}");
-        calm_and_check(&mut cluster);
+        assert!(applied(&cluster, late) < cluster.oracle().applied(SHARD), "{late} has heard everything");
+        cluster.interceptor().clear();
+        let caught_up = |cluster: &Cluster| cluster.paxos(late, child).is_some();
+        assert!(cluster.run_until(10 * SECOND, caught_up), "{late} does not vote in {child:?}");
+        recover_and_check(&mut cluster);
     }
 }
 
@@ -204,41 +204,41 @@ fn five_watchers_see_each_change_once_while_what_they_watch_is_split_and_merged(
         act_until: Time(45 * SECOND),
         ..Plan::quiet(7, 3, 3, 2)
     };
-    let mut cluster = listed_of(plan);
+    let mut cluster = managed_cluster_of(plan);
     for round in 0..4 {
         for shard in [SHARD, ShardId(2)] {
             let before = cluster.stats().changes_watched;
-            let half = split(&mut cluster, shard);
+            let child = split(&mut cluster, shard);
             cluster.run_for(2 * SECOND);
-            merge(&mut cluster, half);
+            merge(&mut cluster, child);
             cluster.run_for(2 * SECOND);
             let seen = cluster.stats().changes_watched - before;
             assert!(seen > 20, "round {round}: the watchers saw {seen} changes");
         }
     }
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }
 
 #[test]
 fn three_nodes_a_split_waits_until_every_node_has_the_new_program_for_good() {
-    let mut cluster = cluster_of(Plan { players: 3, programs: Programs::Mixed(3 * SECOND), ..Plan::quiet(7, 3, 3, 2) });
+    let mut cluster = cluster_of(Plan { players: 3, releases: Releases::Mixed(3 * SECOND), ..Plan::quiet(7, 3, 3, 2) });
     // As long as n3 has the old program, the others may return to it.
-    run_program(&mut cluster, N3, FeatureLevel::FIRST);
+    run_release(&mut cluster, N3, FeatureLevel::FIRST);
     for (nth, reads) in [FeatureLevel::NEWEST, FeatureLevel::FIRST, FeatureLevel::NEWEST].into_iter().enumerate() {
         for node in [N1, N2] {
-            run_program(&mut cluster, node, reads);
+            run_release(&mut cluster, node, reads);
             cluster.ask_directory(DirectoryAsk::Split(SHARD));
         }
         let field = field(&cluster, nth);
         must_claim(&mut cluster, nth, field);
     }
     assert_eq!(cluster.map().shards().len(), 2, "n3 could not have followed");
-    run_program(&mut cluster, N3, FeatureLevel::NEWEST);
+    run_release(&mut cluster, N3, FeatureLevel::NEWEST);
     let raised = |cluster: &Cluster| cluster.machines().iter().all(|m| m.levels().data() == FeatureLevel::NEWEST);
     assert!(cluster.run_until(20 * SECOND, raised), "all have the newest program");
     cluster.run_for(5 * SECOND);
-    let half = split(&mut cluster, SHARD);
-    let field = field_of(&cluster, half, 10);
+    let child = split(&mut cluster, SHARD);
+    let field = field_of(&cluster, child, 10);
     must_claim(&mut cluster, 0, field);
-    calm_and_check(&mut cluster);
+    recover_and_check(&mut cluster);
 }

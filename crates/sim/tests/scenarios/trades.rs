@@ -1,16 +1,16 @@
 //! Trades while their participants change leaders, or are gone for long.
 
-use crate::support::*;
+use crate::harness::*;
 use client_proto::{Failure, OpId, Read, Reason, Success};
 use paxos::NodeId;
 use placement::ShardId;
 use sim::clock::{MS, SECOND};
 use sim::cluster::Cluster;
-use sim::judge::PlayerNo;
-use sim::network::Cut;
+use sim::network::Partition;
+use sim::oracle::PlayerNo;
 use sim::plan::Plan;
-use sim::player::{Haggle, Intent};
-use sim::sites::{SEED, Sites};
+use sim::player::{Operation, TradeAction};
+use sim::test_world::{FieldPool, SEED};
 use wire::{Change, DirectoryAsk, Level};
 use world::{Acorns, Bucket, Command, FieldId, Outcome, Rect, Rejection, TradeId, TradeState};
 
@@ -24,22 +24,22 @@ struct Market {
 
 impl Market {
     fn new(nodes: u32) -> Self {
-        let cluster = listed_of(Plan { players: 2, ..Plan::quiet(7, nodes, 3, SHARDS) });
+        let cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, nodes, 3, SHARDS) });
         let homes = [0, 1].map(|player| wallet_of(&cluster, player));
         let others = (0..SHARDS as usize).filter(|nth| !homes.contains(&shard(*nth)));
         let fields: Vec<FieldId> =
-            others.map(|nth| cluster.sites()[nth].field(100).expect("there are enough")).collect();
+            others.map(|nth| cluster.pools()[nth].field(100).expect("there are enough")).collect();
         Self::with(cluster, [fields[0], fields[1]])
     }
 
     /// The fields lie near each other, in shards with different leaders.
     fn side_by_side() -> (Self, Rect) {
-        let cluster = listed_of(Plan { players: 2, jitter: 4 * MS, ..Plan::quiet(7, 3, 3, SHARDS) });
-        let of = |(nth, sites): (usize, &Sites)| {
+        let cluster = managed_cluster_of(Plan { players: 2, jitter: 4 * MS, ..Plan::quiet(7, 3, 3, SHARDS) });
+        let of = |(nth, pools): (usize, &FieldPool)| {
             let leader = cluster.leader(shard(nth));
-            (100..108).filter_map(|at| Some((leader, sites.field(at)?))).collect::<Vec<_>>()
+            (100..108).filter_map(|at| Some((leader, pools.field(at)?))).collect::<Vec<_>>()
         };
-        let all: Vec<(Option<NodeId>, FieldId)> = cluster.sites().iter().enumerate().flat_map(of).collect();
+        let all: Vec<(Option<NodeId>, FieldId)> = cluster.pools().iter().enumerate().flat_map(of).collect();
         let pairs = all.iter().flat_map(|one| all.iter().map(move |other| (*one, *other)));
         let around = |a: FieldId, b: FieldId| {
             let corner = FieldId::new(a.x().min(b.x()), a.y().min(b.y())).ok()?;
@@ -54,7 +54,7 @@ impl Market {
     /// Each player claims one of the fields.
     fn with(mut cluster: Cluster, fields: [FieldId; 2]) -> Self {
         for (player, field) in fields.into_iter().enumerate() {
-            let register = cluster.begin(player, Intent::Do(Command::Register)).expect("it has a connection");
+            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
             result(&mut cluster, player, register, 5).expect("a wallet");
             must_claim(&mut cluster, player, field);
         }
@@ -67,8 +67,8 @@ impl Market {
     }
 
     fn offer_to(&mut self, from: PlayerNo, with: PlayerNo, gives: FieldId, wants: FieldId) -> TradeId {
-        let offer = Haggle::Offer(name(&self.cluster, with), (Some(gives), 0), (Some(wants), 0));
-        let op = self.cluster.begin(from, Intent::Haggle(offer)).expect("it has a connection");
+        let offer = TradeAction::Offer(name(&self.cluster, with), (Some(gives), 0), (Some(wants), 0));
+        let op = self.cluster.begin(from, Operation::Trade(offer)).expect("it has a connection");
         match result(&mut self.cluster, from, op, 20) {
             Ok(
                 Success::Command { outcome: Outcome::Trade(trade), .. }
@@ -79,13 +79,13 @@ impl Market {
     }
 
     fn accept(&mut self, player: PlayerNo, trade: TradeId, gains: FieldId, gives: FieldId) -> OpId {
-        let accept = Haggle::Accept(trade, Some(gains), Some(gives));
-        self.cluster.begin(player, Intent::Haggle(accept)).expect("it has a connection")
+        let accept = TradeAction::Accept(trade, Some(gains), Some(gives));
+        self.cluster.begin(player, Operation::Trade(accept)).expect("it has a connection")
     }
 
     /// How far a trade has come, as one of its players is shown; `None` if nobody can say at this moment.
     fn state(&mut self, player: PlayerNo, trade: TradeId, level: Level, node: Option<NodeId>) -> Option<TradeState> {
-        let read = Intent::Ask(Read::Trades(name(&self.cluster, player)), level, node);
+        let read = Operation::Read(Read::Trades(name(&self.cluster, player)), level, node);
         let op = self.cluster.begin(player, read).expect("it has a connection");
         match result(&mut self.cluster, player, op, 20) {
             Ok(Success::Trades { trades, .. }) => {
@@ -142,7 +142,7 @@ fn three_nodes_two_players_accept_each_others_offer_of_the_same_fields_at_once_a
     let traded = accepted.map(|(player, op)| is_traded(&result(&mut market.cluster, player, op, 5)));
     let expected = if traded.contains(&true) { [1, 0] } else { [0, 1] };
     assert!(traded != [true, true] && market.owners() == expected, "{traded:?}");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -188,7 +188,7 @@ fn five_nodes_leaders_die_at_every_moment_of_a_trade_and_it_is_whole() {
         owners = now;
     }
     assert!(traded > 30, "only {traded} of 60 trades took place");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -211,7 +211,7 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
         let map = cluster.map();
         let ends = map.shards().iter().find_map(|info| Some((map.whole(info.shard)?, info.shard)));
         let (ask, kind) = match ends {
-            Some((whole, half)) => (DirectoryAsk::Merge(whole, half), 1),
+            Some((whole, child)) => (DirectoryAsk::Merge(whole, child), 1),
             None => (DirectoryAsk::Split(map.shard_of(place).shard), 0),
         };
         let (shards, ordered) = (map.shards().len(), cluster.now());
@@ -230,7 +230,7 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
         let storm: Vec<OpId> = (0..5)
             .map(|nth| {
                 let nth = claimed + nth;
-                let field = cluster.sites()[nth % SHARDS as usize].field(101 + nth / SHARDS as usize);
+                let field = cluster.pools()[nth % SHARDS as usize].field(101 + nth / SHARDS as usize);
                 claim(cluster, from, field.expect("there are enough"))
             })
             .collect();
@@ -247,7 +247,7 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
         assert!(market.cluster.run_until(20 * SECOND, reshaped), "moment {moment}: nothing came of the order");
     }
     assert!(during >= 5, "only {during} trades were under way when a shard was split or merged");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -276,7 +276,7 @@ fn five_nodes_a_leader_dies_in_the_middle_of_a_trade_and_nobody_sees_half_of_it(
         assert_eq!(market.owners(), [from, 1 - from], "moment {moment}");
     }
     assert!(new > 5, "only {new} trades were seen at once");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -288,7 +288,7 @@ fn three_nodes_a_view_of_several_shards_shows_a_trade_whole() {
         let trade = market.offer(from, a, b);
         let op = market.accept(1 - from, trade, a, b);
         market.cluster.run_for(moment % 100 * MS / 4);
-        let look = Intent::Ask(Read::View(rect), Level::Strong, None);
+        let look = Operation::Read(Read::View(rect), Level::Strong, None);
         let look = market.cluster.begin(from, look).expect("it has a connection");
         let Ok(Success::View { fields, .. }) = result(&mut market.cluster, from, look, 20) else { panic!("no view") };
         let shown = fields.unpack();
@@ -301,7 +301,7 @@ fn three_nodes_a_view_of_several_shards_shows_a_trade_whole() {
         from = 1 - from;
     }
     assert!((30..270).contains(&new), "the trade was shown {new} times");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 /// Seven nodes and an offer of the first player. Two nodes are dead by now, so the shard with the second field has no quorum; those with the
@@ -311,7 +311,7 @@ fn without_a_quorum() -> (Market, TradeId, [NodeId; 2]) {
     let [a, b] = market.fields;
     let trade = market.offer(0, a, b);
     let cluster = &mut market.cluster;
-    let quorum = |shard| cluster.judge().configuration(shard).expect("it has one").quorum;
+    let quorum = |shard| cluster.oracle().configuration(shard).expect("it has one").quorum;
     let alive = [wallet_of(cluster, 0), wallet_of(cluster, 1), shard_of(cluster, a)].map(quorum);
     let voters = quorum(shard_of(cluster, b)).voters().to_vec();
     let pairs = [[0, 1], [0, 2], [1, 2]].map(|pair| pair.map(|nth| voters[nth]));
@@ -342,7 +342,7 @@ fn seven_nodes_a_participant_without_a_quorum_for_20_minutes_costs_a_trade_and_h
     for minute in 0..20 {
         // Everybody goes on with what was to be traded.
         let price = Command::Offer { field: a, price: Some(Acorns(minute)) };
-        let op = cluster.begin(0, Intent::Do(price)).expect("it has a connection");
+        let op = cluster.begin(0, Operation::Command(price)).expect("it has a connection");
         let offered = result(cluster, 0, op, 5);
         assert!(matches!(offered, Ok(Success::Command { outcome: Outcome::Done { .. }, .. })), "{offered:?}");
         cluster.run_for(60 * SECOND);
@@ -355,7 +355,7 @@ fn seven_nodes_a_participant_without_a_quorum_for_20_minutes_costs_a_trade_and_h
     let trade = market.offer(0, a, b);
     let op = market.accept(1, trade, a, b);
     assert!(is_traded(&result(&mut market.cluster, 1, op, 5)), "nothing is left of the first attempt");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -368,7 +368,7 @@ fn seven_nodes_a_participant_without_a_quorum_holds_up_a_trade_whose_leader_has_
     cluster.run_for(SECOND);
     // The next leader cannot know whether this one has told anybody to hand something over.
     let leader = cluster.leader(home).expect("it has one");
-    let voters = cluster.judge().configuration(home).expect("it has one").quorum.voters().to_vec();
+    let voters = cluster.oracle().configuration(home).expect("it has one").quorum.voters().to_vec();
     let next = voters.into_iter().find(|node| *node != leader && !dead.contains(node)).expect("there are three");
     cluster.ask_for(leader, home, Change::Lead(next));
     assert!(cluster.run_until(5 * SECOND, |cluster| cluster.leader(home) == Some(next)), "{next} does not lead");
@@ -385,7 +385,7 @@ fn seven_nodes_a_participant_without_a_quorum_holds_up_a_trade_whose_leader_has_
     }
     cluster.run_for(10 * SECOND);
     assert_eq!(market.owners(), [1, 0], "it was accepted, and nobody has refused");
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -399,7 +399,7 @@ fn three_nodes_after_a_trade_no_replica_shows_who_accepted_what_was_before() {
         let mut shown = 0;
         for node in [N1, N2, N3] {
             for (field, expected) in [(a, owners[0]), (b, owners[1])] {
-                let read = Intent::Ask(Read::Field(field), Level::Session, Some(node));
+                let read = Operation::Read(Read::Field(field), Level::Session, Some(node));
                 let op = market.cluster.begin(1 - from, read).expect("it has a connection");
                 match result(&mut market.cluster, 1 - from, op, 5) {
                     Ok(Success::Field { field, .. }) => {
@@ -415,7 +415,7 @@ fn three_nodes_after_a_trade_no_replica_shows_who_accepted_what_was_before() {
         let states = [N1, N2, N3].map(|node| market.state(1 - from, trade, Level::Session, Some(node)));
         assert!(states.iter().flatten().all(|state| *state == TradeState::Done), "{states:?}");
     }
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -428,7 +428,7 @@ fn three_nodes_whoever_has_accepted_a_trade_goes_on_with_the_field_at_once() {
         assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
         let asks = [(1 - from, true), (from, false)].map(|(player, is_owner)| {
             let price = Command::Offer { field: a, price: Some(Acorns(3)) };
-            (player, is_owner, market.cluster.begin(player, Intent::Do(price)).expect("it has a connection"))
+            (player, is_owner, market.cluster.begin(player, Operation::Command(price)).expect("it has a connection"))
         });
         for (player, is_owner, op) in asks {
             let Ok(Success::Command { outcome, .. }) = result(&mut market.cluster, player, op, 5) else {
@@ -438,7 +438,7 @@ fn three_nodes_whoever_has_accepted_a_trade_goes_on_with_the_field_at_once() {
             assert!(refused != is_owner && matches!(outcome, Outcome::Done { .. }) == is_owner, "{outcome:?}");
         }
     }
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
@@ -462,15 +462,15 @@ fn five_nodes_a_leader_dies_right_after_a_trade_and_the_next_trade_of_the_same_f
         let op = market.accept(1 - from, trade, a, b);
         assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
     }
-    calm_and_check(&mut market.cluster);
+    recover_and_check(&mut market.cluster);
 }
 
 #[test]
 fn three_nodes_two_trades_that_could_only_follow_each_other_both_fail_soon_also_when_their_leaders_change() {
     for changes in [false, true] {
-        let mut cluster = listed_of(Plan { players: 4, ..Plan::quiet(7, 3, 3, SHARDS) });
+        let mut cluster = managed_cluster_of(Plan { players: 4, ..Plan::quiet(7, 3, 3, SHARDS) });
         for player in 0..4 {
-            let register = cluster.begin(player, Intent::Do(Command::Register)).expect("it has a connection");
+            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
             result(&mut cluster, player, register, 5).expect("a wallet");
         }
         let homes = [0, 1, 2, 3].map(|player| wallet_of(&cluster, player));
@@ -479,22 +479,22 @@ fn three_nodes_two_trades_that_could_only_follow_each_other_both_fail_soon_also_
         let lands = (0..SHARDS as usize).filter(|nth| !homes.contains(&shard(*nth))).collect::<Vec<_>>();
         // Who accepts sets the own field aside at once, and cannot reach the other one before the first has done the same.
         let sides = [(0, lands[0], N1), (other, lands[1], N2)].map(|(player, land, node)| {
-            let field = cluster.sites()[land].field(100).expect("there are enough");
+            let field = cluster.pools()[land].field(100).expect("there are enough");
             must_claim(&mut cluster, player, field);
             for shard in [homes[player], shard(land)] {
                 lead(&mut cluster, shard, node);
             }
             // The player hears who leads now: behind the cut, nobody could say.
-            let register = cluster.begin(player, Intent::Do(Command::Register)).expect("it has a connection");
+            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
             result(&mut cluster, player, register, 5).expect("a wallet");
             (player, field)
         });
         let mut market = Market { cluster, fields: sides.map(|(_, field)| field) };
         // Each of the two is promised what the other one has.
-        let deals = [(sides[0], sides[1].1), (sides[1], sides[0].1)]
+        let trades = [(sides[0], sides[1].1), (sides[1], sides[0].1)]
             .map(|((player, has), gains)| (player, market.offer_to(agent, player, gains, has), has, gains));
-        market.cluster.cut(&Cut::Star(N3));
-        let accepted = deals.map(|(player, trade, has, gains)| (player, market.accept(player, trade, gains, has)));
+        market.cluster.partition(&Partition::Star(N3));
+        let accepted = trades.map(|(player, trade, has, gains)| (player, market.accept(player, trade, gains, has)));
         market.cluster.run_for(500 * MS);
         market.cluster.heal();
         market.cluster.run_for(500 * MS);
@@ -513,7 +513,7 @@ fn three_nodes_two_trades_that_could_only_follow_each_other_both_fail_soon_also_
             let read = read(&mut market.cluster, player, field, Level::Strong, None);
             assert_eq!(owner(result(&mut market.cluster, player, read, 5)), Some(name(&market.cluster, player)));
         }
-        calm_and_check(&mut market.cluster);
+        recover_and_check(&mut market.cluster);
     }
 }
 
@@ -523,16 +523,16 @@ fn three_nodes_a_trade_takes_two_decisions_in_a_row() {
     let [a, b] = market.fields;
     let (mut claims, mut trades) = (Vec::new(), Vec::new());
     for nth in 0..15 {
-        let field = market.cluster.sites()[nth % SHARDS as usize].field(101 + nth).expect("there are enough");
-        let begun = market.cluster.now();
+        let field = market.cluster.pools()[nth % SHARDS as usize].field(101 + nth).expect("there are enough");
+        let invocation = market.cluster.now();
         must_claim(&mut market.cluster, 0, field);
-        claims.push(market.cluster.now().since(begun));
+        claims.push(market.cluster.now().since(invocation));
         let from = nth % 2;
         let trade = market.offer(from, a, b);
-        let begun = market.cluster.now();
+        let invocation = market.cluster.now();
         let op = market.accept(1 - from, trade, a, b);
         assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
-        trades.push(market.cluster.now().since(begun));
+        trades.push(market.cluster.now().since(invocation));
     }
     let [claim, trade] = [claims, trades].map(|mut times| {
         times.sort_unstable();

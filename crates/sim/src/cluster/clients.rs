@@ -1,0 +1,387 @@
+//! The clients' side of a cluster: connections, what players do, what they hear.
+
+use super::{Cluster, Event};
+use crate::clock::{MS, SECOND};
+use crate::interceptor::Delivery;
+use crate::network::index;
+use crate::oracle::{PlayerNo, ViewKind};
+use crate::player::{Operation, Pending, TradeAction};
+use crate::test_world;
+use crate::trace;
+use checker::FieldOp;
+use client_proto::{Applied, Failure, OpId, Read, Success};
+use paxos::NodeId;
+use shard::ConnId;
+use std::collections::BTreeMap;
+use wire::{Answer, AnswerBody, Level, Query, Refusal, Request, RequestBody, Welcome};
+use world::{Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
+
+/// How often a player looks at several fields at once, per million.
+const BATCH_READ_PPM: u32 = 60_000;
+/// Such a look covers two fields, and a random number below this more.
+const MAX_EXTRA_READS: usize = 6;
+
+impl Cluster {
+    /// Has player `player` begin something; `None` if it cannot just now.
+    pub fn begin(&mut self, player: PlayerNo, operation: Operation) -> Option<OpId> {
+        self.start_op(player, operation, None)
+    }
+
+    /// Has a player begin several things at the same moment.
+    pub fn begin_all(&mut self, player: PlayerNo, operations: impl IntoIterator<Item = Operation>) -> Vec<OpId> {
+        let ops = operations.into_iter().filter_map(|operation| self.enqueue_op(player, operation, None)).collect();
+        self.flush(player);
+        ops
+    }
+
+    /// The result of an operation, once there is one.
+    pub fn result(&self, player: PlayerNo, op: OpId) -> Option<&Result<Success, Failure>> {
+        self.players[player].result(op)
+    }
+
+    pub(super) fn start_op(
+        &mut self,
+        number: PlayerNo,
+        operation: Operation,
+        probed_shard: Option<usize>,
+    ) -> Option<OpId> {
+        let op = self.enqueue_op(number, operation, probed_shard)?;
+        self.flush(number);
+        Some(op)
+    }
+
+    /// Begins something without sending anything yet: everything begun before the next flush is ready at the same moment.
+    pub(super) fn enqueue_op(
+        &mut self,
+        number: PlayerNo,
+        operation: Operation,
+        probed_shard: Option<usize>,
+    ) -> Option<OpId> {
+        let player = &mut self.players[number];
+        let op = player.begin(self.now, operation)?;
+        let invocation = self.oracle.begin(self.now, number, field_ops(player.name(), operation));
+        player.wait_for(op, operation, invocation, probed_shard);
+        self.stats.commands += u64::from(!matches!(operation, Operation::Read(..)));
+        self.digest.mix((number as u64) << 32 | op.slot() as u64);
+        Some(op)
+    }
+
+    /// Has a player look at a handful of fields of one shard at once.
+    fn read_batch(&mut self, number: PlayerNo) {
+        let pools = self.random.index(self.pools.len());
+        let level = *self.random.pick(&[Level::Strong, Level::Strong, Level::Eventual, Level::Session]);
+        for nth in 0..self.random.index(MAX_EXTRA_READS) + 2 {
+            if let Some(field) = self.pools[pools].field(nth) {
+                self.enqueue_op(number, Operation::Read(Read::Field(field), level, None), None);
+            }
+        }
+        self.flush(number);
+    }
+
+    pub(super) fn act(&mut self, number: PlayerNo) {
+        if !self.is_playing() {
+            return;
+        }
+        self.update_watch(number);
+        let count = self.players.len();
+        let player = &mut self.players[number];
+        let operation = player.next_operation(&mut self.random, &self.pools, &self.hot, number, count);
+        self.enqueue_op(number, operation, None);
+        // The questions of the player's watch go out too, even if this could not begin.
+        self.flush(number);
+        if self.random.chance(BATCH_READ_PPM) {
+            self.read_batch(number);
+        }
+        // Players that were kept from playing hurry towards the end.
+        let every = if self.now >= self.plan.act_until { self.plan.act_every / 8 } else { self.plan.act_every };
+        let pause = every / 2 + self.random.below(every);
+        self.queue.schedule(self.now.plus(pause), Event::Act(number));
+    }
+
+    /// Whether players still do things.
+    pub(super) fn is_playing(&self) -> bool {
+        self.now < self.plan.act_until || self.stats.commands < self.plan.min_commands
+    }
+
+    pub(super) fn wake(&mut self, number: PlayerNo) {
+        if self.players[number].wake(self.now) {
+            self.flush(number);
+        }
+    }
+
+    /// Sends what a client wants sent, takes its results, and sets its timer.
+    fn flush(&mut self, number: PlayerNo) {
+        let mut outgoing: BTreeMap<NodeId, Vec<Request>> = BTreeMap::new();
+        loop {
+            self.players[number].take_requests(&mut outgoing);
+            let mut on_completed = false;
+            while let Some((op, pending, result)) = self.players[number].next_outcome() {
+                self.on_completed(number, op, pending, result);
+                on_completed = true;
+            }
+            // A client that hears an answer may have something more to ask.
+            if !on_completed {
+                break;
+            }
+        }
+        for (node, mut requests) in outgoing {
+            let together =
+                |request: &&Request| matches!(&request.body, RequestBody::Read { query: Query::Fields(_), .. });
+            self.stats.batched_reads += requests.iter().filter(together).count() as u64;
+            self.plan.sabotage.alter_requests(&mut requests);
+            self.send_requests(number, node, requests);
+        }
+        if let Some(at) = self.players[number].plan_wake(self.now) {
+            self.queue.schedule(at, Event::Wake(number));
+        }
+    }
+
+    fn on_completed(&mut self, number: PlayerNo, op: OpId, pending: Option<Pending>, result: Result<Success, Failure>) {
+        let time = self.now;
+        let Some(pending) = pending else {
+            return self.oracle.report(time, "clients", format!("{op:?} of client {number} has a second outcome"));
+        };
+        self.trace.note(time, || format!("p{number}         {:?} came out: {result:?}", pending.operation));
+        self.health_check.on_completed(number, op, pending.number, result.is_ok());
+        match &result {
+            Ok(Success::Command { outcome, receipt }) => {
+                self.oracle.on_write(time, number, &pending.invocation, outcome, &[*receipt]);
+                if matches!(outcome, Outcome::Rejected(_)) {
+                    self.stats.rejected += 1;
+                } else {
+                    self.stats.done += 1;
+                }
+                self.count_purchase(pending.operation, outcome);
+                self.learn(number, &pending, outcome);
+            }
+            Ok(Success::Settled { outcome, receipts }) => {
+                self.oracle.on_write(time, number, &pending.invocation, outcome, receipts);
+                self.stats.done += 1;
+                self.stats.trades += u64::from(matches!(pending.operation, Operation::Trade(TradeAction::Accept(..))));
+                if let Operation::Trade(TradeAction::Offer(_, (Some(field), _), _)) = pending.operation {
+                    self.players[number].hear_offered(&mut self.random, field);
+                }
+            }
+            Ok(success) => {
+                self.stats.reads += 1;
+                self.on_read(number, &pending, success);
+            }
+            Err(failure) => {
+                self.on_failure(number, &pending, failure);
+                if let Some(shard) = pending.probed_shard {
+                    // The observer begins another one at its next check.
+                    self.recovery.failed(shard);
+                }
+            }
+        }
+        if let Operation::Read(read, ..) = pending.operation {
+            self.on_watch_result(number, read, result.as_ref().ok());
+        }
+        if self.plan.act_every == 0 {
+            self.players[number].keep_result(op, result);
+        }
+    }
+
+    /// Counts the outcomes that depend on the version of a field, so that a campaign without them fails.
+    fn count_purchase(&mut self, operation: Operation, outcome: &Outcome) {
+        match (operation, outcome) {
+            (Operation::Purchase(_), Outcome::Done { .. }) => self.stats.purchases += 1,
+            (Operation::Purchase(purchase), Outcome::Rejected(why)) if purchase.is_outdated(why) => {
+                self.stats.outdated_purchases += 1;
+            }
+            _ => {}
+        }
+    }
+
+    fn on_failure(&mut self, number: PlayerNo, pending: &Pending, failure: &Failure) {
+        let unknown = matches!(failure, Failure::Unavailable { applied: Applied::Unknown, .. });
+        match pending.operation {
+            Operation::Read(..) => {
+                self.stats.failed_reads += 1;
+                self.oracle.on_not_applied(&pending.invocation);
+            }
+            operation if unknown => {
+                self.stats.unknown += 1;
+                let client = self.players[number].client();
+                self.oracle.on_unknown_outcome(&pending.invocation, operation, client, pending.number);
+            }
+            Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => {
+                self.stats.refused += 1;
+                self.oracle.on_not_applied(&pending.invocation);
+                if pending.number.is_some_and(|request| self.oracle.is_answered(number, request)) {
+                    let what = format!(
+                        "client {number} was told that {:?} is not applied, after an answer",
+                        pending.operation
+                    );
+                    self.oracle.report(self.now, "exactly once", what);
+                }
+            }
+        }
+    }
+
+    /// Has a player draw its conclusions from an outcome.
+    fn learn(&mut self, number: PlayerNo, pending: &Pending, outcome: &Outcome) {
+        let player = &mut self.players[number];
+        player.learn(outcome);
+        let name = player.name();
+        if let Outcome::Done { deed: Deed::Claimed, field } = outcome
+            && !self.hot.contains(&field.field)
+            && self.plan.act_every > 0
+        {
+            self.oracle.on_claim(self.now, field.field, name);
+        }
+        let Some(shard) = pending.probed_shard else { return };
+        match outcome {
+            Outcome::Done { deed: Deed::Claimed, .. } => self.recovery.passed(shard),
+            // An earlier attempt has succeeded after all.
+            Outcome::Rejected(Rejection::AlreadyOwned { owner, .. }) if *owner == name => self.recovery.passed(shard),
+            other => {
+                let shard = test_world::shard(shard);
+                let what = format!("a fresh field of shard {shard} could not be claimed: {other:?}");
+                self.oracle.report(self.now, "liveness", what);
+            }
+        }
+    }
+
+    fn on_read(&mut self, number: PlayerNo, pending: &Pending, success: &Success) {
+        let Operation::Read(_, level, _) = pending.operation else { return };
+        let receipts = match success {
+            Success::Field { receipt, .. } | Success::Wallet { receipt, .. } | Success::Trades { receipt, .. } => {
+                std::slice::from_ref(receipt)
+            }
+            Success::View { receipts, .. } | Success::Player { receipts, .. } => receipts,
+            _ => &[],
+        };
+        for receipt in receipts {
+            self.oracle.on_read_receipt(self.now, number, &pending.invocation, level, receipt);
+        }
+        if let Success::Trades { trades, .. } = success {
+            self.players[number].hear_offers(trades);
+        }
+        if let Success::Field { field, .. } = success {
+            // (What nobody else competes for stays with its owner.)
+            if self.hot.contains(&field.field) {
+                self.players[number].see(field);
+            }
+            self.oracle.on_field_read(self.now, &pending.invocation, field);
+            // Whatever the level: it must be the field as the log left it at the receipt's slot.
+            let rect = Rect::new(field.field, 1, 1).expect("one field");
+            let owned = if field.owner.is_some() { std::slice::from_ref(field) } else { &[] };
+            self.oracle.on_view(self.now, rect, ViewKind::View, owned, receipts);
+        }
+        match success {
+            _ if level != Level::Strong => {}
+            Success::Field { field, .. } => {
+                self.oracle.on_strong_read(self.now, &pending.invocation, std::slice::from_ref(field))
+            }
+            Success::View { fields, .. } => self.oracle.on_strong_read(self.now, &pending.invocation, &fields.unpack()),
+            _ => {}
+        }
+    }
+
+    pub(super) fn connect(&mut self, player: PlayerNo, node: NodeId) {
+        let home = self.players[player].home();
+        let reachable = self.network.is_open_both_ways(home, node);
+        let Some(welcome) = self.machines[index(node)].welcome(self.now).filter(|_| reachable) else {
+            let later = self.now.plus(self.random.between(150, 400) * MS);
+            return self.queue.schedule(later, Event::Connect(player, node));
+        };
+        let conn = self.connections.open(player, node);
+        let delay = self.network.delay(&mut self.random, home, node) + self.network.delay(&mut self.random, node, home);
+        self.queue.schedule(self.now.plus(delay), Event::Welcome(player, node, conn, Box::new(welcome)));
+    }
+
+    pub(super) fn welcome(&mut self, number: PlayerNo, node: NodeId, conn: ConnId, welcome: &Welcome) {
+        if !self.connections.is_served(conn) {
+            let later = self.now.plus(self.random.between(50, 300) * MS);
+            return self.queue.schedule(later, Event::Connect(number, node));
+        }
+        if let Err(error) = self.players[number].connected(self.now, node, conn, welcome) {
+            self.oracle.report(self.now, "clients", error);
+        }
+        self.flush(number);
+    }
+
+    pub(super) fn break_connection(&mut self, number: PlayerNo, node: NodeId, conn: ConnId) {
+        self.connections.close(conn);
+        if !self.players[number].disconnected(self.now, node, conn) {
+            return;
+        }
+        self.stats.broken += 1;
+        self.trace.note(self.now, || format!("p{number}         has lost its connection to {node}"));
+        let later = self.now.plus(self.random.between(20, 400) * MS);
+        self.queue.schedule(later, Event::Connect(number, node));
+        self.flush(number);
+    }
+
+    fn send_requests(&mut self, number: PlayerNo, node: NodeId, requests: Vec<Request>) {
+        let home = self.players[number].home();
+        let Some(conn) = self.players[number].conn(node) else { return };
+        let delivery = self.interceptor.on_requests(number, node, &requests);
+        let [first, again] = self.network.delays(&mut self.random, delivery, home, node);
+        // The protocol below delivers once; only the meddler can repeat what a client asked.
+        if let (Some(again), Delivery::Duplicate(_)) = (again, delivery) {
+            self.queue.schedule(self.now.plus(again), Event::Requests(number, node, conn, requests.clone()));
+        }
+        match first {
+            None => self.lose_connection(number, node, conn),
+            Some(delay) => self.queue.schedule(self.now.plus(delay), Event::Requests(number, node, conn, requests)),
+        }
+    }
+
+    pub(super) fn send_answers(&mut self, node: NodeId, conn: ConnId, answers: Vec<Answer>) {
+        let Some(number) = self.connections.player(conn) else { return };
+        let home = self.players[number].home();
+        let delivery = self.interceptor.on_answers(node, number, &answers);
+        match self.network.delays(&mut self.random, delivery, node, home) {
+            [None, _] => self.lose_connection(number, node, conn),
+            [Some(delay), _] => self.queue.schedule(self.now.plus(delay), Event::Answers(number, node, conn, answers)),
+        }
+    }
+
+    /// Something was lost on a connection. Connections deliver everything or break, so this one will break sooner or later.
+    fn lose_connection(&mut self, number: PlayerNo, node: NodeId, conn: ConnId) {
+        if self.players[number].note_loss(conn) {
+            let at = self.now.plus(100 * MS + self.random.below(2 * SECOND));
+            self.queue.schedule(at, Event::Disconnect(number, node, conn));
+        }
+    }
+
+    pub(super) fn receive_answers(&mut self, number: PlayerNo, node: NodeId, conn: ConnId, mut answers: Vec<Answer>) {
+        if self.players[number].conn(node) != Some(conn) {
+            return;
+        }
+        for answer in &mut answers {
+            let request = self.players[number].number_of(answer);
+            let repeated = request.is_some_and(|request| self.oracle.is_answered(number, request));
+            self.plan.sabotage.alter_answer(answer, repeated);
+            if let (AnswerBody::Applied { outcome, .. } | AnswerBody::Settled { outcome, .. }, Some(request)) =
+                (&answer.body, request)
+                && self.oracle.on_outcome(self.now, number, request, outcome)
+            {
+                self.stats.repeats += 1;
+            }
+            if let (AnswerBody::Refused(Refusal::Expired { .. }), Some(request)) = (&answer.body, request) {
+                self.oracle.on_expired(number, request);
+            }
+            self.trace.note(self.now, || format!("{node} -> p{number}   {}", trace::answer(answer)));
+        }
+        self.players[number].hear(self.now, node, answers);
+        self.flush(number);
+    }
+}
+
+/// An intent as the histories of the fields that it is about record it.
+fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)> {
+    match operation {
+        Operation::Command(command) => FieldOp::of(player, &command).into_iter().collect(),
+        Operation::Purchase(purchase) => FieldOp::of(player, &purchase.command()).into_iter().collect(),
+        Operation::Read(Read::Field(field), Level::Strong, _) => vec![(field, FieldOp::Read)],
+        Operation::Trade(TradeAction::Accept(trade, gained, given)) => {
+            let gained = gained.map(|field| (field, FieldOp::Trade { from: trade.by, to: player }));
+            let given = given.map(|field| (field, FieldOp::Trade { from: player, to: trade.by }));
+            gained.into_iter().chain(given).collect()
+        }
+        Operation::Read(..) | Operation::Trade(_) => Vec::new(),
+    }
+}

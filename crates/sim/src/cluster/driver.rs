@@ -1,0 +1,440 @@
+//! The machines' side of a cluster: what reaches a machine, and its turns.
+
+use super::{Cluster, Event, Packet};
+use crate::clock::{MS, SECOND};
+use crate::coverage::{self, Role};
+use crate::disk::{Completion, DiskError};
+use crate::machine::{Machine, ReplicaChanges};
+use crate::network::index;
+use crate::releases;
+use crate::sabotage::Sabotage;
+use crate::trace;
+use host::{Host, Turn};
+use paxos::{Message, NodeId};
+use placement::Membership;
+use placement::directory::HOME;
+use wire::peer::{Frame, PeerMessage};
+use wire::{AnswerBody, Refusal};
+
+/// How long the log waits before it tries a full disk again.
+const LOG_RETRY_INTERVAL: u64 = 200 * MS;
+/// How long the pages wait.
+const PAGES_RETRY_INTERVAL: u64 = SECOND;
+
+impl Cluster {
+    pub(super) fn handle_machine_event(&mut self, node: NodeId, event: Event) {
+        let machine = &mut self.machines[index(node)];
+        let Some(event) = machine.hold_if_paused(event) else { return };
+        let (generation, now) = (machine.generation(), machine.now(self.now));
+        let Some(host) = machine.host_mut() else {
+            if matches!(event, Event::Frame(..)) {
+                self.stats.lost_frames += 1;
+            }
+            return;
+        };
+        match event {
+            Event::Frame(from, _, sent_over, packet) => {
+                if !self.deliver(from, node, sent_over, packet) {
+                    return;
+                }
+            }
+            // The process at the other end has ended, and the next one knows nothing of the connection.
+            Event::Requests(_, _, conn, _) if !self.connections.is_served(conn) => return,
+            Event::Requests(player, _, conn, requests) => {
+                host.count_demand(self.players[player].home(), &requests);
+                for request in requests {
+                    self.trace.note(self.now, || format!("p{player} -> {node}   {}", trace::request(&request)));
+                    host.handle_request(now, conn, request);
+                }
+            }
+            Event::Tick(_, of) => {
+                if of != generation || !machine.tick(self.now) {
+                    return;
+                }
+            }
+            Event::Turn(_, of) => {
+                if of == generation {
+                    self.turn(node);
+                }
+                return;
+            }
+            Event::LogDone(_, of) if of == generation => {
+                let done = machine.disk_mut().finish_log();
+                self.notice_full_disk(node);
+                match done {
+                    Ok(Completion::Full) => {
+                        self.stats.full_waits += 1;
+                        return self.queue.schedule(self.now.plus(LOG_RETRY_INTERVAL), event);
+                    }
+                    done => self.disk_done(node, done),
+                }
+            }
+            Event::PageDone(_, of) if of == generation => {
+                let done = machine.disk_mut().finish_page();
+                self.notice_full_disk(node);
+                match done {
+                    Ok(Completion::Full) => {
+                        self.stats.full_waits += 1;
+                        return self.queue.schedule(self.now.plus(PAGES_RETRY_INTERVAL), event);
+                    }
+                    done => self.disk_done(node, done),
+                }
+            }
+            _ => return,
+        }
+        self.wake_machine(node);
+    }
+
+    /// Hands a frame to a node that runs. Returns whether it was taken.
+    fn deliver(&mut self, from: NodeId, to: NodeId, sent_over: u64, packet: Packet) -> bool {
+        let mut frame = match packet {
+            Packet::Values(frame) => frame,
+            Packet::Bytes(bytes) => match Frame::decode(&bytes) {
+                Ok(frame) => frame,
+                Err(error) => {
+                    self.oracle.report(self.now, "codec", error);
+                    return false;
+                }
+            },
+        };
+        let connection = self.connection(from, to);
+        let machine = &mut self.machines[index(to)];
+        let reads = machine.levels().reads();
+        if sent_over != connection {
+            releases::drop_connection_state(&mut frame, reads);
+        }
+        if !machine.knows(from) {
+            return false;
+        }
+        if let Some(message) = releases::unreadable_message(reads, &frame) {
+            let what = format!("{from} told {to} what its program does not read: {message:?}");
+            self.oracle.report(self.now, "feature levels", what);
+            return false;
+        }
+        let now = machine.now(self.now);
+        let Some(host) = machine.host_mut() else { return false };
+        self.stats.frames += 1;
+        self.digest.mix(u64::from(from.0) << 32 | u64::from(to.0) << 8 | frame.messages.len() as u64);
+        for message in &frame.messages {
+            let (kind, shard) = (coverage::kind(message), coverage::shard(message));
+            let replica = shard.and_then(|shard| host.replica(shard)).map(shard::Replica::paxos);
+            self.stats.received[kind][Role::of(replica) as usize] += 1;
+            self.digest.mix(u64::from(shard.map_or(0, |shard| shard.0)) << 8 | kind as u64);
+            match message {
+                PeerMessage::Paxos { message, .. } => {
+                    self.stats.messages += 1;
+                    self.stats.gaps += u64::from(matches!(message, Message::Ack { gap: true, .. }));
+                }
+                PeerMessage::Pay { .. } => self.stats.payments += 1,
+                _ => {}
+            }
+        }
+        self.trace.note(self.now, || trace::frame(from, to, &frame));
+        host.handle_frame(now, from, frame);
+        true
+    }
+
+    fn disk_done(&mut self, node: NodeId, done: Result<Completion, DiskError>) {
+        let machine = &mut self.machines[index(node)];
+        let Some(host) = machine.host_mut() else { return };
+        match done {
+            Err(error) => self.store_failed(node, &error),
+            Ok(Completion::Nothing | Completion::Full) => {}
+            Ok(Completion::Written(id, reached)) => {
+                host.handle_reached(reached);
+                host.handle_written(id);
+            }
+            Ok(Completion::Read(read, values)) => {
+                self.stats.log_reads += 1;
+                host.handle_log_read(read, values);
+            }
+            Ok(Completion::Checkpointed(shard, slot)) => {
+                self.stats.checkpoints += 1;
+                self.trace.note(self.now, || format!("{node}         s{shard} checkpointed at {slot}"));
+                host.handle_checkpointed(shard, slot);
+                if self.plan.trim_eagerly {
+                    host.handle_laggard(shard, slot, true);
+                }
+            }
+            Ok(Completion::Split(shard, slot, child, begins)) => {
+                self.stats.checkpoints += 1;
+                self.stats.splits += u64::from(begins);
+                self.trace.note(self.now, || {
+                    format!("{node}         s{shard} is split at {slot}, s{child} begins: {begins}")
+                });
+                host.handle_checkpointed(shard, slot);
+                machine.split(child, slot, begins);
+            }
+            Ok(Completion::Merged(shard, slot, child)) => {
+                self.stats.checkpoints += 1;
+                self.stats.merged += 1;
+                self.trace.note(self.now, || format!("{node}         s{child} ends, s{shard} has it at {slot}"));
+                host.handle_checkpointed(shard, slot);
+                host.handle_merged(child);
+            }
+            Ok(Completion::Chunk(shard, chunk, page)) => {
+                self.stats.chunk_loads += 1;
+                if let Err(error) = host.handle_chunk(shard, chunk, page.as_deref()) {
+                    self.oracle.report(self.now, "storage", format!("{node}: {error}"));
+                }
+            }
+            Ok(Completion::PartRead(read, found)) => {
+                self.stats.parts += u64::from(found.is_some());
+                host.handle_part_read(&read, found);
+            }
+            Ok(Completion::Staged(shard, fits)) => host.handle_staged(shard, fits),
+            Ok(Completion::Installed(shard, stored)) => {
+                if let Some(stored) = &stored {
+                    self.stats.installed += 1;
+                    self.trace.note(self.now, || {
+                        format!("{node}         s{shard} installed a checkpoint at {}", stored.slot)
+                    });
+                }
+                if let Err(error) = machine.installed(shard, stored.as_ref()) {
+                    self.oracle.report(self.now, "storage", format!("{node}: {error}"));
+                }
+            }
+            Ok(Completion::Moved(moves)) => {
+                machine.moved(&moves);
+                for (shard, membership) in moves {
+                    match membership {
+                        Membership::Joined(number) => {
+                            self.stats.joins += 1;
+                            self.trace
+                                .note(self.now, || format!("{node}         joins s{shard} in configuration {number}"));
+                        }
+                        Membership::Left(_) => {
+                            self.stats.leaves += 1;
+                            self.trace.note(self.now, || format!("{node}         has left s{shard}"));
+                        }
+                    }
+                }
+            }
+        }
+    }
+
+    /// Something has come for this machine: plans a turn for it soon.
+    pub(super) fn wake_machine(&mut self, node: NodeId) {
+        if self.plan.turn_delay == 0 {
+            return self.turn(node);
+        }
+        let machine = &mut self.machines[index(node)];
+        if machine.plan_turn() {
+            let at = self.now.plus(self.random.between(1, self.plan.turn_delay));
+            self.queue.schedule(at, Event::Turn(node, machine.generation()));
+        }
+    }
+
+    fn turn(&mut self, node: NodeId) {
+        let Some(turn) = self.machines[index(node)].finish_turn(self.now) else { return };
+        self.stats.turns += 1;
+        self.carry_out(node, turn);
+        let machine = &mut self.machines[index(node)];
+        self.stats.truncated_turns += u64::from(machine.host().is_some_and(Host::is_cut_short));
+        if let Some(at) = machine.plan_tick(self.now) {
+            self.queue.schedule(at, Event::Tick(node, machine.generation()));
+        }
+    }
+
+    fn carry_out(&mut self, node: NodeId, turn: Turn) {
+        if turn.set_back.is_some() {
+            return self.discard_disk(node);
+        }
+        if let Some(founding) = turn.founding.clone()
+            && self.keep_founding(node, founding)
+        {
+            return;
+        }
+        let Turn { frames, write, log_reads, chunk_loads, cuts, releases, batches, .. } = turn;
+        if let Some(error) = turn.unreadable {
+            return self.oracle.report(self.now, "storage", error.to_string());
+        }
+        let (part_reads, let_go, stagings, bulk) = (turn.part_reads, turn.let_go, turn.stagings, turn.bulk);
+        self.stats.batches += batches.len() as u64;
+        for (to, frame) in frames.into_iter().chain(bulk) {
+            self.send(node, to, frame);
+        }
+        let (time, sabotage) = (self.now, self.plan.sabotage);
+        let machine = &mut self.machines[index(node)];
+        let generation = machine.generation();
+        for (shard, slot) in releases {
+            self.stats.releases += 1;
+            if let Err(error) = machine.disk_mut().release(shard, slot) {
+                self.oracle.report(time, "storage", error);
+            }
+        }
+        if let Some(write) = write {
+            self.stats.writes += 1;
+            let id = write.id;
+            self.trace.note(time, || format!("{node}         writes {} records (write {id})", write.records.len()));
+            let at = machine.disk_mut().write(time, &mut self.random, write);
+            self.queue.schedule(at, Event::LogDone(node, generation));
+            if sabotage == Sabotage::EarlyDurability
+                && let Some(host) = machine.host_mut()
+            {
+                host.handle_written(id);
+                self.queue.schedule(time, Event::Turn(node, generation));
+            }
+        }
+        for read in log_reads {
+            let at = machine.disk_mut().read(time, &mut self.random, read);
+            self.queue.schedule(at, Event::LogDone(node, generation));
+        }
+        for (shard, chunk) in chunk_loads {
+            let at = machine.disk_mut().load(time, &mut self.random, shard, chunk);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        for read in part_reads {
+            let at = machine.disk_mut().read_part(time, &mut self.random, read);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        for shard in let_go {
+            self.stats.unpinned += 1;
+            let at = machine.disk_mut().unpin(time, &mut self.random, shard);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        for staging in stagings {
+            let at = machine.disk_mut().stage(time, &mut self.random, staging);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        if !turn.memberships.is_empty() {
+            let at = machine.disk_mut().note_memberships(time, &mut self.random, turn.memberships);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        for (other, incarnation) in turn.meetings {
+            machine.meet(other, incarnation);
+        }
+        if let Some((shard, slot, other)) = turn.differing.first() {
+            self.oracle.report(
+                time,
+                "same state",
+                format!("{node} holds something else than {other} after slot {slot} of shard {shard}"),
+            );
+        }
+        if let Some(lives) = turn.lives {
+            machine.keep_lives(lives);
+        }
+        if turn.trusted {
+            machine.trust_disk();
+            self.stats.trusted += 1;
+        }
+        if let Some(kept) = turn.keep {
+            self.keep_levels(node, kept);
+        }
+        let machine = &mut self.machines[index(node)];
+        for (shard, cut) in cuts {
+            let at = machine.disk_mut().checkpoint(time, &mut self.random, shard, cut);
+            self.queue.schedule(at, Event::PageDone(node, generation));
+        }
+        // The observer must see what was applied before it hears what was answered.
+        self.observe(node);
+        let machine = &mut self.machines[index(node)];
+        let now = machine.now(self.now);
+        let answers = machine.host_mut().map(|host| host.take_answers(now.mono)).unwrap_or_default();
+        for (conn, answers) in answers {
+            for answer in &answers {
+                self.oracle.on_answer_sent(time, &self.machines[index(node)], answer);
+                if let AnswerBody::Refused(refusal) = &answer.body {
+                    match refusal {
+                        Refusal::Overloaded { .. } => self.stats.overloaded += 1,
+                        Refusal::TooFarAhead { .. } => self.stats.too_far_ahead += 1,
+                        Refusal::TooStale { .. } => self.stats.too_stale += 1,
+                        Refusal::Behind { .. } => self.stats.behind += 1,
+                        Refusal::BeingTraded => self.stats.being_traded += 1,
+                        Refusal::CannotChange { .. } => self.stats.cannot_change += 1,
+                        Refusal::CatchingUp { .. } => self.stats.catching_up += 1,
+                        Refusal::ChangeUnderWay => self.stats.change_under_way += 1,
+                        Refusal::Deposed => self.stats.deposed += 1,
+                        Refusal::NoQuorum { .. } => self.stats.no_quorum += 1,
+                        Refusal::NotLeader { .. } | Refusal::LeaseExpired => self.stats.not_leader += 1,
+                        Refusal::DiskFull => self.stats.disk_full += 1,
+                        Refusal::Expired { .. } => self.stats.expired += 1,
+                        Refusal::Forgotten => self.stats.forgotten += 1,
+                        // These concern gateways, or clusters whose shards split.
+                        Refusal::Moved { .. } | Refusal::NotAllowed { .. } | Refusal::Invalid { .. } => {}
+                    }
+                }
+            }
+            self.send_answers(node, conn, answers);
+        }
+        if let Some(roster) = turn.roster
+            && self.machines[index(node)].keep_roster(roster)
+        {
+            self.trace.note(time, || format!("{node}         ends: it was removed from the cluster"));
+            self.kill(node);
+        }
+    }
+
+    /// Notes which nodes the directory has removed, as far as this machine knows.
+    fn notice_removals(&mut self, node: NodeId) {
+        let home = self.map.shard_of(HOME).shard;
+        let Some(replica) = self.machines[index(node)].host().and_then(|host| host.replica(home)) else { return };
+        let directory = replica.state().directory();
+        let removed = self.member_machines().map(Machine::id).filter(|node| directory.was_removed(*node));
+        for node in removed.collect::<Vec<_>>() {
+            self.stats.removed += 1;
+            self.trace.note(self.now, || format!("{node}         belongs to the cluster no more"));
+            self.machines[index(node)].retire();
+            self.operator.forget(node);
+            self.wake_operator();
+        }
+    }
+
+    /// Shows the observer what has changed at a machine.
+    fn observe(&mut self, node: NodeId) {
+        let at = index(node);
+        self.oracle.check_leases(self.now, &self.machines, at);
+        let ReplicaChanges { applied, elected } = self.machines[at].take_changes();
+        if applied.iter().any(|(shard, ..)| *shard == self.map.shard_of(HOME).shard) {
+            self.notice_removals(node);
+            self.check_directory(node);
+        }
+        for (shard, before, applied) in applied {
+            self.trace.note(self.now, || format!("{node}         s{shard} applied {applied}"));
+            self.digest.mix(applied.0 << 16 | u64::from(shard.0));
+            self.stats.slots += self.oracle.on_applied(self.now, &self.machines, at, shard, before, applied);
+        }
+        if self.oracle.map().version() != self.map.version() {
+            self.map = self.oracle.map().clone();
+        }
+        for (shard, ballot) in elected {
+            self.trace.note(self.now, || format!("{node}         s{shard} LEADS under {ballot}"));
+            self.stats.elections += 1;
+            *self.elections.entry(shard).or_default() += 1;
+        }
+    }
+
+    /// Numbers the connections between two nodes: a new one begins whenever either node starts.
+    fn connection(&self, one: NodeId, other: NodeId) -> u64 {
+        self.machines[index(one)].generation() + self.machines[index(other)].generation()
+    }
+
+    fn send(&mut self, from: NodeId, to: NodeId, mut frame: Frame) {
+        // A stray has no machine.
+        if index(to) >= self.machines.len() {
+            return;
+        }
+        let sabotage = self.plan.sabotage;
+        sabotage.alter_frame(&mut frame);
+        let mut forged = sabotage.forge(&frame);
+        forged.incarnation = self.machines[index(to)].incarnation();
+        if !forged.messages.is_empty() {
+            let at = self.now.plus(2 * self.network.delay(&mut self.random, from, to));
+            self.queue.schedule(at, Event::Frame(to, from, self.connection(from, to), Packet::Values(forged)));
+        }
+        let delivery = self.interceptor.on_frame(from, to, &frame);
+        let packet = if self.plan.encode { Packet::Bytes(frame.encode()) } else { Packet::Values(frame) };
+        let connection = self.connection(from, to);
+        match self.network.delays(&mut self.random, delivery, from, to) {
+            [None, _] => self.stats.lost_frames += 1,
+            [Some(delay), None] => {
+                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet))
+            }
+            [Some(delay), Some(again)] => {
+                self.stats.duplicated += 1;
+                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet.clone()));
+                self.queue.schedule(self.now.plus(again), Event::Frame(from, to, connection, packet));
+            }
+        }
+    }
+}

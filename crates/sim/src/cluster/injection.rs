@@ -1,0 +1,184 @@
+//! Faults strike the cluster, and operators ask it for changes.
+
+use super::Cluster;
+use crate::fault::Fault;
+use crate::network::{Partition, index};
+use crate::test_world::rules;
+use paxos::NodeId;
+use placement::directory::{HOME, JobId, Task};
+use placement::{ClusterPolicy, PolicyBook, ShardId};
+use shard::ConnId;
+use wire::{Change, DirectoryAsk, Request, RequestBody};
+use world::RuleBook;
+
+impl Cluster {
+    pub(super) fn inject(&mut self, fault: &Fault) {
+        if self.defer(fault) {
+            return;
+        }
+        self.trace.note(self.now, || format!("**         {fault}"));
+        match fault {
+            Fault::Partition(partition) => self.partition(partition),
+            Fault::Heal => self.heal(),
+            Fault::Crash(node) => self.crash(*node),
+            Fault::Start(node) => self.start(*node),
+            Fault::Pause(node) => self.pause(*node),
+            Fault::Resume(node) => self.resume(*node),
+            Fault::Stall(node, micros) => self.stall(*node, *micros),
+            Fault::Fill(node) => self.fill(*node),
+            Fault::FreeSpace(node) => self.clear_space(*node),
+            Fault::FailSync(node) => self.fail_sync(*node),
+            Fault::Corrupt(node) => _ = self.corrupt(*node),
+            Fault::Wipe(node) if self.may_become_voter(*node) => {}
+            Fault::Wipe(node) => _ = self.wipe(*node),
+            Fault::EditConfig(node, roll) => self.edit(*node, *roll),
+            Fault::CopyDisk(node) => self.copy_disk(*node),
+            Fault::RollBack(node) => {
+                // Only if that loses nothing that no other disk holds.
+                if self.can_lose_disk(*node) && !self.operator_needs(*node) && !self.may_become_voter(*node) {
+                    self.roll_back(&[*node]);
+                }
+            }
+            Fault::StepClock(node, ms) => {
+                self.stats.steps += 1;
+                self.machines[index(*node)].set_wall_clock(*ms);
+            }
+            Fault::Transfer(shard, to) => {
+                let shards = self.map.shards();
+                let shard = shards[*shard as usize % shards.len()].shard;
+                self.transfer(shard, *to);
+            }
+            Fault::Reconfigure(shard, roll) => {
+                let shards = self.map.shards();
+                let shard = shards[*shard as usize % shards.len()].shard;
+                self.change_members(shard, *roll);
+            }
+            Fault::Order(roll) => self.order(*roll),
+            Fault::SplitOrMerge(roll) => _ = self.ask_directory(self.split_or_merge(*roll)),
+            Fault::Upgrade(node, order) => self.order_upgrade(*node, *order),
+            Fault::EditPolicy(node) => self.edit_policy(*node),
+            Fault::Unmount => _ = self.unmount(),
+            Fault::Mount => self.mount(),
+            Fault::Intrude(node, roll) => self.intrude(*node, *roll),
+            Fault::DrainAll => self.drain_all(),
+            Fault::Freeze => self.freeze_faults(),
+            Fault::RepairAll => self.repair_all(),
+        }
+    }
+
+    /// Cuts the network like this, and in no other way.
+    pub fn partition(&mut self, partition: &Partition) {
+        self.stats.partitions += 1;
+        self.network.partition(partition);
+    }
+
+    /// Makes the network whole again.
+    pub fn heal(&mut self) {
+        self.network.heal();
+    }
+
+    /// Has the leader of `shard` hand it over to `to`. Returns whether the hand-over has begun.
+    pub fn transfer(&mut self, shard: ShardId, to: NodeId) -> bool {
+        let Some(leader) = self.leader(shard).filter(|&leader| leader != to) else { return false };
+        let machine = &mut self.machines[index(leader)];
+        let now = machine.now(self.now);
+        let Some(host) = machine.awake() else { return false };
+        let invocation = host.transfer(now, shard, to).is_ok();
+        self.stats.transfers += u64::from(invocation);
+        self.wake_machine(leader);
+        invocation
+    }
+
+    /// Asks the leader of `shard` for one more step of a change of members, drawn by `dice`.
+    fn change_members(&mut self, shard: ShardId, roll: u64) {
+        // Two operators would get in each other's way, and together could ask for changes that no quorum survives.
+        if self.is_being_repaired(shard) {
+            return;
+        }
+        let Some(leader) = self.leader(shard) else { return };
+        let Some(configuration) = self.oracle.configuration(shard) else { return };
+        let voters = configuration.quorum.voters().to_vec();
+        // (A shard that was split off since a disk was lost is on nobody's list of repairs yet.)
+        if voters.iter().any(|voter| !self.machines[index(*voter)].is_intact_member(&configuration)) {
+            return;
+        }
+        let (standbys, outsiders): (Vec<NodeId>, Vec<NodeId>) = self
+            .nodes_in_service()
+            .into_iter()
+            .filter(|node| !voters.contains(node))
+            .partition(|node| configuration.contains(*node));
+        let pick = |nodes: &[NodeId]| nodes[usize::try_from(roll / 64).unwrap_or(0) % nodes.len()];
+        let change = match roll % 8 {
+            0..3 if !outsiders.is_empty() => Change::Add(pick(&outsiders)),
+            0..4 if !standbys.is_empty() && voters.len() < self.plan.voters => Change::Promote(pick(&standbys)),
+            0..6 if !standbys.is_empty() => Change::Replace { old: pick(&voters), new: standbys[0] },
+            6 if !standbys.is_empty() => Change::Remove(pick(&standbys)),
+            _ if voters.len() > 2 => Change::Remove(pick(&voters)),
+            _ => Change::Lead(pick(&voters)),
+        };
+        self.ask_for(leader, shard, change);
+    }
+
+    /// Gives the directory an order, drawn by `dice`.
+    fn order(&mut self, roll: u64) {
+        let node = NodeId(1 + u32::try_from(roll / 8 % u64::from(self.plan.nodes)).unwrap_or(0));
+        let ask = match roll % 8 {
+            0..2 => DirectoryAsk::Begin(Task::Drain(node)),
+            2 => DirectoryAsk::Begin(Task::DrainLeaders(node)),
+            3..5 => DirectoryAsk::Undrain(node),
+            5 if (roll / 64).is_multiple_of(2) => DirectoryAsk::Begin(Task::Rebalance),
+            5 => DirectoryAsk::Home(
+                self.map.shards()[usize::try_from(roll / 128).unwrap_or(0) % self.map.shards().len()].shard,
+                node,
+            ),
+            6 if (roll / 64).is_multiple_of(3) => DirectoryAsk::Begin(Task::Remove(node)),
+            6 => self.split_or_merge(roll / 64),
+            7 if (roll / 64).is_multiple_of(5) => {
+                let book =
+                    if (roll / 512).is_multiple_of(2) { self.plan.policies(None) } else { PolicyBook::default() };
+                let policy = Box::new(ClusterPolicy { book: Some(book), replace_after_s: None });
+                DirectoryAsk::ApplyPolicy { policy, dry_run: false }
+            }
+            7 if (roll / 1_024).is_multiple_of(2) => {
+                let version = 2 + u32::try_from(roll / 2_048 % 8).unwrap_or(0);
+                DirectoryAsk::Adopt(Box::new(RuleBook { version, ..rules() }))
+            }
+            _ => DirectoryAsk::Pause(JobId(1 + roll / 64 % 4), (roll / 256).is_multiple_of(2)),
+        };
+        self.ask_directory(ask);
+    }
+
+    /// Merges the last shard that was split off, or splits one, drawn by `dice`.
+    fn split_or_merge(&self, roll: u64) -> DirectoryAsk {
+        let shards = self.map.shards();
+        let shard = shards[usize::try_from(roll / 8).unwrap_or(0) % shards.len()].shard;
+        match self.map.whole(shard).filter(|_| !roll.is_multiple_of(3)) {
+            Some(parent) => DirectoryAsk::Merge(parent, shard),
+            None => DirectoryAsk::Split(shard),
+        }
+    }
+
+    /// Has an operator ask the directory for something. Returns whether there is a node to ask.
+    pub fn ask_directory(&mut self, ask: DirectoryAsk) -> bool {
+        let Some(leader) = self.leader(self.map.shard_of(HOME).shard) else { return false };
+        self.stats.orders += 1;
+        self.ask(leader, RequestBody::Directory(ask));
+        true
+    }
+
+    /// Has an operator ask `node` for a change.
+    pub fn ask_for(&mut self, node: NodeId, shard: ShardId, change: Change) {
+        self.stats.changes += 1;
+        self.ask(node, RequestBody::Change { shard, change });
+    }
+
+    /// Has an operator ask `node` for something. Nobody waits for the answer.
+    fn ask(&mut self, node: NodeId, body: RequestBody) {
+        let machine = &mut self.machines[index(node)];
+        let now = machine.now(self.now);
+        let Some(host) = machine.awake() else { return };
+        self.trace.note(self.now, || format!("**         {node} is asked for {body:?}"));
+        host.handle_request(now, ConnId(0), Request { id: 0, body });
+        self.wake_machine(node);
+    }
+}

@@ -1,0 +1,203 @@
+//! Machines are switched on, lose power, are paused; their disks fail.
+
+use super::{Cluster, Event};
+use crate::clock::{MS, SECOND};
+use crate::disk::DiskError;
+use crate::machine::BootState;
+use crate::network::index;
+use crate::plan::Tuning;
+use paxos::NodeId;
+
+impl Cluster {
+    /// Switches a machine on. Its node refuses to run on a disk that is damaged.
+    pub fn start(&mut self, node: NodeId) {
+        let time = self.now;
+        let machine = &self.machines[index(node)];
+        if machine.host().is_some() || machine.is_retired() {
+            return;
+        }
+        let founding = self.founding(node);
+        let Ok(map) = founding.map() else {
+            return self.oracle.report(time, "layout", format!("{node} cannot start: {founding:?} makes no layout"));
+        };
+        let machine = &mut self.machines[index(node)];
+        let found = machine.boot(founding, map);
+        self.stats.restarts += u64::from(machine.generation() > 1);
+        let mut found = match found {
+            Ok(found) => found,
+            Err(error) if error.is_damage() => {
+                self.stats.damaged_starts += 1;
+                self.trace.note(time, || format!("{node}         does not start: {error}"));
+                return self.wake_operator();
+            }
+            Err(error) => return self.oracle.report(time, "storage", format!("{node} cannot start: {error}")),
+        };
+        for stored in found.shards.iter_mut().filter_map(|shard| shard.stored.as_mut()) {
+            self.plan.sabotage.alter_checkpoint(&mut stored.head);
+        }
+        self.count_start(node, &found);
+        if self.plan.retune_on_restart {
+            let election_timeout = self.plan.tunings[index(node)].election_timeout * *self.random.pick(&[1, 1, 2, 3]);
+            let lease_grant = election_timeout / self.random.between(1, 5);
+            let leases = self.random.chance(900_000);
+            self.machines[index(node)].tune(Tuning { election_timeout, lease_grant, leases });
+        }
+        let reads = self.choose_release(node);
+        let machine = &mut self.machines[index(node)];
+        self.trace.note(time, || format!("{node}         starts, boot {}", machine.boots()));
+        if let Err(error) = machine.run(time, &mut self.random, &self.plan, reads, found) {
+            return self.oracle.report(time, "storage", format!("{node} cannot start: {error}"));
+        }
+        let generation = machine.generation();
+        self.introduce(node);
+        self.notice_full_disk(node);
+        self.queue.schedule(time, Event::Tick(node, generation));
+        self.wake_machine(node);
+    }
+
+    /// Counts what a node has found on its disk.
+    fn count_start(&mut self, node: NodeId, BootState { shards, left, .. }: &BootState) {
+        let machine = &self.machines[index(node)];
+        self.stats.from_checkpoint += u64::from(shards.iter().any(|shard| shard.stored.is_some()));
+        self.stats.from_staged += u64::from(shards.iter().any(|shard| shard.staged.is_some()));
+        self.stats.from_joined += u64::from(shards.iter().any(|shard| shard.recovered.floor > 0));
+        self.stats.from_nothing += u64::from(machine.boots() == 1 && !machine.has_first_disk());
+        self.stats.from_log += u64::from(shards.iter().any(|shard| !shard.recovered.entries.is_empty()));
+        self.stats.from_left += u64::from(!left.is_empty());
+    }
+
+    /// Cuts the power of a machine.
+    pub fn crash(&mut self, node: NodeId) {
+        if self.machines[index(node)].host().is_some() {
+            self.stats.crashes += 1;
+            self.kill(node);
+        }
+    }
+
+    /// A store is out of use: the node ends, and writes nothing more.
+    pub(super) fn store_failed(&mut self, node: NodeId, error: &DiskError) {
+        if !error.is_planned() {
+            return self.oracle.report(self.now, "storage", format!("{node}: {error}"));
+        }
+        self.trace.note(self.now, || format!("{node}         ends: {error}"));
+        if error.is_damage() {
+            self.stats.damage_ends += 1;
+            self.machines[index(node)].mark_damaged();
+            self.wake_operator();
+        } else {
+            self.stats.failed_syncs += 1;
+        }
+        self.kill(node);
+    }
+
+    /// Ends a machine's process, and loses all or some of what was not synced.
+    pub(super) fn kill(&mut self, node: NodeId) {
+        match self.machines[index(node)].kill(&mut self.random, self.plan.sabotage) {
+            Ok(loss) => {
+                self.stats.torn += u64::from(loss.survived < loss.unsynced);
+                self.stats.partly_torn += u64::from(loss.survived > 0 && loss.survived < loss.unsynced);
+                self.stats.torn_frames += u64::from(loss.torn_frame);
+                let lost = loss.unsynced - loss.survived;
+                self.trace
+                    .note(self.now, || format!("{node}         loses {lost} of {} unsynced records", loss.unsynced));
+            }
+            Err(error) => self.oracle.report(self.now, "storage", error),
+        }
+        for (conn, player) in self.connections.end(node) {
+            let notices = if self.random.chance(700_000) { 10 * MS } else { 2 * SECOND };
+            let at = self.now.plus(self.random.below(notices));
+            self.queue.schedule(at, Event::Disconnect(player, node, conn));
+        }
+    }
+
+    /// Pauses a machine, which does not notice.
+    pub fn pause(&mut self, node: NodeId) {
+        self.stats.pauses += u64::from(self.machines[index(node)].pause());
+    }
+
+    /// Lets a paused machine go on.
+    pub fn resume(&mut self, node: NodeId) {
+        for event in self.machines[index(node)].resume() {
+            self.queue.schedule(self.now, event);
+        }
+    }
+
+    /// Has a machine's disk do nothing for this many microseconds.
+    pub fn stall(&mut self, node: NodeId, micros: u64) {
+        self.stats.stalls += 1;
+        self.machines[index(node)].disk_mut().stall(self.now.plus(micros));
+    }
+
+    /// Fills a machine's disk.
+    pub fn fill(&mut self, node: NodeId) {
+        self.stats.full_disks += 1;
+        self.machines[index(node)].disk_mut().fill();
+    }
+
+    /// Gives a machine's disk space again, and lets its node go on.
+    pub fn clear_space(&mut self, node: NodeId) {
+        if self.machines[index(node)].clear_space(self.now) {
+            self.wake_machine(node);
+        }
+    }
+
+    /// Tells a node that its disk is full, once one of its writes has met that, now or in an earlier life.
+    pub(super) fn notice_full_disk(&mut self, node: NodeId) {
+        self.stats.full_notices += u64::from(self.machines[index(node)].notice_full_disk(self.now));
+    }
+
+    /// Has a machine's next sync fail, which ends its node.
+    pub fn fail_sync(&mut self, node: NodeId) {
+        self.machines[index(node)].disk_mut().fail_sync();
+    }
+
+    /// Flips a bit on a machine's disk, if that loses nothing that no other disk holds. Returns whether it did. (Not if
+    /// the operator, who cannot know of the damage, is about to make the node a voter in place of one whose disk was
+    /// lost: that would be two.)
+    pub fn corrupt(&mut self, node: NodeId) -> bool {
+        // (The directory, which cannot know either, may be about to take the vote of a node that was drained.)
+        let are_all_open = self.nodes_in_service().len() == self.member_machines().count();
+        if !self.can_lose_disk(node) || self.operator_needs(node) || self.is_any_small() || !are_all_open {
+            return false;
+        }
+        let Some(what) = self.machines[index(node)].corrupt(&mut self.random) else { return false };
+        self.stats.flips += 1;
+        self.trace.note(self.now, || format!("{node}         has a flipped bit in {what}"));
+        true
+    }
+
+    /// Replaces a machine's disk with an empty one, if that loses nothing that no other disk holds. The machine stays
+    /// off. Returns whether the disk was replaced.
+    pub fn wipe(&mut self, node: NodeId) -> bool {
+        if !self.can_lose_disk(node) {
+            return false;
+        }
+        self.crash(node);
+        self.stats.wipes += 1;
+        self.machines[index(node)].replace_disk();
+        self.discard_copies();
+        self.trace.note(self.now, || format!("{node}         has an empty disk"));
+        self.schedule_repairs(node);
+        true
+    }
+
+    /// Makes all disks work well again. Those that are known to be broken are replaced.
+    pub(super) fn repair_disks(&mut self) {
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            let machine = &self.machines[index(node)];
+            let damaged = machine.is_damaged();
+            if damaged || machine.disk().is_failing() {
+                self.crash(node);
+            }
+            if damaged {
+                self.wake_operator();
+            }
+        }
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            self.clear_space(node);
+        }
+        for machine in &mut self.machines {
+            machine.disk_mut().repair();
+        }
+    }
+}

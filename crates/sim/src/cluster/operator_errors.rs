@@ -1,0 +1,168 @@
+//! Operators' mistakes that concern the whole cluster. None of them may found a second world, change the policy, disturb a node that
+//! serves, or leave the cluster without nodes.
+
+use super::{Cluster, Event};
+use crate::disk::Disk;
+use crate::fault::Fault;
+use crate::machine::{Machine, key_of};
+use crate::network::index;
+use paxos::{Incarnation, NodeId};
+use placement::directory::{Duty, HOME, Task};
+use placement::{KeyId, Lives, PolicyBook, Start, WorldId};
+use wire::peer::{Frame, PeerMessage};
+use wire::{DirectoryAsk, FileDigests, Introduction, Roster};
+use world::FeatureLevel;
+
+/// What is set aside while all nodes run with empty data directories.
+#[derive(Debug)]
+pub(super) struct Unmounted {
+    machines: Vec<Machine>,
+    /// The faults that have come due meanwhile.
+    deferred: Vec<Fault>,
+}
+
+impl Cluster {
+    /// Restarts all nodes with empty data directories. Returns whether it did: only nodes that have left their mark can notice.
+    pub fn unmount(&mut self) -> bool {
+        if self.unmounted.is_some() || !self.member_machines().all(Machine::is_marked) {
+            return false;
+        }
+        self.stats.unmounts += 1;
+        self.stop_all();
+        let empty = |(machine, speed): (&Machine, &_)| machine.unmounted(Disk::new(*speed));
+        let empty = self.machines.iter().zip(&self.plan.disks).map(empty).collect();
+        let machines = std::mem::replace(&mut self.machines, empty);
+        self.unmounted = Some(Unmounted { machines, deferred: Vec::new() });
+        self.start_all();
+        true
+    }
+
+    /// Restarts all nodes on their disks.
+    pub fn mount(&mut self) {
+        let Some(Unmounted { mut machines, deferred }) = self.unmounted.take() else { return };
+        self.stop_all();
+        for (machine, unmounted) in machines.iter_mut().zip(&self.machines) {
+            machine.mount(unmounted);
+        }
+        self.machines = machines;
+        self.start_all();
+        for fault in &deferred {
+            self.inject(fault);
+        }
+    }
+
+    /// Keeps a fault for later if the machines run without their disks; returns whether it does. The end of the faults mounts them.
+    pub(super) fn defer(&mut self, fault: &Fault) -> bool {
+        match (&mut self.unmounted, fault) {
+            (None, _) | (_, Fault::Mount | Fault::Unmount) => return false,
+            (Some(_), Fault::RepairAll | Fault::Freeze) => self.mount(),
+            (Some(unmounted), _) => unmounted.deferred.push(fault.clone()),
+        }
+        self.unmounted.is_some()
+    }
+
+    fn stop_all(&mut self) {
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            self.crash(node);
+        }
+        // The observer follows one set of disks, so nothing that the other set has sent may arrive.
+        self.queue.retain(|event| !matches!(event, Event::Frame(..)));
+    }
+
+    fn start_all(&mut self) {
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            self.start(node);
+        }
+    }
+
+    /// Has the file of `node`, which is off, ask for a single replica of each shard, or undoes that. One file at most is like that.
+    pub fn edit_policy(&mut self, node: NodeId) {
+        let is_divergent = self.machine(node).has_divergent_policy();
+        let is_only = self.machines.iter().all(|machine| machine.id() == node || !machine.has_divergent_policy());
+        if self.machine(node).host().is_none() && is_only && self.is_at_third_level() {
+            self.stats.policy_edits += 1;
+            self.machines[index(node)].edit_policy(!is_divergent);
+        }
+    }
+
+    /// Has the directory drain every node, with orders that are all validated before the first is applied.
+    pub fn drain_all(&mut self) {
+        // The leader guards orders once it has applied level 3, which can be later than its followers.
+        let home = self.map.shard_of(HOME).shard;
+        let leader = self.leader(home).and_then(|node| self.machines[index(node)].host()?.replica(home));
+        if leader.is_some_and(|replica| replica.state().level() >= FeatureLevel::THIRD) {
+            self.stats.races += 1;
+            for node in (1..=self.plan.nodes).map(NodeId) {
+                self.ask_directory(DirectoryAsk::Begin(Task::Drain(node)));
+            }
+        }
+    }
+
+    fn is_at_third_level(&self) -> bool {
+        let home = self.map.shard_of(HOME).shard;
+        let mut replicas = self.member_machines().filter_map(|machine| machine.host()?.replica(home));
+        replicas.any(|replica| replica.state().level() >= FeatureLevel::THIRD)
+    }
+
+    /// Checks the directory that `node` has just changed.
+    pub(super) fn check_directory(&mut self, node: NodeId) {
+        let home = self.map.shard_of(HOME).shard;
+        let Some(replica) = self.machines[index(node)].host().and_then(|host| host.replica(home)) else { return };
+        let directory = replica.state().directory();
+        let is_divergent = |book: &PolicyBook| book.policies.iter().any(|entry| entry.replicas.is_some());
+        if directory.record().policy.book.as_ref().is_some_and(is_divergent) {
+            self.oracle.report(self.now, "policy", "the policy in one node's file is in force");
+        }
+        if !directory.nodes().is_empty() && directory.nodes().values().all(|listed| listed.duty == Duty::Nothing) {
+            self.oracle.report(self.now, "orders", "every node is drained");
+        }
+    }
+
+    /// An intruder calls every node that has the means to tell it from a member, and says what would do most harm. It is a twin of
+    /// `absent`, that node of another world, or a stray, by `dice`. (While a node is connected, the transport refuses its twins.)
+    pub fn intrude(&mut self, absent: NodeId, roll: u64) {
+        if self.machine(absent).host().is_some() {
+            return;
+        }
+        let stray = NodeId(self.plan.nodes + 1);
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            let machine = &mut self.machines[index(node)];
+            let (now, record) = (machine.now(self.now), machine.roster().record.clone());
+            let later = Start { boot: machine.boots() + 1, name: roll, reached: 0 };
+            let lives: Lives = [(machine.incarnation(), later)].into_iter().collect();
+            let (Some(world), Some(host)) = (record.world, machine.awake()) else { continue };
+            let (from, key, world) = match roll % 3 {
+                0 if record.keys.contains_key(&absent) => (absent, KeyId(roll), world),
+                1 => (absent, key_of(absent), WorldId(!world.0)),
+                _ => (stray, key_of(stray), world),
+            };
+            let files = FileDigests { rules: 0, policies: 0, replace_after_s: 0 };
+            let said = Introduction {
+                world: Some(world),
+                founded: false,
+                emptied: false,
+                listed: true,
+                lives: lives.clone(),
+                files,
+                asks: true,
+            };
+            let messages = vec![
+                PeerMessage::Introduction(Box::new(said)),
+                PeerMessage::Remembered { lives, sure: true },
+                PeerMessage::Started(later),
+                PeerMessage::Roster(Box::new(Roster {
+                    version: u64::MAX,
+                    removed: [node].into(),
+                    ..Roster::default()
+                })),
+            ];
+            host.handle_connected(now, from, key, FeatureLevel::NEWEST);
+            host.handle_frame(now, from, Frame { incarnation: Incarnation(roll), messages, ..Frame::default() });
+            if host.accepts(from) {
+                self.oracle.report(self.now, "intruders", format!("{node} accepts an intruder as {from}"));
+            }
+            self.stats.intruders += 1;
+            self.wake_machine(node);
+        }
+    }
+}

@@ -1,0 +1,231 @@
+//! The end of a run: everything is mended, all must be well within a bound, and the observer compares what is left.
+
+use super::{Cluster, Event};
+use crate::clock::{Clock, MS, SECOND, Time};
+use crate::network::index;
+use crate::oracle::Lands;
+use crate::player::{Operation, Player};
+use crate::test_world;
+use paxos::NodeId;
+use placement::ShardId;
+use placement::directory::HOME;
+use std::collections::BTreeSet;
+use world::land::{PageKey, Readiness};
+use world::{CharacterId, ChunkId, Command, Land};
+
+/// How often the observer checks whether all is well.
+const CHECK_INTERVAL: u64 = 250 * MS;
+
+/// How far the end of a run has come.
+#[derive(Debug)]
+pub(super) struct Recovery {
+    /// Since when everything has been mended.
+    repaired_at: Option<Time>,
+    /// For each shard, whether it has taken a claim since then.
+    probes: Vec<LivenessProbe>,
+    complete: bool,
+}
+
+/// Attempts to claim a fresh field of a shard, to show that the shard is alive.
+#[derive(Clone, Copy, Debug, Default)]
+struct LivenessProbe {
+    attempts: usize,
+    under_way: bool,
+    passed: bool,
+}
+
+impl Recovery {
+    /// The end has not begun.
+    pub fn new(shards: usize) -> Self {
+        Self { repaired_at: None, probes: vec![LivenessProbe::default(); shards], complete: false }
+    }
+
+    /// Whether the observer has found everything to be well after the calm.
+    pub fn is_complete(&self) -> bool {
+        self.complete
+    }
+
+    /// The shard with this index has taken a claim.
+    pub fn passed(&mut self, shard: usize) {
+        self.probes[shard].passed = true;
+    }
+
+    /// Nothing came of a claim. The observer begins another one at its next check.
+    pub fn failed(&mut self, shard: usize) {
+        self.probes[shard].under_way = false;
+    }
+}
+
+impl Cluster {
+    /// Mends everything. Patience begins to run once the disks have finished what they had under way.
+    pub fn repair_all(&mut self) {
+        self.network.repair_all();
+        self.repair_disks();
+        for (machine, clock) in self.machines.iter_mut().zip(&self.plan.clocks) {
+            machine.set_wall_clock(clock.wall_ahead_ms);
+        }
+        for node in (1..=self.plan.nodes).map(NodeId) {
+            self.resume(node);
+            if !self.machines[index(node)].is_damaged() {
+                self.start(node);
+            }
+        }
+        // A slow disk still needs time for what it had begun.
+        let busy = self.machines.iter().map(|machine| machine.disk().busy_until());
+        self.recovery.repaired_at = Some(busy.fold(self.now, Time::max));
+        self.wake_operator();
+        for shard in 0..self.recovery.probes.len() {
+            self.start_probe(shard);
+        }
+        self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
+    }
+
+    /// Since when everything has been mended.
+    pub fn repaired_at(&self) -> Option<Time> {
+        self.recovery.repaired_at
+    }
+
+    /// Claims a fresh field of a shard, to show that the shard is alive.
+    fn start_probe(&mut self, shard: usize) {
+        let number = shard % self.players.len();
+        let attempt = self.recovery.probes[shard].attempts;
+        let Some(field) = Player::liveness_field(&self.pools[shard], attempt) else { return };
+        let claim = Command::Claim { field, character: CharacterId(0) };
+        if self.start_op(number, Operation::Command(claim), Some(shard)).is_some() {
+            let probe = &mut self.recovery.probes[shard];
+            (probe.attempts, probe.under_way) = (attempt + 1, true);
+        }
+    }
+
+    pub(super) fn check_recovery(&mut self) {
+        let Some(since) = self.recovery.repaired_at else { return };
+        let recovery_blocker = self.recovery_blocker();
+        if recovery_blocker.is_none()
+            && self.now >= self.plan.min_duration
+            && self.stats.commands >= self.plan.min_commands
+        {
+            self.recovery.complete = true;
+            return;
+        }
+        if self.now.since(since) > self.plan.recovery_timeout
+            && let Some(what) = recovery_blocker
+        {
+            let patience = self.plan.recovery_timeout / SECOND;
+            return self.oracle.report(self.now, "liveness", format!("{patience} s after the calm {what}"));
+        }
+        // A change that was asked for before the calm may have been made since, with the incarnation of a disk that is lost.
+        self.wake_operator();
+        for shard in 0..self.recovery.probes.len() {
+            let probe = self.recovery.probes[shard];
+            if !probe.under_way && !probe.passed {
+                self.start_probe(shard);
+            }
+        }
+        self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
+    }
+
+    /// What is still not as it should be after everything was mended.
+    pub fn recovery_blocker(&self) -> Option<String> {
+        if let Some(what) = self.pending_repair() {
+            return Some(what);
+        }
+        for machine in self.member_machines() {
+            let Some(host) = machine.host() else { return Some(format!("{} is off", machine.id())) };
+            if !host.is_ready() {
+                let leaderless = host.leaderless();
+                return Some(format!(
+                    "{} is not ready: {leaderless} shards without a leader it would follow",
+                    machine.id()
+                ));
+            }
+        }
+        for info in self.map.shards() {
+            let target = self.oracle.applied(info.shard);
+            let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
+            for node in (1..=self.plan.nodes).map(NodeId) {
+                let replica = self.machines[index(node)].host().and_then(|host| host.replica(info.shard));
+                if !configuration.contains(node) {
+                    match replica {
+                        Some(_) => return Some(format!("{node} still holds shard {}, which it has left", info.shard)),
+                        None => continue,
+                    }
+                }
+                let applied = replica.map(shard::Replica::applied);
+                if applied != Some(target) {
+                    return Some(format!("{node} has applied {applied:?} of shard {}, others {target}", info.shard));
+                }
+                let owes = replica.and_then(|replica| replica.state().land()?.payments().next());
+                let open = replica.and_then(|replica| replica.state().land()?.errands_after(None).next());
+                let in_force = replica.and_then(|replica| replica.state().land()).map(|land| land.rules().version);
+                if self.rules().is_some_and(|rules| in_force < Some(rules)) {
+                    return Some(format!("{node} has version {in_force:?} of the rules in shard {}", info.shard));
+                }
+                if let Some(errand) = open {
+                    return Some(format!("{node} still waits for the report of {errand:?} in shard {}", info.shard));
+                }
+                if !replica.and_then(|replica| replica.state().land()).is_none_or(Land::is_settled) {
+                    return Some(format!("{node} has a trade that is not settled in shard {}", info.shard));
+                }
+                if let Some(payment) = owes {
+                    return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
+                }
+            }
+        }
+        for (shard, probe) in self.recovery.probes.iter().enumerate() {
+            if !probe.passed {
+                let shard = test_world::shard(shard);
+                let ahead =
+                    self.oracle.log_time(shard).0.cast_signed() - Clock::default().read(self.now).wall.0.cast_signed();
+                return Some(format!("no claim has succeeded in shard {shard}, whose log's clock is {ahead} ms ahead"));
+            }
+        }
+        if let Some(player) = self.players.iter().position(Player::is_waiting) {
+            return Some(format!("client {player} still waits for {:?}", self.players[player].first_pending()));
+        }
+        self.machines.iter().find_map(|machine| {
+            let shard = machine.host()?.restless()?;
+            Some(format!("{} still repeats something of shard {shard}, of which nobody wants anything", machine.id()))
+        })
+    }
+
+    /// The version of the rules that the directory has, if an operator has changed them.
+    fn rules(&self) -> Option<u32> {
+        let home = self.map.shard_of(HOME).shard;
+        let replica = self.machines[index(self.leader(home)?)].host()?.replica(home)?;
+        Some(replica.state().directory().rules()?.version)
+    }
+
+    /// Has the observer compare what is left, now that all is quiet.
+    pub(super) fn check_final_state(&mut self) {
+        let chunks = self.oracle.touched_chunks();
+        let mut lands = Lands::new();
+        for info in self.map.shards() {
+            let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
+            for node in configuration.members() {
+                match self.land(info.shard, node, &chunks) {
+                    Ok(land) => lands.entry(info.shard).or_default().push((node, land)),
+                    Err(what) => return self.oracle.report(self.now, "storage", what),
+                }
+            }
+        }
+        self.oracle.check_final_state(self.now, self.plan.nodes, &lands, |player| self.players[player].client());
+    }
+
+    /// The land of a replica, with these chunks in memory.
+    fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
+        let machine = &self.machines[index(node)];
+        let replica = machine.host().and_then(|host| host.replica(shard));
+        let land = replica.and_then(|replica| replica.state().land());
+        let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
+        for &chunk in chunks {
+            if land.readiness(chunk) != Readiness::Stored {
+                continue;
+            }
+            let page = machine.disk().page(shard, chunk).map_err(|error| error.to_string())?;
+            let page =
+                page.ok_or_else(|| format!("{node} has no page {:?} of shard {shard}", PageKey::Chunk(chunk)))?;
+            land.load_chunk(chunk, &page).map_err(|error| error.to_string())?;
+        }
+        Ok(land)
+    }
+}

@@ -1,0 +1,124 @@
+//! At the end of a run, when all is quiet: what is left must be the same everywhere, and what players were told.
+
+use super::{Oracle, PlayerNo};
+use crate::clock::Time;
+use checker::{FieldOp, FieldRet};
+use paxos::NodeId;
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::ClientId;
+use world::land::audit;
+use world::{ChunkId, FieldId, FieldView, Land};
+
+/// The most that one harvest brings in, in this world.
+const BEST_HARVEST: u128 = 32;
+
+/// The land of every replica, with all touched chunks in memory.
+pub type Lands = BTreeMap<ShardId, Vec<(NodeId, Land)>>;
+
+impl Oracle {
+    /// The chunks in which players have done anything.
+    pub fn touched_chunks(&self) -> BTreeSet<ChunkId> {
+        self.histories.fields().map(FieldId::chunk).collect()
+    }
+
+    /// Compares the replicas' `lands` on `nodes` nodes with each other, with the log, and with what players were told.
+    pub fn check_final_state(
+        &mut self,
+        time: Time,
+        nodes: u32,
+        lands: &Lands,
+        client_of: impl Fn(PlayerNo) -> ClientId,
+    ) {
+        self.compare(time, nodes, lands);
+        let firsts: Vec<&Land> = lands.values().filter_map(|replicas| Some(&replicas.first()?.1)).collect();
+        match audit(&firsts) {
+            Err(imbalance) => self.report(time, "conservation", imbalance),
+            Ok(totals) => {
+                let found = u128::from(totals.harvested.0);
+                let harvests = self.harvests;
+                let most = harvests.answered + harvests.unknown * BEST_HARVEST;
+                if !(harvests.answered..=most).contains(&found) {
+                    let what = format!("{found} acorns were harvested, but players know of {harvests:?}");
+                    self.report(time, "conservation", what);
+                }
+            }
+        }
+        if let Some(what) = self.balances.compare(&firsts) {
+            self.report(time, "conservation", what);
+        }
+        self.histories.resolve_open(&self.decided);
+        if let Some(what) = self.histories.find_violation() {
+            self.report(time, "linearizability", what);
+        }
+        if let Some(what) = self.trades.partially_visible() {
+            self.report(time, "whole trades", what);
+        }
+        self.stats.whole_trades = self.trades.divisible() as u64;
+        self.check_answers(time, client_of);
+    }
+
+    /// Every replica must have the same land, and what was acknowledged on it.
+    fn compare(&mut self, time: Time, nodes: u32, lands: &Lands) {
+        let touched: Vec<FieldId> = self.histories.fields().collect();
+        for replicas in lands.values() {
+            let Some((first_node, first)) = replicas.first() else { continue };
+            for (node, land) in &replicas[1..] {
+                if land.totals() != first.totals() || land.owned_fields() != first.owned_fields() {
+                    let what = format!("{first_node} has {:?}, {node} {:?}", first.totals(), land.totals());
+                    self.report(time, "same state", what);
+                }
+            }
+        }
+        for field in touched {
+            let Some(replicas) = lands.get(&self.shard_of(field)) else { continue };
+            let views: Vec<(NodeId, FieldView)> =
+                replicas.iter().map(|(node, land)| (*node, land.field(field))).collect();
+            for (node, view) in &views {
+                let name = node.to_string();
+                if let Err(error) = self.ownership.compare(&name, field, view.owner) {
+                    self.report(time, "one owner", error);
+                }
+                if view != &views[0].1 {
+                    let what = format!("{} has {:?}, {node} {view:?}", views[0].0, views[0].1);
+                    self.report(time, "same state", what);
+                }
+            }
+            // The last word on every field is one more strong read of it.
+            let read = self.histories.begin(time, u64::MAX, field, FieldOp::Read);
+            self.histories.answer(time, read, FieldRet::from(&views[0].1));
+        }
+        for nth in 0..nodes as usize {
+            let found = self.ownership.verify(&format!("replica {nth}"), |field| {
+                let replicas = lands.get(&self.shard_of(field))?;
+                replicas[nth % replicas.len()].1.field(field).owner
+            });
+            if let Err(error) = found {
+                self.report(time, "one owner", error);
+            }
+        }
+    }
+
+    /// What clients heard must be what the log says.
+    fn check_answers(&mut self, time: Time, client_of: impl Fn(PlayerNo) -> ClientId) {
+        let differs = self.answers.iter().find_map(|(&(player, number), heard)| {
+            let decided = self.decided.get(&(client_of(player), number)).map(|(_, outcome)| outcome);
+            (decided != Some(heard)).then(|| {
+                format!(
+                    "client {player} heard {heard:?} for its request {}, but by the log it is {decided:?}",
+                    number.0
+                )
+            })
+        });
+        let resurrected = self.expired.iter().find_map(|&(player, number)| {
+            let (_, outcome) = self.decided.get(&(client_of(player), number))?;
+            Some(format!("client {player}'s request {} has expired, but by the log it is {outcome:?}", number.0))
+        });
+        if let Some(what) = differs.or(resurrected) {
+            self.report(time, "exactly once", what);
+        }
+        if let Some(shown) = self.unchecked_views.pop() {
+            self.report(time, "watches", format!("what was shown is in nobody's log: {shown:?}"));
+        }
+    }
+}

@@ -1,0 +1,83 @@
+//! What was offered and what was paid for, by the log.
+
+use checker::{ChangedGoods, Offers, goods};
+use shard::Item;
+use shard::state::{Effected, State};
+use std::collections::BTreeMap;
+use world::errand::Chore;
+use world::{Bargain, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
+
+/// What an item means for goods.
+pub(super) enum OfferEvent {
+    /// This player makes an offer.
+    Made(PlayerName),
+    /// The other player hears of an offer.
+    Delivered(Box<Offer>),
+    /// A purchase reaches its field.
+    Purchased(Purchase),
+}
+
+impl OfferEvent {
+    pub fn of(item: &Item) -> Option<Self> {
+        match item {
+            Item::Bargain(ticket, bargain) if matches!(**bargain, Bargain::Offer { .. }) => {
+                Some(Self::Made(ticket.player))
+            }
+            Item::Errand(errand) => match &errand.chore {
+                Chore::Buy(purchase, _) => Some(Self::Purchased(*purchase)),
+                chore => chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
+            },
+            _ => None,
+        }
+    }
+}
+
+/// The offers and purchases of a run.
+#[derive(Debug, Default)]
+pub(super) struct OfferLog {
+    /// The level of the log in which each offer was made: only from level 3 on is anything promised.
+    levels: BTreeMap<TradeId, FeatureLevel>,
+    offers: Offers,
+}
+
+impl OfferLog {
+    /// Notes a batch that began at `level` and has led to `state`, and checks its purchases.
+    pub fn applied(
+        &mut self,
+        (level, state): (FeatureLevel, &State),
+        events: Vec<Option<OfferEvent>>,
+        effects: &[Effected],
+    ) -> Result<(), ChangedGoods> {
+        let Some(land) = state.land() else { return Ok(()) };
+        for (event, effected) in events.into_iter().zip(effects) {
+            let outcome = match effected {
+                Effected::Outcome(outcome, _) => Some(outcome),
+                Effected::Ran(Some(run)) => Some(&run.report.outcome),
+                _ => None,
+            };
+            let done = if let Some(Outcome::Done { field, .. }) = outcome { Some(field) } else { None };
+            for (field, _) in effected.changes() {
+                // A hand-over has no view of its own, and the land already shows the end of the batch.
+                self.offers.changed(done.cloned().unwrap_or_else(|| land.field(field)));
+            }
+            match (event, done) {
+                (Some(OfferEvent::Made(player)), _) => {
+                    for trade in land.trades(&player, state.log_time()) {
+                        self.levels.entry(trade.offer.id).or_insert(level);
+                    }
+                }
+                (Some(OfferEvent::Delivered(offer)), _) if self.levels.get(&offer.id) >= Some(&FeatureLevel::THIRD) => {
+                    self.offers.offered(&offer);
+                }
+                (Some(OfferEvent::Purchased(purchase)), Some(after)) => goods::check_purchase(&purchase, after)?,
+                _ => {}
+            }
+        }
+        Ok(())
+    }
+
+    /// Checks a trade in which these fields changed hands, each with its version afterwards.
+    pub fn traded(&self, trade: TradeId, fields: &[(FieldId, u32)]) -> Result<(), ChangedGoods> {
+        fields.iter().try_for_each(|&(field, after)| self.offers.check(trade, field, after))
+    }
+}

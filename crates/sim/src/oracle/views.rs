@@ -1,0 +1,54 @@
+//! What players were shown of the land, checked against the log as soon as the log is known that far.
+
+use super::Oracle;
+use crate::clock::Time;
+use paxos::Slot;
+use placement::ShardId;
+use wire::Receipt;
+use world::{FieldView, Rect};
+
+/// How land is looked at.
+#[derive(Clone, Copy, Debug)]
+pub enum ViewKind {
+    /// What is owned there now.
+    View,
+    /// What has changed after a slot, or ever.
+    Watch(Option<Slot>),
+}
+
+/// What a player was shown of one shard.
+#[derive(Debug)]
+pub(super) struct ObservedView {
+    shard: ShardId,
+    rect: Rect,
+    kind: ViewKind,
+    slot: Slot,
+    fields: Vec<FieldView>,
+}
+
+impl Oracle {
+    /// Notes what a player who watches or views `rect` was shown.
+    pub fn on_view(&mut self, time: Time, rect: Rect, kind: ViewKind, fields: &[FieldView], receipts: &[Receipt]) {
+        for receipt in receipts {
+            let here = |view: &&FieldView| self.held(receipt.shard, receipt.slot, view.field);
+            let (shard, slot, fields) = (receipt.shard, receipt.slot, fields.iter().filter(here).cloned().collect());
+            self.unchecked_views.push(ObservedView { shard, rect, kind, slot, fields });
+        }
+        self.check_views(time);
+    }
+
+    /// Checks what was shown of the land against the log, as far as the log is known.
+    pub(super) fn check_views(&mut self, time: Time) {
+        let known = |view: &mut ObservedView| self.applied.get(&view.shard).copied().unwrap_or_default() >= view.slot;
+        let view: Vec<ObservedView> = self.unchecked_views.extract_if(.., known).collect();
+        for ObservedView { shard, rect, kind, slot, fields } in view {
+            let (checker, checked) = match kind {
+                ViewKind::View => ("views", self.watches.viewed(shard, rect, slot, &fields)),
+                ViewKind::Watch(seen) => ("watches", self.watches.answered(shard, rect, seen, slot, &fields)),
+            };
+            if let Err(broken) = checked {
+                self.report(time, checker, broken);
+            }
+        }
+    }
+}
