@@ -97,9 +97,9 @@ fn serve(args: &NodeArgs, refused: &dyn Fn(&NodeError) -> Failure) -> Result<(),
                 eprintln!("{name} is running; Ctrl-C stops it");
             }
             match Box::pin(node.run(stop.as_mut())).await {
-                Err(error @ NodeError::SetBack { .. }) => tracing::error!("{error}"),
+                Err(error @ NodeError::RolledBack { .. }) => tracing::error!("{error}"),
                 // (That is so for every node that joins later.)
-                Err(error @ NodeError::BeganOtherwise { .. }) => tracing::info!("{error}"),
+                Err(error @ NodeError::FoundingMismatch { .. }) => tracing::info!("{error}"),
                 ended => {
                     if matches!(ended, Err(NodeError::Removed { .. })) {
                         // The error says it too, so it does not matter if this cannot be written.

@@ -65,9 +65,9 @@ fn inspect(data: &Path, begin: Instant, teller: &mut Teller<'_>) -> Result<Inspe
     let mut told = false;
     loop {
         match node::inspect(data, |progress| teller.tell(progress)) {
-            Err(error @ NodeError::Data(DataError::InUse { .. })) if begin.elapsed() < node::LET_GO => {
+            Err(error @ NodeError::Data(DataError::InUse { .. })) if begin.elapsed() < node::LOCK_TIMEOUT => {
                 if !std::mem::replace(&mut told, true) {
-                    eprintln!("{error}; waiting up to {} s for it to finish", node::LET_GO.as_secs());
+                    eprintln!("{error}; waiting up to {} s for it to finish", node::LOCK_TIMEOUT.as_secs());
                 }
                 thread::sleep(LOOK);
             }

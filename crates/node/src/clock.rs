@@ -2,7 +2,7 @@
 
 use host::{Mono, Now};
 use rustix::time::{ClockId, clock_gettime};
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use world::Millis;
 
 /// Both clocks. The monotonic one keeps running while the machine is suspended, so the node knows afterwards how much time has passed.
@@ -13,7 +13,12 @@ pub fn now() -> Now {
 }
 
 /// The wall clock.
-pub fn wall() -> Millis {
+fn wall() -> Millis {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}
+
+/// Converts to the unit of [`Mono`].
+pub fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }

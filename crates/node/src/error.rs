@@ -5,6 +5,7 @@ use crate::founding::FoundingError;
 use auth::TokenKeyError;
 use gateway::{BindError, StartError};
 use paxos::NodeId;
+use std::io::{self, ErrorKind};
 use std::path::PathBuf;
 use storage::{DataError, LogError, PagesError};
 use transport::{IdentityError, KeyFileError, TransportError};
@@ -20,7 +21,7 @@ pub enum NodeError {
     #[error(transparent)]
     Founding(#[from] FoundingError),
     /// The node's keys cannot be used.
-    #[error("{0}{advice}", advice = restoring(is_lost(.0)))]
+    #[error("{0}{advice}", advice = restore_advice(is_lost(.0)))]
     Identity(#[from] IdentityError),
     /// The data directory cannot be used.
     #[error(transparent)]
@@ -44,7 +45,7 @@ pub enum NodeError {
     #[error(transparent)]
     Http(#[from] BindError),
     /// The gateway could not start.
-    #[error("{0}{advice}", advice = restoring(lacks_keys(.0)))]
+    #[error("{0}{advice}", advice = restore_advice(is_gateway_key_lost(.0)))]
     Gateway(#[from] StartError),
     /// The host cannot use what the stores hold.
     #[error(transparent)]
@@ -55,14 +56,14 @@ pub enum NodeError {
         /// What the node tried to do.
         doing: &'static str,
         /// The reason.
-        source: std::io::Error,
+        source: io::Error,
     },
     /// The disk was set back to an older copy and has been given up: the node must be started again.
     #[error(
         "{} was set back to an older copy: {by} remembers a later start of {node}. The other nodes have everything, so it is emptied; \
          `icefarm admin repair {node}` makes {node} vote again", data.display()
     )]
-    SetBack {
+    RolledBack {
         /// The data directory.
         data: PathBuf,
         /// The node that it belongs to.
@@ -72,7 +73,7 @@ pub enum NodeError {
     },
     /// The other nodes know how the cluster was founded, and node.toml said otherwise: the node must be started again.
     #[error("the cluster was founded with other settings than node.toml says: {} now has them from the other nodes", data.display())]
-    BeganOtherwise {
+    FoundingMismatch {
         /// The data directory.
         data: PathBuf,
     },
@@ -88,16 +89,16 @@ pub enum NodeError {
     },
     /// Another process runs under this node's number.
     #[error(
-        "{by} refuses this node ({said}). If {node} is to move here, stop the other process first. For one more node, run \
+        "{by} refuses this node ({reason}). If {node} is to move here, stop the other process first. For one more node, run \
          `icefarm cluster add-node` in the cluster's own folder"
     )]
-    Twin {
+    DuplicateProcess {
         /// The node.
         node: NodeId,
         /// The peer that is connected to the other process.
         by: NodeId,
         /// What that peer said.
-        said: String,
+        reason: String,
     },
     /// A thread has ended unexpectedly.
     #[error("the {0} thread ended unexpectedly: look for a panic above")]
@@ -105,7 +106,7 @@ pub enum NodeError {
 }
 
 /// What to do about a key file, if it is lost.
-fn restoring(is_lost: bool) -> &'static str {
+fn restore_advice(is_lost: bool) -> &'static str {
     let how = ": restore this file from a backup of the node's keys, or from where the cluster was founded. (ca.crt and players.key are \
                the same on every node, the others are not.)";
     if is_lost { how } else { "" }
@@ -117,7 +118,7 @@ fn is_lost(error: &IdentityError) -> bool {
 }
 
 /// Whether that is so for a file of the gateway.
-fn lacks_keys(error: &StartError) -> bool {
+fn is_gateway_key_lost(error: &StartError) -> bool {
     matches!(error, StartError::Keys(keys) if !matches!(keys, TokenKeyError::File(KeyFileError::Exposed { .. })))
 }
 
@@ -125,11 +126,81 @@ impl NodeError {
     /// Whether something else uses a port that the node needs.
     pub fn is_port_in_use(&self) -> bool {
         match self {
-            Self::Transport(TransportError::Bind { source, .. }) => source.kind() == std::io::ErrorKind::AddrInUse,
+            Self::Transport(TransportError::Bind { source, .. }) => source.kind() == ErrorKind::AddrInUse,
             Self::Http(error) => matches!(error, BindError::InUse { .. }),
             _ => false,
         }
     }
+
+    /// Whether every start fails in the same way until an operator changes the node's files or its program.
+    pub fn is_permanent(&self) -> bool {
+        match self {
+            // A port is released, and an address appears when the network is up.
+            Self::Transport(TransportError::Bind { source, .. }) => is_permanent_io(source),
+            Self::Config(_)
+            | Self::Founding(_)
+            | Self::Identity(_)
+            | Self::Page(_)
+            | Self::Transport(_)
+            | Self::Wan(_)
+            | Self::Host(_)
+            | Self::DuplicateProcess { .. }
+            | Self::Removed { .. } => true,
+            Self::System { .. } | Self::RolledBack { .. } | Self::FoundingMismatch { .. } | Self::Thread(_) => false,
+            Self::Data(error) => is_permanent_data(error),
+            Self::Pages(error) => is_permanent_pages(error),
+            Self::Log(error) => is_permanent_log(error),
+            Self::Http(error) => matches!(error, BindError::NotAllowed { .. }),
+            Self::Gateway(error) => !matches!(error, StartError::System { .. }),
+        }
+    }
+}
+
+fn is_permanent_data(error: &DataError) -> bool {
+    match error {
+        DataError::InUse { .. } => false,
+        DataError::OtherVersion { .. }
+        | DataError::LaterLevel { .. }
+        | DataError::OtherNode { .. }
+        | DataError::OtherCluster { .. }
+        | DataError::NoVersion { .. }
+        | DataError::Empty { .. }
+        | DataError::Damaged { .. } => true,
+        DataError::Log(error) => is_permanent_log(error),
+        DataError::Pages(error) => is_permanent_pages(error),
+        DataError::Io { source, .. } => is_permanent_io(source),
+    }
+}
+
+fn is_permanent_log(error: &LogError) -> bool {
+    match error {
+        LogError::Poisoned { .. } | LogError::Full { .. } | LogError::TooLarge { .. } => false,
+        LogError::Damaged { .. }
+        | LogError::Missing { .. }
+        | LogError::Gap { .. }
+        | LogError::OtherVersion { .. }
+        | LogError::OtherIdentity { .. } => true,
+        LogError::Io { source, .. } => is_permanent_io(source),
+    }
+}
+
+fn is_permanent_pages(error: &PagesError) -> bool {
+    match error {
+        PagesError::Poisoned { .. }
+        | PagesError::Full { .. }
+        | PagesError::Backwards { .. }
+        | PagesError::InUse { .. } => false,
+        PagesError::Damaged { .. }
+        | PagesError::Missing { .. }
+        | PagesError::OtherVersion { .. }
+        | PagesError::OtherIdentity { .. } => true,
+        PagesError::Io { source, .. } => is_permanent_io(source),
+    }
+}
+
+/// A failed sync, a full disk and a lack of file descriptors may all pass.
+fn is_permanent_io(error: &io::Error) -> bool {
+    error.kind() == ErrorKind::PermissionDenied
 }
 
 #[cfg(test)]
@@ -145,12 +216,39 @@ mod tests {
     #[test]
     fn a_lost_key_file_is_to_be_restored_and_the_cluster_kept() {
         let path = PathBuf::from("n4/keys/players.key");
-        let source = std::io::ErrorKind::NotFound.into();
+        let source = ErrorKind::NotFound.into();
         let lost = TokenKeyError::File(KeyFileError::Io { doing: "open", path: path.clone(), source });
-        let said = NodeError::from(StartError::Keys(lost)).to_string();
-        assert!(said.contains("restore this file") && !said.contains("--fresh"), "{said}");
+        let reason = NodeError::from(StartError::Keys(lost)).to_string();
+        assert!(reason.contains("restore this file") && !reason.contains("--fresh"), "{reason}");
         let exposed = TokenKeyError::File(KeyFileError::Exposed { path, mode: 0o644 });
-        let said = NodeError::from(StartError::Keys(exposed)).to_string();
-        assert!(said.contains("chmod 600") && !said.contains("restore"), "{said}");
+        let reason = NodeError::from(StartError::Keys(exposed)).to_string();
+        assert!(reason.contains("chmod 600") && !reason.contains("restore"), "{reason}");
+    }
+
+    #[test]
+    fn damage_and_missing_rights_are_permanent_but_busy_ports_and_failed_or_full_disks_are_not() {
+        let (addr, file) = (([127, 0, 0, 1], 4400).into(), PathBuf::new);
+        let udp = |kind: ErrorKind| NodeError::from(TransportError::Bind { listen: addr, source: kind.into() });
+        let log = |kind: ErrorKind| LogError::Io { doing: "write and sync", path: file(), source: kind.into() };
+        for error in [
+            udp(ErrorKind::AddrInUse),
+            udp(ErrorKind::AddrNotAvailable),
+            BindError::InUse { addr }.into(),
+            BindError::NotHere { addr }.into(),
+            DataError::InUse { path: file(), pid: None }.into(),
+            DataError::Pages(PagesError::Full { file: file() }).into(),
+            log(ErrorKind::Other).into(),
+        ] {
+            assert!(!error.is_permanent(), "{error}");
+        }
+        for error in [
+            udp(ErrorKind::PermissionDenied),
+            DataError::Log(log(ErrorKind::PermissionDenied)).into(),
+            DataError::Log(LogError::Missing { file: file() }).into(),
+            PagesError::Damaged { file: file(), what: String::new() }.into(),
+            NodeError::Removed { node: paxos::NodeId(1), data: file() },
+        ] {
+            assert!(error.is_permanent(), "{error}");
+        }
     }
 }

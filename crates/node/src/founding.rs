@@ -73,13 +73,13 @@ pub fn check(
     stored: Option<&Stored>,
     recovered: &Recovered,
 ) -> Result<Option<Genesis>, FoundingError> {
-    let Some((born, split)) = shard::born_with(stored, recovered)? else { return Ok(None) };
-    let (first, last) = born.buckets;
+    let Some((genesis, split)) = shard::born_with(stored, recovered)? else { return Ok(None) };
+    let (first, last) = genesis.buckets;
     if !split && (first, last) != (info.first, info.last) {
         let founded = Bucket::COUNT / (u32::from(last.0 - first.0) + 1);
         return Err(FoundingError::Shards { file: config.path.clone(), says: config.layout.shards, founded });
     }
-    Ok(Some(born))
+    Ok(Some(genesis))
 }
 
 /// All nodes of the cluster: those that it was founded with, those that the file adds, and those that have joined since.

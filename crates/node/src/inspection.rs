@@ -1,7 +1,7 @@
 //! Inspects the data of a node that is not running, down to the last field. Nothing is changed.
 
 use crate::error::NodeError;
-use crate::{descriptors, page_thread};
+use crate::{open_file_limit, page_thread};
 use shard::state::State;
 use std::path::Path;
 use storage::{DataDir, Inspection, Pages, Progress};
@@ -10,7 +10,7 @@ use world::land::PageKey;
 /// Reads everything in a data directory, and restores the state of each of its shards as a start would, chunks included. Only one shard is
 /// in memory at a time.
 pub fn inspect(path: &Path, progress: impl FnMut(Progress)) -> Result<Inspection, NodeError> {
-    descriptors::raise();
+    open_file_limit::raise();
     let found = DataDir::inspect(path, progress)?;
     for (shard, _) in found.store.shards()? {
         let Some(stored) = page_thread::load(&found.store, shard)? else { continue };

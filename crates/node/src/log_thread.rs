@@ -11,18 +11,18 @@ use storage::{Log, LogError, LogRecord, LogStats, Reserve};
 use tokio::sync::mpsc;
 
 /// How many jobs may wait. The driver stops taking new work from the network long before this many are under way.
-const QUEUE: usize = 4_096;
+const MAX_JOBS: usize = 4_096;
 /// How many bytes one catch-up message carries.
-const READ_BYTES: usize = 256 << 10;
+const MAX_READ_BYTES: usize = 256 << 10;
 /// How many reads wait at most.
-const READS: usize = 1_024;
+const MAX_READS: usize = 1_024;
 /// While old segments may be droppable, the thread checks them whenever it has been idle for this long.
-const IDLE: Duration = Duration::from_millis(200);
+const IDLE_COMPACTION_DELAY: Duration = Duration::from_millis(200);
 /// The shards that pin the oldest segment are reported at this interval: checkpoints of many shards take a while, and scanning a whole
 /// segment takes noticeably long.
-const AGAIN: Duration = Duration::from_millis(250);
+const LAGGARD_REPORT_INTERVAL: Duration = Duration::from_millis(250);
 /// A log may have this many segments whatever its budget: keeping a few saves the work of rewriting records.
-const FEW: u64 = 4;
+const MIN_SEGMENTS: u64 = 4;
 
 /// A job for the log.
 #[derive(Debug)]
@@ -62,9 +62,9 @@ pub struct LogThread {
 
 /// How much log is kept.
 #[derive(Clone, Debug, Default)]
-pub struct Keeping {
+pub struct LogConfig {
     /// The lengths at which the log is shortened.
-    pub lengths: Lengths,
+    pub limits: LogLimits,
     /// The disk reserve: it is released when the disk is full, and must be restored before the node goes on.
     pub reserve: Reserve,
     /// For tests: how much longer each sync takes.
@@ -73,34 +73,37 @@ pub struct Keeping {
 
 /// Sizes in bytes beyond which something is done to shorten the log.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Lengths {
+pub struct LogLimits {
     /// Beyond this, segments that are no longer needed are dropped.
-    pub kept: u64,
+    pub compact_above: u64,
     /// Beyond this, the shards that pin the oldest segment are asked for a checkpoint. With many shards that each change little, most
     /// checkpoints are made for this reason. A higher limit means fewer of them (with thousands of shards, a tenth less CPU than without
     /// waiting), but more log to read at the next start.
-    pub long: u64,
+    pub checkpoint_above: u64,
     /// Beyond this, the log is no longer kept for peers that lag.
-    pub most: u64,
+    pub budget: u64,
 }
 
-impl Lengths {
+impl LogLimits {
     /// The limits for a log with this budget and segment size, in bytes.
     pub fn new(budget: u64, segment: u64) -> Self {
-        let few = FEW * segment;
-        Self { kept: few, long: few.max(budget / 8 * 3), most: few.max(budget) }
+        let floor = MIN_SEGMENTS * segment;
+        Self { compact_above: floor, checkpoint_above: floor.max(budget / 8 * 3), budget: floor.max(budget) }
     }
 }
 
 impl LogThread {
     /// Starts the thread. The receiver yields its results, and holds more of them than there can be waiting jobs: so the thread never
     /// waits for the driver, and the driver may wait for the thread.
-    pub fn start(log: impl Log + Send + 'static, keeping: Keeping) -> std::io::Result<(Self, mpsc::Receiver<LogDone>)> {
-        let (jobs, todo) = sync_channel(QUEUE);
-        let (done, results) = mpsc::channel(QUEUE * 2);
+    pub fn start(
+        log: impl Log + Send + 'static,
+        config: LogConfig,
+    ) -> std::io::Result<(Self, mpsc::Receiver<LogDone>)> {
+        let (jobs, queue) = sync_channel(MAX_JOBS);
+        let (done, results) = mpsc::channel(MAX_JOBS * 2);
         let thread = std::thread::Builder::new().name("log".into()).spawn(move || {
-            let mut worker = Worker::new(log, keeping, done);
-            if let Err(error) = worker.run(&todo) {
+            let mut worker = Worker::new(log, config, done);
+            if let Err(error) = worker.run(&queue) {
                 worker.report(LogDone::Failed(error));
             }
         })?;
@@ -129,7 +132,7 @@ impl LogThread {
 
 struct Worker<L> {
     log: L,
-    keeping: Keeping,
+    config: LogConfig,
     done: mpsc::Sender<LogDone>,
     /// Writes that the log has not taken yet, in order. They stay here beyond one pass only while they wait for space. (The host has only
     /// a few under way.)
@@ -139,30 +142,30 @@ struct Worker<L> {
     /// What is to be read for nodes that lag. (They wait for one read at a time, so that no write waits for many.)
     reads: VecDeque<LogRead>,
     /// Whether old segments may have become droppable, or may need to be reported.
-    untidy: bool,
+    compaction_due: bool,
     /// The number of segments at the last check.
     segments: u64,
     /// When the shards that pin the oldest segment were last reported, and whether space was needed then.
-    told: Told,
+    throttle: ReportThrottle,
 }
 
 impl<L: Log> Worker<L> {
-    fn new(log: L, keeping: Keeping, done: mpsc::Sender<LogDone>) -> Self {
-        let (waiting, reads, told) = (VecDeque::new(), VecDeque::new(), Told::default());
-        Self { log, keeping, done, waiting, unsynced: None, reads, untidy: false, segments: 0, told }
+    fn new(log: L, config: LogConfig, done: mpsc::Sender<LogDone>) -> Self {
+        let (waiting, reads, throttle) = (VecDeque::new(), VecDeque::new(), ReportThrottle::default());
+        Self { log, config, done, waiting, unsynced: None, reads, compaction_due: false, segments: 0, throttle }
     }
 
-    fn run(&mut self, todo: &Receiver<LogJob>) -> Result<(), LogError> {
+    fn run(&mut self, queue: &Receiver<LogJob>) -> Result<(), LogError> {
         loop {
             let first = match () {
-                () if !self.reads.is_empty() => Ok(todo.try_recv().ok()),
-                () if self.untidy => todo.recv_timeout(IDLE).map(Some),
-                () => todo.recv().map(Some).map_err(Into::into),
+                () if !self.reads.is_empty() => Ok(queue.try_recv().ok()),
+                () if self.compaction_due => queue.recv_timeout(IDLE_COMPACTION_DELAY).map(Some),
+                () => queue.recv().map(Some).map_err(Into::into),
             };
             let mut next = match first {
                 Ok(job) => job,
                 Err(RecvTimeoutError::Timeout) => {
-                    self.tidy_up()?;
+                    self.compact_and_report()?;
                     continue;
                 }
                 Err(RecvTimeoutError::Disconnected) => return Ok(()),
@@ -175,11 +178,11 @@ impl<L: Log> Worker<L> {
                         self.waiting.push_back((id, records.collect()));
                     }
                     // (Whoever gets nothing asks again.)
-                    LogJob::Read(read) if self.reads.len() < READS => self.reads.push_back(read),
+                    LogJob::Read(read) if self.reads.len() < MAX_READS => self.reads.push_back(read),
                     LogJob::Read(_) => {}
                     LogJob::Release(shard, slot) => {
                         self.log.release(shard, slot);
-                        self.untidy = true;
+                        self.compaction_due = true;
                     }
                     LogJob::Reclaim => reclaim = true,
                     LogJob::Stop => {
@@ -187,7 +190,7 @@ impl<L: Log> Worker<L> {
                         break;
                     }
                 }
-                next = todo.try_recv().ok();
+                next = queue.try_recv().ok();
             }
             self.write()?;
             if !self.waiting.is_empty() {
@@ -195,13 +198,13 @@ impl<L: Log> Worker<L> {
                 self.reads.clear();
             }
             if let Some(read) = self.reads.pop_front() {
-                let values = self.log.read(read.shard, read.after.next(), READ_BYTES)?;
+                let values = self.log.read(read.shard, read.after.next(), MAX_READ_BYTES)?;
                 self.report(LogDone::Read(read, values));
             }
             if reclaim {
                 self.reclaim()?;
-            } else if self.untidy && self.log.stats().bytes > self.kept() {
-                self.tidy_up()?;
+            } else if self.compaction_due && self.log.stats().bytes > self.slack() {
+                self.compact_and_report()?;
             }
             if stop {
                 return Ok(());
@@ -235,10 +238,10 @@ impl<L: Log> Worker<L> {
             }
             // While a member is dead nothing is released. Each new segment triggers a check, or the log would grow for ever unnoticed.
             let segments = self.log.stats().segments;
-            self.untidy |= segments > self.segments;
+            self.compaction_due |= segments > self.segments;
             self.segments = segments;
-            if !self.keeping.sync_delay.is_zero() {
-                std::thread::sleep(self.keeping.sync_delay);
+            if !self.config.sync_delay.is_zero() {
+                std::thread::sleep(self.config.sync_delay);
             }
             self.report(LogDone::Written(id, self.log.stats(), begin.elapsed()));
         }
@@ -246,26 +249,26 @@ impl<L: Log> Worker<L> {
     }
 
     /// How many bytes of unneeded log are kept. On a full disk there is no such allowance.
-    fn kept(&self) -> u64 {
-        if self.keeping.reserve.is_held() { self.keeping.lengths.kept } else { 0 }
+    fn slack(&self) -> u64 {
+        if self.config.reserve.is_held() { self.config.limits.compact_above } else { 0 }
     }
 
-    fn tidy_up(&mut self) -> Result<(), LogError> {
-        self.untidy = false;
-        self.compact(self.kept())?;
-        let (bytes, lengths) = (self.log.stats().bytes, self.keeping.lengths);
-        if bytes <= lengths.long {
+    fn compact_and_report(&mut self) -> Result<(), LogError> {
+        self.compaction_due = false;
+        self.compact(self.slack())?;
+        let (bytes, limits) = (self.log.stats().bytes, self.config.limits);
+        if bytes <= limits.checkpoint_above {
             return Ok(());
         }
-        let pressed = bytes > lengths.most;
-        let first = !self.told.was_pressed();
-        if !self.told.is_due(Instant::now(), pressed) {
-            self.untidy = true;
-        } else if self.report_laggards(pressed) && pressed {
+        let over_budget = bytes > limits.budget;
+        let first = !self.throttle.was_over_budget();
+        if !self.throttle.is_due(Instant::now(), over_budget) {
+            self.compaction_due = true;
+        } else if self.report_laggards(over_budget) && over_budget {
             // A member may be dead: then nothing is released until the shards are asked again.
-            self.untidy = true;
+            self.compaction_due = true;
             if first {
-                let mib = lengths.most >> 20;
+                let mib = limits.budget >> 20;
                 tracing::warn!(
                     "the log takes more than {mib} MiB: nodes that lag far behind will get checkpoints instead"
                 );
@@ -278,7 +281,7 @@ impl<L: Log> Worker<L> {
     fn reclaim(&mut self) -> Result<(), LogError> {
         self.compact(0)?;
         self.write()?;
-        if self.waiting.is_empty() && self.unsynced.is_none() && self.keeping.reserve.restore() {
+        if self.waiting.is_empty() && self.unsynced.is_none() && self.config.reserve.restore() {
             return Ok(());
         }
         self.report_laggards(true);
@@ -288,7 +291,7 @@ impl<L: Log> Worker<L> {
     fn compact(&mut self, keep: u64) -> Result<(), LogError> {
         match self.log.compact(keep) {
             Ok(done) if done.dropped_segments > 0 => {
-                self.told = Told::default();
+                self.throttle = ReportThrottle::default();
                 tracing::debug!(segments = done.dropped_segments, freed_bytes = done.freed_bytes, "log compacted");
             }
             Ok(_) => {}
@@ -299,12 +302,12 @@ impl<L: Log> Worker<L> {
     }
 
     /// Reports the shards that pin the oldest segment; returns whether there are any.
-    fn report_laggards(&self, pressed: bool) -> bool {
+    fn report_laggards(&self, over_budget: bool) -> bool {
         let laggards = self.log.laggards().into_iter().map(|laggard| (laggard.shard, laggard.through));
         let laggards: Vec<(ShardId, Slot)> = laggards.collect();
         let any = !laggards.is_empty();
         if any {
-            self.report(LogDone::Laggards(laggards, pressed));
+            self.report(LogDone::Laggards(laggards, over_budget));
         }
         any
     }
@@ -317,18 +320,20 @@ impl<L: Log> Worker<L> {
 
 /// When the shards that pin the oldest segment were last reported, and whether the log was over its budget then.
 #[derive(Clone, Copy, Debug, Default)]
-struct Told(Option<(Instant, bool)>);
+struct ReportThrottle(Option<(Instant, bool)>);
 
-impl Told {
-    fn was_pressed(self) -> bool {
-        self.0.is_some_and(|(_, pressed)| pressed)
+impl ReportThrottle {
+    fn was_over_budget(self) -> bool {
+        self.0.is_some_and(|(_, over_budget)| over_budget)
     }
 
     /// Whether a report is due `now`; if so, it counts as made.
-    fn is_due(&mut self, now: Instant, pressed: bool) -> bool {
-        let due = self.0.is_none_or(|(at, before)| before != pressed || now.duration_since(at) >= AGAIN);
+    fn is_due(&mut self, now: Instant, over_budget: bool) -> bool {
+        let due = self
+            .0
+            .is_none_or(|(at, before)| before != over_budget || now.duration_since(at) >= LAGGARD_REPORT_INTERVAL);
         if due {
-            self.0 = Some((now, pressed));
+            self.0 = Some((now, over_budget));
         }
         due
     }
@@ -342,20 +347,23 @@ mod tests {
 
     /// A log that begins a segment with every append, and records how much it was told to keep.
     #[derive(Default)]
-    struct Segmented {
+    struct TestLog {
         log: MemoryLog,
         segments: u64,
         kept: Vec<u64>,
+        failing_appends: u32,
+        failing_syncs: u32,
     }
 
-    impl Log for Segmented {
+    impl Log for TestLog {
         fn append(&mut self, records: &[LogRecord]) -> Result<(), LogError> {
+            fails(&mut self.failing_appends)?;
             self.segments += 1;
             self.log.append(records)
         }
 
         fn sync(&mut self) -> Result<(), LogError> {
-            self.log.sync()
+            fails(&mut self.failing_syncs).and_then(|()| self.log.sync())
         }
 
         fn read(&mut self, shard: ShardId, from: Slot, max_bytes: usize) -> Result<Vec<Value>, LogError> {
@@ -382,16 +390,16 @@ mod tests {
 
     #[test]
     fn shards_that_pin_a_segment_are_reported_at_intervals_and_at_once_when_the_log_exceeds_its_budget() {
-        let mut told = Told::default();
+        let mut throttle = ReportThrottle::default();
         let begin = Instant::now();
-        let mut due = |ms, pressed| told.is_due(begin + Duration::from_millis(ms), pressed);
-        let said = [(0, false), (249, false), (250, false), (300, true), (499, true), (550, true), (551, false)];
-        assert_eq!(said.map(|(ms, pressed)| due(ms, pressed)), [true, false, true, true, false, true, true]);
+        let mut due = |ms, over_budget| throttle.is_due(begin + Duration::from_millis(ms), over_budget);
+        let reports = [(0, false), (249, false), (250, false), (300, true), (499, true), (550, true), (551, false)];
+        assert_eq!(reports.map(|(ms, over_budget)| due(ms, over_budget)), [true, false, true, true, false, true, true]);
     }
 
     /// The reports after this many writes, none of which is ever released, and how much log was to be kept.
-    fn told(writes: u64, lengths: Lengths) -> (Vec<bool>, Vec<u64>) {
-        let (jobs, todo) = sync_channel(100);
+    fn reports_after(writes: u64, limits: LogLimits) -> (Vec<bool>, Vec<u64>) {
+        let (jobs, queue) = sync_channel(100);
         let (done, mut results) = mpsc::channel(100);
         let ballot = Ballot::ZERO.next_for(NodeId(1));
         for id in 1..=writes {
@@ -399,35 +407,27 @@ mod tests {
             jobs.send(LogJob::Write(Write { id, records: vec![(ShardId(1), record)] })).expect("room");
         }
         jobs.send(LogJob::Stop).expect("room");
-        let keeping = Keeping { lengths, ..Keeping::default() };
-        let mut worker = Worker::new(Segmented::default(), keeping, done);
-        worker.run(&todo).expect("sound");
-        let said = std::iter::from_fn(|| results.try_recv().ok());
-        let said = said.filter_map(|said| match said {
-            LogDone::Laggards(laggards, pressed) if laggards[0].0 == ShardId(1) => Some(pressed),
+        let config = LogConfig { limits, ..LogConfig::default() };
+        let mut worker = Worker::new(TestLog::default(), config, done);
+        worker.run(&queue).expect("sound");
+        let reports = std::iter::from_fn(|| results.try_recv().ok());
+        let reports = reports.filter_map(|reports| match reports {
+            LogDone::Laggards(laggards, over_budget) if laggards[0].0 == ShardId(1) => Some(over_budget),
             _ => None,
         });
-        (said.collect(), worker.log.kept)
+        (reports.collect(), worker.log.kept)
     }
 
     #[test]
-    fn a_log_that_is_long_or_too_long_says_so_although_nothing_is_released_any_more() {
-        let lengths = Lengths::new(16 << 20, 1 << 20);
-        let few = 4 << 20;
-        assert_eq!(lengths, Lengths { kept: few, long: 6 << 20, most: 16 << 20 });
-        assert_eq!(told(4, lengths), (vec![], vec![]));
-        assert_eq!(told(6, lengths), (vec![], vec![few]), "what nobody needs would go");
-        assert_eq!(told(7, lengths), (vec![false], vec![few]));
-        assert_eq!(told(16, lengths), (vec![false], vec![few]));
-        assert_eq!(told(17, lengths), (vec![true], vec![few]));
-    }
-
-    /// A log that finds no space for the first few appends, nor for the first few syncs.
-    #[derive(Default)]
-    struct Short {
-        log: MemoryLog,
-        appends: u32,
-        syncs: u32,
+    fn a_growing_log_reports_laggards_although_nothing_is_released() {
+        let limits = LogLimits::new(16 << 20, 1 << 20);
+        let floor = 4 << 20;
+        assert_eq!(limits, LogLimits { compact_above: floor, checkpoint_above: 6 << 20, budget: 16 << 20 });
+        assert_eq!(reports_after(4, limits), (vec![], vec![]));
+        assert_eq!(reports_after(6, limits), (vec![], vec![floor]), "what nobody needs would go");
+        assert_eq!(reports_after(7, limits), (vec![false], vec![floor]));
+        assert_eq!(reports_after(16, limits), (vec![false], vec![floor]));
+        assert_eq!(reports_after(17, limits), (vec![true], vec![floor]));
     }
 
     fn fails(times: &mut u32) -> Result<(), LogError> {
@@ -436,41 +436,11 @@ mod tests {
         if fails { Err(LogError::Full { path: "log".into(), bytes: 1 }) } else { Ok(()) }
     }
 
-    impl Log for Short {
-        fn append(&mut self, records: &[LogRecord]) -> Result<(), LogError> {
-            fails(&mut self.appends).and_then(|()| self.log.append(records))
-        }
-
-        fn sync(&mut self) -> Result<(), LogError> {
-            fails(&mut self.syncs).and_then(|()| self.log.sync())
-        }
-
-        fn read(&mut self, shard: ShardId, from: Slot, max_bytes: usize) -> Result<Vec<Value>, LogError> {
-            self.log.read(shard, from, max_bytes)
-        }
-
-        fn release(&mut self, shard: ShardId, through: Slot) {
-            self.log.release(shard, through);
-        }
-
-        fn compact(&mut self, keep: u64) -> Result<Compaction, LogError> {
-            self.log.compact(keep)
-        }
-
-        fn laggards(&self) -> Vec<Laggard> {
-            self.log.laggards()
-        }
-
-        fn stats(&self) -> LogStats {
-            self.log.stats()
-        }
-    }
-
     #[test]
-    fn nobody_is_told_what_the_log_holds_while_writes_wait_that_may_change_it() {
+    fn catch_up_reads_are_dropped_while_writes_wait_for_space() {
         let read = || LogJob::Read(LogRead { shard: ShardId(1), to: NodeId(2), after: Slot(0), through: Slot(1) });
-        for (appends, answers) in [(0, 1), (1, 0)] {
-            let (jobs, todo) = sync_channel(100);
+        for (failing_appends, answers) in [(0, 1), (1, 0)] {
+            let (jobs, queue) = sync_channel(100);
             let (done, mut results) = mpsc::channel(100);
             let ballot = Ballot::ZERO.next_for(NodeId(1));
             let record = Record::Accept { ballot, slot: Slot(1), value: Value::Noop, chosen: Slot(0) };
@@ -478,17 +448,17 @@ mod tests {
             for job in [LogJob::Write(write), read(), LogJob::Stop] {
                 jobs.send(job).expect("room");
             }
-            let log = Short { appends, ..Short::default() };
-            Worker::new(log, Keeping::default(), done).run(&todo).expect("merely full");
-            let said = std::iter::from_fn(|| results.try_recv().ok());
-            assert_eq!(said.filter(|said| matches!(said, LogDone::Read(..))).count(), answers);
+            let log = TestLog { failing_appends, ..TestLog::default() };
+            Worker::new(log, LogConfig::default(), done).run(&queue).expect("merely full");
+            let reports = std::iter::from_fn(|| results.try_recv().ok());
+            assert_eq!(reports.filter(|reports| matches!(reports, LogDone::Read(..))).count(), answers);
         }
     }
 
     #[test]
-    fn a_write_that_the_log_took_but_found_no_space_for_is_reported_once_it_is_durable() {
+    fn a_write_whose_sync_hit_a_full_disk_is_reported_once_it_is_durable() {
         let (done, mut results) = mpsc::channel(100);
-        let mut worker = Worker::new(Short { syncs: 2, ..Short::default() }, Keeping::default(), done);
+        let mut worker = Worker::new(TestLog { failing_syncs: 2, ..TestLog::default() }, LogConfig::default(), done);
         let record = Record::Promise { ballot: Ballot::ZERO.next_for(NodeId(1)) };
         worker.waiting.push_back((7, vec![LogRecord { shard: ShardId(1), record }]));
         worker.write().expect("merely full");
@@ -500,9 +470,9 @@ mod tests {
     }
 
     #[test]
-    fn however_little_a_log_may_take_a_few_segments_are_left_alone() {
-        let lengths = Lengths::new(0, 32 << 20);
-        let few = 128 << 20;
-        assert_eq!(lengths, Lengths { kept: few, long: few, most: few });
+    fn no_limit_is_below_the_minimum_number_of_segments() {
+        let limits = LogLimits::new(0, 32 << 20);
+        let floor = 128 << 20;
+        assert_eq!(limits, LogLimits { compact_above: floor, checkpoint_above: floor, budget: floor });
     }
 }

@@ -20,11 +20,11 @@ use world::land::PageKey;
 const _: () = assert!(storage::HELD >= host::MAX_SERVED, "what is given to others is held until they have it");
 
 /// How many jobs may wait: at most a few cuts, and the chunks that applying the log or a read waits for.
-const QUEUE: usize = 65_536;
+const MAX_JOBS: usize = 65_536;
 /// If cores are short, consensus goes first; a checkpoint still gets about a quarter of what is left.
 const NICE: i32 = 5;
 /// How long to wait before a full disk is tried again.
-const FULL_PAUSE: Duration = Duration::from_secs(1);
+const DISK_FULL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// About how many bytes of a checkpoint are sent to another node at a time.
 const PART_BYTES: usize = 4 << 20;
@@ -34,13 +34,13 @@ const _: () = assert!(2 * PART_BYTES <= codec::MAX_PEER_FRAME, "a part fits its 
 #[derive(Debug)]
 pub enum PageJob {
     /// Commit a cut.
-    Cut(ShardId, Cut),
+    Commit(ShardId, Cut),
     /// Read a chunk.
     Load(ShardId, ChunkId),
     /// Read the next part of a checkpoint for another node.
     ReadPart(PartRead),
     /// Checkpoints of this shard need no longer be held for other nodes.
-    LetGo(ShardId),
+    Unpin(ShardId),
     /// Stage a part of another node's checkpoint; after the last part, install the checkpoint.
     Stage(PartOf),
     /// This node joins or has left these shards, each in the configuration with that number.
@@ -84,16 +84,16 @@ pub struct PageThread {
 impl PageThread {
     /// Starts the thread, in the same way as [`crate::log_thread::LogThread::start`].
     pub fn start(pages: impl Pages + Send + 'static) -> std::io::Result<(Self, mpsc::Receiver<PageDone>)> {
-        let (jobs, todo) = sync_channel(QUEUE);
-        let (done, results) = mpsc::channel(QUEUE * 2);
+        let (jobs, queue) = sync_channel(MAX_JOBS);
+        let (done, results) = mpsc::channel(MAX_JOBS * 2);
         let thread = std::thread::Builder::new().name("pages".into()).spawn(move || {
             // On Linux this sets the priority of the calling thread only. If it is not allowed, checkpoints compete a little more with
             // consensus.
             if let Err(error) = rustix::process::setpriority_process(None, NICE) {
                 tracing::debug!(%error, "the checkpoints' thread keeps its priority");
             }
-            let mut worker = Worker { pages, done, waiting: VecDeque::new(), again_at: Instant::now() };
-            if let Err(error) = worker.run(&todo) {
+            let mut worker = Worker { pages, done, waiting: VecDeque::new(), retry_at: Instant::now() };
+            if let Err(error) = worker.run(&queue) {
                 worker.report(PageDone::Failed(error));
             }
         })?;
@@ -129,7 +129,7 @@ pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<Stored>,
 /// Something for the store that may have to wait for space.
 enum Task {
     /// They share one commit, which writes their common pages once and waits for the disk once.
-    Cuts(Vec<storage::Cut>),
+    Deltas(Vec<storage::Cut>),
     /// A cut of a shard that was split, and of the other half.
     Split(Box<(storage::Cut, storage::Cut, Half)>),
     /// A cut of a shard, and of one that is a part of it by now.
@@ -142,20 +142,22 @@ enum Task {
     ReadPart(PartRead),
 }
 
-fn stored(shard: ShardId, Cut { slot, head, pages, .. }: Cut) -> storage::Cut {
+fn to_storage(shard: ShardId, Cut { slot, head, pages, .. }: Cut) -> storage::Cut {
     storage::Cut { shard, slot, head, pages }
 }
 
 impl Task {
     /// What a cut that does not share a commit with others has to write.
-    fn of(shard: ShardId, mut cut: Cut) -> Self {
-        match cut.reshaped.take() {
-            None => Self::Cuts(vec![stored(shard, cut)]),
-            Some(Reshaped::Merged(half, last)) => Self::Merge(Box::new((stored(shard, cut), stored(half, *last)))),
-            Some(Reshaped::Split(mut half)) => {
-                let (head, pages) = (std::mem::take(&mut half.head), std::mem::take(&mut half.pages));
-                let other = storage::Cut { shard: half.shard, slot: cut.slot, head, pages };
-                Self::Split(Box::new((stored(shard, cut), other, *half)))
+    fn from_delta(shard: ShardId, mut delta: Cut) -> Self {
+        match delta.reshaped.take() {
+            None => Self::Deltas(vec![to_storage(shard, delta)]),
+            Some(Reshaped::Merged(child, last)) => {
+                Self::Merge(Box::new((to_storage(shard, delta), to_storage(child, *last))))
+            }
+            Some(Reshaped::Split(mut child)) => {
+                let (head, pages) = (std::mem::take(&mut child.head), std::mem::take(&mut child.pages));
+                let child_delta = storage::Cut { shard: child.shard, slot: delta.slot, head, pages };
+                Self::Split(Box::new((to_storage(shard, delta), child_delta, *child)))
             }
         }
     }
@@ -167,41 +169,45 @@ struct Worker<P> {
     /// What waits for space on the disk, in order. (The host has only a few writes under way, and a limited number of reads.)
     waiting: VecDeque<Task>,
     /// When that is tried again.
-    again_at: Instant,
+    retry_at: Instant,
 }
 
 impl<P: Pages> Worker<P> {
-    fn run(&mut self, todo: &Receiver<PageJob>) -> Result<(), PagesError> {
+    fn run(&mut self, queue: &Receiver<PageJob>) -> Result<(), PagesError> {
         let mut next = None;
         loop {
             // Chunks are still served while writes wait: a full disk can be read.
             let job = match next.take() {
                 Some(job) => Ok(job),
-                None if self.waiting.is_empty() => todo.recv().map_err(Into::into),
-                None => todo.recv_timeout(self.again_at.saturating_duration_since(Instant::now())),
+                None if self.waiting.is_empty() => queue.recv().map_err(Into::into),
+                None => queue.recv_timeout(self.retry_at.saturating_duration_since(Instant::now())),
             };
-            if !self.waiting.is_empty() && Instant::now() >= self.again_at {
-                self.go_on()?;
+            if !self.waiting.is_empty() && Instant::now() >= self.retry_at {
+                self.run_waiting()?;
             }
             match job {
-                Ok(PageJob::Cut(shard, cut)) if cut.reshaped.is_some() => self.write(Task::of(shard, cut))?,
-                Ok(PageJob::Cut(shard, cut)) => {
-                    let mut cuts = vec![stored(shard, cut)];
+                Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_some() => {
+                    self.write(Task::from_delta(shard, delta))?
+                }
+                Ok(PageJob::Commit(shard, delta)) => {
+                    let mut deltas = vec![to_storage(shard, delta)];
                     // (This loop ends: the host has only a limited number of cuts under way.)
                     next = loop {
-                        match todo.try_recv() {
-                            Ok(PageJob::Cut(shard, cut)) if cut.reshaped.is_none() => cuts.push(stored(shard, cut)),
+                        match queue.try_recv() {
+                            Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_none() => {
+                                deltas.push(to_storage(shard, delta))
+                            }
                             other => break other.ok(),
                         }
                     };
-                    self.write(Task::Cuts(cuts))?;
+                    self.write(Task::Deltas(deltas))?;
                 }
                 Ok(PageJob::Stage(staging)) => self.write(Task::Stage(staging))?,
                 Ok(PageJob::Memberships(moves)) => self.write(Task::Memberships(moves))?,
                 Ok(PageJob::Load(shard, chunk)) => self.read(Task::Load(shard, chunk))?,
                 Ok(PageJob::ReadPart(read)) => self.read(Task::ReadPart(read))?,
                 Ok(PageJob::Drop(replicas)) => drop(replicas),
-                Ok(PageJob::LetGo(shard)) => self.pages.let_go(shard),
+                Ok(PageJob::Unpin(shard)) => self.pages.let_go(shard),
                 Err(RecvTimeoutError::Timeout) => {}
                 Ok(PageJob::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
@@ -210,7 +216,7 @@ impl<P: Pages> Worker<P> {
 
     fn write(&mut self, write: Task) -> Result<(), PagesError> {
         self.waiting.push_back(write);
-        if self.waiting.len() == 1 { self.go_on() } else { Ok(()) }
+        if self.waiting.len() == 1 { self.run_waiting() } else { Ok(()) }
     }
 
     /// Reads at once if possible, past the writes that wait.
@@ -232,14 +238,14 @@ impl<P: Pages> Worker<P> {
     }
 
     /// Performs what waits, as far as there is space.
-    fn go_on(&mut self) -> Result<(), PagesError> {
+    fn run_waiting(&mut self) -> Result<(), PagesError> {
         while let Some(task) = self.waiting.pop_front() {
             match self.perform(&task) {
                 Ok(done) => done.into_iter().for_each(|done| self.report(done)),
                 Err(error) if error.is_full() => {
                     tracing::error!(%error, "checkpoints wait for space on the disk");
                     self.waiting.push_front(task);
-                    self.again_at = Instant::now() + FULL_PAUSE;
+                    self.retry_at = Instant::now() + DISK_FULL_RETRY_DELAY;
                     return Ok(());
                 }
                 Err(error) => return Err(error),
@@ -250,19 +256,19 @@ impl<P: Pages> Worker<P> {
 
     fn perform(&mut self, task: &Task) -> Result<Vec<PageDone>, PagesError> {
         let done = match task {
-            Task::Cuts(cuts) => {
-                self.pages.commit(cuts)?;
-                return Ok(cuts.iter().map(|cut| PageDone::Committed(cut.shard, cut.slot)).collect());
+            Task::Deltas(deltas) => {
+                self.pages.commit(deltas)?;
+                return Ok(deltas.iter().map(|delta| PageDone::Committed(delta.shard, delta.slot)).collect());
             }
             Task::Split(split) => {
-                let (cut, other, half) = &**split;
-                let begins = self.pages.split(cut, other, half.number, &|key| half.share(key))?;
-                return Ok(vec![PageDone::Committed(cut.shard, cut.slot), PageDone::Split(half.shard, begins)]);
+                let (delta, child_delta, child) = &**split;
+                let begins = self.pages.split(delta, child_delta, child.number, &|key| child.share(key))?;
+                return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Split(child.shard, begins)]);
             }
             Task::Merge(merge) => {
-                let (cut, half) = &**merge;
-                self.pages.merge(cut, half, &shard::state::goes_along)?;
-                return Ok(vec![PageDone::Committed(cut.shard, cut.slot), PageDone::Merged(half.shard)]);
+                let (delta, child) = &**merge;
+                self.pages.merge(delta, child, &shard::state::goes_along)?;
+                return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Merged(child.shard)]);
             }
             Task::Stage(PartOf { shard, slot, after, head, pages, last }) => {
                 let fits = self.pages.stage(*shard, *slot, after.as_deref(), pages)?;
@@ -291,8 +297,8 @@ impl<P: Pages> Worker<P> {
             Task::ReadPart(read) => {
                 let (shard, after) = (read.shard, read.after.clone());
                 let found = storage::next_part(&mut self.pages, shard, read.slot, after.as_deref(), PART_BYTES)?;
-                let of = |(slot, Part { head, pages, last })| PartOf { shard, slot, after, head, pages, last };
-                PageDone::PartRead(read.clone(), found.map(of))
+                let to_part = |(slot, Part { head, pages, last })| PartOf { shard, slot, after, head, pages, last };
+                PageDone::PartRead(read.clone(), found.map(to_part))
             }
         };
         Ok(vec![done])
@@ -312,39 +318,39 @@ mod tests {
     /// A worker without jobs, and where it reports.
     fn idle() -> (Worker<MemoryPages>, mpsc::Receiver<PageDone>) {
         let (done, results) = mpsc::channel(10);
-        (Worker { pages: MemoryPages::new(), done, waiting: VecDeque::new(), again_at: Instant::now() }, results)
+        (Worker { pages: MemoryPages::new(), done, waiting: VecDeque::new(), retry_at: Instant::now() }, results)
     }
 
     #[test]
-    fn a_checkpoint_that_waits_for_space_is_written_once_there_is_some_however_many_chunks_are_asked_for() {
-        let (jobs, todo) = sync_channel(10);
+    fn a_delta_that_waits_for_space_is_retried_although_the_queue_is_never_empty() {
+        let (jobs, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
         worker.pages.set_full(true);
-        let cut = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
-        worker.write(Task::Cuts(vec![cut])).expect("it waits");
+        let delta = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
+        worker.write(Task::Deltas(vec![delta])).expect("it waits");
         assert!(results.try_recv().is_err(), "there is no space");
         worker.pages.set_full(false);
         // The pause is over, but the queue is never empty.
-        worker.again_at = Instant::now();
+        worker.retry_at = Instant::now();
         jobs.send(PageJob::Load(ShardId(1), ChunkId::new(0, 0).expect("in the world"))).expect("room");
         jobs.send(PageJob::Stop).expect("room");
-        worker.run(&todo).expect("sound");
+        worker.run(&queue).expect("sound");
         assert!(matches!(results.try_recv(), Ok(PageDone::Committed(ShardId(1), Slot(7)))));
         assert!(matches!(results.try_recv(), Ok(PageDone::Loaded(..))));
     }
 
     #[test]
     fn a_chunk_that_cannot_be_read_while_the_disk_is_full_is_read_once_there_is_space() {
-        let (_, todo) = sync_channel(10);
+        let (_, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
         worker.pages.shut();
-        let cut = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
-        worker.write(Task::Cuts(vec![cut])).expect("it waits");
+        let delta = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
+        worker.write(Task::Deltas(vec![delta])).expect("it waits");
         worker.read(Task::Load(ShardId(1), ChunkId::new(0, 0).expect("in the world"))).expect("it waits too");
         assert!(results.try_recv().is_err(), "there is no space");
         worker.pages.set_full(false);
-        worker.again_at = Instant::now();
-        worker.run(&todo).expect("sound");
+        worker.retry_at = Instant::now();
+        worker.run(&queue).expect("sound");
         assert!(matches!(results.try_recv(), Ok(PageDone::Committed(ShardId(1), Slot(7)))));
         assert!(matches!(results.try_recv(), Ok(PageDone::Loaded(..))));
     }
@@ -360,27 +366,27 @@ mod tests {
         worker.read(Task::Load(ShardId(2), chunk)).expect("sound");
         assert!(matches!(results.try_recv(), Ok(PageDone::Loaded(ShardId(2), ..))));
         worker.pages.set_failing_durably(false);
-        worker.go_on().expect("sound");
+        worker.run_waiting().expect("sound");
         assert!(matches!(results.try_recv(), Ok(PageDone::Installed(..))));
         assert!(matches!(results.try_recv(), Ok(PageDone::Loaded(ShardId(1), ..))));
     }
 
     #[test]
-    fn checkpoints_that_wait_are_written_at_once_and_in_their_place_among_the_jobs() {
-        let (jobs, todo) = sync_channel(10);
+    fn consecutive_deltas_share_a_commit_and_keep_their_order_among_the_jobs() {
+        let (jobs, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
-        let cut = |slot| Cut { slot: Slot(slot), head: Bytes::new(), pages: Vec::new(), reshaped: None };
+        let delta = |slot| Cut { slot: Slot(slot), head: Bytes::new(), pages: Vec::new(), reshaped: None };
         let chunk = ChunkId::new(0, 0).expect("in the world");
         for job in [
-            PageJob::Cut(ShardId(1), cut(7)),
-            PageJob::Cut(ShardId(2), cut(8)),
+            PageJob::Commit(ShardId(1), delta(7)),
+            PageJob::Commit(ShardId(2), delta(8)),
             PageJob::Load(ShardId(1), chunk),
-            PageJob::Cut(ShardId(1), cut(9)),
+            PageJob::Commit(ShardId(1), delta(9)),
             PageJob::Stop,
         ] {
             jobs.send(job).expect("room");
         }
-        worker.run(&todo).expect("sound");
+        worker.run(&queue).expect("sound");
         let slots: Vec<_> = std::iter::from_fn(|| results.try_recv().ok())
             .map(|done| match done {
                 PageDone::Committed(shard, slot) => (shard.0, slot.0),

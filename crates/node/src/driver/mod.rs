@@ -1,18 +1,17 @@
 //! The turn: hand the host what has arrived, and carry out what it asks for, in the order it asks for.
 
-use crate::clients::{Clients, Received, greet};
-use crate::clock;
+use crate::client_sessions::{ClientSessions, Received};
+use crate::clock::{self, micros};
+use crate::embedded_gateway;
 use crate::error::NodeError;
+use crate::legacy_clients::LegacyClients;
 use crate::log_thread::{LogDone, LogJob, LogThread};
-use crate::old_clients::OldClients;
-use crate::own_gateway;
 use crate::page_thread::{PageDone, PageJob, PageThread};
-use crate::ready::{Data, Ready};
-use crate::telemetry::{Ask, Disk, Telemetry};
+use crate::readiness::{DataInfo, NodeReadiness};
+use crate::telemetry::{Disk, Scrape, Telemetry};
 use gateway::NodeTap;
 use host::{Doubt, Host, Mono, Turn};
 use paxos::NodeId;
-use placement::Membership;
 use shard::ConnId;
 use std::future::Future;
 use std::net::SocketAddr;
@@ -22,30 +21,26 @@ use storage::Reserve;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 use transport::{Event, EventReceiver, Transport};
-use wire::codec;
 use wire::peer::Frame;
-use wire::{Answer, AnswerBody, Refusal, RequestBody};
 use world::FeatureLevel;
 
-mod notes;
+mod audit_log;
+mod client_io;
+mod disk_io;
+mod metadata;
 mod open;
-mod order_log;
-mod refusals;
+mod peer_admission;
 mod roster;
 #[cfg(test)]
 mod tests;
-pub use open::LET_GO;
+pub use open::LOCK_TIMEOUT;
 
 /// The most events taken in one turn.
-const EVENTS: usize = 1_024;
-/// The most answers, and fields in them, that share a frame.
-const FRAME_FIELDS: usize = 4_096;
+const MAX_EVENTS_PER_TURN: usize = 1_024;
 /// The interval between two upkeeps of the metrics, in microseconds.
-const UPKEEP_EVERY: u64 = 5_000_000;
+const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between two readiness checks, in microseconds; each looks at all shards.
-const READY_EVERY: u64 = 200_000;
-/// The interval between two attempts to free space on a full disk, in microseconds.
-const RECLAIM_EVERY: u64 = 200_000;
+const READINESS_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a clean stop may write checkpoints.
 const CHECKPOINT_GRACE: Duration = Duration::from_secs(4);
 /// How long the gateway may take to end.
@@ -62,32 +57,32 @@ pub struct Node {
     log_done: mpsc::Receiver<LogDone>,
     pages: PageThread,
     page_done: mpsc::Receiver<PageDone>,
-    clients: Clients,
-    old_clients: OldClients,
+    clients: ClientSessions,
+    legacy_clients: LegacyClients,
     /// Clients that will be welcomed as soon as the node may do so.
-    waiting: Vec<ConnId>,
+    pending_welcomes: Vec<ConnId>,
     /// The gateway, until it is started.
-    gateway: Option<own_gateway::Waiting>,
+    gateway: Option<embedded_gateway::PendingGateway>,
     /// The gateway's subscriptions, and the way to report changes to it.
     tap: NodeTap,
-    ready: Arc<Ready>,
+    ready: Arc<NodeReadiness>,
     /// How long the node announces that it will stop before it does.
     drain: Duration,
     /// The data directory's small files. It is held until the node has ended, so that no other process uses it.
-    notes: notes::Notebook,
-    data: Data,
+    metadata: metadata::MetadataWriter,
+    data: DataInfo,
     reserve: Reserve,
     /// The length of this node's promises of support. Recorded, and then cleared, once no earlier promise can still stand.
-    support: Option<Duration>,
+    lease_grant: Option<Duration>,
     buffer: Vec<u8>,
     telemetry: Telemetry,
     /// Frames from peers that could not be decoded.
-    garbled: u64,
+    bad_frames: u64,
     upkeep_at: Mono,
-    ready_at: Mono,
+    readiness_at: Mono,
     reclaim_at: Mono,
     /// Requests for the metrics.
-    asked: mpsc::Receiver<Ask>,
+    scrapes: mpsc::Receiver<Scrape>,
 }
 
 impl Node {
@@ -98,15 +93,15 @@ impl Node {
 
     /// Runs until `stop` completes, or until an error that the node must not survive.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
-        let gateway = self.gateway.take().map(own_gateway::Waiting::start).transpose()?;
+        let gateway = self.gateway.take().map(embedded_gateway::PendingGateway::start).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let stop = async move {
             stop.await;
-            ready.note_stop();
+            ready.announce_stop();
             sleep(drain).await;
         };
         let mut stop = std::pin::pin!(stop);
-        let mut events = Vec::with_capacity(EVENTS);
+        let mut events = Vec::with_capacity(MAX_EVENTS_PER_TURN);
         let mut result = loop {
             match self.turn(&mut events, stop.as_mut()).await {
                 Ok(true) => {}
@@ -115,21 +110,21 @@ impl Node {
                     if let Some(gateway) = &gateway {
                         gateway.stop();
                     }
-                    break self.checkpoint().await;
+                    break self.step_down_and_checkpoint().await;
                 }
                 Err(error) => break Err(error),
             }
         };
-        let Self { transport, log, pages, notes, .. } = self;
+        let Self { transport, log, pages, metadata, .. } = self;
         transport.shutdown("the node is stopping", NETWORK_GRACE).await;
         if matches!(
             result,
-            Ok(()) | Err(NodeError::SetBack { .. } | NodeError::BeganOtherwise { .. } | NodeError::Removed { .. })
+            Ok(()) | Err(NodeError::RolledBack { .. } | NodeError::FoundingMismatch { .. } | NodeError::Removed { .. })
         ) {
             // Queued writes become durable; after a failure nothing more is written.
             log.stop();
             pages.stop();
-            if let Err(error) = notes.stop() {
+            if let Err(error) = metadata.stop() {
                 result = Err(error.into());
             }
         }
@@ -148,20 +143,20 @@ impl Node {
     ) -> Result<bool, NodeError> {
         let tick = self.until_tick();
         // While the disk is behind, no new events are taken: the network's flow control holds the senders back.
-        let behind = self.host.is_stalled() && !self.host.is_disk_full();
-        let open = !behind && !self.notes.is_below(self.host.cluster_level());
+        let stalled = self.host.is_stalled() && !self.host.is_disk_full();
+        let accepts_events = !stalled && !self.metadata.is_level_raise_pending(self.host.cluster_level());
         tokio::select! {
             done = self.log_done.recv() => self.log_done(done.ok_or(NodeError::Thread("log"))?)?,
             done = self.page_done.recv() => self.page_done(done.ok_or(NodeError::Thread("checkpoint"))?)?,
-            done = self.notes.done() => self.notes_done(clock::now(), done?),
-            _ = self.events.recv_many(events, EVENTS), if open => {}
-            Some(ask) = self.asked.recv() => {
+            done = self.metadata.done() => self.metadata_done(clock::now(), done?),
+            _ = self.events.recv_many(events, MAX_EVENTS_PER_TURN), if accepts_events => {}
+            Some(scrape) = self.scrapes.recv() => {
                 let disk = Disk { reserve: self.reserve.bytes(), free: storage::free_bytes(&self.data.path) };
-                let (survey, mut network) = (self.host.survey(clock::now()), self.transport.stats());
-                network.bad_frames += self.garbled + self.clients.garbled();
-                self.telemetry.answer(ask, &survey, network, self.clients.len(), disk);
+                let (status, mut network) = (self.host.survey(clock::now()), self.transport.stats());
+                network.bad_frames += self.bad_frames + self.clients.bad_frames();
+                self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
-            Some(wish) = self.tap.next_request() => own_gateway::grant(&mut self.host, clock::now(), wish),
+            Some(request) = self.tap.next_request() => embedded_gateway::handle_request(&mut self.host, clock::now(), request),
             () = sleep_until(tick) => {}
             () = stop => return Ok(false),
         }
@@ -172,46 +167,46 @@ impl Node {
             self.page_done(done)?;
         }
         let now = clock::now();
-        while let Some(wish) = self.tap.try_next_request() {
-            own_gateway::grant(&mut self.host, now, wish);
+        while let Some(request) = self.tap.try_next_request() {
+            embedded_gateway::handle_request(&mut self.host, now, request);
         }
-        self.look_at_disk(now)?;
+        self.check_disk_space(now)?;
         for event in events.drain(..) {
             self.event(now, event);
         }
-        while let Some((conn, request)) = self.old_clients.take_due(now.mono) {
+        while let Some((conn, request)) = self.legacy_clients.take_due(now.mono) {
             self.host.handle_request(now, conn, request);
         }
         if now.mono >= self.host.next_tick() {
             self.host.handle_tick(now);
         }
         let turn = self.host.finish_turn(now);
-        let waited = clock::now().mono.since(now.mono);
-        self.telemetry.turn(&turn, Duration::from_micros(waited));
+        let took = clock::now().mono.since(now.mono);
+        self.telemetry.turn(&turn, Duration::from_micros(took));
         self.carry_out(turn)?;
-        if !self.waiting.is_empty() && self.host.may_welcome(now.mono) {
-            for conn in std::mem::take(&mut self.waiting) {
+        if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
+            for conn in std::mem::take(&mut self.pending_welcomes) {
                 self.received(now, conn, Received::Greet);
             }
         }
-        if now.mono >= self.ready_at {
-            self.ready_at = now.mono.plus(READY_EVERY);
-            self.ready.note(now.mono, &self.host, &self.data);
+        if now.mono >= self.readiness_at {
+            self.readiness_at = now.mono.plus(micros(READINESS_INTERVAL));
+            self.ready.update(now.mono, &self.host, &self.data);
             self.transport.note_cluster_level(self.host.cluster_level());
             self.check_refusals()?;
         }
         if now.mono >= self.upkeep_at {
-            self.upkeep_at = now.mono.plus(UPKEEP_EVERY);
+            self.upkeep_at = now.mono.plus(micros(UPKEEP_INTERVAL));
             self.telemetry.upkeep();
-            for (conn, late) in self.clients.overdue(now.mono) {
-                self.received(now, conn, late);
+            for (conn, goodbye) in self.clients.overdue(now.mono) {
+                self.received(now, conn, goodbye);
             }
             // (This only spares the next start a wait, so it can be written once there is space.)
             if !self.host.in_quarantine(now.mono)
                 && !self.host.is_disk_full()
-                && let Some(support) = self.support.take()
+                && let Some(grant) = self.lease_grant.take()
             {
-                self.notes.next().support = Some(support);
+                self.metadata.pending().lease_grant = Some(grant);
             }
         }
         // The network's tasks share this thread: let them deliver what has arrived in the meantime.
@@ -232,7 +227,7 @@ impl Node {
                 match Frame::decode(&frame) {
                     Ok(frame) => self.peer_frame(now, from, frame),
                     Err(error) => {
-                        self.garbled += 1;
+                        self.bad_frames += 1;
                         tracing::warn!(peer = %from, %error, "frame dropped");
                     }
                 }
@@ -243,7 +238,7 @@ impl Node {
             }
             Event::ClientDown { conn } => {
                 self.clients.down(ConnId(conn.0));
-                self.old_clients.down(ConnId(conn.0));
+                self.legacy_clients.down(ConnId(conn.0));
             }
             Event::ClientFrame { conn, frame } => {
                 let conn = ConnId(conn.0);
@@ -251,132 +246,6 @@ impl Node {
                 self.received(now, conn, received);
             }
         }
-    }
-
-    fn received(&mut self, now: host::Now, conn: ConnId, received: Received) {
-        match received {
-            Received::Greet if self.host.shut_out().is_some() => self.turn_away(conn),
-            Received::Greet if !self.host.may_welcome(now.mono) => self.waiting.push(conn),
-            Received::Greet => {
-                let (nodes, reads) = (self.some_peers(conn), self.clients.reads(conn));
-                let greeting = greet(wire::Welcome { nodes, ..self.host.welcome(now, reads) });
-                self.send_to_client(conn, greeting);
-                self.tell_read_levels(&[conn]);
-            }
-            Received::Requests(requests, _) if self.old_clients.must_reconnect(conn, &requests) => {
-                self.transport
-                    .close_client(transport::ConnId(conn.0), "the shards have changed: connect again to learn of them");
-            }
-            Received::Requests(mut requests, refused) => {
-                self.telemetry.requested(now.mono, conn, &requests, refused.len());
-                for answer in &refused {
-                    self.telemetry.answered(now.mono, conn, answer);
-                }
-                if requests.iter().any(|request| matches!(request.body, RequestBody::Node)) {
-                    let survey = self.host.survey(now);
-                    self.host.note_figures(self.telemetry.figures(&survey, self.clients.len()));
-                }
-                let near = self.clients.near(conn).unwrap_or(self.data.node);
-                self.host.count_demand(near, &requests);
-                if self.clients.reads(conn) < FeatureLevel::LEVELLED {
-                    let (map, seed) = (self.host.map(), self.host.founding().seed);
-                    let intercept = |request| self.old_clients.intercept(now.mono, map, seed, conn, request);
-                    requests = requests.into_iter().filter_map(intercept).collect();
-                }
-                for request in requests {
-                    order_log::requested(&request.body);
-                    self.host.handle_request(now, conn, request);
-                }
-                if !refused.is_empty() {
-                    self.answer_all(conn, &refused);
-                }
-            }
-            Received::Goodbye(greeting, reason) => {
-                tracing::info!(conn = conn.0, reason, "client refused");
-                self.send_to_client(conn, greeting);
-                self.transport.close_client(transport::ConnId(conn.0), &reason);
-            }
-            Received::Close(reason) => {
-                tracing::info!(conn = conn.0, reason, "client closed");
-                self.transport.close_client(transport::ConnId(conn.0), &reason);
-            }
-        }
-    }
-
-    /// Without its reserve of disk space this node only finishes what it has begun, and cleans up, until there is space again.
-    fn look_at_disk(&mut self, now: host::Now) -> Result<(), NodeError> {
-        let full = !self.reserve.is_held();
-        if full != self.host.is_disk_full() {
-            let data = self.data.path.display();
-            if full {
-                tracing::error!(%data, "the disk is full: this node decides nothing until there is space");
-            } else {
-                tracing::info!(%data, "there is space on the disk again");
-            }
-            self.host.handle_disk_full(now, full);
-        }
-        if full && now.mono >= self.reclaim_at {
-            self.reclaim_at = now.mono.plus(RECLAIM_EVERY);
-            self.submit_log(LogJob::Reclaim)?;
-        }
-        Ok(())
-    }
-
-    fn log_done(&mut self, done: LogDone) -> Result<(), NodeError> {
-        match done {
-            LogDone::Written(id, stats, took) => {
-                self.telemetry.synced(took, stats);
-                self.host.handle_reached(stats.reached);
-                self.host.handle_written(id);
-            }
-            LogDone::Read(read, values) => self.host.handle_log_read(read, values),
-            LogDone::Laggards(shards, pressed) => {
-                for (shard, through) in shards {
-                    self.host.handle_laggard(shard, through, pressed);
-                }
-            }
-            LogDone::Failed(error) => return Err(error.into()),
-        }
-        Ok(())
-    }
-
-    fn page_done(&mut self, done: PageDone) -> Result<(), NodeError> {
-        match done {
-            PageDone::Committed(shard, slot) => {
-                self.telemetry.checkpointed();
-                self.host.handle_checkpointed(shard, slot);
-            }
-            PageDone::Split(shard, begins) => {
-                tracing::info!(%shard, begins, "a shard was split: this one is new");
-                self.host.handle_split(shard, begins);
-            }
-            PageDone::Merged(shard) => {
-                tracing::info!(%shard, "a shard has ended: the one before it has what it had");
-                self.host.handle_merged(shard);
-            }
-            PageDone::Loaded(shard, chunk, page) => {
-                self.telemetry.chunk_loaded();
-                self.host.handle_chunk(shard, chunk, page.as_deref())?;
-            }
-            PageDone::PartRead(read, found) => self.host.handle_part_read(&read, found),
-            PageDone::Staged(shard, fits) => self.host.handle_staged(shard, fits),
-            PageDone::Installed(shard, restored) => {
-                let restored = restored.map_err(|source| host::HostError::Restore { shard, source })?;
-                tracing::info!(%shard, installed = restored.is_some(), "a checkpoint has come from another node");
-                self.host.handle_installed(shard, restored.map(|restored| *restored));
-            }
-            PageDone::Moved(moves) => {
-                for (shard, membership) in &moves {
-                    match membership {
-                        Membership::Joined(configuration) => tracing::info!(%shard, configuration, "joined"),
-                        Membership::Left(configuration) => tracing::info!(%shard, configuration, "left"),
-                    }
-                }
-                self.host.handle_moved(&moves);
-            }
-            PageDone::Failed(error) => return Err(error.into()),
-        }
-        Ok(())
     }
 
     /// Carries out a turn. Frames go first, since Accepts go out before the leader's own write. Releases go before the write, since the
@@ -401,7 +270,7 @@ impl Node {
         // Answers that rest on a lease are checked as late as possible.
         let leaving = clock::now().mono;
         for (conn, mut answers) in self.host.take_answers(leaving) {
-            self.old_clients.note_turns(conn, &mut answers);
+            self.legacy_clients.tag_answers(conn, &mut answers);
             for answer in &answers {
                 self.telemetry.answered(leaving, conn, answer);
             }
@@ -409,7 +278,7 @@ impl Node {
             self.host.reuse_answers(answers);
         }
         if turn.map_changed {
-            self.old_clients.outdate(self.clients.behind(FeatureLevel::LEVELLED));
+            self.legacy_clients.mark_outdated(self.clients.below_level(FeatureLevel::LEVELLED));
         }
         self.tap.publish(turn.news);
         for read in turn.log_reads {
@@ -427,43 +296,43 @@ impl Node {
             }
         }
         if let Some(founding) = turn.founding {
-            let otherwise = founding != *self.host.founding();
-            self.notes.next().founding = Some(founding);
-            if otherwise {
-                return Err(NodeError::BeganOtherwise { data: self.data.path.clone() });
+            let differs = founding != *self.host.founding();
+            self.metadata.pending().founding = Some(founding);
+            if differs {
+                return Err(NodeError::FoundingMismatch { data: self.data.path.clone() });
             }
         }
-        self.notes.next().meetings.extend(turn.meetings);
+        self.metadata.pending().meetings.extend(turn.meetings);
         if let Some(levels) = turn.keep {
-            self.notes.keep_levels(levels);
+            self.metadata.store_levels(levels);
         }
         for (shard, slot, node) in turn.differing {
             tracing::error!(%shard, %slot, %node, "this replica's data differs from that node's: `icefarm admin verify --cluster` shows where");
         }
         for (order, job) in &turn.orders {
-            order_log::applied(order, *job);
+            audit_log::applied(order, *job);
         }
         if let Some(roster) = turn.roster {
             self.follow_roster(roster)?;
         }
         if let Some(lives) = turn.lives {
-            self.notes.keep_lives(lives);
+            self.metadata.store_boots(lives);
         }
         if turn.trusted {
             tracing::info!(data = %self.data.path.display(), "this data was copied, and is the newest: no other node knows of more");
             self.data.copied = false;
-            self.notes.next().trusted = true;
+            self.metadata.pending().trusted = true;
         }
         if let Some(Doubt::SetBack { by, .. }) = turn.set_back {
-            self.notes.next().forget = Some(open::random_incarnation()?);
-            return Err(NodeError::SetBack { data: self.data.path.clone(), node: self.data.node, by });
+            self.metadata.pending().reset_to = Some(open::random_incarnation()?);
+            return Err(NodeError::RolledBack { data: self.data.path.clone(), node: self.data.node, by });
         }
-        self.notes.write();
+        self.metadata.flush();
         for read in turn.part_reads {
             self.submit_page(PageJob::ReadPart(read))?;
         }
         for shard in turn.let_go {
-            self.submit_page(PageJob::LetGo(shard))?;
+            self.submit_page(PageJob::Unpin(shard))?;
         }
         for staging in turn.stagings {
             self.submit_page(PageJob::Stage(staging))?;
@@ -475,7 +344,7 @@ impl Node {
             self.submit_page(PageJob::Drop(turn.gone))?;
         }
         for (shard, cut) in turn.cuts {
-            self.submit_page(PageJob::Cut(shard, cut))?;
+            self.submit_page(PageJob::Commit(shard, cut))?;
         }
         Ok(())
     }
@@ -493,79 +362,23 @@ impl Node {
         }
     }
 
-    /// Sends answers; they share a frame as long as they fit, and a large view has one of its own. An answer that the client's program
-    /// cannot read is replaced by a refusal that it can.
-    fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
-        let reads = self.clients.reads(conn);
-        if reads < FeatureLevel::NEWEST && answers.iter().any(|answer| answer.body.since() > reads) {
-            let answers: Vec<Answer> = answers.iter().map(|answer| readable(answer, reads)).collect();
-            return self.answer_in_frames(conn, &answers);
-        }
-        self.answer_in_frames(conn, answers);
-    }
-
-    fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
-        let weight = |answer: &Answer| match &answer.body {
-            AnswerBody::Read { reply, .. } => reply.fields().max(1),
-            _ => 1,
-        };
-        let (mut from, mut sum) = (0, 0);
-        for (at, answer) in answers.iter().enumerate() {
-            let next = weight(answer);
-            if at > from && sum + next > FRAME_FIELDS {
-                self.answer(conn, &answers[from..at]);
-                (from, sum) = (at, 0);
-            }
-            sum += next;
-        }
-        if from < answers.len() {
-            self.answer(conn, &answers[from..]);
-        }
-    }
-
-    fn answer(&mut self, conn: ConnId, answers: &[Answer]) {
-        codec::encode_into(answers, &mut self.buffer);
-        let frame = bytes::Bytes::copy_from_slice(&self.buffer);
-        self.send_to_client(conn, frame);
-    }
-
-    fn send_to_client(&self, conn: ConnId, frame: bytes::Bytes) {
-        // A client that has gone needs no answer; one that does not read has been disconnected.
-        if let Err(error) = self.transport.send_client(transport::ConnId(conn.0), frame) {
-            tracing::debug!(conn = conn.0, %error, "answer dropped");
-        }
-    }
-
-    fn submit_log(&self, job: LogJob) -> Result<(), NodeError> {
-        if self.log.submit(job) { Ok(()) } else { self.thread_ended("log") }
-    }
-
-    fn submit_page(&self, job: PageJob) -> Result<(), NodeError> {
-        if self.pages.submit(job) { Ok(()) } else { self.thread_ended("checkpoint") }
-    }
-
-    /// A thread that has ended has usually reported why: then the next look at its results returns the error.
-    fn thread_ended(&self, which: &'static str) -> Result<(), NodeError> {
-        if self.log_done.is_empty() && self.page_done.is_empty() { Err(NodeError::Thread(which)) } else { Ok(()) }
-    }
-
     fn until_tick(&self) -> Instant {
         let tick = self.host.next_tick();
-        let wait = self.old_clients.next_due().map_or(tick, |due| due.min(tick)).since(clock::now().mono);
+        let wait = self.legacy_clients.next_due().map_or(tick, |due| due.min(tick)).since(clock::now().mono);
         Instant::now() + Duration::from_micros(wait)
     }
 
     /// Writes checkpoints, which makes the next start short.
-    async fn checkpoint(&mut self) -> Result<(), NodeError> {
+    async fn step_down_and_checkpoint(&mut self) -> Result<(), NodeError> {
         // This way another node leads at once, instead of missing this one first.
         self.host.step_down(clock::now());
         self.host.checkpoint_all();
-        self.notes.next().last_lives = Some(self.host.lives().clone());
+        self.metadata.pending().final_boots = Some(self.host.lives().clone());
         let turn = self.host.finish_turn(clock::now());
         self.carry_out(turn)?;
         // Nobody is heard any more. Who knows that asks another node at once.
         for conn in self.clients.all() {
-            self.transport.close_client(transport::ConnId(conn.0), "the node is stopping");
+            self.close_client(conn, "the node is stopping");
         }
         self.tap.close();
         let deadline = Instant::now() + CHECKPOINT_GRACE;
@@ -578,7 +391,7 @@ impl Node {
             tokio::select! {
                 done = self.page_done.recv() => self.page_done(done.ok_or(NodeError::Thread("checkpoint"))?)?,
                 done = self.log_done.recv() => self.log_done(done.ok_or(NodeError::Thread("log"))?)?,
-                done = self.notes.done() => self.notes_done(clock::now(), done?),
+                done = self.metadata.done() => self.metadata_done(clock::now(), done?),
                 () = sleep_until(deadline) => {
                     tracing::warn!("stopping before all checkpoints are written: the next start replays more of the log");
                     return Ok(());
@@ -586,20 +399,4 @@ impl Node {
             }
         }
     }
-}
-
-/// The answer, or a refusal in its place if a client that reads only up to `reads` cannot read it.
-fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
-    let since = answer.body.since();
-    if since <= reads {
-        return answer.clone();
-    }
-    if let AnswerBody::Refused(refusal) = &answer.body {
-        let body = AnswerBody::Refused(refusal.plain());
-        if body.since() <= reads {
-            return Answer { id: answer.id, body };
-        }
-    }
-    let reason = format!("your program does not read the answer: use version {} or later", since.first_version());
-    Answer { id: answer.id, body: AnswerBody::Refused(Refusal::Invalid { reason }) }
 }

@@ -1,18 +1,18 @@
 //! Before the first turn: opening and recovering the stores, and binding the ports.
 
 use super::Node;
-use super::notes::Notebook;
-use crate::clients::Clients;
-use crate::clock;
+use super::metadata::MetadataWriter;
+use crate::client_sessions::ClientSessions;
+use crate::clock::{self, micros};
 use crate::config::{ConfigError, NodeConfig};
-use crate::descriptors;
+use crate::embedded_gateway::{self, PendingGateway};
 use crate::error::NodeError;
 use crate::founding;
-use crate::log_thread::{Keeping, Lengths, LogThread};
-use crate::mark::Mark;
-use crate::own_gateway::{self, Waiting};
+use crate::founding_marker::FoundingMarker;
+use crate::log_thread::{LogConfig, LogLimits, LogThread};
+use crate::open_file_limit;
 use crate::page_thread::{self, PageThread};
-use crate::ready::{Data, Ready};
+use crate::readiness::{DataInfo, NodeReadiness};
 use crate::telemetry::{self, Telemetry};
 use gateway::Listeners;
 use gateway::LocalNode;
@@ -31,22 +31,22 @@ use wire::{Hold, NodeFigures, NodeReport, codec};
 use world::FeatureLevel;
 
 /// An old segment is dropped once at most one part in this many of a segment has to be rewritten. (Rewriting more would be endless work.)
-const REWRITE: u32 = 8;
+const REWRITE_DIVISOR: u32 = 8;
 
 /// How long to wait for another process to release the data directory: a process that was just killed holds it until the disk has finished
 /// its last operation.
-pub const LET_GO: Duration = Duration::from_secs(5);
+pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 /// The interval between two attempts to take the directory.
-const LOOK: Duration = Duration::from_millis(50);
+const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 /// How long a checkpoint is kept for a node that fetches it, after that node's last request, in microseconds.
-const SNAPSHOT_KEPT: u64 = 60_000_000;
+const SNAPSHOT_RETENTION: Duration = Duration::from_mins(1);
 
 /// The cluster moves to the next feature level after every node has been heard and able for this long, in microseconds: time enough to
 /// find out that the earlier version was better.
-const FINALIZE_AFTER: u64 = 24 * 3_600 * 1_000_000;
+const FINALIZE_AFTER: Duration = Duration::from_hours(24);
 
 /// About how many fields reads may return in one turn: some milliseconds' work.
-const TURN_FIELDS: usize = 65_536;
+const MAX_FIELDS_PER_TURN: usize = 65_536;
 
 impl Node {
     /// Opens the stores, binds the ports, and recovers. It must be called inside a tokio runtime. The gateway follows `live`.
@@ -55,11 +55,11 @@ impl Node {
         live: watch::Receiver<gateway::ReloadableSettings>,
     ) -> Result<Self, NodeError> {
         let system = |doing| move |source| NodeError::System { doing, source };
-        let files = descriptors::raise();
+        let files = open_file_limit::raise();
         let mut world = config.world()?;
         let identity = NodeIdentity::load(&config.keys, config.cluster, config.node)?;
         // The directory comes first: if the node is running already, the error should say so instead of naming a port.
-        let mut data = take_directory(&config).await?;
+        let mut data = lock_data_dir(&config).await?;
         let roster: wire::Roster = data.roster();
         if roster.removed.contains(&config.node) {
             return Err(NodeError::Removed { node: config.node, data: config.data });
@@ -71,7 +71,10 @@ impl Node {
         let admin = config.public.http_admin.map(gateway::bind).transpose()?;
         let http_addr = http.local_addr().map_err(system("ask for the HTTP port"))?;
         let options = StoreOptions {
-            log: LogOptions { segment_bytes: config.segment_bytes, rewrite_bytes: config.segment_bytes / REWRITE },
+            log: LogOptions {
+                segment_bytes: config.segment_bytes,
+                rewrite_bytes: config.segment_bytes / REWRITE_DIVISOR,
+            },
             reserve_bytes: config.reserve_bytes,
             ..StoreOptions::default()
         };
@@ -80,7 +83,7 @@ impl Node {
         for (shard, membership) in &memberships {
             known.recall(*shard, *membership);
         }
-        let (mut shards, mut born) = (Vec::new(), None);
+        let (mut shards, mut genesis) = (Vec::new(), None);
         for info in known.shards() {
             let belongs = match memberships.get(&info.shard) {
                 Some(membership) => matches!(membership, Membership::Joined(_)),
@@ -89,12 +92,12 @@ impl Node {
             if belongs {
                 let recovered = recovered.remove(&info.shard).unwrap_or_else(Recovered::fresh);
                 let stored = page_thread::load(&pages, info.shard)?;
-                born = founding::check(&config, info, stored.as_ref(), &recovered)?.or(born);
+                genesis = founding::check(&config, info, stored.as_ref(), &recovered)?.or(genesis);
                 let staged = pages.staged(info.shard)?.map(|staged| (staged.slot, staged.after));
                 shards.push(RecoveredShard { info: info.clone(), recovered, stored, staged });
             }
         }
-        if let Some(Genesis { seed, rules, .. }) = born {
+        if let Some(Genesis { seed, rules, .. }) = genesis {
             // (The file of a world whose rules have moved on since is an earlier version of them.)
             if seed != world.seed || (rules != world.rules && rules.version <= world.rules.version) {
                 tracing::warn!(
@@ -105,31 +108,31 @@ impl Node {
             (founding.seed, world.rules) = (seed, rules);
         }
         let nodes = founding::members(&config, &founding, &roster);
-        let mut mark = Mark::read(&config);
-        let may_found = mark.allows(data.identity().incarnation);
-        let former_world = mark.world();
+        let mut marker = FoundingMarker::read(&config);
+        let may_found = marker.allows(data.identity().incarnation);
+        let former_world = marker.world();
         let is_certain = founding::is_certain(&data, &nodes, may_found);
         if is_certain || data.founding().is_some() {
-            mark.leave(data.identity().incarnation, roster.record.world);
+            marker.record(data.identity().incarnation, roster.record.world);
         }
         if is_certain {
             data.keep_founding(&founding)?;
         }
         let key = identity.key_id();
-        let others: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != config.node).collect();
+        let peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != config.node).collect();
         let left = memberships.iter().filter_map(|(shard, membership)| match membership {
             Membership::Left(number) => Some((*shard, *number)),
             Membership::Joined(_) => None,
         });
         let address_of = |node| {
-            let told = || roster.nodes.get(&node).and_then(|location| location.quic.parse().ok());
-            config.address(node).cloned().or_else(told)
+            let from_roster = || roster.nodes.get(&node).and_then(|location| location.quic.parse().ok());
+            config.address(node).cloned().or_else(from_roster)
         };
         let far = config.wan.as_ref().map(|wan| Far::new(wan, &config.region)).transpose()?;
         let (transport, events) = Transport::bind(TransportConfig {
             identity,
             listen: config.listen,
-            peers: others.iter().map(|node| (*node, address_of(*node))).collect(),
+            peers: peers.iter().map(|node| (*node, address_of(*node))).collect(),
             limits: Limits {
                 peer_frame: codec::MAX_PEER_FRAME,
                 client_frame: codec::MAX_CLIENT_FRAME,
@@ -145,11 +148,11 @@ impl Node {
             transport.remove_peer(node);
         }
         // The other nodes are told the addresses in the file, unless the system chose the port.
-        let told = |address: &Address, taken: SocketAddr| {
-            if address.port() == 0 { address.with_port(taken.port()) } else { address.clone() }
+        let advertised = |address: &Address, bound: SocketAddr| {
+            if address.port() == 0 { address.with_port(bound.port()) } else { address.clone() }
         };
-        let quic_addr = told(&config.quic, transport.local_addr().map_err(system("ask for the QUIC port"))?);
-        let http_addr = told(&config.http, http_addr);
+        let quic_addr = advertised(&config.quic, transport.local_addr().map_err(system("ask for the QUIC port"))?);
+        let http_addr = advertised(&config.http, http_addr);
         let about = NodeReport {
             node: config.node,
             region: config.region.clone(),
@@ -178,9 +181,9 @@ impl Node {
             memories: Memories { past: data.past().clone(), copied: data.is_copied(), lives: data.lives().clone() },
             left: left.collect(),
             snapshot_rate: config.snapshot_rate,
-            snapshot_kept: SNAPSHOT_KEPT,
+            snapshot_kept: micros(SNAPSHOT_RETENTION),
             memory_bytes: config.memory_bytes,
-            turn_fields: TURN_FIELDS,
+            turn_fields: MAX_FIELDS_PER_TURN,
             founding,
             certain: data.founding().is_some(),
             first_map: map,
@@ -188,29 +191,29 @@ impl Node {
             rules: world.rules,
             probe_every: micros(config.probe),
             election_timeout: micros(config.election_timeout),
-            support: micros(config.support),
+            support: micros(config.lease_grant),
             leases: config.leases,
             clock_drift_ppm: config.clock_drift_ppm,
-            quarantine: micros(data.give_support(config.support)?),
+            quarantine: micros(data.give_support(config.lease_grant)?),
             checkpoint_bytes: config.checkpoint_bytes,
             random_seed: random_seed()?,
             about,
-            upgrade: upgrade(&data),
+            upgrade: upgrade_config(&data),
         };
         let replicas = shards.len();
-        let (figures, asked) = telemetry::channel();
+        let (figures, scrapes) = telemetry::channel();
         let host = Host::new(host_config, shards, clock::now())?;
-        let lengths = Lengths::new(config.log_bytes, u64::from(config.segment_bytes));
+        let limits = LogLimits::new(config.log_bytes, u64::from(config.segment_bytes));
         let reserve = data.reserve().clone();
-        let keeping = Keeping { lengths, reserve: reserve.clone(), sync_delay: config.sync_delay };
-        let (log, log_done) = LogThread::start(log, keeping).map_err(system("start the log's thread"))?;
+        let log_config = LogConfig { limits, reserve: reserve.clone(), sync_delay: config.sync_delay };
+        let (log, log_done) = LogThread::start(log, log_config).map_err(system("start the log's thread"))?;
         let (pages, page_done) = PageThread::start(pages).map_err(system("start the checkpoints' thread"))?;
         let (ready, telemetry) =
-            (Arc::new(Ready::starting()), Telemetry::new(others, config.public.live.certificate.is_some()));
+            (Arc::new(NodeReadiness::starting()), Telemetry::new(peers, config.public.live.certificate.is_some()));
         let (gateways_tap, tap) = gateway::tap();
-        let gateway = Waiting {
+        let gateway = PendingGateway {
             listeners: Listeners { public: http, admin },
-            settings: own_gateway::settings(&config, far, live, descriptors::for_connections(files)),
+            settings: embedded_gateway::settings(&config, far, live, open_file_limit::for_connections(files)),
             node: LocalNode {
                 readiness: ready.clone(),
                 figures: Arc::new(figures),
@@ -219,13 +222,13 @@ impl Node {
             },
         };
         let boot = data.boots();
-        let about = Data {
+        let data_info = DataInfo {
             node: config.node,
             path: data.path().to_owned(),
             copied: data.is_copied(),
-            mark: mark.path().to_owned(),
+            marker: marker.path().to_owned(),
         };
-        let notes = Notebook::new(data, mark).map_err(system("start the notes' thread"))?;
+        let metadata = MetadataWriter::new(data, marker).map_err(system("start the notes' thread"))?;
         tracing::info!(node = %config.node, quic = %quic_addr, http = %http_addr, replicas, boot, "started");
         Ok(Self {
             host,
@@ -235,30 +238,30 @@ impl Node {
             log_done,
             pages,
             page_done,
-            clients: Clients::new(config.tokens),
-            old_clients: crate::old_clients::OldClients::default(),
+            clients: ClientSessions::new(config.tokens),
+            legacy_clients: crate::legacy_clients::LegacyClients::default(),
             gateway: Some(gateway),
             tap,
             ready,
-            notes,
-            data: about,
+            metadata,
+            data: data_info,
             reserve,
-            support: Some(config.support),
+            lease_grant: Some(config.lease_grant),
             buffer: Vec::new(),
             telemetry,
-            garbled: 0,
+            bad_frames: 0,
             upkeep_at: Mono(0),
-            waiting: Vec::new(),
+            pending_welcomes: Vec::new(),
             drain: config.public.drain,
-            ready_at: Mono(0),
+            readiness_at: Mono(0),
             reclaim_at: Mono(0),
-            asked,
+            scrapes,
         })
     }
 }
 
 /// This program's version and levels, and the level of the data that it found.
-fn upgrade(data: &DataDir) -> UpgradeConfig {
+fn upgrade_config(data: &DataDir) -> UpgradeConfig {
     let storage::Upgrade { born, hold: (number, on) } = data.upgrade();
     UpgradeConfig {
         program: env!("CARGO_PKG_VERSION").to_owned(),
@@ -266,29 +269,25 @@ fn upgrade(data: &DataDir) -> UpgradeConfig {
         data: data.level(),
         born,
         hold: Hold { number, on },
-        finalize_after: FINALIZE_AFTER,
+        finalize_after: micros(FINALIZE_AFTER),
     }
 }
 
 /// Opens the node's data directory, as soon as no other process holds it.
-async fn take_directory(config: &NodeConfig) -> Result<DataDir, NodeError> {
+async fn lock_data_dir(config: &NodeConfig) -> Result<DataDir, NodeError> {
     let (incarnation, begin) = (random_incarnation()?, Instant::now());
-    let mut told = false;
+    let mut warned = false;
     loop {
         match DataDir::open(&config.data, config.cluster, config.node, incarnation) {
-            Err(error @ DataError::InUse { .. }) if begin.elapsed() < LET_GO => {
-                if !std::mem::replace(&mut told, true) {
-                    tracing::warn!("{error}; waiting up to {} s for it to finish", LET_GO.as_secs());
+            Err(error @ DataError::InUse { .. }) if begin.elapsed() < LOCK_TIMEOUT => {
+                if !std::mem::replace(&mut warned, true) {
+                    tracing::warn!("{error}; waiting up to {} s for it to finish", LOCK_TIMEOUT.as_secs());
                 }
-                sleep(LOOK).await;
+                sleep(LOCK_RETRY_INTERVAL).await;
             }
             opened => return Ok(opened?),
         }
     }
-}
-
-fn micros(time: Duration) -> u64 {
-    u64::try_from(time.as_micros()).unwrap_or(u64::MAX)
 }
 
 fn random_seed() -> Result<u64, NodeError> {

@@ -8,7 +8,7 @@ use wire::{Answer, AnswerBody, Located, Roster};
 use world::FeatureLevel;
 
 /// The most nodes that a client is told of at once. It can ask any of them for the others.
-const TOLD: usize = 64;
+const MAX_ADVERTISED_NODES: usize = 64;
 
 impl Node {
     /// Lets in whoever belongs to the cluster now, and nobody who was removed.
@@ -25,10 +25,10 @@ impl Node {
         let (nodes, removed, rules) =
             (roster.nodes.len(), roster.removed.len(), roster.rules.as_ref().map(|rules| rules.version));
         tracing::info!(version = roster.version, nodes, removed, rules, "the roster has changed");
-        self.tell_clients(&roster);
-        self.tell_read_levels(&self.clients.all().collect::<Vec<_>>());
+        self.push_roster(&roster);
+        self.push_read_levels(&self.clients.all().collect::<Vec<_>>());
         // Nothing waits for this: until it is durable, a restart means that this node is told again.
-        self.notes.next().roster = Some(roster);
+        self.metadata.pending().roster = Some(roster);
         if self.host.is_removed() {
             return Err(NodeError::Removed { node: self.data.node, data: self.data.path.clone() });
         }
@@ -36,28 +36,28 @@ impl Node {
     }
 
     /// Some of the nodes that this one is connected to, with their addresses.
-    pub(super) fn some_peers(&self, conn: ConnId) -> Vec<(NodeId, String)> {
+    pub(super) fn advertised_peers(&self, conn: ConnId) -> Vec<(NodeId, String)> {
         let peers = self.transport.peers().into_iter().filter(|peer| peer.connected && self.host.accepts(peer.node));
-        some(conn, peers.filter_map(|peer| Some((peer.node, peer.addr?.to_string()))).collect())
+        sample_nodes(conn, peers.filter_map(|peer| Some((peer.node, peer.addr?.to_string()))).collect())
     }
 
     /// Tells these clients the default read levels. Clients of earlier releases have them only from the greeting.
-    pub(super) fn tell_read_levels(&mut self, clients: &[ConnId]) {
+    pub(super) fn push_read_levels(&mut self, clients: &[ConnId]) {
         let Some((version, levels)) = self.host.read_levels() else { return };
         let answer = [Answer { id: 0, body: AnswerBody::ReadLevels(version, Box::new(levels)) }];
         for &conn in clients {
-            if self.clients.reads(conn) >= answer[0].body.since() {
+            if self.clients.level(conn) >= answer[0].body.since() {
                 self.answer_in_frames(conn, &answer);
             }
         }
     }
 
     /// Tells the clients of the cluster's nodes. A client may need none of the new ones yet, but the nodes that it knows may all leave.
-    fn tell_clients(&mut self, roster: &Roster) {
+    fn push_roster(&mut self, roster: &Roster) {
         let nodes: Vec<(NodeId, String)> = roster.nodes.iter().map(|(node, at)| (*node, at.quic.clone())).collect();
         let removed: Vec<NodeId> = roster.removed.iter().copied().collect();
-        for conn in self.clients.reading(FeatureLevel::LEVELLED) {
-            let (nodes, removed, rules) = (some(conn, nodes.clone()), removed.clone(), roster.rules.clone());
+        for conn in self.clients.at_level(FeatureLevel::LEVELLED) {
+            let (nodes, removed, rules) = (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
             let ended = roster.ended.shards().collect();
             let located = Located { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
             self.answer_in_frames(conn, &[Answer { id: 0, body: AnswerBody::Located(Box::new(located)) }]);
@@ -65,12 +65,12 @@ impl Node {
     }
 }
 
-/// At most [`TOLD`] nodes. Which ones depends on the client, so that not all clients use the same few.
-fn some(conn: ConnId, mut nodes: Vec<(NodeId, String)>) -> Vec<(NodeId, String)> {
-    if nodes.len() > TOLD {
+/// At most [`MAX_ADVERTISED_NODES`] nodes. Which ones depends on the client, so that not all clients use the same few.
+fn sample_nodes(conn: ConnId, mut nodes: Vec<(NodeId, String)>) -> Vec<(NodeId, String)> {
+    if nodes.len() > MAX_ADVERTISED_NODES {
         let first = usize::try_from(conn.0).unwrap_or(0) % nodes.len();
         nodes.rotate_left(first);
-        nodes.truncate(TOLD);
+        nodes.truncate(MAX_ADVERTISED_NODES);
     }
     nodes
 }
@@ -80,13 +80,16 @@ mod tests {
     use super::*;
 
     #[test]
-    fn clients_are_told_of_few_nodes_and_not_all_of_the_same() {
-        let told = |conn: u64, nodes: u32| -> Vec<u32> {
+    fn clients_get_different_bounded_samples_of_the_nodes() {
+        let sampled = |conn: u64, nodes: u32| -> Vec<u32> {
             let nodes = (1..=nodes).map(|node| (NodeId(node), String::new())).collect();
-            some(ConnId(conn), nodes).into_iter().map(|(node, _)| node.0).collect()
+            sample_nodes(ConnId(conn), nodes).into_iter().map(|(node, _)| node.0).collect()
         };
-        assert_eq!(told(7, 3), [1, 2, 3]);
-        assert_eq!((told(0, 1_000).len(), told(0, 1_000)[0], told(990, 1_000)[0]), (TOLD, 1, 991));
-        assert_eq!(told(990, 1_000)[10], 1);
+        assert_eq!(sampled(7, 3), [1, 2, 3]);
+        assert_eq!(
+            (sampled(0, 1_000).len(), sampled(0, 1_000)[0], sampled(990, 1_000)[0]),
+            (MAX_ADVERTISED_NODES, 1, 991)
+        );
+        assert_eq!(sampled(990, 1_000)[10], 1);
     }
 }

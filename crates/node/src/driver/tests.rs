@@ -1,10 +1,10 @@
 //! A node goes on while its disk is busy with notes, and whatever rests on a note waits until it is durable.
 
-use super::notes::Notebook;
+use super::metadata::MetadataWriter;
 use super::*;
 use crate::NodeConfig;
 use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Timing};
-use crate::note_thread::{NoteThread, Notes};
+use crate::metadata_thread::{MetadataBatch, MetadataThread};
 use auth::TokenKey;
 use host::Now;
 use paxos::Incarnation;
@@ -24,15 +24,15 @@ const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
 
 /// A node's folder, which is removed when dropped.
-struct Home(PathBuf, ClusterId);
+struct NodeDir(PathBuf, ClusterId);
 
-impl Home {
+impl NodeDir {
     fn new() -> Self {
         static NEXT: AtomicU32 = AtomicU32::new(0);
         let name = format!("icefarm-node-{}-{}", std::process::id(), NEXT.fetch_add(1, Ordering::Relaxed));
-        let home = std::env::temp_dir().join(name);
-        fs::create_dir_all(home.join("keys")).expect("a folder can be made");
-        Self(home, draw_cluster_id().expect("randomness"))
+        let dir = std::env::temp_dir().join(name);
+        fs::create_dir_all(dir.join("keys")).expect("a folder can be made");
+        Self(dir, draw_cluster_id().expect("randomness"))
     }
 
     /// The only node of a new cluster.
@@ -64,7 +64,7 @@ impl Home {
     }
 }
 
-impl Drop for Home {
+impl Drop for NodeDir {
     fn drop(&mut self) {
         let _ = fs::remove_dir_all(&self.0);
     }
@@ -73,32 +73,33 @@ impl Drop for Home {
 /// Gives the node a disk that finishes a batch of notes only when the test says so.
 fn slow_disk(node: &mut Node) -> SyncSender<()> {
     let (finish, finished) = sync_channel(10);
-    let keep = move |notes: Notes| {
+    let keep = move |metadata: MetadataBatch| {
         // (At the end of the test, the disk finishes whatever is left.)
         let _ = finished.recv();
-        Ok(notes)
+        Ok(metadata)
     };
-    node.notes = Notebook::of(NoteThread::start_with(keep).expect("a thread"), FeatureLevel::FIRST);
+    node.metadata =
+        MetadataWriter::with_thread(MetadataThread::start_with(keep).expect("a thread"), FeatureLevel::FIRST);
     finish
 }
 
 /// Lets the disk finish a batch.
 async fn finish(node: &mut Node, disk: &SyncSender<()>, now: Now) {
     disk.send(()).expect("the disk is there");
-    let durable = node.notes.done().await.expect("sound");
-    node.notes_done(now, durable);
+    let durable = node.metadata.done().await.expect("sound");
+    node.metadata_done(now, durable);
 }
 
 /// n2 says this.
-fn hear(node: &mut Node, now: Now, message: PeerMessage) {
+fn receive(node: &mut Node, now: Now, message: PeerMessage) {
     let frame = Frame { epoch: Epoch(1), incarnation: Incarnation(20), messages: vec![message] };
     node.event(now, Event::PeerFrame { from: N2, frame: frame.encode() });
 }
 
 /// n2 connects after a start with this number.
-fn start_other(node: &mut Node, now: Now, boot: u64) {
+fn boot_peer(node: &mut Node, now: Now, boot: u64) {
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
-    hear(node, now, PeerMessage::Started(Start { boot, name: boot, reached: 0 }));
+    receive(node, now, PeerMessage::Started(Start { boot, name: boot, reached: 0 }));
 }
 
 /// The node's next round of heartbeats: what it tells n2.
@@ -106,23 +107,23 @@ fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
     now.mono = now.mono.plus(250_000);
     node.host.handle_tick(*now);
     let turn = node.host.finish_turn(*now);
-    let told = turn.frames.iter().filter(|(to, _)| *to == N2).flat_map(|(_, frame)| frame.messages.clone()).collect();
+    let sent = turn.frames.iter().filter(|(to, _)| *to == N2).flat_map(|(_, frame)| frame.messages.clone()).collect();
     node.carry_out(turn).expect("sound");
-    told
+    sent
 }
 
 /// Whether the heartbeat is among these messages, and whether n2 is still asked for its present start, so that its votes do not count.
-fn beats_and_asks(told: &[PeerMessage]) -> (bool, bool) {
-    let beats = told.iter().any(|message| matches!(message, PeerMessage::Probe(_)));
-    (beats, told.iter().any(|message| matches!(message, PeerMessage::Remembered { .. })))
+fn probes_and_awaits_boot(sent: &[PeerMessage]) -> (bool, bool) {
+    let beats = sent.iter().any(|message| matches!(message, PeerMessage::Probe(_)));
+    (beats, sent.iter().any(|message| matches!(message, PeerMessage::Remembered { .. })))
 }
 
 #[tokio::test]
-async fn a_turn_does_not_wait_for_its_notes_and_a_note_that_cannot_be_written_ends_the_node() {
-    let home = Home::new();
-    let mut node = home.node().await;
+async fn a_turn_does_not_wait_for_metadata_and_a_failed_write_stops_the_node() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
     // The file `PEERS` is prepared under this name.
-    let taken = home.0.join(format!("data/PEERS.{}.tmp", std::process::id()));
+    let taken = dir.0.join(format!("data/PEERS.{}.tmp", std::process::id()));
     fs::create_dir(&taken).expect("room");
     let (mut events, mut stop) = (Vec::new(), pin!(pending()));
     // In its first turn, a node that is alone notes that it has met all nodes.
@@ -137,62 +138,62 @@ async fn a_turn_does_not_wait_for_its_notes_and_a_note_that_cannot_be_written_en
 }
 
 #[tokio::test]
-async fn heartbeats_go_on_and_a_node_counts_only_once_its_present_start_is_durable() {
-    let home = Home::new();
-    let mut node = home.node().await;
+async fn heartbeats_continue_and_a_peer_counts_only_once_its_current_boot_is_durable() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
     let (disk, mut now) = (slow_disk(&mut node), clock::now());
-    start_other(&mut node, now, 1);
+    boot_peer(&mut node, now, 1);
     for _ in 0..3 {
-        assert_eq!(beats_and_asks(&round(&mut node, &mut now)), (true, true));
+        assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true));
     }
     // It starts again, while the disk is still busy with the start before.
-    start_other(&mut node, now, 2);
-    assert_eq!(beats_and_asks(&round(&mut node, &mut now)), (true, true));
+    boot_peer(&mut node, now, 2);
+    assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true));
     finish(&mut node, &disk, now).await;
-    assert_eq!(beats_and_asks(&round(&mut node, &mut now)), (true, true), "only the first start is durable");
+    assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true), "only the first start is durable");
     finish(&mut node, &disk, now).await;
-    assert_eq!(beats_and_asks(&round(&mut node, &mut now)), (true, false));
+    assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, false));
 }
 
 #[tokio::test]
-async fn a_new_disk_gets_nothing_from_a_cluster_at_a_later_level_until_it_says_so() {
-    let home = Home::new();
-    let mut node = home.node().await;
+async fn a_new_disk_takes_no_events_until_it_has_stored_the_clusters_level() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
     let (disk, mut now) = (slow_disk(&mut node), clock::now());
     let later = FeatureLevel::NEWEST;
     let (program, hold) = (String::new(), Hold { number: 0, on: false });
     let standing = Standing { program, reads: later, data: later, born: later, cluster: later, hold };
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
-    hear(&mut node, now, PeerMessage::Standing(Box::new(standing)));
+    receive(&mut node, now, PeerMessage::Standing(Box::new(standing)));
     round(&mut node, &mut now);
-    assert!(node.notes.is_below(node.host.cluster_level()));
+    assert!(node.metadata.is_level_raise_pending(node.host.cluster_level()));
     finish(&mut node, &disk, now).await;
-    assert!(!node.notes.is_below(node.host.cluster_level()));
+    assert!(!node.metadata.is_level_raise_pending(node.host.cluster_level()));
 }
 
 #[tokio::test]
-async fn a_node_that_stops_writes_down_what_is_left_and_lets_its_directory_go() {
-    let home = Home::new();
-    let mut node = home.node().await;
+async fn stopping_flushes_pending_metadata_and_unlocks_the_directory() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
     let mut now = clock::now();
-    start_other(&mut node, now, 7);
+    boot_peer(&mut node, now, 7);
     round(&mut node, &mut now);
     // The disk is busy with the notes of that round.
-    node.notes.next().roster = Some(Roster { version: 3, ..Roster::default() });
-    node.notes.stop().expect("sound");
-    let data = DataDir::open(&home.0.join("data"), home.1, N1, Incarnation(9)).expect("nobody holds it");
+    node.metadata.pending().roster = Some(Roster { version: 3, ..Roster::default() });
+    node.metadata.stop().expect("sound");
+    let data = DataDir::open(&dir.0.join("data"), dir.1, N1, Incarnation(9)).expect("nobody holds it");
     assert!(data.met().keys().eq([&N1, &N2]));
     assert!(data.lives()[&N2].iter().map(|(_, start)| start.boot).eq([7]));
     assert_eq!(data.roster::<()>().version, 3);
 }
 
 #[tokio::test]
-async fn a_node_steps_down_and_stops_before_the_disk_has_finished_its_notes() {
-    let home = Home::new();
-    let mut node = home.node().await;
+async fn stepping_down_does_not_wait_for_metadata() {
+    let dir = NodeDir::new();
+    let mut node = dir.node().await;
     let disk = slow_disk(&mut node);
-    node.checkpoint().await.expect("it does not wait");
+    node.step_down_and_checkpoint().await.expect("it does not wait");
     assert_eq!(node.host.leads(), 0);
     drop(disk);
-    node.notes.stop().expect("sound");
+    node.metadata.stop().expect("sound");
 }

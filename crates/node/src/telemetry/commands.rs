@@ -9,9 +9,9 @@ use wire::{Answer, Request, RequestBody};
 use world::{Bargain, Command, Verb};
 
 /// One command in this many is timed: a node answers some 100,000 in a second.
-const TIMED: u64 = 16;
+const SAMPLE_EVERY: u64 = 16;
 /// The most commands that are timed at once. (Clients may disconnect before they are answered.)
-const MOST: usize = 16_384;
+const MAX_TIMED: usize = 16_384;
 
 /// Counts and times the commands; see the module.
 pub struct Commands {
@@ -32,14 +32,14 @@ impl Commands {
     pub fn received(&mut self, now: Mono, conn: ConnId, requests: &[Request]) {
         for request in requests {
             let verb = match &request.body {
-                RequestBody::Command { envelope, .. } => place(&envelope.command),
-                RequestBody::Purchase { purchase, .. } => place(&purchase.command()),
-                RequestBody::Bargain { bargain, .. } => place_of_bargain(bargain),
+                RequestBody::Command { envelope, .. } => verb_index(&envelope.command),
+                RequestBody::Purchase { purchase, .. } => verb_index(&purchase.command()),
+                RequestBody::Bargain { bargain, .. } => bargain_index(bargain),
                 _ => continue,
             };
             self.verbs[verb].0.increment(1);
-            if request.id.is_multiple_of(TIMED) {
-                if self.timed.len() >= MOST {
+            if request.id.is_multiple_of(SAMPLE_EVERY) {
+                if self.timed.len() >= MAX_TIMED {
                     self.timed.clear();
                 }
                 self.timed.insert((conn, request.id), (verb, now));
@@ -49,7 +49,7 @@ impl Commands {
 
     /// Notes that this answer is leaving.
     pub fn answered(&mut self, now: Mono, conn: ConnId, answer: &Answer) {
-        if answer.id.is_multiple_of(TIMED)
+        if answer.id.is_multiple_of(SAMPLE_EVERY)
             && let Some((verb, since)) = self.timed.remove(&(conn, answer.id))
         {
             self.verbs[verb].1.record(Duration::from_micros(now.since(since)));
@@ -58,12 +58,12 @@ impl Commands {
 }
 
 /// The command's place among [`verbs`].
-fn place(command: &Command) -> usize {
+fn verb_index(command: &Command) -> usize {
     command.verb().map_or(0, |verb| 1 + verb as usize)
 }
 
 /// The place of what concerns trades among [`verbs`].
-fn place_of_bargain(bargain: &Bargain) -> usize {
+fn bargain_index(bargain: &Bargain) -> usize {
     let nth = match bargain {
         Bargain::Offer { .. } => 0,
         Bargain::Accept(_) => 1,
@@ -83,13 +83,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_command_is_counted_under_its_own_word() {
+    fn each_command_is_counted_under_its_own_verb() {
         let field = "1,2".parse().unwrap();
-        assert_eq!(verbs().nth(place(&Command::Register)), Some("register"));
-        assert_eq!(verbs().nth(place(&Command::Tend { field })), Some("tend"));
-        assert_eq!(verbs().nth(place(&Command::Abandon { field })), Some("abandon"));
+        assert_eq!(verbs().nth(verb_index(&Command::Register)), Some("register"));
+        assert_eq!(verbs().nth(verb_index(&Command::Tend { field })), Some("tend"));
+        assert_eq!(verbs().nth(verb_index(&Command::Abandon { field })), Some("abandon"));
         let trade = "scrat-1".parse().unwrap();
-        assert_eq!(verbs().nth(place_of_bargain(&Bargain::Accept(trade))), Some("accept_trade"));
-        assert_eq!(verbs().nth(place_of_bargain(&Bargain::Decline(trade))), Some("decline_trade"));
+        assert_eq!(verbs().nth(bargain_index(&Bargain::Accept(trade))), Some("accept_trade"));
+        assert_eq!(verbs().nth(bargain_index(&Bargain::Decline(trade))), Some("decline_trade"));
     }
 }

@@ -39,12 +39,12 @@ impl Health {
         }
     }
 
-    pub fn set(&self, survey: &Survey) {
-        self.unserved.set(float(survey.unserved as u64));
-        for (gauge, shards) in self.unmet.iter().zip(survey.unmet) {
+    pub fn set(&self, status: &Survey) {
+        self.unserved.set(float(status.unserved as u64));
+        for (gauge, shards) in self.unmet.iter().zip(status.unmet) {
             gauge.set(float(shards as u64));
         }
-        for (gauge, differs) in self.files_differ.iter().zip(survey.files_differ) {
+        for (gauge, differs) in self.files_differ.iter().zip(status.files_differ) {
             gauge.set(f64::from(u8::from(differs)));
         }
     }

@@ -10,18 +10,23 @@
 //! | `health` | whether the shards are served, and the policy is met |
 //! | `per_shard` | the metrics of each replica |
 //! | `process` | what the kernel reports about this process |
-//! | `words` | the names and descriptions of the metrics |
+//! | `sampled` | node-wide values that are read at each scrape |
+//! | `descriptions` | help texts, and the labels of refusals |
 
 mod commands;
+mod descriptions;
 mod health;
 mod per_shard;
 mod process;
-mod words;
+mod sampled;
+
+pub use sampled::Disk;
 
 use commands::Commands;
+use descriptions::{REFUSALS, reason};
 use gateway::{Meters, MetricsSource, Rendering};
 use health::Health;
-use host::{Mono, ShardSurvey, Survey, Turn};
+use host::{Mono, Survey, Turn};
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram, with_local_recorder};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle, PrometheusRecorder};
 use paxos::NodeId;
@@ -32,46 +37,45 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use storage::LogStats;
 use tokio::sync::{mpsc, oneshot};
 use wire::{Answer, AnswerBody, NodeFigures, PeerRefusal, Reply, Request};
-use words::{REFUSALS, reason};
 use world::Outcome;
 
 /// Upper bounds of durations, in seconds: 10 µs to 10 s.
-const SECONDS: [f64; 13] = [1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 1e-2, 3e-2, 0.1, 0.3, 1.0, 3.0, 10.0];
+const DURATION_BUCKETS: [f64; 13] = [1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 1e-2, 3e-2, 0.1, 0.3, 1.0, 3.0, 10.0];
 /// Upper bounds of the delay until viewers are told of a change: most of it is the time for which a gateway gathers changes.
-const DELIVERY: [f64; 13] = [0.002, 0.005, 0.01, 0.02, 0.03, 0.04, 0.05, 0.075, 0.1, 0.15, 0.3, 1.0, 10.0];
+const DELIVERY_BUCKETS: [f64; 13] = [0.002, 0.005, 0.01, 0.02, 0.03, 0.04, 0.05, 0.075, 0.1, 0.15, 0.3, 1.0, 10.0];
 /// Upper bounds of how long commands take.
-const ANSWERS: [f64; 14] = [5e-4, 1e-3, 2e-3, 3e-3, 5e-3, 0.01, 0.02, 0.03, 0.05, 0.1, 0.3, 1.0, 3.0, 10.0];
+const COMMAND_BUCKETS: [f64; 14] = [5e-4, 1e-3, 2e-3, 3e-3, 5e-3, 0.01, 0.02, 0.03, 0.05, 0.1, 0.3, 1.0, 3.0, 10.0];
 /// Upper bounds of counts.
-const COUNTS: [f64; 12] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0];
+const COUNT_BUCKETS: [f64; 12] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0];
 /// How many requests for the metrics may wait; more are turned away.
-const ASKERS: usize = 16;
+const MAX_SCRAPES: usize = 16;
 
 /// A request for the metrics.
 #[derive(Debug)]
-pub struct Ask {
+pub struct Scrape {
     per_shard: bool,
     answer: oneshot::Sender<String>,
 }
 
 /// The gateway's end of the channel for such requests.
 #[derive(Debug)]
-pub struct Asking(mpsc::Sender<Ask>);
+pub struct Scraper(mpsc::Sender<Scrape>);
 
-impl MetricsSource for Asking {
+impl MetricsSource for Scraper {
     fn render(&self, per_shard: bool) -> Rendering {
         let (answer, rendered) = oneshot::channel();
-        let asked = self.0.try_send(Ask { per_shard, answer });
+        let queued = self.0.try_send(Scrape { per_shard, answer });
         Box::pin(async move {
-            asked.ok()?;
+            queued.ok()?;
             rendered.await.ok()
         })
     }
 }
 
 /// The channel from the gateway to the driver.
-pub fn channel() -> (Asking, mpsc::Receiver<Ask>) {
-    let (ask, asked) = mpsc::channel(ASKERS);
-    (Asking(ask), asked)
+pub fn channel() -> (Scraper, mpsc::Receiver<Scrape>) {
+    let (scrape, queued) = mpsc::channel(MAX_SCRAPES);
+    (Scraper(scrape), queued)
 }
 
 /// The node's metrics.
@@ -93,10 +97,8 @@ pub struct Telemetry {
     chunk_loads: Counter,
     log_reads: Counter,
     snapshot_bytes: Counter,
-    network: Network,
     health: Health,
     peers: BTreeMap<NodeId, Peer>,
-    node: NodeGauges,
     gateway: Meters,
     log_before: LogStats,
     /// The figures that operators ask for, counted a second time because a recorder's counters cannot be read.
@@ -112,54 +114,15 @@ struct Peer {
     heard: Gauge,
     round_trip: Gauge,
     lag: Gauge,
-    support: Gauge,
-}
-
-/// Connections and frames that the transport refused or dropped, and frames that could not be decoded.
-struct Network {
-    bad_frames: Counter,
-    refused: Counter,
-    handshakes_failed: Counter,
-    clients_too_slow: Counter,
-    queue_full: Counter,
-    not_connected: Counter,
-}
-
-struct NodeGauges {
-    replicas: Gauge,
-    leads: Gauge,
-    leaderless: Gauge,
-    without_quorum: Gauge,
-    short: Gauge,
-    writes: Gauge,
-    cuts: Gauge,
-    clock_lead: Gauge,
-    queued: Gauge,
-    waiting_reads: Gauge,
-    in_flight: Gauge,
-    unapplied: Gauge,
-    clients: Gauge,
-    log_size: Gauge,
-    leases: Gauge,
-    standbys: Gauge,
-    watchers: Gauge,
-    chunk_memory: Gauge,
-    evicted: Gauge,
-    memory: Gauge,
-    disk_full: Gauge,
-    differing: Gauge,
-    disk_reserve: Gauge,
-    disk_free: Gauge,
-    level: Gauge,
-    data_level: Gauge,
+    lease_grant: Gauge,
 }
 
 impl Telemetry {
-    /// All metrics at zero. `secured` says whether there is a certificate for the public address.
-    pub fn new(peers: impl IntoIterator<Item = NodeId>, secured: bool) -> Self {
+    /// All metrics at zero. `has_certificate` says whether there is a certificate for the public address.
+    pub fn new(peers: impl IntoIterator<Item = NodeId>, has_certificate: bool) -> Self {
         let recorder = Arc::new(recorder());
         with_local_recorder(&*recorder, || {
-            words::describe();
+            descriptions::describe();
             gauge!("icefarm_build_info", "version" => env!("CARGO_PKG_VERSION")).set(1);
             let kinds = REFUSALS.map(|kind| (kind, counter!("icefarm_refusals_total", "reason" => kind)));
             let peers = peers.into_iter().map(|node| (node, Peer::new(node)));
@@ -181,10 +144,8 @@ impl Telemetry {
                 chunk_loads: counter!("icefarm_chunk_loads_total"),
                 log_reads: counter!("icefarm_catchup_reads_total"),
                 snapshot_bytes: counter!("icefarm_snapshot_received_bytes_total"),
-                network: Network::new(),
                 health: Health::new(),
                 peers: peers.collect(),
-                node: NodeGauges::new(),
                 gateway: Meters {
                     viewers: gauge!("icefarm_gateway_viewers"),
                     scenes: gauge!("icefarm_gateway_scenes"),
@@ -195,7 +156,11 @@ impl Telemetry {
                     requests: counter!("icefarm_gateway_requests_total"),
                     limited: counter!("icefarm_gateway_limited_total"),
                     refused: counter!("icefarm_gateway_connections_refused_total"),
-                    certificate: if secured { gauge!("icefarm_certificate_expiry_seconds") } else { Gauge::noop() },
+                    certificate: if has_certificate {
+                        gauge!("icefarm_certificate_expiry_seconds")
+                    } else {
+                        Gauge::noop()
+                    },
                 },
                 log_before: LogStats::default(),
                 figures: NodeFigures::default(),
@@ -293,7 +258,6 @@ impl Telemetry {
         self.syncs.increment(log.syncs - before.syncs);
         self.log_records.increment(log.records - before.records);
         self.log_bytes.increment(log.written_bytes - before.written_bytes);
-        self.node.log_size.set(float(log.bytes + log.spare_bytes));
         self.figures.syncs = log.syncs;
         self.figures.log_records = log.records;
         self.figures.log_bytes = log.written_bytes;
@@ -321,55 +285,46 @@ impl Telemetry {
     }
 
     /// The figures for operators, given a fresh survey of the node.
-    pub fn figures(&self, survey: &Survey, clients: usize) -> NodeFigures {
+    pub fn figures(&self, status: &Survey, clients: usize) -> NodeFigures {
         let usage = process::usage();
         NodeFigures {
             clients: clients as u64,
-            queued: survey.shards.iter().map(|shard| shard.queued as u64).sum(),
-            lag: survey.peers.iter().map(|peer| peer.lag).max().unwrap_or(0),
-            leases: survey.leases as u64,
+            queued: status.shards.iter().map(|shard| shard.queued as u64).sum(),
+            lag: status.peers.iter().map(|peer| peer.lag).max().unwrap_or(0),
+            leases: status.leases as u64,
             cpu_ms: usage.cpu_ms,
             memory_bytes: usage.resident_bytes,
-            chunk_bytes: survey.chunk_bytes as u64,
+            chunk_bytes: status.chunk_bytes as u64,
             ..self.figures
         }
     }
 
-    /// Answers `ask`, given a fresh survey of the node and the transport's statistics.
-    pub fn answer(&self, ask: Ask, survey: &Survey, network: transport::Stats, clients: usize, disk: Disk) {
-        self.node.set(survey, clients);
-        self.health.set(survey);
-        self.network.set(network);
+    /// Answers `scrape`, given a fresh survey of the node and the transport's statistics.
+    pub fn scrape(&self, scrape: Scrape, status: &Survey, network: transport::Stats, clients: usize, disk: Disk) {
         let usage = process::usage();
-        self.node.memory.set(float(usage.resident_bytes));
-        self.node.disk_reserve.set(float(disk.reserve));
-        self.node.disk_free.set(float(disk.free));
-        for seen in &survey.peers {
+        with_local_recorder(&*self.recorder, || {
+            sampled::set_host(status, clients);
+            sampled::set_network(network);
+            sampled::set_resources(disk, self.figures.log_size_bytes, usage.resident_bytes);
+        });
+        self.health.set(status);
+        for seen in &status.peers {
             if let Some(peer) = self.peers.get(&seen.node) {
                 peer.heard.set(f64::from(u8::from(seen.heard)));
                 peer.lag.set(float(seen.lag));
-                peer.support.set(float(seen.support) / 1e6);
+                peer.lease_grant.set(float(seen.support) / 1e6);
                 if let Some(micros) = seen.round_trip {
                     peer.round_trip.set(Duration::from_micros(micros).as_secs_f64());
                 }
             }
         }
         let mut text = self.handle.render() + &process::render_cpu(usage);
-        if ask.per_shard {
-            text += &per_shard::render(survey);
+        if scrape.per_shard {
+            text += &per_shard::render(status);
         }
         // The asking side may have gone.
-        let _ = ask.answer.send(text);
+        let _ = scrape.answer.send(text);
     }
-}
-
-/// The free space on the disk, in bytes.
-#[derive(Clone, Copy, Debug)]
-pub struct Disk {
-    /// The reserve, kept back for when the disk is full.
-    pub reserve: u64,
-    /// The free space beside the reserve.
-    pub free: u64,
 }
 
 fn started() -> f64 {
@@ -378,35 +333,13 @@ fn started() -> f64 {
 
 fn recorder() -> PrometheusRecorder {
     let counts = Matcher::Full("icefarm_batch_items".to_owned());
-    let builder = PrometheusBuilder::new().set_buckets(&SECONDS);
-    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(counts, &COUNTS));
+    let builder = PrometheusBuilder::new().set_buckets(&DURATION_BUCKETS);
+    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(counts, &COUNT_BUCKETS));
     let delivery = Matcher::Full("icefarm_gateway_delivery_seconds".to_owned());
-    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(delivery, &DELIVERY));
+    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(delivery, &DELIVERY_BUCKETS));
     let commands = Matcher::Full("icefarm_command_seconds".to_owned());
-    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(commands, &ANSWERS));
+    let builder = builder.and_then(|builder| builder.set_buckets_for_metric(commands, &COMMAND_BUCKETS));
     builder.expect("there are buckets").build_recorder()
-}
-
-impl Network {
-    fn new() -> Self {
-        Self {
-            bad_frames: counter!("icefarm_bad_frames_total"),
-            refused: counter!("icefarm_connections_refused_total"),
-            handshakes_failed: counter!("icefarm_handshakes_failed_total"),
-            clients_too_slow: counter!("icefarm_slow_clients_total"),
-            queue_full: counter!("icefarm_peer_frames_dropped_total", "reason" => "queue_full"),
-            not_connected: counter!("icefarm_peer_frames_dropped_total", "reason" => "not_connected"),
-        }
-    }
-
-    fn set(&self, stats: transport::Stats) {
-        self.bad_frames.absolute(stats.bad_frames);
-        self.refused.absolute(stats.refused);
-        self.handshakes_failed.absolute(stats.handshakes_failed);
-        self.clients_too_slow.absolute(stats.clients_too_slow);
-        self.queue_full.absolute(stats.frames_queue_full);
-        self.not_connected.absolute(stats.frames_not_connected);
-    }
 }
 
 impl Peer {
@@ -420,71 +353,8 @@ impl Peer {
             heard: gauge!("icefarm_peer_heard", "peer" => peer.clone()),
             round_trip: gauge!("icefarm_peer_round_trip_seconds", "peer" => peer.clone()),
             lag: gauge!("icefarm_peer_lag_slots", "peer" => peer.clone()),
-            support: gauge!("icefarm_peer_support_seconds", "peer" => peer),
+            lease_grant: gauge!("icefarm_peer_support_seconds", "peer" => peer),
         }
-    }
-}
-
-impl NodeGauges {
-    fn new() -> Self {
-        Self {
-            replicas: gauge!("icefarm_replicas"),
-            leads: gauge!("icefarm_shards_led"),
-            leaderless: gauge!("icefarm_shards_leaderless"),
-            without_quorum: gauge!("icefarm_shards_without_quorum"),
-            short: gauge!("icefarm_shards_short"),
-            writes: gauge!("icefarm_log_writes_under_way"),
-            cuts: gauge!("icefarm_checkpoints_under_way"),
-            clock_lead: gauge!("icefarm_clock_lead_seconds"),
-            queued: gauge!("icefarm_queued_commands"),
-            waiting_reads: gauge!("icefarm_waiting_reads"),
-            in_flight: gauge!("icefarm_in_flight_slots"),
-            unapplied: gauge!("icefarm_unapplied_slots"),
-            clients: gauge!("icefarm_client_connections"),
-            log_size: gauge!("icefarm_log_size_bytes"),
-            leases: gauge!("icefarm_leases_held"),
-            standbys: gauge!("icefarm_standbys"),
-            watchers: gauge!("icefarm_watchers"),
-            chunk_memory: gauge!("icefarm_chunk_memory_bytes"),
-            evicted: gauge!("icefarm_evicted_chunks"),
-            memory: gauge!("process_resident_memory_bytes"),
-            disk_full: gauge!("icefarm_disk_full"),
-            differing: gauge!("icefarm_replicas_differing"),
-            disk_reserve: gauge!("icefarm_disk_reserve_bytes"),
-            disk_free: gauge!("icefarm_disk_free_bytes"),
-            level: gauge!("icefarm_feature_level"),
-            data_level: gauge!("icefarm_data_feature_level"),
-        }
-    }
-
-    fn set(&self, survey: &Survey, clients: usize) {
-        let set = |gauge: &Gauge, value: usize| gauge.set(float(value as u64));
-        let sum = |of: fn(&ShardSurvey) -> usize| survey.shards.iter().map(of).sum::<usize>();
-        set(&self.replicas, survey.replicas);
-        set(&self.leads, survey.leads);
-        set(&self.leaderless, survey.leaderless);
-        set(&self.without_quorum, survey.without_quorum);
-        set(&self.short, survey.short);
-        set(&self.writes, survey.writes);
-        set(&self.cuts, survey.cuts);
-        set(&self.queued, sum(|shard| shard.queued));
-        set(&self.waiting_reads, sum(|shard| shard.waiting_reads));
-        set(&self.in_flight, sum(|shard| usize::try_from(shard.in_flight).unwrap_or(usize::MAX)));
-        let behind = |shard: &ShardSurvey| usize::try_from(shard.chosen.0 - shard.applied.0).unwrap_or(usize::MAX);
-        set(&self.unapplied, survey.shards.iter().map(behind).max().unwrap_or(0));
-        set(&self.clients, clients);
-        set(&self.leases, survey.leases);
-        set(&self.standbys, survey.standbys);
-        set(&self.watchers, sum(|shard| shard.watchers));
-        set(&self.chunk_memory, survey.chunk_bytes);
-        self.evicted.set(float(survey.evicted));
-        set(&self.disk_full, usize::from(survey.disk_full));
-        set(&self.differing, survey.differing);
-        let (cluster, data) = survey.levels;
-        self.level.set(f64::from(cluster.0));
-        self.data_level.set(f64::from(data.0));
-        let lead = float(survey.clock_lead_ms.unsigned_abs()) / 1e3;
-        self.clock_lead.set(if survey.clock_lead_ms < 0 { -lead } else { lead });
     }
 }
 

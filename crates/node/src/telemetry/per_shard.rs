@@ -5,7 +5,7 @@ use host::Survey;
 use metrics::{Gauge, describe_gauge, gauge, with_local_recorder};
 
 /// Renders the metrics of each replica. They have a recorder of their own, so they take no memory between requests.
-pub fn render(survey: &Survey) -> String {
+pub fn render(status: &Survey) -> String {
     let recorder = recorder();
     with_local_recorder(&recorder, || {
         describe_gauge!("icefarm_shard_leader_node", "Number of the node it follows (n2 is 2); 0: none");
@@ -20,7 +20,7 @@ pub fn render(survey: &Survey) -> String {
         describe_gauge!("icefarm_shard_watchers", "Watchers that wait for a change");
         describe_gauge!("icefarm_shard_lease_seconds", "So much longer this replica may answer strong reads alone");
         describe_gauge!("icefarm_shard_voter_lag_slots", "What the slowest voter lacks, where this replica leads");
-        for replica in &survey.shards {
+        for replica in &status.shards {
             let shard = replica.shard.to_string();
             let set = |gauge: Gauge, value: u64| gauge.set(float(value));
             let of = |name: &'static str| gauge!(name, "shard" => shard.clone());

@@ -1,6 +1,6 @@
 //! What keeps the node from serving, as `/readyz` reports it.
 
-use crate::refusal::explain;
+use crate::clock::micros;
 use gateway::{Missing, Readiness};
 use host::{Doubt, Host, Mono};
 use paxos::NodeId;
@@ -8,28 +8,30 @@ use placement::Founding;
 use std::collections::BTreeSet;
 use std::fmt::Write;
 use std::path::PathBuf;
-use std::sync::{Mutex, PoisonError};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+use wire::PeerRefusal;
 
 /// Nodes that start together have all met within this, in microseconds. Until then a node that is not heard is not given up.
-const GATHERING: u64 = 10_000_000;
+const STARTUP_GRACE: Duration = Duration::from_secs(10);
 
 /// Whose data the node has, as far as that can be said without asking the disk.
 #[derive(Debug)]
-pub(crate) struct Data {
+pub(crate) struct DataInfo {
     pub node: NodeId,
     pub path: PathBuf,
     /// The files are copies, and it is not known whether they are the newest.
     pub copied: bool,
     /// The file that says that the node has been part of a world.
-    pub mark: PathBuf,
+    pub marker: PathBuf,
 }
 
 /// Updated at intervals by the driver, and read by the gateway.
 #[derive(Debug)]
-pub(crate) struct Ready(Mutex<Told>);
+pub(crate) struct NodeReadiness(Mutex<State>);
 
 #[derive(Debug)]
-struct Told {
+struct State {
     missing: Vec<Missing>,
     stops: bool,
     /// From then on, shards that cannot be served for want of voters do not make this node unready: the other nodes would be no better.
@@ -38,34 +40,38 @@ struct Told {
     warned: BTreeSet<&'static str>,
 }
 
-impl Readiness for Ready {
+impl Readiness for NodeReadiness {
     fn missing(&self) -> Vec<Missing> {
-        let told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let state = self.lock();
         let stops = Missing { what: "stopping", detail: "the node is stopping: use another one".into() };
-        told.missing.iter().cloned().chain(told.stops.then_some(stops)).collect()
+        state.missing.iter().cloned().chain(state.stops.then_some(stops)).collect()
     }
 
     fn stops(&self) -> bool {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).stops
+        self.lock().stops
     }
 }
 
-impl Ready {
+impl NodeReadiness {
     /// The state of a node that has not recovered yet.
     pub fn starting() -> Self {
         let missing = vec![Missing { what: "recovery", detail: "the node is starting".into() }];
-        Self(Mutex::new(Told { missing, stops: false, lenient_from: None, warned: BTreeSet::new() }))
+        Self(Mutex::new(State { missing, stops: false, lenient_from: None, warned: BTreeSet::new() }))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The node will stop in a moment.
-    pub fn note_stop(&self) {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner).stops = true;
+    pub fn announce_stop(&self) {
+        self.lock().stops = true;
     }
 
     /// Updates what is missing.
-    pub fn note(&self, now: Mono, host: &Host, data: &Data) {
-        let mut told = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        let Told { missing, lenient_from, warned, .. } = &mut *told;
+    pub fn update(&self, now: Mono, host: &Host, data: &DataInfo) {
+        let mut state = self.lock();
+        let State { missing, lenient_from, warned, .. } = &mut *state;
         missing.clear();
         if host.is_removed() {
             let detail = "this node was removed from the cluster: stop it, and use another one".to_owned();
@@ -81,7 +87,7 @@ impl Ready {
             }
         }
         if let Some((by, why)) = host.shut_out() {
-            let detail = explain(data.node, by, why);
+            let detail = explain_refusal(data.node, by, why);
             if warned.insert("refused") {
                 tracing::error!("this node is refused, and serves nobody: {detail}");
             }
@@ -92,7 +98,7 @@ impl Ready {
             *lenient_from = Some(now);
             return;
         }
-        let is_lenient = now >= *lenient_from.get_or_insert(now.plus(GATHERING));
+        let is_lenient = now >= *lenient_from.get_or_insert(now.plus(micros(STARTUP_GRACE)));
         if is_lenient && host.serves_what_it_can() && !is_outage {
             return;
         }
@@ -140,7 +146,7 @@ impl Ready {
             }
             Some(Doubt::Unheard(_)) | None => {}
         }
-        if let Some(detail) = founding(host, data, missing.is_empty()) {
+        if let Some(detail) = founding_problem(host, data, missing.is_empty()) {
             // While nodes start together, they all wait for each other for a moment.
             if (is_lenient || host.disputes_rules().is_some()) && warned.insert("founding") {
                 tracing::warn!("{detail}");
@@ -165,9 +171,9 @@ impl Ready {
 
 /// Why the node does not vote in shards whose members have never changed. That it waits for other nodes is said only if there is
 /// `no_other_reason`.
-fn founding(host: &Host, data: &Data, no_other_reason: bool) -> Option<String> {
+fn founding_problem(host: &Host, data: &DataInfo, no_other_reason: bool) -> Option<String> {
     if let Some((node, theirs)) = host.contradicted() {
-        let (theirs, ours) = (words(theirs), words(host.founding()));
+        let (theirs, ours) = (describe_founding(theirs), describe_founding(host.founding()));
         return Some(format!(
             "the files of {node} say {theirs}, and those here {ours}: make them the same, and restart the nodes whose files you change"
         ));
@@ -181,7 +187,7 @@ fn founding(host: &Host, data: &Data, no_other_reason: bool) -> Option<String> {
              have the data. To begin a new world on purpose, stop all nodes, and on each delete the data directory and {}",
             data.path.display(),
             data.node,
-            data.mark.display()
+            data.marker.display()
         ));
     }
     if let Some(node) = host.disputes_rules() {
@@ -195,7 +201,25 @@ fn founding(host: &Host, data: &Data, no_other_reason: bool) -> Option<String> {
     })
 }
 
-fn words(Founding { seed, shards, voters, nodes }: &Founding) -> String {
+fn describe_founding(Founding { seed, shards, voters, nodes }: &Founding) -> String {
     let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
     format!("{shards} shards, {voters} voters, {} and a world of seed {}", nodes.join(", "), seed.0)
+}
+
+/// Why `node` is refused by `by`, and what to do.
+pub(crate) fn explain_refusal(node: NodeId, by: NodeId, why: PeerRefusal) -> String {
+    match why {
+        PeerRefusal::OtherWorld => format!(
+            "{node} and {by} belong to different worlds that were founded from the same files. Stop the nodes of the world that \
+             you do not want; see \"A node is refused\" in docs/runbook.md"
+        ),
+        PeerRefusal::NumberTaken => format!(
+            "the number {node} is taken: {by} knows another node by it, with another key. Delete the newer node's folder, and run \
+             `icefarm cluster add-node` in the cluster's own folder"
+        ),
+        PeerRefusal::Stray => format!(
+            "{by} has no record of {node}, although {node} has data of this cluster: it joined after the copy that {by} was \
+             restored from. If the whole cluster was restored, stop {node}; see \"A node is refused\" in docs/runbook.md"
+        ),
+    }
 }

@@ -16,74 +16,79 @@ use placement::WorldId;
 use std::path::{Path, PathBuf};
 use storage::replace_durably;
 
-const NAME: &str = "founded";
+const FILE_NAME: &str = "founded";
 
 /// The mark of one node.
 #[derive(Debug)]
-pub struct Mark {
+pub struct FoundingMarker {
     /// In the directory of the keys; or beside `node.toml`, if the keys are on a read-only mount.
     paths: [PathBuf; 2],
     /// The lines that say whose mark it is.
-    head: String,
-    found: Option<Found>,
+    header: String,
+    contents: Option<Contents>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Found {
+struct Contents {
     /// The index of its path.
-    at: usize,
+    path_index: usize,
     /// The first disk with which the node was part of the world; `None` if the file is damaged.
-    disk: Option<Incarnation>,
+    incarnation: Option<Incarnation>,
     world: Option<WorldId>,
 }
 
-impl Mark {
+impl FoundingMarker {
     /// Reads the node's mark, if it has one. The mark of another node or cluster does not count; a damaged one does.
     pub fn read(config: &NodeConfig) -> Self {
-        let paths = [config.keys.join(NAME), config.path.with_file_name(NAME)];
-        let head = format!("icefarm founded 1\nnode {} of cluster {}\n", config.node, config.cluster);
-        let read = |(at, path): (usize, &PathBuf)| {
+        let paths = [config.keys.join(FILE_NAME), config.path.with_file_name(FILE_NAME)];
+        let header = format!("icefarm founded 1\nnode {} of cluster {}\n", config.node, config.cluster);
+        let read = |(path_index, path): (usize, &PathBuf)| {
             let text = String::from_utf8_lossy(&std::fs::read(path).ok()?).into_owned();
             let value = |label: &str| text.lines().find_map(|line| line.strip_prefix(label));
-            let is_foreign = value("node ").is_some() && !text.starts_with(&head);
-            let disk = value("incarnation ").and_then(|text| text.parse().ok());
-            (!is_foreign).then(|| Found { at, disk, world: value("world ").and_then(|text| text.parse().ok()) })
+            let is_foreign = value("node ").is_some() && !text.starts_with(&header);
+            let incarnation = value("incarnation ").and_then(|text| text.parse().ok());
+            (!is_foreign).then(|| Contents {
+                path_index,
+                incarnation,
+                world: value("world ").and_then(|text| text.parse().ok()),
+            })
         };
-        let found = paths.iter().enumerate().find_map(read);
-        Self { paths, head, found }
+        let contents = paths.iter().enumerate().find_map(read);
+        Self { paths, header, contents }
     }
 
     /// Where the mark is, or will be.
     pub fn path(&self) -> &Path {
-        &self.paths[self.found.map_or(0, |found| found.at)]
+        &self.paths[self.contents.map_or(0, |contents| contents.path_index)]
     }
 
     /// Whether this disk may found a world: no other disk of the node has been part of one.
-    pub fn allows(&self, disk: Incarnation) -> bool {
-        self.found.is_none_or(|found| found.disk == Some(disk))
+    pub fn allows(&self, incarnation: Incarnation) -> bool {
+        self.contents.is_none_or(|contents| contents.incarnation == Some(incarnation))
     }
 
     /// The world that the node has been part of, if its id is known.
     pub fn world(&self) -> Option<WorldId> {
-        self.found?.world
+        self.contents?.world
     }
 
     /// Records that the node is part of a world with this disk. A node that cannot write its mark still runs, as earlier releases did.
-    pub fn leave(&mut self, disk: Incarnation, world: Option<WorldId>) {
-        let before = self.found.unwrap_or(Found { at: 0, disk: Some(disk), world: None });
-        let next = Found { world: world.or(before.world), ..before };
-        if self.found == Some(next) {
+    pub fn record(&mut self, incarnation: Incarnation, world: Option<WorldId>) {
+        let before = self.contents.unwrap_or(Contents { path_index: 0, incarnation: Some(incarnation), world: None });
+        let next = Contents { world: world.or(before.world), ..before };
+        if self.contents == Some(next) {
             return;
         }
         let line =
             |label: &str, value: Option<String>| value.map(|value| format!("{label} {value}\n")).unwrap_or_default();
-        let (disk, world) = (next.disk.map(|disk| disk.to_string()), next.world.map(|world| world.to_string()));
-        let text = format!("{}{}{}", self.head, line("incarnation", disk), line("world", world));
+        let (incarnation, world) =
+            (next.incarnation.map(|incarnation| incarnation.to_string()), next.world.map(|world| world.to_string()));
+        let text = format!("{}{}{}", self.header, line("incarnation", incarnation), line("world", world));
         let mut errors = Vec::new();
-        for (at, path) in self.paths.iter().enumerate().skip(next.at) {
+        for (path_index, path) in self.paths.iter().enumerate().skip(next.path_index) {
             match replace_durably(path, text.as_bytes()) {
                 Ok(()) => {
-                    self.found = Some(Found { at, ..next });
+                    self.contents = Some(Contents { path_index, ..next });
                     return;
                 }
                 Err(error) => errors.push(format!("{}: {error}", path.display())),

@@ -1,11 +1,13 @@
 //! The connected clients, and what each may ask.
 
+use crate::clock::micros;
 use auth::{Subject, TokenKeys};
 use bytes::Bytes;
 use host::Mono;
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{HashMap, VecDeque};
+use std::time::Duration;
 use wire::client::{Hello, VERSION};
 use wire::codec;
 use wire::{
@@ -14,25 +16,25 @@ use wire::{
 use world::{FeatureLevel, Millis};
 
 /// A connection without a greeting is closed after this, in microseconds.
-const GREETED_WITHIN: u64 = 10_000_000;
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Checks tokens, and remembers the subject of each connection.
 #[derive(Debug)]
-pub struct Clients {
+pub struct ClientSessions {
     keys: TokenKeys,
-    known: HashMap<ConnId, Option<Guest>>,
+    sessions: HashMap<ConnId, Option<Session>>,
     /// Frames that could not be decoded.
-    garbled: u64,
+    bad_frames: u64,
     /// Connections in order of arrival that still had to greet; some may have greeted or gone since.
-    awaited: VecDeque<(Mono, ConnId)>,
+    awaiting_hello: VecDeque<(Mono, ConnId)>,
 }
 
 /// A client that has greeted.
 #[derive(Debug)]
-struct Guest {
+struct Session {
     subject: Subject,
     /// The highest feature level that it reads.
-    reads: FeatureLevel,
+    level: FeatureLevel,
     /// The node that it is near to, if it knew one before it came here.
     near: Option<NodeId>,
 }
@@ -50,28 +52,28 @@ pub enum Received {
     Close(String),
 }
 
-impl Clients {
+impl ClientSessions {
     /// No clients yet. `keys` verify their tokens.
     pub fn new(keys: TokenKeys) -> Self {
-        Self { keys, known: HashMap::new(), garbled: 0, awaited: VecDeque::new() }
+        Self { keys, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
     }
 
     /// A new connection, which has proven nothing yet.
     pub fn up(&mut self, conn: ConnId, now: Mono) {
-        self.known.insert(conn, None);
-        self.awaited.push_back((now, conn));
+        self.sessions.insert(conn, None);
+        self.awaiting_hello.push_back((now, conn));
     }
 
     /// The connections that have had time enough to greet, and have not: clients that prove nothing must not use up the connections that a
     /// node can take.
     pub fn overdue(&mut self, now: Mono) -> Vec<(ConnId, Received)> {
         let mut overdue = Vec::new();
-        while let Some(&(since, conn)) = self.awaited.front()
-            && now.since(since) >= GREETED_WITHIN
+        while let Some(&(since, conn)) = self.awaiting_hello.front()
+            && now.since(since) >= micros(HELLO_TIMEOUT)
         {
-            self.awaited.pop_front();
-            if self.known.get(&conn).is_some_and(Option::is_none) {
-                let reason = format!("no greeting came within {} s", GREETED_WITHIN / 1_000_000);
+            self.awaiting_hello.pop_front();
+            if self.sessions.get(&conn).is_some_and(Option::is_none) {
+                let reason = format!("no greeting came within {} s", HELLO_TIMEOUT.as_secs());
                 overdue.push((conn, goodbye(reason)));
             }
         }
@@ -80,60 +82,55 @@ impl Clients {
 
     /// The connection is gone.
     pub fn down(&mut self, conn: ConnId) {
-        self.known.remove(&conn);
+        self.sessions.remove(&conn);
     }
 
     /// How many clients are connected.
     pub fn len(&self) -> usize {
-        self.known.len()
-    }
-
-    /// Whether no client is connected.
-    pub fn is_empty(&self) -> bool {
-        self.known.is_empty()
+        self.sessions.len()
     }
 
     /// The highest feature level that `conn` reads: it gets no answer that came with a later one.
-    pub fn reads(&self, conn: ConnId) -> FeatureLevel {
-        self.known.get(&conn).and_then(Option::as_ref).map_or(FeatureLevel::FIRST, |guest| guest.reads)
+    pub fn level(&self, conn: ConnId) -> FeatureLevel {
+        self.sessions.get(&conn).and_then(Option::as_ref).map_or(FeatureLevel::FIRST, |session| session.level)
     }
 
     /// The node that `conn` is near to; `None` if that may be this one.
     pub fn near(&self, conn: ConnId) -> Option<NodeId> {
-        self.known.get(&conn)?.as_ref()?.near
+        self.sessions.get(&conn)?.as_ref()?.near
     }
 
     /// All connections.
     pub fn all(&self) -> impl Iterator<Item = ConnId> {
-        self.known.keys().copied()
+        self.sessions.keys().copied()
     }
 
     /// The clients that have greeted and read this feature level.
-    pub fn reading(&self, level: FeatureLevel) -> Vec<ConnId> {
-        let reads = |guest: &&Option<Guest>| guest.as_ref().is_some_and(|guest| guest.reads >= level);
-        self.known.iter().filter(|(_, guest)| reads(guest)).map(|(conn, _)| *conn).collect()
+    pub fn at_level(&self, level: FeatureLevel) -> Vec<ConnId> {
+        let reads = |session: &&Option<Session>| session.as_ref().is_some_and(|session| session.level >= level);
+        self.sessions.iter().filter(|(_, session)| reads(session)).map(|(conn, _)| *conn).collect()
     }
 
     /// The clients that have greeted and do not read this feature level.
-    pub fn behind(&self, level: FeatureLevel) -> Vec<ConnId> {
-        let behind = |guest: &&Option<Guest>| guest.as_ref().is_some_and(|guest| guest.reads < level);
-        self.known.iter().filter(|(_, guest)| behind(guest)).map(|(conn, _)| *conn).collect()
+    pub fn below_level(&self, level: FeatureLevel) -> Vec<ConnId> {
+        let behind = |session: &&Option<Session>| session.as_ref().is_some_and(|session| session.level < level);
+        self.sessions.iter().filter(|(_, session)| behind(session)).map(|(conn, _)| *conn).collect()
     }
 
     /// How many frames could not be decoded.
-    pub fn garbled(&self) -> u64 {
-        self.garbled
+    pub fn bad_frames(&self) -> u64 {
+        self.bad_frames
     }
 
     /// Handles a frame from `conn`.
     pub fn receive(&mut self, conn: ConnId, frame: &[u8], now: Millis) -> Received {
-        match self.known.get_mut(&conn) {
+        match self.sessions.get_mut(&conn) {
             None => Received::Close("this connection is closed".into()),
-            Some(guest @ None) => {
+            Some(session @ None) => {
                 let hello = match Hello::decode(frame) {
                     Ok(hello) => hello,
                     Err(error) => {
-                        self.garbled += 1;
+                        self.bad_frames += 1;
                         return goodbye(format!("the first frame is {error}"));
                     }
                 };
@@ -142,16 +139,16 @@ impl Clients {
                 }
                 match self.keys.verify(&hello.token, now) {
                     Ok(subject) => {
-                        *guest = Some(Guest { subject, reads: hello.reads, near: hello.near });
+                        *session = Some(Session { subject, level: hello.reads, near: hello.near });
                         Received::Greet
                     }
                     Err(error) => goodbye(error.to_string()),
                 }
             }
-            Some(Some(Guest { subject, .. })) => match Request::decode_list(frame) {
+            Some(Some(Session { subject, .. })) => match Request::decode_list(frame) {
                 Ok(requests) => {
                     let mut refused = Vec::new();
-                    let allowed = requests.into_iter().filter_map(|request| match may(subject, &request.body) {
+                    let allowed = requests.into_iter().filter_map(|request| match authorize(subject, &request.body) {
                         Ok(()) => Some(request),
                         Err(reason) => {
                             let body = AnswerBody::Refused(Refusal::NotAllowed { reason });
@@ -163,7 +160,7 @@ impl Clients {
                     Received::Requests(allowed, refused)
                 }
                 Err(error) => {
-                    self.garbled += 1;
+                    self.bad_frames += 1;
                     Received::Close(error.to_string())
                 }
             },
@@ -181,7 +178,7 @@ fn goodbye(reason: String) -> Received {
 }
 
 /// Whether the subject may make this request. A player may give commands only as itself, and gets no reports.
-fn may(subject: &Subject, body: &RequestBody) -> Result<(), String> {
+fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
     match (subject, body) {
         (Subject::LocalOperator, _)
         | (
@@ -272,26 +269,26 @@ mod tests {
             player,
             command: world::Command::Register,
         };
-        assert_eq!(may(&gateway, &RequestBody::Command { shard, envelope }), Ok(()));
-        assert_eq!(may(&gateway, &RequestBody::Shards), Ok(()));
+        assert_eq!(authorize(&gateway, &RequestBody::Command { shard, envelope }), Ok(()));
+        assert_eq!(authorize(&gateway, &RequestBody::Shards), Ok(()));
         let change = RequestBody::Change { shard, change: wire::Change::Lead(paxos::NodeId(2)) };
-        assert!(may(&gateway, &change).is_err());
+        assert!(authorize(&gateway, &change).is_err());
     }
 
     #[test]
     fn a_client_that_does_not_greet_in_time_is_overdue_once() {
-        let mut clients = Clients::new(keys());
+        let mut clients = ClientSessions::new(keys());
         let [silent, gone, late] = [1, 2, 3].map(ConnId);
         clients.up(silent, Mono(0));
         clients.up(gone, Mono(0));
         clients.up(late, Mono(1));
         clients.down(gone);
-        let overdue = |clients: &mut Clients, now| -> Vec<ConnId> {
+        let overdue = |clients: &mut ClientSessions, now| -> Vec<ConnId> {
             clients.overdue(Mono(now)).into_iter().map(|(conn, ..)| conn).collect()
         };
-        assert_eq!(overdue(&mut clients, GREETED_WITHIN - 1), []);
-        assert_eq!(overdue(&mut clients, GREETED_WITHIN), [silent]);
-        assert_eq!(overdue(&mut clients, 2 * GREETED_WITHIN), [late]);
-        assert_eq!(overdue(&mut clients, 9 * GREETED_WITHIN), []);
+        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT) - 1), []);
+        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT)), [silent]);
+        assert_eq!(overdue(&mut clients, 2 * micros(HELLO_TIMEOUT)), [late]);
+        assert_eq!(overdue(&mut clients, 9 * micros(HELLO_TIMEOUT)), []);
     }
 }

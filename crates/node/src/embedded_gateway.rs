@@ -41,8 +41,8 @@ pub fn settings(
 }
 
 /// Carries out a request of the gateway.
-pub fn grant(host: &mut Host, now: Now, wish: TapRequest) {
-    match wish {
+pub fn handle_request(host: &mut Host, now: Now, request: TapRequest) {
+    match request {
         TapRequest::Subscribe { block, done } => {
             host.subscribe(block);
             // If the gateway no longer waits, it still gets the changes.
@@ -54,13 +54,13 @@ pub fn grant(host: &mut Host, now: Now, wish: TapRequest) {
 }
 
 /// A gateway that starts when its node runs.
-pub struct Waiting {
+pub struct PendingGateway {
     pub listeners: gateway::Listeners,
     pub settings: gateway::Settings,
     pub node: gateway::LocalNode,
 }
 
-impl Waiting {
+impl PendingGateway {
     /// Starts to serve.
     pub fn start(self) -> Result<gateway::Running, NodeError> {
         Ok(gateway::start(self.listeners, self.settings, self.node)?)

@@ -2,19 +2,19 @@
 
 /// The maximum of every key that has no lower one. As MiB it is below 2^53 bytes, and as seconds below 2^53 microseconds, so no conversion
 /// overflows, and metrics hold the value exactly.
-const MOST: u64 = u32::MAX as u64;
+const MAX: u64 = u32::MAX as u64;
 
 /// Names the first of these keys whose value is too high.
 pub fn check(values: &[(&str, u64)]) -> Result<(), String> {
-    match values.iter().find(|(_, value)| *value > MOST) {
-        Some((key, value)) => Err(format!("{key} = {value} is out of range: at most {MOST}")),
+    match values.iter().find(|(_, value)| *value > MAX) {
+        Some((key, value)) => Err(format!("{key} = {value} is out of range: at most {MAX}")),
         None => Ok(()),
     }
 }
 
 /// The parser's message, with the range of a type in place of its name.
 pub fn explain(error: &toml::de::Error) -> String {
-    error.to_string().trim_end().replace("expected u32", &format!("expected a whole number, at most {MOST}"))
+    error.to_string().trim_end().replace("expected u32", &format!("expected a whole number, at most {MAX}"))
 }
 
 #[cfg(test)]

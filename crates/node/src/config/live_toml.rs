@@ -1,8 +1,9 @@
 //! `live.toml`, beside `node.toml`: the settings that a running node reads again on SIGHUP. They override those in `node.toml`; what is
 //! left out stays as that file has it.
 
-use crate::config::{ConfigError, Http, read_text};
-use crate::maxima;
+use super::bounds;
+use super::error::ConfigError;
+use super::node_toml::{Http, read_text};
 use gateway::CertificateFiles;
 use ipnet::IpNet;
 use placement::ClusterPolicy;
@@ -13,13 +14,13 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 /// Load balancers keep idle connections for a minute: they must not use one that has just been closed.
-const IDLE: Duration = Duration::from_secs(75);
+const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 /// A load balancer that asks `/readyz` every second learns within this time that the node will stop.
-const DRAIN: Duration = Duration::from_secs(1);
+const DEFAULT_DRAIN: Duration = Duration::from_secs(1);
 /// The most HTTP connections at a time, unless a file says otherwise. An idle one takes about 20 kB, so these take 160 MB at most until they
 /// are used.
-const CONNECTIONS: usize = 8_192;
-const LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
+const DEFAULT_CONNECTIONS: usize = 8_192;
+const LOG_LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
 /// The contents of `live.toml`.
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -65,7 +66,7 @@ impl TryFrom<String> for Network {
 
 /// How a node serves players and scripts, from both files. Paths are relative to the working directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Public {
+pub struct ServingConfig {
     /// The settings that may change while the node runs.
     pub live: gateway::ReloadableSettings,
     /// The log level, if the file sets one.
@@ -91,11 +92,11 @@ pub struct Public {
 }
 
 /// An origin as browsers send it. People copy theirs from the address bar, where a slash follows.
-fn as_sent(origin: &str) -> String {
+fn normalize_origin(origin: &str) -> String {
     origin.trim().trim_end_matches('/').to_ascii_lowercase()
 }
 
-impl Public {
+impl ServingConfig {
     /// Reads the settings from `node.toml`, given as `http`, and from `live.toml` in `directory`.
     pub fn load(http: Http, directory: &Path) -> Result<Self, ConfigError> {
         let path = directory.join("live.toml");
@@ -104,14 +105,14 @@ impl Public {
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
         let LiveFile { log, http_admin, replace_after_s, http: live } = toml::from_str(&text)
-            .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: maxima::explain(&error) })?;
+            .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
-        maxima::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
+        bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what })?;
-        let allow_origins = http.allow_origins.iter().map(|origin| as_sent(origin)).collect();
+        let allow_origins = http.allow_origins.iter().map(|origin| normalize_origin(origin)).collect();
         let http = Http { allow_origins, ..http };
-        let before = http.mistake();
+        let node_toml_problem = http.problem();
         let http = Http {
             tls_certificate: live.tls_certificate.or(http.tls_certificate),
             tls_key: live.tls_key.or(http.tls_key),
@@ -119,7 +120,7 @@ impl Public {
                 .allow_origins
                 .unwrap_or(http.allow_origins)
                 .iter()
-                .map(|origin| as_sent(origin))
+                .map(|origin| normalize_origin(origin))
                 .collect(),
             tell_nodes: live.tell_nodes.unwrap_or(http.tell_nodes),
             commands_per_s: live.commands_per_s.unwrap_or(http.commands_per_s),
@@ -127,19 +128,25 @@ impl Public {
             sockets: live.sockets.unwrap_or(http.sockets),
             connections: live.connections.or(http.connections),
         };
-        let (idle, drain) =
-            (live.idle_s.map_or(IDLE, Duration::from_secs), live.drain_s.map_or(DRAIN, Duration::from_secs));
-        let no_level = log.as_ref().filter(|level| !LEVELS.contains(&level.as_str()));
-        let mistake = http.mistake();
+        let (idle, drain) = (
+            live.idle_s.map_or(DEFAULT_IDLE_TIMEOUT, Duration::from_secs),
+            live.drain_s.map_or(DEFAULT_DRAIN, Duration::from_secs),
+        );
+        let unknown_level = log.as_ref().filter(|level| !LOG_LEVELS.contains(&level.as_str()));
+        let problem = http.problem();
         // (What one file lacks, the other may have.)
-        let is_older = text.is_empty() || mistake.is_some() && mistake == before;
-        let mistake = mistake.map(|what| format!("http: {what}"));
-        let mistake =
-            mistake.or_else(|| idle.is_zero().then(|| "http: idle_s is 0: no request could arrive in time".to_owned()));
-        let mistake = mistake
-            .or_else(|| no_level.map(|level| format!("log: there is no level '{level}', only {}", LEVELS.join(", "))));
-        if let Some(what) = mistake {
-            return Err(ConfigError::Invalid { path: if is_older { directory.join("node.toml") } else { path }, what });
+        let in_node_toml = text.is_empty() || problem.is_some() && problem == node_toml_problem;
+        let problem = problem.map(|what| format!("http: {what}"));
+        let problem =
+            problem.or_else(|| idle.is_zero().then(|| "http: idle_s is 0: no request could arrive in time".to_owned()));
+        let problem = problem.or_else(|| {
+            unknown_level.map(|level| format!("log: there is no level '{level}', only {}", LOG_LEVELS.join(", ")))
+        });
+        if let Some(what) = problem {
+            return Err(ConfigError::Invalid {
+                path: if in_node_toml { directory.join("node.toml") } else { path },
+                what,
+            });
         }
         let certificate = http.tls_certificate.zip(http.tls_key);
         let certificate =
@@ -159,7 +166,7 @@ impl Public {
             allow_origins: http.allow_origins,
             tell_nodes: http.tell_nodes,
             sockets: http.sockets,
-            connections: http.connections.unwrap_or(CONNECTIONS),
+            connections: http.connections.unwrap_or(DEFAULT_CONNECTIONS),
             behind_https: live.behind_https,
             idle,
             drain,

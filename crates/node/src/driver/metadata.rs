@@ -9,8 +9,8 @@
 
 use super::Node;
 use crate::error::NodeError;
-use crate::mark::Mark;
-use crate::note_thread::{NoteThread, Notes, NotesDone};
+use crate::founding_marker::FoundingMarker;
+use crate::metadata_thread::{MetadataBatch, MetadataResults, MetadataThread};
 use host::{Host, Kept, Now};
 use paxos::NodeId;
 use placement::{KeyId, Lives};
@@ -20,46 +20,46 @@ use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
 
 /// The notes on their way to the disk.
-pub(super) struct Notebook {
-    thread: NoteThread,
-    done: NotesDone,
-    under_way: bool,
+pub(super) struct MetadataWriter {
+    thread: MetadataThread,
+    done: MetadataResults,
+    in_flight: bool,
     /// What is written after that.
-    next: Notes,
+    pending: MetadataBatch,
     /// The level of the data on the disk, and the one that it is to have.
     level: (FeatureLevel, FeatureLevel),
-    starts: Starts,
+    boots: BootReports,
 }
 
 /// What the host is told about other nodes' starts.
 #[derive(Default)]
-struct Starts {
+struct BootReports {
     /// Whether some are on their way to the disk.
     writing: bool,
     /// The last report of each node that has come meanwhile.
-    held: BTreeMap<NodeId, Frame>,
+    deferred: BTreeMap<NodeId, Frame>,
     /// Whether the host waits for starts to be durable. (If the disk is full, it waits although nothing is being written.)
     awaited: bool,
     /// The nodes that have connected since then. They may have started again, while what becomes durable is about the start before.
     connected: BTreeSet<NodeId>,
 }
 
-impl Starts {
+impl BootReports {
     /// Takes out a node's report of its start, if that has to wait.
-    fn hold_back(&mut self, from: NodeId, frame: &mut Frame) {
+    fn defer(&mut self, from: NodeId, frame: &mut Frame) {
         if self.writing {
             let Frame { epoch, incarnation, messages } = frame;
-            let is_start = |message: &mut PeerMessage| matches!(message, PeerMessage::Started(_));
-            if let Some(start) = messages.extract_if(.., is_start).last() {
+            let is_boot = |message: &mut PeerMessage| matches!(message, PeerMessage::Started(_));
+            if let Some(boot) = messages.extract_if(.., is_boot).last() {
                 let (epoch, incarnation) = (*epoch, *incarnation);
-                self.held.insert(from, Frame { epoch, incarnation, messages: vec![start] });
+                self.deferred.insert(from, Frame { epoch, incarnation, messages: vec![boot] });
             }
         }
     }
 
     /// This node has a new connection: what it reported on the one before may be out of date.
     fn connected(&mut self, node: NodeId) {
-        self.held.remove(&node);
+        self.deferred.remove(&node);
         if self.awaited {
             self.connected.insert(node);
         }
@@ -76,63 +76,63 @@ impl Starts {
                 host.resynchronize(node);
             }
         }
-        for (node, frame) in std::mem::take(&mut self.held) {
+        for (node, frame) in std::mem::take(&mut self.deferred) {
             host.handle_frame(now, node, frame);
         }
     }
 }
 
-impl Notebook {
-    pub fn new(data: DataDir, mark: Mark) -> std::io::Result<Self> {
+impl MetadataWriter {
+    pub fn new(data: DataDir, marker: FoundingMarker) -> std::io::Result<Self> {
         let level = data.level();
-        Ok(Self::of(NoteThread::start(data, mark)?, level))
+        Ok(Self::with_thread(MetadataThread::start(data, marker)?, level))
     }
 
-    pub fn of((thread, done): (NoteThread, NotesDone), level: FeatureLevel) -> Self {
-        let (next, starts) = (Notes::default(), Starts::default());
-        Self { thread, done, under_way: false, next, level: (level, level), starts }
+    pub fn with_thread((thread, done): (MetadataThread, MetadataResults), level: FeatureLevel) -> Self {
+        let (pending, boots) = (MetadataBatch::default(), BootReports::default());
+        Self { thread, done, in_flight: false, pending, level: (level, level), boots }
     }
 
     /// The next result of the thread.
-    pub async fn done(&mut self) -> Result<Notes, NodeError> {
-        Ok(self.done.recv().await.ok_or(NodeError::Thread("notes"))??)
+    pub async fn done(&mut self) -> Result<MetadataBatch, NodeError> {
+        Ok(self.done.recv().await.ok_or(NodeError::Thread("metadata"))??)
     }
 
     /// What is to be written next. A newer note takes the place of an older one.
-    pub fn next(&mut self) -> &mut Notes {
-        &mut self.next
+    pub fn pending(&mut self) -> &mut MetadataBatch {
+        &mut self.pending
     }
 
     /// The data goes on to another level, or the cluster is held at its level.
-    pub fn keep_levels(&mut self, levels: Kept) {
-        self.next.levels = Some(levels);
+    pub fn store_levels(&mut self, levels: Kept) {
+        self.pending.levels = Some(levels);
         self.level.1 = levels.data;
     }
 
     /// Other nodes have started, and the host waits until that is durable.
-    pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
-        self.next.lives = Some(lives);
-        (self.starts.writing, self.starts.awaited) = (true, true);
+    pub fn store_boots(&mut self, boots: BTreeMap<NodeId, Lives>) {
+        self.pending.boots = Some(boots);
+        (self.boots.writing, self.boots.awaited) = (true, true);
     }
 
     /// Begins to write what has been gathered, unless a write is under way.
-    pub fn write(&mut self) {
-        if !self.under_way && self.next != Notes::default() {
-            self.under_way = true;
-            self.thread.submit(std::mem::take(&mut self.next));
+    pub fn flush(&mut self) {
+        if !self.in_flight && self.pending != MetadataBatch::default() {
+            self.in_flight = true;
+            self.thread.submit(std::mem::take(&mut self.pending));
         }
     }
 
     /// Whether the data is about to reach a level at which the whole `cluster` is already.
-    pub fn is_below(&self, cluster: FeatureLevel) -> bool {
+    pub fn is_level_raise_pending(&self, cluster: FeatureLevel) -> bool {
         self.level.0 < self.level.1 && self.level.0 < cluster
     }
 
     /// Writes what is left, and lets the directory go.
     pub fn stop(mut self) -> Result<(), DataError> {
-        self.thread.stop(self.next);
-        while let Ok(kept) = self.done.try_recv() {
-            kept?;
+        self.thread.stop(self.pending);
+        while let Ok(result) = self.done.try_recv() {
+            result?;
         }
         Ok(())
     }
@@ -140,11 +140,11 @@ impl Notebook {
 
 impl Node {
     /// These notes are durable: whatever waited for them goes on.
-    pub(super) fn notes_done(&mut self, now: Now, durable: Notes) {
-        let Notebook { under_way, next, level, starts, .. } = &mut self.notes;
-        *under_way = false;
-        for (node, life) in durable.meetings {
-            self.host.handle_met(node, life);
+    pub(super) fn metadata_done(&mut self, now: Now, durable: MetadataBatch) {
+        let MetadataWriter { in_flight, pending, level, boots, .. } = &mut self.metadata;
+        *in_flight = false;
+        for (node, incarnation) in durable.meetings {
+            self.host.handle_met(node, incarnation);
         }
         if let Some(levels) = durable.levels {
             if levels.data > level.0 {
@@ -156,20 +156,20 @@ impl Node {
             level.0 = levels.data;
             self.host.handle_kept(levels);
         }
-        if starts.writing && next.lives.is_none() {
-            starts.written(now, durable.lives.is_some(), &mut self.host);
+        if boots.writing && pending.boots.is_none() {
+            boots.written(now, durable.boots.is_some(), &mut self.host);
         }
     }
 
     /// There is a new connection to this node.
     pub(super) fn peer_up(&mut self, now: Now, node: NodeId, key: KeyId, reads: FeatureLevel) {
-        self.notes.starts.connected(node);
+        self.metadata.boots.connected(node);
         self.host.handle_connected(now, node, key, reads);
     }
 
     /// A frame has arrived from this node.
     pub(super) fn peer_frame(&mut self, now: Now, from: NodeId, mut frame: Frame) {
-        self.notes.starts.hold_back(from, &mut frame);
+        self.metadata.boots.defer(from, &mut frame);
         self.host.handle_frame(now, from, frame);
     }
 }

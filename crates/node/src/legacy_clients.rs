@@ -8,47 +8,49 @@
 //! them sends its whole part of the rectangle, and the client drops the versions that it has shown. The slot in the receipt, which comes
 //! back with the next query, says whose turn is next. No state outlives a query, and the shards need not be on one node.
 
+use crate::clock::micros;
 use host::Mono;
 use paxos::Slot;
 use placement::{ShardId, ShardMap};
 use shard::ConnId;
 use std::collections::{HashMap, HashSet, VecDeque};
+use std::time::Duration;
 use wire::{Answer, AnswerBody, Query, Request, RequestBody};
 use world::{Bucket, Rect, WorldSeed};
 
 /// How long a query waits before a shard answers it, in microseconds.
-const PAUSE: u64 = 200_000;
+const POLL_DELAY: Duration = Duration::from_millis(200);
 /// The most queries that wait or are being answered. Beyond that they are dropped, and the client asks again after its time-out.
-const QUERIES: usize = 16_384;
+const MAX_QUERIES: usize = 16_384;
 
 /// See the module's description.
 #[derive(Debug, Default)]
-pub struct OldClients {
+pub struct LegacyClients {
     /// The connections that were welcomed with an earlier map.
     outdated: HashSet<ConnId>,
     /// Rewritten queries, and when each is due; the earliest first.
-    paused: VecDeque<(Mono, ConnId, Request)>,
+    delayed: VecDeque<(Mono, ConnId, Request)>,
     /// For each rewritten query that has no answer yet, whose turn follows.
-    turns: HashMap<(ConnId, u64), Turn>,
+    cursors: HashMap<(ConnId, u64), Cursor>,
 }
 
-/// The `nth` of `of` shards.
+/// The `index` of `count` shards.
 #[derive(Clone, Copy, Debug)]
-struct Turn {
-    nth: u64,
-    of: u64,
+struct Cursor {
+    index: u64,
+    count: u64,
 }
 
-impl Turn {
+impl Cursor {
     /// The slot that names this turn. It is rounded down from `applied`, because the client's session will ask for at least that slot.
     fn slot(self, applied: Slot) -> Slot {
-        Slot(applied.0.saturating_sub(self.nth) / self.of * self.of + self.nth)
+        Slot(applied.0.saturating_sub(self.index) / self.count * self.count + self.index)
     }
 }
 
-impl OldClients {
+impl LegacyClients {
     /// The map has changed since these connections were welcomed.
-    pub fn outdate(&mut self, conns: Vec<ConnId>) {
+    pub fn mark_outdated(&mut self, conns: Vec<ConnId>) {
         self.outdated.extend(conns);
     }
 
@@ -59,11 +61,11 @@ impl OldClients {
 
     /// Whether `conn` must connect again, and so learn the map, before it makes these requests.
     pub fn must_reconnect(&self, conn: ConnId, requests: &[Request]) -> bool {
-        let needs_map = |body| watched(body).is_none() && !matches!(body, &RequestBody::Node | &RequestBody::Shards);
+        let needs_map = |body| as_watch(body).is_none() && !matches!(body, &RequestBody::Node | &RequestBody::Shards);
         self.outdated.contains(&conn) && requests.iter().any(|request| needs_map(&request.body))
     }
 
-    /// Keeps a watch's query about land that was split off or merged, for [`OldClients::take_due`]. Returns any other request.
+    /// Keeps a watch's query about land that was split off or merged, for [`LegacyClients::take_due`]. Returns any other request.
     pub fn intercept(
         &mut self,
         now: Mono,
@@ -73,42 +75,42 @@ impl OldClients {
         request: Request,
     ) -> Option<Request> {
         let (Some((asked, rect, seen)), &RequestBody::Read { level, after, .. }) =
-            (watched(&request.body), &request.body)
+            (as_watch(&request.body), &request.body)
         else {
             return Some(request);
         };
         let Some(shards) = successors(map, seed, asked, rect) else { return Some(request) };
-        if self.paused.len().max(self.turns.len()) < QUERIES {
-            let of = shards.len() as u64;
-            let nth = seen.0 % of;
-            let shard = shards[usize::try_from(nth).expect("less than a length")];
+        if self.delayed.len().max(self.cursors.len()) < MAX_QUERIES {
+            let count = shards.len() as u64;
+            let index = seen.0 % count;
+            let shard = shards[usize::try_from(index).expect("less than a length")];
             // The session's slot is one of the shard that was asked.
             let after = if shard == asked { after } else { Slot::ZERO };
             let query = Query::Changes { rect, seen: None, wait_ms: 0 };
             let body = RequestBody::Read { shard, query, level, after, past: Vec::new() };
-            self.paused.push_back((now.plus(PAUSE), conn, Request { id: request.id, body }));
-            self.turns.insert((conn, request.id), Turn { nth: (nth + 1) % of, of });
+            self.delayed.push_back((now.plus(micros(POLL_DELAY)), conn, Request { id: request.id, body }));
+            self.cursors.insert((conn, request.id), Cursor { index: (index + 1) % count, count });
         }
         None
     }
 
     /// When the first query's pause ends.
     pub fn next_due(&self) -> Option<Mono> {
-        self.paused.front().map(|(due, ..)| *due)
+        self.delayed.front().map(|(due, ..)| *due)
     }
 
     /// A query whose pause has ended, for the host.
     pub fn take_due(&mut self, now: Mono) -> Option<(ConnId, Request)> {
-        self.paused.pop_front_if(|(due, ..)| *due <= now).map(|(_, conn, request)| (conn, request))
+        self.delayed.pop_front_if(|(due, ..)| *due <= now).map(|(_, conn, request)| (conn, request))
     }
 
     /// Writes the next turn into the answers to rewritten queries.
-    pub fn note_turns(&mut self, conn: ConnId, answers: &mut [Answer]) {
-        if self.turns.is_empty() {
+    pub fn tag_answers(&mut self, conn: ConnId, answers: &mut [Answer]) {
+        if self.cursors.is_empty() {
             return;
         }
         for Answer { id, body } in answers {
-            if let (Some(next), AnswerBody::Read { receipt, .. }) = (self.turns.remove(&(conn, *id)), body) {
+            if let (Some(next), AnswerBody::Read { receipt, .. }) = (self.cursors.remove(&(conn, *id)), body) {
                 receipt.slot = next.slot(receipt.slot);
             }
         }
@@ -116,7 +118,7 @@ impl OldClients {
 }
 
 /// If this is a watch's query that waits for changes: of which shard, where, and after which slot.
-fn watched(body: &RequestBody) -> Option<(ShardId, Rect, Slot)> {
+fn as_watch(body: &RequestBody) -> Option<(ShardId, Rect, Slot)> {
     match *body {
         RequestBody::Read { shard, query: Query::Changes { rect, seen: Some(seen), wait_ms: 1.. }, .. } => {
             Some((shard, rect, seen))
@@ -162,19 +164,22 @@ mod tests {
 
     /// The shards that answer four queries of a watch of `shard`, if they are rewritten.
     fn answering(map: &ShardMap, shard: ShardId) -> Option<Vec<ShardId>> {
-        let (mut old, mut seen, mut shards) = (OldClients::default(), Slot(12), Vec::new());
+        let (mut legacy, mut seen, mut shards) = (LegacyClients::default(), Slot(12), Vec::new());
         for applied in [100, 7, 7, 31].map(Slot) {
-            if old.intercept(Mono(0), map, SEED, CONN, watch(shard, seen)).is_some() {
+            if legacy.intercept(Mono(0), map, SEED, CONN, watch(shard, seen)).is_some() {
                 return None;
             }
-            assert_eq!((old.take_due(Mono(PAUSE - 1)), old.next_due()), (None, Some(Mono(PAUSE))));
-            let (_, Request { id, body }) = old.take_due(Mono(PAUSE))?;
+            assert_eq!(
+                (legacy.take_due(Mono(micros(POLL_DELAY) - 1)), legacy.next_due()),
+                (None, Some(Mono(micros(POLL_DELAY))))
+            );
+            let (_, Request { id, body }) = legacy.take_due(Mono(micros(POLL_DELAY)))?;
             let (shard, _, level) = body.read()?;
             let receipt = Receipt { shard, node: NodeId(1), slot: applied, level, bound_ms: None };
             let mut answers = [Answer { id, body: AnswerBody::Read { reply: Reply::Player(None), receipt } }];
-            old.note_turns(CONN, &mut answers);
+            legacy.tag_answers(CONN, &mut answers);
             let AnswerBody::Read { receipt, .. } = answers[0].body else { return None };
-            assert!(receipt.slot <= applied && old.turns.is_empty());
+            assert!(receipt.slot <= applied && legacy.cursors.is_empty());
             seen = receipt.slot;
             shards.push(shard);
         }
@@ -183,27 +188,27 @@ mod tests {
 
     #[test]
     fn the_shards_that_hold_a_watched_shards_land_answer_in_turn() {
-        let (mut map, whole) = (ShardMap::initial(1, &[NodeId(1)], 1).unwrap(), ShardId(1));
-        assert_eq!(answering(&map, whole), None);
-        let half = map.next_at(map.middle(whole).unwrap());
-        map.learn(half);
-        assert_eq!(answering(&map, whole), Some(vec![whole, half, whole, half]));
-        assert_eq!(answering(&map, half), None);
-        map.end(half);
-        assert_eq!(answering(&map, whole), Some(vec![whole; 4]));
-        assert_eq!(answering(&map, half), Some(vec![whole; 4]));
+        let (mut map, parent) = (ShardMap::initial(1, &[NodeId(1)], 1).unwrap(), ShardId(1));
+        assert_eq!(answering(&map, parent), None);
+        let child = map.next_at(map.middle(parent).unwrap());
+        map.learn(child);
+        assert_eq!(answering(&map, parent), Some(vec![parent, child, parent, child]));
+        assert_eq!(answering(&map, child), None);
+        map.end(child);
+        assert_eq!(answering(&map, parent), Some(vec![parent; 4]));
+        assert_eq!(answering(&map, child), Some(vec![parent; 4]));
     }
 
     #[test]
     fn an_outdated_connection_stays_as_long_as_it_needs_no_map() {
-        let mut old = OldClients::default();
+        let mut legacy = LegacyClients::default();
         let harmless = [watch(ShardId(1), Slot(1)), Request { id: 6, body: RequestBody::Node }];
         let query = Query::Field(FieldId::new(0, 0).unwrap());
         let body =
             RequestBody::Read { shard: ShardId(1), query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
         let read = [Request { id: 7, body }];
-        assert!(!old.must_reconnect(CONN, &read));
-        old.outdate(vec![CONN]);
-        assert!(!old.must_reconnect(CONN, &harmless) && old.must_reconnect(CONN, &read));
+        assert!(!legacy.must_reconnect(CONN, &read));
+        legacy.mark_outdated(vec![CONN]);
+        assert!(!legacy.must_reconnect(CONN, &harmless) && legacy.must_reconnect(CONN, &read));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Node;
 use crate::error::NodeError;
-use crate::refusal::explain;
+use crate::readiness::explain_refusal;
 use paxos::NodeId;
 use shard::ConnId;
 use transport::PeerStatus;
@@ -11,7 +11,7 @@ use wire::PeerRefusal;
 impl Node {
     /// The host does not accept `node` as a peer.
     pub(super) fn refuse_peer(&mut self, node: NodeId, why: PeerRefusal) {
-        let reason = explain(node, self.data.node, why);
+        let reason = explain_refusal(node, self.data.node, why);
         tracing::warn!(peer = %node, "refused: {reason}");
         self.telemetry.peer_refused(why);
         self.transport.refuse_peer(node, &reason);
@@ -27,21 +27,21 @@ impl Node {
         // A twin with the same key would take the first node's place whenever a connection breaks, so it does not keep trying. The
         // first node may be refused too, by a peer that has just restarted, but its other connections stand.
         let is_first = self.host.is_established() && peers.iter().any(|peer| peer.connected);
-        if let Some((by, said)) =
+        if let Some((by, reason)) =
             peers.iter().find_map(|peer| Some((peer.node, peer.knows_twin()?))).filter(|_| !is_first)
         {
-            return Err(NodeError::Twin { node, by, said: said.to_owned() });
+            return Err(NodeError::DuplicateProcess { node, by, reason: reason.to_owned() });
         }
         if self.host.shut_out().is_some() {
-            self.clients.all().for_each(|conn| self.turn_away(conn));
+            self.clients.all().for_each(|conn| self.close_if_shut_out(conn));
         }
         Ok(())
     }
 
     /// Closes a client's connection, because the cluster refuses this node.
-    pub(super) fn turn_away(&self, conn: ConnId) {
+    pub(super) fn close_if_shut_out(&self, conn: ConnId) {
         if let Some((by, why)) = self.host.shut_out() {
-            self.transport.close_client(transport::ConnId(conn.0), &explain(self.data.node, by, why));
+            self.close_client(conn, &explain_refusal(self.data.node, by, why));
         }
     }
 }

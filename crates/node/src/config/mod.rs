@@ -1,0 +1,231 @@
+//! Loads and validates a node's configuration.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `node_toml` | the schema of `node.toml` |
+//! | `live_toml` | the settings that a running node reloads |
+//! | `bounds` | the upper bound of numbers in both files |
+//! | `error` | errors in the files |
+
+mod bounds;
+mod error;
+mod live_toml;
+mod node_toml;
+
+pub use error::ConfigError;
+pub use live_toml::ServingConfig;
+pub use node_toml::{Http, Layout, NodeFile, NodeRow, Storage, Timing, read_text};
+
+use auth::TokenKeys;
+use paxos::NodeId;
+use placement::PolicyBook;
+use std::io::ErrorKind;
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use transport::{Address, ClusterId};
+use world::rules::World;
+
+/// The configuration of one node, checked.
+#[derive(Clone, Debug)]
+pub struct NodeConfig {
+    /// The path of `node.toml`.
+    pub path: PathBuf,
+    /// The node's id.
+    pub node: NodeId,
+    /// The cluster's id.
+    pub cluster: ClusterId,
+    /// The region in which the node stands.
+    pub region: String,
+    /// The address at which peers and clients find the node.
+    pub quic: Address,
+    /// The address at which the node is found for HTTP.
+    pub http: Address,
+    /// The address at which it listens for peers and clients: that of `quic`, unless others see it under another one.
+    pub listen: SocketAddr,
+    /// The address at which it listens for HTTP.
+    pub listen_http: SocketAddr,
+    /// The data directory.
+    pub data: PathBuf,
+    /// The directory with the node's certificate and key.
+    pub keys: PathBuf,
+    /// The world file.
+    pub world_file: PathBuf,
+    /// The file of an emulated network, if there is one.
+    pub wan: Option<PathBuf>,
+    /// The public keys that verify clients' tokens.
+    pub tokens: TokenKeys,
+    /// How the node serves players and scripts. Paths are relative to the working directory.
+    pub public: ServingConfig,
+    /// How the world is divided when the cluster is founded.
+    pub layout: Layout,
+    /// The founders as this file has them, in the order in which they are given their shards.
+    pub founders: Vec<NodeId>,
+    /// The interval between two probes of a peer.
+    pub probe: Duration,
+    /// A peer that is silent for this long is suspected.
+    pub election_timeout: Duration,
+    /// How long the node supports another at a time.
+    pub lease_grant: Duration,
+    /// Whether leaders may answer alone.
+    pub leases: bool,
+    /// How fast or slow a clock may run, in parts per million.
+    pub clock_drift_ppm: u64,
+    /// The size of a log segment.
+    pub segment_bytes: u32,
+    /// A shard is checkpointed after this many bytes of log.
+    pub checkpoint_bytes: usize,
+    /// How many bytes of log are kept for nodes that lag.
+    pub log_bytes: u64,
+    /// The most bytes a second at which checkpoints are fetched from other nodes.
+    pub snapshot_rate: u64,
+    /// The memory for chunks, in bytes.
+    pub memory_bytes: usize,
+    /// Disk space kept back for when the disk is full, in bytes.
+    pub reserve_bytes: u64,
+    /// How much longer a sync of the log takes, for tests.
+    pub sync_delay: Duration,
+    nodes: Vec<(NodeId, NodeRow)>,
+}
+
+/// Resolves a path from the file: relative to the file's directory, absolute, or from home (`~`).
+fn resolve(directory: &Path, path: &Path) -> PathBuf {
+    // (Version 0.1.0 made a folder that is called `~`.)
+    let literal = directory.join(path);
+    if literal.exists() {
+        return literal;
+    }
+    let at_home = path.strip_prefix("~").ok().and_then(|rest| Some(std::env::home_dir()?.join(rest)));
+    at_home.unwrap_or(literal)
+}
+
+impl NodeConfig {
+    /// Reads and checks `node.toml`.
+    pub fn load(path: &Path) -> Result<Self, ConfigError> {
+        let text = read_text(path).map_err(|source| ConfigError::Read { path: path.to_owned(), source })?;
+        let file: NodeFile = toml::from_str(&text)
+            .map_err(|error| ConfigError::Malformed { path: path.to_owned(), detail: bounds::explain(&error) })?;
+        Self::check(path, file)
+    }
+
+    fn check(path: &Path, file: NodeFile) -> Result<Self, ConfigError> {
+        let invalid = |what: String| ConfigError::Invalid { path: path.to_owned(), what };
+        let directory = path.parent().unwrap_or(Path::new("."));
+        let node: NodeId = file.node.parse().map_err(|error| invalid(format!("node: {error}")))?;
+        let cluster = file.cluster.parse().map_err(|error| invalid(format!("cluster: {error}")))?;
+        let mut nodes = Vec::new();
+        for row in file.nodes {
+            let id: NodeId = row.node.parse().map_err(|error| invalid(format!("nodes: {error}")))?;
+            if nodes.iter().any(|(known, _)| *known == id) {
+                return Err(invalid(format!("nodes: {id} is listed twice")));
+            }
+            nodes.push((id, row));
+        }
+        nodes.sort_by_key(|(id, _)| *id);
+        let founders = file.layout.founders(&nodes).map_err(|what| invalid(format!("layout: founders: {what}")))?;
+        let Some((_, own)) = nodes.iter().find(|(id, _)| *id == node) else {
+            return Err(invalid(format!("node {node} is not in the list of nodes")));
+        };
+        let Timing { probe_ms, election_timeout_ms, support_ms, leases, clock_drift_ppm } = file.timing;
+        bounds::check(&[("probe_ms", probe_ms), ("election_timeout_ms", election_timeout_ms)])
+            .map_err(|what| invalid(format!("timing: {what}")))?;
+        if probe_ms == 0 || election_timeout_ms < 2 * probe_ms {
+            return Err(invalid(format!(
+                "timing: probe_ms is {probe_ms} and election_timeout_ms {election_timeout_ms}; \
+                 the time-out must be at least twice the probe's interval, and that not 0"
+            )));
+        }
+        let support_ms = support_ms.unwrap_or(election_timeout_ms);
+        if support_ms < 2 * probe_ms || support_ms > election_timeout_ms || clock_drift_ppm > 200_000 {
+            return Err(invalid(format!(
+                "timing: support_ms is {support_ms} (from twice probe_ms, {}, to election_timeout_ms, \
+                 {election_timeout_ms}) and clock_drift_ppm {clock_drift_ppm} (0 to 200000)",
+                2 * probe_ms
+            )));
+        }
+        let Storage {
+            segment_mib,
+            checkpoint_kib,
+            log_mib,
+            snapshot_mib_per_s,
+            memory_mib,
+            reserve_mib,
+            sync_delay_ms,
+        } = file.storage;
+        file.storage.check_bounds().map_err(|what| invalid(format!("storage: {what}")))?;
+        let at_least_one = [checkpoint_kib, memory_mib].iter().all(|value| *value > 0) && snapshot_mib_per_s > 0;
+        if !(1..=1_024).contains(&segment_mib) || !at_least_one {
+            return Err(invalid(format!(
+                "storage: segment_mib is {segment_mib} (1 to 1024), checkpoint_kib {checkpoint_kib}, \
+                 snapshot_mib_per_s {snapshot_mib_per_s} and memory_mib {memory_mib} (1 or more)"
+            )));
+        }
+        let (reserve_mib, sync_delay_ms) = (reserve_mib.unwrap_or(2 * segment_mib), sync_delay_ms.unwrap_or(0));
+        if reserve_mib < 2 * segment_mib || sync_delay_ms > 10_000 {
+            return Err(invalid(format!(
+                "storage: reserve_mib is {reserve_mib} (at least two segments, {}) and sync_delay_ms {sync_delay_ms} \
+                 (0 to 10000)",
+                2 * segment_mib
+            )));
+        }
+        Ok(Self {
+            path: path.to_owned(),
+            node,
+            cluster,
+            region: own.region.clone(),
+            quic: own.quic.clone(),
+            http: own.http.clone(),
+            listen: own.quic.listen(),
+            listen_http: own.http.listen(),
+            data: resolve(directory, &file.data),
+            keys: resolve(directory, &file.keys),
+            world_file: resolve(directory, &file.world),
+            wan: file.wan.map(|wan| resolve(directory, &wan)),
+            tokens: TokenKeys { cluster, operator: file.token_key, players: file.player_key },
+            public: ServingConfig::load(file.http, directory)?,
+            layout: file.layout,
+            founders,
+            probe: Duration::from_millis(probe_ms),
+            election_timeout: Duration::from_millis(election_timeout_ms),
+            lease_grant: Duration::from_millis(support_ms),
+            leases,
+            clock_drift_ppm,
+            segment_bytes: segment_mib << 20,
+            checkpoint_bytes: checkpoint_kib << 10,
+            log_bytes: log_mib << 20,
+            snapshot_rate: snapshot_mib_per_s << 20,
+            memory_bytes: memory_mib << 20,
+            reserve_bytes: u64::from(reserve_mib) << 20,
+            sync_delay: Duration::from_millis(sync_delay_ms),
+            nodes,
+        })
+    }
+
+    /// Reads the world that the cluster was founded with.
+    pub fn world(&self) -> Result<World, ConfigError> {
+        Ok(World::parse(&self.world_file.display().to_string(), &self.world_text()?)?)
+    }
+
+    fn world_text(&self) -> Result<String, ConfigError> {
+        let path = self.world_file.clone();
+        read_text(&path).map_err(|source| match source.kind() {
+            ErrorKind::NotFound => ConfigError::NoWorld { path, source },
+            _ => ConfigError::Read { path, source },
+        })
+    }
+
+    /// The policies in the world file, for a world that was founded with this many shards.
+    pub fn policies(&self, shards: u32) -> Result<PolicyBook, ConfigError> {
+        Ok(PolicyBook::parse(&self.world_file.display().to_string(), &self.world_text()?, shards)?)
+    }
+
+    /// The address of `node`, if the file names the node.
+    pub fn address(&self, node: NodeId) -> Option<&Address> {
+        self.nodes.iter().find(|(id, _)| *id == node).map(|(_, row)| &row.quic)
+    }
+
+    /// All nodes that the file names.
+    pub fn nodes(&self) -> &[(NodeId, NodeRow)] {
+        &self.nodes
+    }
+}

@@ -1,0 +1,124 @@
+//! Passes clients' requests to the host, and frames the answers.
+
+use super::{Node, audit_log};
+use crate::client_sessions::{Received, greet};
+use shard::ConnId;
+use wire::{Answer, AnswerBody, Refusal, RequestBody, codec};
+use world::FeatureLevel;
+
+/// The most answers, and fields in them, that share a frame.
+const MAX_FIELDS_PER_FRAME: usize = 4_096;
+
+impl Node {
+    pub(super) fn received(&mut self, now: host::Now, conn: ConnId, received: Received) {
+        match received {
+            Received::Greet if self.host.shut_out().is_some() => self.close_if_shut_out(conn),
+            Received::Greet if !self.host.may_welcome(now.mono) => self.pending_welcomes.push(conn),
+            Received::Greet => {
+                let (nodes, reads) = (self.advertised_peers(conn), self.clients.level(conn));
+                let greeting = greet(wire::Welcome { nodes, ..self.host.welcome(now, reads) });
+                self.send_to_client(conn, greeting);
+                self.push_read_levels(&[conn]);
+            }
+            Received::Requests(requests, _) if self.legacy_clients.must_reconnect(conn, &requests) => {
+                self.close_client(conn, "the shards have changed: connect again to learn of them");
+            }
+            Received::Requests(mut requests, refused) => {
+                self.telemetry.requested(now.mono, conn, &requests, refused.len());
+                for answer in &refused {
+                    self.telemetry.answered(now.mono, conn, answer);
+                }
+                if requests.iter().any(|request| matches!(request.body, RequestBody::Node)) {
+                    let status = self.host.survey(now);
+                    self.host.note_figures(self.telemetry.figures(&status, self.clients.len()));
+                }
+                let near = self.clients.near(conn).unwrap_or(self.data.node);
+                self.host.count_demand(near, &requests);
+                if self.clients.level(conn) < FeatureLevel::LEVELLED {
+                    let (map, seed) = (self.host.map(), self.host.founding().seed);
+                    let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
+                    requests = requests.into_iter().filter_map(intercept).collect();
+                }
+                for request in requests {
+                    audit_log::requested(&request.body);
+                    self.host.handle_request(now, conn, request);
+                }
+                if !refused.is_empty() {
+                    self.answer_all(conn, &refused);
+                }
+            }
+            Received::Goodbye(greeting, reason) => {
+                tracing::info!(conn = conn.0, reason, "client refused");
+                self.send_to_client(conn, greeting);
+                self.close_client(conn, &reason);
+            }
+            Received::Close(reason) => {
+                tracing::info!(conn = conn.0, reason, "client closed");
+                self.close_client(conn, &reason);
+            }
+        }
+    }
+
+    /// Sends answers; they share a frame as long as they fit, and a large view has one of its own. An answer that the client's program
+    /// cannot read is replaced by a refusal that it can.
+    pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
+        let reads = self.clients.level(conn);
+        if reads < FeatureLevel::NEWEST && answers.iter().any(|answer| answer.body.since() > reads) {
+            let answers: Vec<Answer> = answers.iter().map(|answer| readable(answer, reads)).collect();
+            return self.answer_in_frames(conn, &answers);
+        }
+        self.answer_in_frames(conn, answers);
+    }
+
+    pub(super) fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
+        let weight = |answer: &Answer| match &answer.body {
+            AnswerBody::Read { reply, .. } => reply.fields().max(1),
+            _ => 1,
+        };
+        let (mut from, mut sum) = (0, 0);
+        for (at, answer) in answers.iter().enumerate() {
+            let next = weight(answer);
+            if at > from && sum + next > MAX_FIELDS_PER_FRAME {
+                self.answer(conn, &answers[from..at]);
+                (from, sum) = (at, 0);
+            }
+            sum += next;
+        }
+        if from < answers.len() {
+            self.answer(conn, &answers[from..]);
+        }
+    }
+
+    fn answer(&mut self, conn: ConnId, answers: &[Answer]) {
+        codec::encode_into(answers, &mut self.buffer);
+        let frame = bytes::Bytes::copy_from_slice(&self.buffer);
+        self.send_to_client(conn, frame);
+    }
+
+    fn send_to_client(&self, conn: ConnId, frame: bytes::Bytes) {
+        // A client that has gone needs no answer; one that does not read has been disconnected.
+        if let Err(error) = self.transport.send_client(transport::ConnId(conn.0), frame) {
+            tracing::debug!(conn = conn.0, %error, "answer dropped");
+        }
+    }
+
+    pub(super) fn close_client(&self, conn: ConnId, reason: &str) {
+        self.transport.close_client(transport::ConnId(conn.0), reason);
+    }
+}
+
+/// The answer, or a refusal in its place if a client that reads only up to `reads` cannot read it.
+fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
+    let since = answer.body.since();
+    if since <= reads {
+        return answer.clone();
+    }
+    if let AnswerBody::Refused(refusal) = &answer.body {
+        let body = AnswerBody::Refused(refusal.plain());
+        if body.since() <= reads {
+            return Answer { id: answer.id, body };
+        }
+    }
+    let reason = format!("your program does not read the answer: use version {} or later", since.first_version());
+    Answer { id: answer.id, body: AnswerBody::Refused(Refusal::Invalid { reason }) }
+}

@@ -1,0 +1,103 @@
+//! Submits jobs to the log and checkpoint threads, passes their results to the host, and watches for a full disk.
+
+use super::Node;
+use crate::clock::micros;
+use crate::error::NodeError;
+use crate::log_thread::{LogDone, LogJob};
+use crate::page_thread::{PageDone, PageJob};
+use placement::Membership;
+use std::time::Duration;
+
+/// The interval between attempts to free space on a full disk.
+const RECLAIM_INTERVAL: Duration = Duration::from_millis(200);
+
+impl Node {
+    /// Without its reserve of disk space this node only finishes what it has begun, and cleans up, until there is space again.
+    pub(super) fn check_disk_space(&mut self, now: host::Now) -> Result<(), NodeError> {
+        let full = !self.reserve.is_held();
+        if full != self.host.is_disk_full() {
+            let data = self.data.path.display();
+            if full {
+                tracing::error!(%data, "the disk is full: this node decides nothing until there is space");
+            } else {
+                tracing::info!(%data, "there is space on the disk again");
+            }
+            self.host.handle_disk_full(now, full);
+        }
+        if full && now.mono >= self.reclaim_at {
+            self.reclaim_at = now.mono.plus(micros(RECLAIM_INTERVAL));
+            self.submit_log(LogJob::Reclaim)?;
+        }
+        Ok(())
+    }
+
+    pub(super) fn log_done(&mut self, done: LogDone) -> Result<(), NodeError> {
+        match done {
+            LogDone::Written(id, stats, took) => {
+                self.telemetry.synced(took, stats);
+                self.host.handle_reached(stats.reached);
+                self.host.handle_written(id);
+            }
+            LogDone::Read(read, values) => self.host.handle_log_read(read, values),
+            LogDone::Laggards(shards, pressed) => {
+                for (shard, through) in shards {
+                    self.host.handle_laggard(shard, through, pressed);
+                }
+            }
+            LogDone::Failed(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn page_done(&mut self, done: PageDone) -> Result<(), NodeError> {
+        match done {
+            PageDone::Committed(shard, slot) => {
+                self.telemetry.checkpointed();
+                self.host.handle_checkpointed(shard, slot);
+            }
+            PageDone::Split(shard, begins) => {
+                tracing::info!(%shard, begins, "a shard was split: this one is new");
+                self.host.handle_split(shard, begins);
+            }
+            PageDone::Merged(shard) => {
+                tracing::info!(%shard, "a shard has ended: the one before it has what it had");
+                self.host.handle_merged(shard);
+            }
+            PageDone::Loaded(shard, chunk, page) => {
+                self.telemetry.chunk_loaded();
+                self.host.handle_chunk(shard, chunk, page.as_deref())?;
+            }
+            PageDone::PartRead(read, found) => self.host.handle_part_read(&read, found),
+            PageDone::Staged(shard, fits) => self.host.handle_staged(shard, fits),
+            PageDone::Installed(shard, restored) => {
+                let restored = restored.map_err(|source| host::HostError::Restore { shard, source })?;
+                tracing::info!(%shard, installed = restored.is_some(), "a checkpoint has come from another node");
+                self.host.handle_installed(shard, restored.map(|restored| *restored));
+            }
+            PageDone::Moved(moves) => {
+                for (shard, membership) in &moves {
+                    match membership {
+                        Membership::Joined(configuration) => tracing::info!(%shard, configuration, "joined"),
+                        Membership::Left(configuration) => tracing::info!(%shard, configuration, "left"),
+                    }
+                }
+                self.host.handle_moved(&moves);
+            }
+            PageDone::Failed(error) => return Err(error.into()),
+        }
+        Ok(())
+    }
+
+    pub(super) fn submit_log(&self, job: LogJob) -> Result<(), NodeError> {
+        if self.log.submit(job) { Ok(()) } else { self.thread_ended("log") }
+    }
+
+    pub(super) fn submit_page(&self, job: PageJob) -> Result<(), NodeError> {
+        if self.pages.submit(job) { Ok(()) } else { self.thread_ended("checkpoint") }
+    }
+
+    /// A thread that has ended has usually reported why: then the next look at its results returns the error.
+    fn thread_ended(&self, which: &'static str) -> Result<(), NodeError> {
+        if self.log_done.is_empty() && self.page_done.is_empty() { Err(NodeError::Thread(which)) } else { Ok(()) }
+    }
+}

@@ -1,0 +1,60 @@
+//! Node-wide metrics that are sampled at each scrape. The functions write to the current recorder.
+
+use super::float;
+use host::{ShardSurvey, Survey};
+use metrics::{counter, gauge};
+
+/// Disk space, in bytes.
+#[derive(Clone, Copy, Debug)]
+pub struct Disk {
+    /// The reserve for when the disk is full.
+    pub reserve: u64,
+    /// The free space besides the reserve.
+    pub free: u64,
+}
+
+pub(super) fn set_host(status: &Survey, clients: usize) {
+    let set = |name: &'static str, value: usize| gauge!(name).set(float(value as u64));
+    let sum = |of: fn(&ShardSurvey) -> usize| status.shards.iter().map(of).sum::<usize>();
+    set("icefarm_replicas", status.replicas);
+    set("icefarm_shards_led", status.leads);
+    set("icefarm_shards_leaderless", status.leaderless);
+    set("icefarm_shards_without_quorum", status.without_quorum);
+    set("icefarm_shards_short", status.short);
+    set("icefarm_log_writes_under_way", status.writes);
+    set("icefarm_checkpoints_under_way", status.cuts);
+    set("icefarm_queued_commands", sum(|shard| shard.queued));
+    set("icefarm_waiting_reads", sum(|shard| shard.waiting_reads));
+    set("icefarm_client_connections", clients);
+    set("icefarm_leases_held", status.leases);
+    set("icefarm_standbys", status.standbys);
+    set("icefarm_watchers", sum(|shard| shard.watchers));
+    set("icefarm_chunk_memory_bytes", status.chunk_bytes);
+    set("icefarm_disk_full", usize::from(status.disk_full));
+    set("icefarm_replicas_differing", status.differing);
+    gauge!("icefarm_in_flight_slots").set(float(status.shards.iter().map(|shard| shard.in_flight).sum()));
+    let unapplied = status.shards.iter().map(|shard| shard.chosen.0 - shard.applied.0).max();
+    gauge!("icefarm_unapplied_slots").set(float(unapplied.unwrap_or(0)));
+    gauge!("icefarm_evicted_chunks").set(float(status.evicted));
+    let (cluster, data) = status.levels;
+    gauge!("icefarm_feature_level").set(f64::from(cluster.0));
+    gauge!("icefarm_data_feature_level").set(f64::from(data.0));
+    let lead = float(status.clock_lead_ms.unsigned_abs()) / 1e3;
+    gauge!("icefarm_clock_lead_seconds").set(if status.clock_lead_ms < 0 { -lead } else { lead });
+}
+
+pub(super) fn set_network(stats: transport::Stats) {
+    counter!("icefarm_bad_frames_total").absolute(stats.bad_frames);
+    counter!("icefarm_connections_refused_total").absolute(stats.refused);
+    counter!("icefarm_handshakes_failed_total").absolute(stats.handshakes_failed);
+    counter!("icefarm_slow_clients_total").absolute(stats.clients_too_slow);
+    counter!("icefarm_peer_frames_dropped_total", "reason" => "queue_full").absolute(stats.frames_queue_full);
+    counter!("icefarm_peer_frames_dropped_total", "reason" => "not_connected").absolute(stats.frames_not_connected);
+}
+
+pub(super) fn set_resources(disk: Disk, log_bytes: u64, resident_bytes: u64) {
+    gauge!("icefarm_disk_reserve_bytes").set(float(disk.reserve));
+    gauge!("icefarm_disk_free_bytes").set(float(disk.free));
+    gauge!("icefarm_log_size_bytes").set(float(log_bytes));
+    gauge!("process_resident_memory_bytes").set(float(resident_bytes));
+}
