@@ -1,4 +1,4 @@
-//! The connected clients, and what each may ask.
+//! Client sessions: the handshake, token verification, and authorization of each request.
 
 use crate::clock::micros;
 use auth::{Subject, TokenKeys};
@@ -15,57 +15,56 @@ use wire::{
 };
 use world::{FeatureLevel, Millis};
 
-/// A connection without a greeting is closed after this, in microseconds.
+/// A connection that sends no `Hello` within this time is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Checks tokens, and remembers the subject of each connection.
+/// The session of each client connection; `None` until the client has authenticated.
 #[derive(Debug)]
 pub struct ClientSessions {
     keys: TokenKeys,
     sessions: HashMap<ConnId, Option<Session>>,
     /// Frames that could not be decoded.
     bad_frames: u64,
-    /// Connections in order of arrival that still had to greet; some may have greeted or gone since.
+    /// Connections that owe a `Hello`, in order of arrival. Some may have authenticated or closed since.
     awaiting_hello: VecDeque<(Mono, ConnId)>,
 }
 
-/// A client that has greeted.
+/// An authenticated client.
 #[derive(Debug)]
 struct Session {
     subject: Subject,
-    /// The highest feature level that it reads.
+    /// The highest feature level that the client can decode.
     level: FeatureLevel,
-    /// The node that it is near to, if it knew one before it came here.
+    /// The node nearest to the client, if the client knew one when it connected.
     near: Option<NodeId>,
 }
 
 /// What to do with a client's frame.
 #[derive(Debug)]
 pub enum Received {
-    /// The client said hello and may come in: greet it.
+    /// The client has authenticated: send the welcome.
     Greet,
-    /// Requests to carry out, and answers that refuse those that are not allowed.
+    /// The authorized requests, and the refusals of the others.
     Requests(Vec<Request>, Vec<Answer>),
-    /// Send this farewell, and close the connection for this reason.
+    /// Send this `Goodbye` frame, and close the connection for this reason.
     Goodbye(Bytes, String),
     /// Close the connection for this reason.
     Close(String),
 }
 
 impl ClientSessions {
-    /// No clients yet. `keys` verify their tokens.
+    /// `keys` verify the clients' tokens.
     pub fn new(keys: TokenKeys) -> Self {
         Self { keys, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
     }
 
-    /// A new connection, which has proven nothing yet.
+    /// Registers a new, unauthenticated connection.
     pub fn up(&mut self, conn: ConnId, now: Mono) {
         self.sessions.insert(conn, None);
         self.awaiting_hello.push_back((now, conn));
     }
 
-    /// The connections that have had time enough to greet, and have not: clients that prove nothing must not use up the connections that a
-    /// node can take.
+    /// The connections whose `Hello` has timed out. Unauthenticated clients must not exhaust the node's connections.
     pub fn overdue(&mut self, now: Mono) -> Vec<(ConnId, Received)> {
         let mut overdue = Vec::new();
         while let Some(&(since, conn)) = self.awaiting_hello.front()
@@ -80,7 +79,7 @@ impl ClientSessions {
         overdue
     }
 
-    /// The connection is gone.
+    /// Forgets a closed connection.
     pub fn down(&mut self, conn: ConnId) {
         self.sessions.remove(&conn);
     }
@@ -90,12 +89,12 @@ impl ClientSessions {
         self.sessions.len()
     }
 
-    /// The highest feature level that `conn` reads: it gets no answer that came with a later one.
+    /// The highest feature level that `conn` can decode. It must not be sent answers of a later level.
     pub fn level(&self, conn: ConnId) -> FeatureLevel {
         self.sessions.get(&conn).and_then(Option::as_ref).map_or(FeatureLevel::FIRST, |session| session.level)
     }
 
-    /// The node that `conn` is near to; `None` if that may be this one.
+    /// The node nearest to `conn`; `None` if that may be this node.
     pub fn near(&self, conn: ConnId) -> Option<NodeId> {
         self.sessions.get(&conn)?.as_ref()?.near
     }
@@ -105,13 +104,13 @@ impl ClientSessions {
         self.sessions.keys().copied()
     }
 
-    /// The clients that have greeted and read this feature level.
+    /// The authenticated clients that can decode `level`.
     pub fn at_level(&self, level: FeatureLevel) -> Vec<ConnId> {
         let reads = |session: &&Option<Session>| session.as_ref().is_some_and(|session| session.level >= level);
         self.sessions.iter().filter(|(_, session)| reads(session)).map(|(conn, _)| *conn).collect()
     }
 
-    /// The clients that have greeted and do not read this feature level.
+    /// The authenticated clients that cannot decode `level`.
     pub fn below_level(&self, level: FeatureLevel) -> Vec<ConnId> {
         let behind = |session: &&Option<Session>| session.as_ref().is_some_and(|session| session.level < level);
         self.sessions.iter().filter(|(_, session)| behind(session)).map(|(conn, _)| *conn).collect()
@@ -168,7 +167,7 @@ impl ClientSessions {
     }
 }
 
-/// The greeting for a client that may come in.
+/// Encodes the reply to a valid `Hello`.
 pub fn greet(welcome: Welcome) -> Bytes {
     codec::encode_named(&Greeting::Welcome(Box::new(welcome)))
 }
@@ -177,7 +176,7 @@ fn goodbye(reason: String) -> Received {
     Received::Goodbye(codec::encode_named(&Greeting::Goodbye { version: VERSION, reason: reason.clone() }), reason)
 }
 
-/// Whether the subject may make this request. A player may give commands only as itself, and gets no reports.
+/// Checks that the subject may make this request. A player may send commands only as itself, and gets no reports.
 fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
     match (subject, body) {
         (Subject::LocalOperator, _)

@@ -1,11 +1,11 @@
-//! The machine's clocks. They are read here, and in none of the crates below.
+//! Reads the system's clocks, which the pure crates receive as values.
 
 use host::{Mono, Now};
 use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use world::Millis;
 
-/// Both clocks. The monotonic one keeps running while the machine is suspended, so the node knows afterwards how much time has passed.
+/// Reads both clocks. The monotonic one includes time spent suspended, so leases expire across a suspend.
 pub fn now() -> Now {
     let boot = clock_gettime(ClockId::Boottime);
     let micros = u64::try_from(boot.tv_sec).unwrap_or(0) * 1_000_000 + u64::try_from(boot.tv_nsec).unwrap_or(0) / 1_000;

@@ -1,4 +1,4 @@
-//! Starts the node's own gateway, and handles its subscriptions to land.
+//! Configures and starts the HTTP gateway inside the node, and passes its land subscriptions to the host.
 
 use crate::config::NodeConfig;
 use crate::error::NodeError;
@@ -40,7 +40,7 @@ pub fn settings(
     }
 }
 
-/// Carries out a request of the gateway.
+/// Passes a request of the gateway to the host.
 pub fn handle_request(host: &mut Host, now: Now, request: TapRequest) {
     match request {
         TapRequest::Subscribe { block, done } => {
@@ -53,7 +53,7 @@ pub fn handle_request(host: &mut Host, now: Now, request: TapRequest) {
     }
 }
 
-/// A gateway that starts when its node runs.
+/// A gateway whose ports are bound, and which starts when the node runs.
 pub struct PendingGateway {
     pub listeners: gateway::Listeners,
     pub settings: gateway::Settings,

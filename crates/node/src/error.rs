@@ -58,7 +58,7 @@ pub enum NodeError {
         /// The reason.
         source: io::Error,
     },
-    /// The disk was set back to an older copy and has been given up: the node must be started again.
+    /// The disk was rolled back to an older copy, and has been wiped: the node must be restarted.
     #[error(
         "{} was set back to an older copy: {by} remembers a later start of {node}. The other nodes have everything, so it is emptied; \
          `icefarm admin repair {node}` makes {node} vote again", data.display()
@@ -68,10 +68,10 @@ pub enum NodeError {
         data: PathBuf,
         /// The node that it belongs to.
         node: NodeId,
-        /// The node that remembers a later start.
+        /// The peer that remembers a later boot.
         by: NodeId,
     },
-    /// The other nodes know how the cluster was founded, and node.toml said otherwise: the node must be started again.
+    /// `node.toml` disagreed with the peers about the cluster's founding. Their version is stored now: the node must be restarted.
     #[error("the cluster was founded with other settings than node.toml says: {} now has them from the other nodes", data.display())]
     FoundingMismatch {
         /// The data directory.
@@ -87,7 +87,7 @@ pub enum NodeError {
         /// The data directory.
         data: PathBuf,
     },
-    /// Another process runs under this node's number.
+    /// Another process runs with this node's id.
     #[error(
         "{by} refuses this node ({reason}). If {node} is to move here, stop the other process first. For one more node, run \
          `icefarm cluster add-node` in the cluster's own folder"
@@ -97,7 +97,7 @@ pub enum NodeError {
         node: NodeId,
         /// The peer that is connected to the other process.
         by: NodeId,
-        /// What that peer said.
+        /// That peer's reason for refusing.
         reason: String,
     },
     /// A thread has ended unexpectedly.
@@ -105,19 +105,19 @@ pub enum NodeError {
     Thread(&'static str),
 }
 
-/// What to do about a key file, if it is lost.
+/// The advice to append to the error about a lost key file.
 fn restore_advice(is_lost: bool) -> &'static str {
     let how = ": restore this file from a backup of the node's keys, or from where the cluster was founded. (ca.crt and players.key are \
                the same on every node, the others are not.)";
     if is_lost { how } else { "" }
 }
 
-/// Whether a file is gone or damaged. (The other errors say themselves what to do.)
+/// Whether a key file is missing or damaged. The other errors carry their own advice.
 fn is_lost(error: &IdentityError) -> bool {
     matches!(error, IdentityError::File(KeyFileError::Io { .. }) | IdentityError::Malformed { .. })
 }
 
-/// Whether that is so for a file of the gateway.
+/// Whether a key file of the gateway is missing or damaged.
 fn is_gateway_key_lost(error: &StartError) -> bool {
     matches!(error, StartError::Keys(keys) if !matches!(keys, TokenKeyError::File(KeyFileError::Exposed { .. })))
 }
@@ -132,10 +132,11 @@ impl NodeError {
         }
     }
 
-    /// Whether every start fails in the same way until an operator changes the node's files or its program.
+    /// Whether every restart fails in the same way until an operator changes the node's files or its program. When in doubt, a failure
+    /// counts as transient, so that a supervisor restarts the node.
     pub fn is_permanent(&self) -> bool {
         match self {
-            // A port is released, and an address appears when the network is up.
+            // A busy port may be released, and a missing address may appear when the network is up.
             Self::Transport(TransportError::Bind { source, .. }) => is_permanent_io(source),
             Self::Config(_)
             | Self::Founding(_)
@@ -198,7 +199,7 @@ fn is_permanent_pages(error: &PagesError) -> bool {
     }
 }
 
-/// A failed sync, a full disk and a lack of file descriptors may all pass.
+/// A failed sync, a full disk and a lack of file descriptors may all be transient.
 fn is_permanent_io(error: &io::Error) -> bool {
     error.kind() == ErrorKind::PermissionDenied
 }

@@ -1,5 +1,5 @@
-//! How the cluster was founded, according to the data. `node.toml` says so once, when all nodes start for the first time. From then on it
-//! is only checked against the data and decides nothing: deleting a row from it must not change who votes.
+//! The cluster's founding parameters: seed, shards, voters and nodes. `node.toml` supplies them at the first boot. From then on the stored
+//! ones are authoritative and the file is only checked against them, so deleting a row from it cannot change who votes.
 
 use crate::config::{Layout, NodeConfig};
 use paxos::{NodeId, Recovered};
@@ -41,17 +41,16 @@ pub enum FoundingError {
         /// The number that the cluster was founded with.
         founded: usize,
     },
-    /// The stores cannot say how a shard began.
-    #[error("the beginning of a shard cannot be read: {0}")]
+    /// A shard's genesis cannot be decoded.
+    #[error("a shard's genesis cannot be decoded: {0}")]
     Unreadable(#[from] CodecError),
 }
 
-/// How the cluster was founded. Unless the data says otherwise, the world has this seed.
+/// The stored founding parameters or, if there are none, those of `node.toml` with `seed`.
 pub fn founding(config: &NodeConfig, data: &DataDir, seed: WorldSeed) -> Result<Founding, FoundingError> {
     let Layout { shards, voters, .. } = config.layout;
     let Some(founding) = data.founding() else {
-        // Data of the first release does not record the founding. But it records every node that this one met, and the node began only
-        // once it had met all.
+        // The first release did not store the founding. It did store every node that this one met, and a node began only after meeting all.
         let met = data.met();
         let nodes =
             if met.contains_key(&config.node) { met.keys().copied().collect() } else { config.founders.clone() };
@@ -66,7 +65,7 @@ pub fn founding(config: &NodeConfig, data: &DataDir, seed: WorldSeed) -> Result<
     Ok(founding.clone())
 }
 
-/// Checks a shard's row of the first map against how the shard began according to its stores. Returns the latter.
+/// Checks a shard's row in the initial map against its stored genesis, and returns the genesis.
 pub fn check(
     config: &NodeConfig,
     info: &ShardInfo,
@@ -97,7 +96,7 @@ pub fn members(config: &NodeConfig, founding: &Founding, roster: &Roster) -> Vec
     members
 }
 
-/// Whether the cluster has begun with this disk. Before that, another node may know better how it was founded.
+/// Whether this disk has taken part in the cluster. Until then, a peer's founding parameters may override the local ones.
 pub fn is_certain(data: &DataDir, nodes: &[NodeId], may_found: bool) -> bool {
     data.met().contains_key(&data.identity().node) || nodes.len() == 1 && may_found
 }

@@ -1,7 +1,7 @@
-//! The file `founded`, beside the node's keys: this node has been part of a world.
+//! The marker file `founded`, which records that this node has been part of a world.
 //!
-//! An emptied data directory looks like a new one. If the founders of a cluster were all emptied, they would found a second world, and
-//! give away fields that have owners. The mark is outside the data directory, so it survives that.
+//! A wiped data directory looks like a new one. If all founders of a cluster were wiped, they would found a second world and give away
+//! fields that have owners. The marker is stored with the keys, outside the data directory, so it survives a wipe.
 //!
 //! ```text
 //! icefarm founded 1
@@ -18,27 +18,27 @@ use storage::replace_durably;
 
 const FILE_NAME: &str = "founded";
 
-/// The mark of one node.
+/// The marker file of one node.
 #[derive(Debug)]
 pub struct FoundingMarker {
     /// In the directory of the keys; or beside `node.toml`, if the keys are on a read-only mount.
     paths: [PathBuf; 2],
-    /// The lines that say whose mark it is.
+    /// The lines that name the node and the cluster.
     header: String,
     contents: Option<Contents>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Contents {
-    /// The index of its path.
+    /// Which of the two paths holds the file.
     path_index: usize,
-    /// The first disk with which the node was part of the world; `None` if the file is damaged.
+    /// The node's first incarnation in the world; `None` if the file is damaged.
     incarnation: Option<Incarnation>,
     world: Option<WorldId>,
 }
 
 impl FoundingMarker {
-    /// Reads the node's mark, if it has one. The mark of another node or cluster does not count; a damaged one does.
+    /// Reads the marker, if there is one. A marker of another node or cluster is ignored; a damaged one counts.
     pub fn read(config: &NodeConfig) -> Self {
         let paths = [config.keys.join(FILE_NAME), config.path.with_file_name(FILE_NAME)];
         let header = format!("icefarm founded 1\nnode {} of cluster {}\n", config.node, config.cluster);
@@ -57,12 +57,12 @@ impl FoundingMarker {
         Self { paths, header, contents }
     }
 
-    /// Where the mark is, or will be.
+    /// Where the marker is, or will be written.
     pub fn path(&self) -> &Path {
         &self.paths[self.contents.map_or(0, |contents| contents.path_index)]
     }
 
-    /// Whether this disk may found a world: no other disk of the node has been part of one.
+    /// Whether this incarnation may found a world: no other incarnation of the node has been part of one.
     pub fn allows(&self, incarnation: Incarnation) -> bool {
         self.contents.is_none_or(|contents| contents.incarnation == Some(incarnation))
     }
@@ -72,7 +72,7 @@ impl FoundingMarker {
         self.contents?.world
     }
 
-    /// Records that the node is part of a world with this disk. A node that cannot write its mark still runs, as earlier releases did.
+    /// Records that this incarnation is part of a world. A node that cannot write the marker still runs, as earlier releases did.
     pub fn record(&mut self, incarnation: Incarnation, world: Option<WorldId>) {
         let before = self.contents.unwrap_or(Contents { path_index: 0, incarnation: Some(incarnation), world: None });
         let next = Contents { world: world.or(before.world), ..before };
@@ -96,7 +96,7 @@ impl FoundingMarker {
         }
         tracing::warn!(
             errors = errors.join("; "),
-            "cannot write the mark of this node's founding: with an emptied data directory it could found a second world"
+            "cannot write the founding marker: with an emptied data directory it could found a second world"
         );
     }
 }

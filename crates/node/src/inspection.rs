@@ -1,4 +1,4 @@
-//! Inspects the data of a node that is not running, down to the last field. Nothing is changed.
+//! Verifies the data directory of a stopped node, down to the last field, without modifying it.
 
 use crate::error::NodeError;
 use crate::{open_file_limit, page_thread};
@@ -7,7 +7,7 @@ use std::path::Path;
 use storage::{DataDir, Inspection, Pages, Progress};
 use world::land::PageKey;
 
-/// Reads everything in a data directory, and restores the state of each of its shards as a start would, chunks included. Only one shard is
+/// Reads everything in a data directory, and restores the state of each of its shards as a boot would, chunks included. Only one shard is
 /// in memory at a time.
 pub fn inspect(path: &Path, progress: impl FnMut(Progress)) -> Result<Inspection, NodeError> {
     open_file_limit::raise();

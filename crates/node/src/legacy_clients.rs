@@ -1,12 +1,12 @@
-//! Clients of feature level 1, which know nothing of splits and merges.
+//! A compatibility layer for clients of feature level 1, which predate splits and merges.
 //!
 //! Such a client learns the shard map only from a welcome, so the node closes its connection once the map has changed. But its watch keeps
-//! asking the shards that it began with: with a newer map it ends, or misses the land that has moved. So a connection is closed only when
-//! it sends a request that needs the new map, and the node answers a watch's query for all shards that hold the land now.
+//! polling the shards that it began with: with a newer map it ends, or misses the land that has moved. So a connection is closed only when
+//! it sends a request that needs the new map, and the node answers a watch's query on behalf of all shards that now hold the land.
 //!
-//! A query names one slot, which cannot say what the watch has seen of several shards. So the shards take turns: after a pause, one of
-//! them sends its whole part of the rectangle, and the client drops the versions that it has shown. The slot in the receipt, which comes
-//! back with the next query, says whose turn is next. No state outlives a query, and the shards need not be on one node.
+//! A query carries one slot, which cannot describe the watch's position in several shards. So the shards answer round-robin: after a delay,
+//! one of them sends its whole part of the rectangle, and the client drops the versions that it has already shown. The receipt's slot,
+//! which the next query echoes, encodes the next shard. No state outlives a query, and the shards need not be on one node.
 
 use crate::clock::micros;
 use host::Mono;
@@ -18,23 +18,23 @@ use std::time::Duration;
 use wire::{Answer, AnswerBody, Query, Request, RequestBody};
 use world::{Bucket, Rect, WorldSeed};
 
-/// How long a query waits before a shard answers it, in microseconds.
+/// How long a rewritten query is delayed.
 const POLL_DELAY: Duration = Duration::from_millis(200);
-/// The most queries that wait or are being answered. Beyond that they are dropped, and the client asks again after its time-out.
+/// The maximum number of rewritten queries in progress. Further ones are dropped, and the client retries after its time-out.
 const MAX_QUERIES: usize = 16_384;
 
-/// See the module's description.
+/// The outdated connections and the rewritten queries.
 #[derive(Debug, Default)]
 pub struct LegacyClients {
     /// The connections that were welcomed with an earlier map.
     outdated: HashSet<ConnId>,
     /// Rewritten queries, and when each is due; the earliest first.
     delayed: VecDeque<(Mono, ConnId, Request)>,
-    /// For each rewritten query that has no answer yet, whose turn follows.
+    /// For each unanswered rewritten query, the shard that answers the next one.
     cursors: HashMap<(ConnId, u64), Cursor>,
 }
 
-/// The `index` of `count` shards.
+/// A position in the round-robin over `count` shards.
 #[derive(Clone, Copy, Debug)]
 struct Cursor {
     index: u64,
@@ -42,19 +42,19 @@ struct Cursor {
 }
 
 impl Cursor {
-    /// The slot that names this turn. It is rounded down from `applied`, because the client's session will ask for at least that slot.
+    /// Encodes the cursor as a slot. It rounds `applied` down, because the client's session will demand at least that slot.
     fn slot(self, applied: Slot) -> Slot {
         Slot(applied.0.saturating_sub(self.index) / self.count * self.count + self.index)
     }
 }
 
 impl LegacyClients {
-    /// The map has changed since these connections were welcomed.
+    /// Records that the map has changed since these connections were welcomed.
     pub fn mark_outdated(&mut self, conns: Vec<ConnId>) {
         self.outdated.extend(conns);
     }
 
-    /// The connection is gone.
+    /// Forgets a closed connection.
     pub fn down(&mut self, conn: ConnId) {
         self.outdated.remove(&conn);
     }
@@ -65,7 +65,8 @@ impl LegacyClients {
         self.outdated.contains(&conn) && requests.iter().any(|request| needs_map(&request.body))
     }
 
-    /// Keeps a watch's query about land that was split off or merged, for [`LegacyClients::take_due`]. Returns any other request.
+    /// Rewrites and delays a watch's query about land that was split off or merged; see [`LegacyClients::take_due`]. Returns any other
+    /// request unchanged.
     pub fn intercept(
         &mut self,
         now: Mono,
@@ -84,7 +85,7 @@ impl LegacyClients {
             let count = shards.len() as u64;
             let index = seen.0 % count;
             let shard = shards[usize::try_from(index).expect("less than a length")];
-            // The session's slot is one of the shard that was asked.
+            // The session's slot is meaningful only in the shard that the client addressed.
             let after = if shard == asked { after } else { Slot::ZERO };
             let query = Query::Changes { rect, seen: None, wait_ms: 0 };
             let body = RequestBody::Read { shard, query, level, after, past: Vec::new() };
@@ -94,17 +95,17 @@ impl LegacyClients {
         None
     }
 
-    /// When the first query's pause ends.
+    /// When the first delayed query is due.
     pub fn next_due(&self) -> Option<Mono> {
         self.delayed.front().map(|(due, ..)| *due)
     }
 
-    /// A query whose pause has ended, for the host.
+    /// Takes a due query, for the host.
     pub fn take_due(&mut self, now: Mono) -> Option<(ConnId, Request)> {
         self.delayed.pop_front_if(|(due, ..)| *due <= now).map(|(_, conn, request)| (conn, request))
     }
 
-    /// Writes the next turn into the answers to rewritten queries.
+    /// Encodes the next cursor in the answers to rewritten queries.
     pub fn tag_answers(&mut self, conn: ConnId, answers: &mut [Answer]) {
         if self.cursors.is_empty() {
             return;
@@ -117,7 +118,7 @@ impl LegacyClients {
     }
 }
 
-/// If this is a watch's query that waits for changes: of which shard, where, and after which slot.
+/// The shard, rectangle and last seen slot of a watch's long poll.
 fn as_watch(body: &RequestBody) -> Option<(ShardId, Rect, Slot)> {
     match *body {
         RequestBody::Read { shard, query: Query::Changes { rect, seen: Some(seen), wait_ms: 1.. }, .. } => {
@@ -127,7 +128,7 @@ fn as_watch(body: &RequestBody) -> Option<(ShardId, Rect, Slot)> {
     }
 }
 
-/// The shards that hold the chunks of `rect` that `shard` may ever have held. `None` if it has always held them all itself.
+/// The current owners of the chunks of `rect` that `shard` may ever have held. `None` if `shard` has always held them all.
 fn successors(map: &ShardMap, seed: WorldSeed, shard: ShardId, rect: Rect) -> Option<Vec<ShardId>> {
     // A shard keeps its first bucket, and never grows beyond the founding shard that it is a part of.
     let first = shard.begins().or_else(|| Some(map.get(shard)?.first))?;
@@ -138,7 +139,7 @@ fn successors(map: &ShardMap, seed: WorldSeed, shard: ShardId, rect: Rect) -> Op
         buckets.filter(|bucket| (first..=last).contains(bucket)).map(|bucket| map.shard_of(bucket).shard).collect();
     shards.sort_unstable();
     shards.dedup();
-    // After a merge the client may still come with a slot of the shard that has ended.
+    // After a merge, the client may still send a slot of the shard that has ended.
     let was_merged = map.ended().within(first..=last).next().is_some();
     (!shards.is_empty() && (shards != [shard] || was_merged)).then_some(shards)
 }

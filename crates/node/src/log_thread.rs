@@ -1,4 +1,5 @@
-//! The thread that owns the log. It writes in the order of the ids, with one sync for all waiting writes.
+//! The thread that owns the write-ahead log. It appends in the order of the writes' ids with one sync for all queued writes (group commit),
+//! serves catch-up reads, and compacts.
 
 use host::{LogRead, Write};
 use paxos::{Slot, Value};
@@ -10,18 +11,18 @@ use std::time::{Duration, Instant};
 use storage::{Log, LogError, LogRecord, LogStats, Reserve};
 use tokio::sync::mpsc;
 
-/// How many jobs may wait. The driver stops taking new work from the network long before this many are under way.
+/// The driver stops taking events from the network long before the queue is this long.
 const MAX_JOBS: usize = 4_096;
-/// How many bytes one catch-up message carries.
+/// The size of one catch-up message.
 const MAX_READ_BYTES: usize = 256 << 10;
-/// How many reads wait at most.
+/// The maximum number of queued catch-up reads.
 const MAX_READS: usize = 1_024;
-/// While old segments may be droppable, the thread checks them whenever it has been idle for this long.
+/// A due compaction runs once the thread has been idle for this long.
 const IDLE_COMPACTION_DELAY: Duration = Duration::from_millis(200);
-/// The shards that pin the oldest segment are reported at this interval: checkpoints of many shards take a while, and scanning a whole
-/// segment takes noticeably long.
+/// Laggards, the shards that pin the oldest segment, are reported at this interval: checkpointing many shards is slow, and so is scanning a
+/// segment.
 const LAGGARD_REPORT_INTERVAL: Duration = Duration::from_millis(250);
-/// A log may have this many segments whatever its budget: keeping a few saves the work of rewriting records.
+/// The log may keep this many segments whatever its budget, which saves rewriting records.
 const MIN_SEGMENTS: u64 = 4;
 
 /// A job for the log.
@@ -29,13 +30,13 @@ const MIN_SEGMENTS: u64 = 4;
 pub enum LogJob {
     /// Append the records, sync, and report.
     Write(Write),
-    /// Read a part of the log for a peer.
+    /// Read log entries for a peer that is catching up.
     Read(LogRead),
     /// Slots up to here may be dropped.
     Release(ShardId, Slot),
     /// The disk is full: drop what can be dropped, report the shards that pin segments, and try again.
     Reclaim,
-    /// The last job.
+    /// Finish the queued jobs and exit.
     Stop,
 }
 
@@ -44,7 +45,7 @@ pub enum LogJob {
 pub enum LogDone {
     /// This write and all before it are durable; with the log's statistics, and how long the sync took.
     Written(u64, LogStats, Duration),
-    /// The part of the log that a peer needs.
+    /// The entries for a peer that is catching up.
     Read(LogRead, Vec<Value>),
     /// These shards pin old segments, up to these slots. The flag says whether space is needed: the log is over its budget, or the disk is
     /// full.
@@ -60,10 +61,10 @@ pub struct LogThread {
     thread: Option<JoinHandle<()>>,
 }
 
-/// How much log is kept.
+/// The configuration of the log thread.
 #[derive(Clone, Debug, Default)]
 pub struct LogConfig {
-    /// The lengths at which the log is shortened.
+    /// When the log is shortened.
     pub limits: LogLimits,
     /// The disk reserve: it is released when the disk is full, and must be restored before the node goes on.
     pub reserve: Reserve,
@@ -71,16 +72,16 @@ pub struct LogConfig {
     pub sync_delay: Duration,
 }
 
-/// Sizes in bytes beyond which something is done to shorten the log.
+/// Thresholds for the log's size, in bytes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LogLimits {
-    /// Beyond this, segments that are no longer needed are dropped.
+    /// Above this, released segments are dropped.
     pub compact_above: u64,
-    /// Beyond this, the shards that pin the oldest segment are asked for a checkpoint. With many shards that each change little, most
-    /// checkpoints are made for this reason. A higher limit means fewer of them (with thousands of shards, a tenth less CPU than without
-    /// waiting), but more log to read at the next start.
+    /// Above this, the shards that pin the oldest segment are asked for a checkpoint. With many shards that each change little, this causes
+    /// most checkpoints. A higher threshold means fewer of them (with thousands of shards, a tenth less CPU than none), but more log to
+    /// replay at the next boot.
     pub checkpoint_above: u64,
-    /// Beyond this, the log is no longer kept for peers that lag.
+    /// Above this, the log is no longer retained for lagging peers.
     pub budget: u64,
 }
 
@@ -93,8 +94,8 @@ impl LogLimits {
 }
 
 impl LogThread {
-    /// Starts the thread. The receiver yields its results, and holds more of them than there can be waiting jobs: so the thread never
-    /// waits for the driver, and the driver may wait for the thread.
+    /// Starts the thread. The result channel is larger than the job queue, so the thread never blocks on the driver, and the driver can
+    /// block on the thread without deadlock.
     pub fn start(
         log: impl Log + Send + 'static,
         config: LogConfig,
@@ -113,7 +114,7 @@ impl LogThread {
     /// Queues a job; blocks while the queue is full. Returns `false` if the thread has ended, which has then reported why.
     pub fn submit(&self, job: LogJob) -> bool {
         match job {
-            // A peer that gets no answer asks again; its requests must not pile up behind a disk that is stuck.
+            // These jobs are retried by their senders, and must not pile up behind a stalled disk.
             LogJob::Read(_) | LogJob::Reclaim => !matches!(self.jobs.try_send(job), Err(TrySendError::Disconnected(_))),
             job => self.jobs.send(job).is_ok(),
         }
@@ -125,7 +126,7 @@ impl LogThread {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the log's thread ended in a panic");
+            tracing::error!("the log thread panicked");
         }
     }
 }
@@ -134,18 +135,16 @@ struct Worker<L> {
     log: L,
     config: LogConfig,
     done: mpsc::Sender<LogDone>,
-    /// Writes that the log has not taken yet, in order. They stay here beyond one pass only while they wait for space. (The host has only
-    /// a few under way.)
+    /// Writes that are not appended yet, in order. They outlast one pass only on a full disk. The host keeps few writes in flight.
     waiting: VecDeque<(u64, Vec<LogRecord>)>,
-    /// The last write that the log has taken but could not sync for lack of space.
+    /// The last write that was appended but could not be synced for lack of space.
     unsynced: Option<u64>,
-    /// What is to be read for nodes that lag. (They wait for one read at a time, so that no write waits for many.)
+    /// Queued catch-up reads. One is served per pass, so that no write waits behind many.
     reads: VecDeque<LogRead>,
     /// Whether old segments may have become droppable, or may need to be reported.
     compaction_due: bool,
     /// The number of segments at the last check.
     segments: u64,
-    /// When the shards that pin the oldest segment were last reported, and whether space was needed then.
     throttle: ReportThrottle,
 }
 
@@ -177,7 +176,7 @@ impl<L: Log> Worker<L> {
                         let records = records.into_iter().map(|(shard, record)| LogRecord { shard, record });
                         self.waiting.push_back((id, records.collect()));
                     }
-                    // (Whoever gets nothing asks again.)
+                    // The peer retries a dropped read.
                     LogJob::Read(read) if self.reads.len() < MAX_READS => self.reads.push_back(read),
                     LogJob::Read(_) => {}
                     LogJob::Release(shard, slot) => {
@@ -194,7 +193,7 @@ impl<L: Log> Worker<L> {
             }
             self.write()?;
             if !self.waiting.is_empty() {
-                // In a slot of these, the log may still hold a value that was not chosen.
+                // In a slot that a waiting write will overwrite, the log may still hold a value that was not chosen.
                 self.reads.clear();
             }
             if let Some(read) = self.reads.pop_front() {
@@ -236,7 +235,7 @@ impl<L: Log> Worker<L> {
                 }
                 done => done?,
             }
-            // While a member is dead nothing is released. Each new segment triggers a check, or the log would grow for ever unnoticed.
+            // While a member is down, nothing is released. Check at each new segment, or the log would grow unnoticed.
             let segments = self.log.stats().segments;
             self.compaction_due |= segments > self.segments;
             self.segments = segments;
@@ -248,7 +247,7 @@ impl<L: Log> Worker<L> {
         Ok(())
     }
 
-    /// How many bytes of unneeded log are kept. On a full disk there is no such allowance.
+    /// How many bytes of released log may stay; none on a full disk.
     fn slack(&self) -> u64 {
         if self.config.reserve.is_held() { self.config.limits.compact_above } else { 0 }
     }
@@ -265,7 +264,7 @@ impl<L: Log> Worker<L> {
         if !self.throttle.is_due(Instant::now(), over_budget) {
             self.compaction_due = true;
         } else if self.report_laggards(over_budget) && over_budget {
-            // A member may be dead: then nothing is released until the shards are asked again.
+            // If a member is down, nothing is released until the laggards are reported again.
             self.compaction_due = true;
             if first {
                 let mib = limits.budget >> 20;
@@ -277,7 +276,7 @@ impl<L: Log> Worker<L> {
         Ok(())
     }
 
-    /// Frees space, first of all for the writes that wait for it; then the reserve is restored.
+    /// Frees space: first for the waiting writes, then for the reserve.
     fn reclaim(&mut self) -> Result<(), LogError> {
         self.compact(0)?;
         self.write()?;
@@ -313,12 +312,12 @@ impl<L: Log> Worker<L> {
     }
 
     fn report(&self, done: LogDone) {
-        // The receiver is gone only when the node is ending.
+        // The receiver is dropped only at shutdown.
         let _ = self.done.blocking_send(done);
     }
 }
 
-/// When the shards that pin the oldest segment were last reported, and whether the log was over its budget then.
+/// Limits the rate of laggard reports: the time of the last one, and whether the log was over its budget then.
 #[derive(Clone, Copy, Debug, Default)]
 struct ReportThrottle(Option<(Instant, bool)>);
 
@@ -345,7 +344,7 @@ mod tests {
     use paxos::{Ballot, NodeId, Record};
     use storage::{Compaction, Laggard, MemoryLog};
 
-    /// A log that begins a segment with every append, and records how much it was told to keep.
+    /// A log that begins a segment with every append, records the argument of each compaction, and can fail for lack of space.
     #[derive(Default)]
     struct TestLog {
         log: MemoryLog,
@@ -397,7 +396,7 @@ mod tests {
         assert_eq!(reports.map(|(ms, over_budget)| due(ms, over_budget)), [true, false, true, true, false, true, true]);
     }
 
-    /// The reports after this many writes, none of which is ever released, and how much log was to be kept.
+    /// The laggard reports and the compactions' arguments after this many writes, none of which is released.
     fn reports_after(writes: u64, limits: LogLimits) -> (Vec<bool>, Vec<u64>) {
         let (jobs, queue) = sync_channel(100);
         let (done, mut results) = mpsc::channel(100);
@@ -424,7 +423,7 @@ mod tests {
         let floor = 4 << 20;
         assert_eq!(limits, LogLimits { compact_above: floor, checkpoint_above: 6 << 20, budget: 16 << 20 });
         assert_eq!(reports_after(4, limits), (vec![], vec![]));
-        assert_eq!(reports_after(6, limits), (vec![], vec![floor]), "what nobody needs would go");
+        assert_eq!(reports_after(6, limits), (vec![], vec![floor]), "released segments would be dropped");
         assert_eq!(reports_after(7, limits), (vec![false], vec![floor]));
         assert_eq!(reports_after(16, limits), (vec![false], vec![floor]));
         assert_eq!(reports_after(17, limits), (vec![true], vec![floor]));

@@ -1,5 +1,5 @@
-//! The thread that owns the data directory's small files: whom this node has met, which nodes there are, and the like. Each note replaces a
-//! file and waits for the disk several times. That can take seconds, and the driver must send heartbeats meanwhile.
+//! The thread that writes the data directory's metadata files: peers' incarnations and boots, the roster, feature levels. Each update
+//! replaces a file and syncs several times, which can take seconds, while the driver must keep sending heartbeats.
 
 use crate::founding_marker::FoundingMarker;
 use host::Kept;
@@ -13,33 +13,33 @@ use storage::{DataDir, DataError, Upgrade};
 use tokio::sync::mpsc;
 use wire::Roster;
 
-/// What is to be remembered durably. The driver hands in one batch at a time and gathers the next one meanwhile, in which a newer note takes
-/// the place of an older one. So nothing piles up behind a slow disk.
+/// Metadata updates that are written together. One batch is in flight while the driver collects the next, in which a newer value replaces
+/// an older one, so nothing piles up behind a slow disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct MetadataBatch {
     /// How the cluster was founded.
     pub founding: Option<Founding>,
-    /// Nodes that were met, with the incarnations of their disks. (There is at most one meeting with each node.)
+    /// Peers met for the first time, with their incarnations. Each peer appears at most once.
     pub meetings: Vec<(NodeId, Incarnation)>,
-    /// The level of the data, and whether the cluster is held at its level.
+    /// The data's feature level, and whether upgrades are on hold.
     pub levels: Option<Kept>,
     /// Which nodes belong to the cluster.
     pub roster: Option<Roster>,
-    /// The other nodes' starts.
+    /// The peers' boots.
     pub boots: Option<BTreeMap<NodeId, Lives>>,
-    /// These files are copies, and the newest.
+    /// The directory is a copy, and the peers have confirmed that it is current.
     pub trusted: bool,
-    /// How far the other nodes' logs have come, when this node stops. It is only good to know.
+    /// The peers' boots and log positions at shutdown. Written on a best-effort basis.
     pub final_boots: Option<BTreeMap<NodeId, Lives>>,
-    /// No promise of support from earlier starts still stands, only those of this length.
+    /// All lease grants of earlier boots have expired; outstanding grants have this duration.
     pub lease_grant: Option<Duration>,
-    /// This disk was set back, and becomes an empty one with this incarnation.
+    /// The disk was rolled back: wipe it, and continue with this incarnation.
     pub reset_to: Option<Incarnation>,
 }
 
 impl MetadataBatch {
-    /// Writes everything down, in the order in which one note rests on another. Returns what is durable now: a full disk may refuse notes
-    /// that this node will be told again.
+    /// Writes the updates in dependency order, and returns those that are durable. On a full disk, updates that the peers will repeat are
+    /// skipped.
     fn write(mut self, data: &mut DataDir, marker: &mut FoundingMarker) -> Result<Self, DataError> {
         let world = self.roster.as_ref().and_then(|roster| roster.record.world);
         if self.founding.is_some() || world.is_some() {
@@ -56,10 +56,10 @@ impl MetadataBatch {
             data.keep_upgrade(Upgrade { born, hold: (hold.number, hold.on) })?;
         }
         if let Some(roster) = self.roster.take() {
-            unless_full(data.keep_roster(&roster), "the cluster's nodes are not written down")?;
+            unless_full(data.keep_roster(&roster), "cannot store the roster")?;
         }
         if let Some(boots) = &self.boots
-            && !unless_full(data.keep_lives(boots), "other nodes' starts are not written down")?
+            && !unless_full(data.keep_lives(boots), "cannot store the peers' boots")?
         {
             self.boots = None;
         }
@@ -69,7 +69,7 @@ impl MetadataBatch {
         if let Some(boots) = &self.final_boots
             && let Err(error) = data.keep_lives(boots)
         {
-            tracing::warn!(%error, "cannot save how far the other nodes' logs have come");
+            tracing::warn!(%error, "cannot store the peers' log positions");
         }
         if let Some(grant) = self.lease_grant {
             data.outlived_support(grant)?;
@@ -81,7 +81,7 @@ impl MetadataBatch {
     }
 }
 
-/// Whether a note was written that a full disk may refuse.
+/// Turns a full disk into a warning. Returns whether the write succeeded.
 fn unless_full(written: Result<(), DataError>, warning: &str) -> Result<bool, DataError> {
     match written {
         Err(error) if error.is_full() => {
@@ -92,7 +92,7 @@ fn unless_full(written: Result<(), DataError>, warning: &str) -> Result<bool, Da
     }
 }
 
-/// The results of the thread: what has become durable of each batch. After an error there are no more.
+/// The durable part of each batch. The channel closes after an error.
 pub type MetadataResults = mpsc::Receiver<Result<MetadataBatch, DataError>>;
 
 /// The driver's handle to the thread.
@@ -103,23 +103,23 @@ pub struct MetadataThread {
 }
 
 impl MetadataThread {
-    /// Starts the thread. It holds the directory until it ends, so that no other process uses it.
+    /// Starts the thread, which holds the directory's lock until it exits.
     pub fn start(mut data: DataDir, mut marker: FoundingMarker) -> std::io::Result<(Self, MetadataResults)> {
         Self::start_with(move |batch| batch.write(&mut data, &mut marker))
     }
 
-    /// Starts the thread with another way to keep notes.
+    /// Starts the thread with a custom writer.
     pub(crate) fn start_with(
         mut write: impl FnMut(MetadataBatch) -> Result<MetadataBatch, DataError> + Send + 'static,
     ) -> std::io::Result<(Self, MetadataResults)> {
         let (batches, queue): (_, Receiver<MetadataBatch>) = sync_channel(1);
-        // There is room for the batch under way and for the last one, so the thread never waits for the driver.
+        // With room for the batch in flight and the final one, the thread never blocks on the driver.
         let (done, results) = mpsc::channel(2);
         let thread = std::thread::Builder::new().name("metadata".into()).spawn(move || {
             for batch in queue {
                 let result = write(batch);
                 let failed = result.is_err();
-                // The receiver is gone only when the node is ending.
+                // The receiver is dropped only at shutdown.
                 let _ = done.blocking_send(result);
                 if failed {
                     return;
@@ -129,18 +129,18 @@ impl MetadataThread {
         Ok((Self { batches, thread }, results))
     }
 
-    /// Hands in the next batch. The driver has received the result of the one before, so this does not wait.
+    /// Submits the next batch. This never blocks, because the driver has received the previous result.
     pub fn submit(&self, batch: MetadataBatch) {
         // A thread that has ended has reported why.
         let _ = self.batches.send(batch);
     }
 
-    /// Lets the thread finish the batch under way, and then this last one.
+    /// Writes the batch in flight and then `last`, and joins the thread.
     pub fn stop(self, last: MetadataBatch) {
         self.submit(last);
         drop(self.batches);
         if self.thread.join().is_err() {
-            tracing::error!("the notes' thread ended in a panic");
+            tracing::error!("the metadata thread panicked");
         }
     }
 }

@@ -1,21 +1,21 @@
-//! File descriptors: the log comes first. A node that cannot open its log's next segment must end, so connections are refused long before
-//! the descriptors run out.
+//! Divides the limit on open files between storage and connections. A node that cannot open its next log segment must exit, so it refuses
+//! connections long before the descriptors run out.
 
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-/// Descriptors for the log (a few, however long it is), the checkpoints, the node's own files, and connections that are being set up.
+/// Descriptors reserved for the log (a few, however long it is), the checkpoints, the metadata files and handshakes.
 const RESERVED: u64 = 256;
 
 /// Raises the process's limit of open files as far as the system allows, and returns it.
 pub fn raise() -> u64 {
     let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
-    // Raising the limit to the permitted maximum cannot fail; if it does, the present limit stays.
+    // If this fails, the current limit stays.
     let raised = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).is_ok();
     let files = if raised { maximum } else { current };
     files.unwrap_or(u64::MAX)
 }
 
-/// How many connections there may be if the process may open so many files.
+/// The number of connections that a limit of `files` allows.
 pub fn for_connections(files: u64) -> usize {
     let connections = files.saturating_sub(RESERVED).max(1);
     if connections < 1_024 {

@@ -1,4 +1,5 @@
-//! The thread that owns the checkpoints: it stores cuts and loads chunks. It never delays consensus, whose log has a thread of its own.
+//! The thread that owns the checkpoint store: it commits checkpoint deltas, loads chunks, and transfers snapshots. It never delays
+//! consensus, because the log has its own thread.
 
 use bytes::Bytes;
 use host::PartRead;
@@ -17,13 +18,12 @@ use wire::peer::PartOf;
 use world::ChunkId;
 use world::land::PageKey;
 
-const _: () = assert!(storage::HELD >= host::MAX_SERVED, "what is given to others is held until they have it");
+const _: () = assert!(storage::HELD >= host::MAX_SERVED, "the store must pin every snapshot that the host serves");
 
-/// How many jobs may wait: at most a few cuts, and the chunks that applying the log or a read waits for.
+/// The queue holds a few deltas at most, and the chunk loads that commands and reads wait for.
 const MAX_JOBS: usize = 65_536;
-/// If cores are short, consensus goes first; a checkpoint still gets about a quarter of what is left.
+/// Consensus has priority when cores are scarce; checkpoints still get about a quarter of the rest.
 const NICE: i32 = 5;
-/// How long to wait before a full disk is tried again.
 const DISK_FULL_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// About how many bytes of a checkpoint are sent to another node at a time.
@@ -33,42 +33,42 @@ const _: () = assert!(2 * PART_BYTES <= codec::MAX_PEER_FRAME, "a part fits its 
 /// A job for the store.
 #[derive(Debug)]
 pub enum PageJob {
-    /// Commit a cut.
+    /// Commit a checkpoint delta.
     Commit(ShardId, Cut),
     /// Read a chunk.
     Load(ShardId, ChunkId),
     /// Read the next part of a checkpoint for another node.
     ReadPart(PartRead),
-    /// Checkpoints of this shard need no longer be held for other nodes.
+    /// No peer is fetching this shard's checkpoints any more.
     Unpin(ShardId),
     /// Stage a part of another node's checkpoint; after the last part, install the checkpoint.
     Stage(PartOf),
-    /// This node joins or has left these shards, each in the configuration with that number.
+    /// Store that this node has joined or left these shards, and in which configurations.
     Memberships(Vec<(ShardId, Membership)>),
-    /// Free the memory that these replicas take.
+    /// Deallocate these replicas off the driver's thread.
     Drop(Vec<Replica>),
-    /// The last job.
+    /// Finish the queued jobs and exit.
     Stop,
 }
 
 /// A result from the store.
 #[derive(Debug)]
 pub enum PageDone {
-    /// The cut up to this slot is durable.
+    /// The checkpoint up to this slot is durable.
     Committed(ShardId, Slot),
-    /// This shard was split off, and durably begins here; or what was known of it stands (`false`).
+    /// This child shard's first checkpoint is durable (`true`), or the store kept what it already had for the shard (`false`).
     Split(ShardId, bool),
-    /// This shard has ended, and what it had is durably another's.
+    /// This shard's state is durably merged into its neighbour.
     Merged(ShardId),
     /// The page of a chunk, if there is one.
     Loaded(ShardId, ChunkId, Option<Bytes>),
-    /// A part of a checkpoint, if that checkpoint is held.
+    /// A part of a checkpoint, if that checkpoint is still pinned.
     PartRead(PartRead, Option<PartOf>),
-    /// Whether a part fitted what was staged before, and is staged too.
+    /// Whether a part continued the staged ones, and was staged.
     Staged(ShardId, bool),
-    /// Another node's checkpoint is installed, and holds this; `None` if it was too old.
+    /// The state in a peer's checkpoint, now installed; `None` if the checkpoint was too old.
     Installed(ShardId, Result<Option<Box<Restored>>, RestoreError>),
-    /// These memberships are durable, and everything stored of the shards that were left is gone.
+    /// These memberships are durable, and the data of the shards that were left is deleted.
     Moved(Vec<(ShardId, Membership)>),
     /// The store can no longer be used, and the node must stop.
     Failed(PagesError),
@@ -90,7 +90,7 @@ impl PageThread {
             // On Linux this sets the priority of the calling thread only. If it is not allowed, checkpoints compete a little more with
             // consensus.
             if let Err(error) = rustix::process::setpriority_process(None, NICE) {
-                tracing::debug!(%error, "the checkpoints' thread keeps its priority");
+                tracing::debug!(%error, "cannot lower the checkpoint thread's priority");
             }
             let mut worker = Worker { pages, done, waiting: VecDeque::new(), retry_at: Instant::now() };
             if let Err(error) = worker.run(&queue) {
@@ -111,12 +111,12 @@ impl PageThread {
         if let Some(thread) = self.thread.take()
             && thread.join().is_err()
         {
-            tracing::error!("the checkpoints' thread ended in a panic");
+            tracing::error!("the checkpoint thread panicked");
         }
     }
 }
 
-/// A shard's checkpoint as the store holds it.
+/// Loads a shard's checkpoint.
 pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<Stored>, PagesError> {
     Ok(pages.load(shard, PageKey::needed)?.map(|found| Stored {
         slot: found.slot,
@@ -126,18 +126,18 @@ pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<Stored>,
     }))
 }
 
-/// Something for the store that may have to wait for space.
+/// A store operation that may have to wait for disk space.
 enum Task {
-    /// They share one commit, which writes their common pages once and waits for the disk once.
+    /// Deltas that share one commit, which writes their common pages once and syncs once.
     Deltas(Vec<storage::Cut>),
-    /// A cut of a shard that was split, and of the other half.
+    /// The deltas of a shard that was split and of its child.
     Split(Box<(storage::Cut, storage::Cut, Half)>),
-    /// A cut of a shard, and of one that is a part of it by now.
+    /// The deltas of a shard and of the child that merges into it.
     Merge(Box<(storage::Cut, storage::Cut)>),
     Stage(PartOf),
     Memberships(Vec<(ShardId, Membership)>),
-    /// Reads wait only where the full disk could not even be opened again, after a write that failed: some file systems need space for
-    /// that. A chunk also waits for an install of its shard that has failed.
+    /// Reads wait only if the store could not be reopened after a failed write, for which some file systems need space. A chunk load also
+    /// waits for a failed install of its shard.
     Load(ShardId, ChunkId),
     ReadPart(PartRead),
 }
@@ -147,7 +147,7 @@ fn to_storage(shard: ShardId, Cut { slot, head, pages, .. }: Cut) -> storage::Cu
 }
 
 impl Task {
-    /// What a cut that does not share a commit with others has to write.
+    /// The task for a delta that is committed on its own.
     fn from_delta(shard: ShardId, mut delta: Cut) -> Self {
         match delta.reshaped.take() {
             None => Self::Deltas(vec![to_storage(shard, delta)]),
@@ -166,9 +166,9 @@ impl Task {
 struct Worker<P> {
     pages: P,
     done: mpsc::Sender<PageDone>,
-    /// What waits for space on the disk, in order. (The host has only a few writes under way, and a limited number of reads.)
+    /// The tasks that wait for disk space, in order. The host bounds the writes and reads in flight.
     waiting: VecDeque<Task>,
-    /// When that is tried again.
+    /// When the waiting tasks are retried.
     retry_at: Instant,
 }
 
@@ -187,15 +187,15 @@ impl<P: Pages> Worker<P> {
             }
             match job {
                 Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_some() => {
-                    self.write(Task::from_delta(shard, delta))?
+                    self.write(Task::from_delta(shard, delta))?;
                 }
                 Ok(PageJob::Commit(shard, delta)) => {
                     let mut deltas = vec![to_storage(shard, delta)];
-                    // (This loop ends: the host has only a limited number of cuts under way.)
+                    // The loop ends because the host bounds the deltas in flight.
                     next = loop {
                         match queue.try_recv() {
                             Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_none() => {
-                                deltas.push(to_storage(shard, delta))
+                                deltas.push(to_storage(shard, delta));
                             }
                             other => break other.ok(),
                         }
@@ -219,9 +219,9 @@ impl<P: Pages> Worker<P> {
         if self.waiting.len() == 1 { self.run_waiting() } else { Ok(()) }
     }
 
-    /// Reads at once if possible, past the writes that wait.
+    /// Performs a read ahead of the waiting writes, if possible.
     fn read(&mut self, read: Task) -> Result<(), PagesError> {
-        // A failed install may be durable, and the replica must not get chunks of a checkpoint that it has not been told of.
+        // A failed install may still be durable, and the replica must not get chunks of a checkpoint that it does not know about.
         if let (Task::Load(shard, _), Some(Task::Stage(part))) = (&read, self.waiting.front())
             && part.last
             && part.shard == *shard
@@ -237,7 +237,7 @@ impl<P: Pages> Worker<P> {
         Ok(())
     }
 
-    /// Performs what waits, as far as there is space.
+    /// Performs the waiting tasks until the disk is full.
     fn run_waiting(&mut self) -> Result<(), PagesError> {
         while let Some(task) = self.waiting.pop_front() {
             match self.perform(&task) {
@@ -305,7 +305,7 @@ impl<P: Pages> Worker<P> {
     }
 
     fn report(&self, done: PageDone) {
-        // The receiver is gone only when the node is ending.
+        // The receiver is dropped only at shutdown.
         let _ = self.done.blocking_send(done);
     }
 }
@@ -315,7 +315,7 @@ mod tests {
     use super::*;
     use storage::MemoryPages;
 
-    /// A worker without jobs, and where it reports.
+    /// An idle worker and its result channel.
     fn idle() -> (Worker<MemoryPages>, mpsc::Receiver<PageDone>) {
         let (done, results) = mpsc::channel(10);
         (Worker { pages: MemoryPages::new(), done, waiting: VecDeque::new(), retry_at: Instant::now() }, results)
@@ -330,7 +330,7 @@ mod tests {
         worker.write(Task::Deltas(vec![delta])).expect("it waits");
         assert!(results.try_recv().is_err(), "there is no space");
         worker.pages.set_full(false);
-        // The pause is over, but the queue is never empty.
+        // The retry is due, but the queue is never empty.
         worker.retry_at = Instant::now();
         jobs.send(PageJob::Load(ShardId(1), ChunkId::new(0, 0).expect("in the world"))).expect("room");
         jobs.send(PageJob::Stop).expect("room");

@@ -1,4 +1,4 @@
-//! What keeps the node from serving, as `/readyz` reports it.
+//! Diagnoses why the node cannot serve, for `/readyz` and the log.
 
 use crate::clock::micros;
 use gateway::{Missing, Readiness};
@@ -12,17 +12,17 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 use wire::PeerRefusal;
 
-/// Nodes that start together have all met within this, in microseconds. Until then a node that is not heard is not given up.
+/// Nodes that boot together have all met within this time. Until then, a silent peer does not count as lost.
 const STARTUP_GRACE: Duration = Duration::from_secs(10);
 
-/// Whose data the node has, as far as that can be said without asking the disk.
+/// Facts about the data directory, cached so that diagnoses need no disk access.
 #[derive(Debug)]
 pub(crate) struct DataInfo {
     pub node: NodeId,
     pub path: PathBuf,
-    /// The files are copies, and it is not known whether they are the newest.
+    /// The directory is a copy that the peers have not yet confirmed as current.
     pub copied: bool,
-    /// The file that says that the node has been part of a world.
+    /// The path of the founding marker.
     pub marker: PathBuf,
 }
 
@@ -34,9 +34,9 @@ pub(crate) struct NodeReadiness(Mutex<State>);
 struct State {
     missing: Vec<Missing>,
     stops: bool,
-    /// From then on, shards that cannot be served for want of voters do not make this node unready: the other nodes would be no better.
+    /// After this time, shards that lack a quorum no longer make this node unready: no other node could serve them either.
     lenient_from: Option<Mono>,
-    /// What the log has warned of, by [`Missing::what`] or by file.
+    /// The warnings that were already logged, by [`Missing::what`] or by file.
     warned: BTreeSet<&'static str>,
 }
 
@@ -63,12 +63,12 @@ impl NodeReadiness {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The node will stop in a moment.
+    /// Reports the node as unready, so that load balancers drain it.
     pub fn announce_stop(&self) {
         self.lock().stops = true;
     }
 
-    /// Updates what is missing.
+    /// Recomputes the reasons why the node is not ready.
     pub fn update(&self, now: Mono, host: &Host, data: &DataInfo) {
         let mut state = self.lock();
         let State { missing, lenient_from, warned, .. } = &mut *state;
@@ -169,8 +169,7 @@ impl NodeReadiness {
     }
 }
 
-/// Why the node does not vote in shards whose members have never changed. That it waits for other nodes is said only if there is
-/// `no_other_reason`.
+/// Why the node does not vote in shards that still have their initial members. Unmet peers are reported only if there is `no_other_reason`.
 fn founding_problem(host: &Host, data: &DataInfo, no_other_reason: bool) -> Option<String> {
     if let Some((node, theirs)) = host.contradicted() {
         let (theirs, ours) = (describe_founding(theirs), describe_founding(host.founding()));
@@ -206,7 +205,7 @@ fn describe_founding(Founding { seed, shards, voters, nodes }: &Founding) -> Str
     format!("{shards} shards, {voters} voters, {} and a world of seed {}", nodes.join(", "), seed.0)
 }
 
-/// Why `node` is refused by `by`, and what to do.
+/// Tells an operator why `by` refuses `node`, and what to do.
 pub(crate) fn explain_refusal(node: NodeId, by: NodeId, why: PeerRefusal) -> String {
     match why {
         PeerRefusal::OtherWorld => format!(

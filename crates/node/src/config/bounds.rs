@@ -1,6 +1,6 @@
-//! The highest values that `node.toml` and `live.toml` may hold.
+//! The upper bound of numbers in `node.toml` and `live.toml`, which keeps unit conversions from overflowing.
 
-/// The maximum of every key that has no lower one. As MiB it is below 2^53 bytes, and as seconds below 2^53 microseconds, so no conversion
+/// The bound of every key without a tighter one. As MiB it is below 2^53 bytes, and as seconds below 2^53 microseconds, so no conversion
 /// overflows, and metrics hold the value exactly.
 const MAX: u64 = u32::MAX as u64;
 

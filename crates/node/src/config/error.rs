@@ -19,7 +19,7 @@ pub enum ConfigError {
     /// The world file is not where `node.toml` says.
     #[error("cannot read {}: {source}. Copy it there from beside any node's folder: it is the same for all", path.display())]
     NoWorld {
-        /// Where it should be.
+        /// The configured path.
         path: PathBuf,
         /// The reason.
         source: std::io::Error,
@@ -29,7 +29,7 @@ pub enum ConfigError {
     Malformed {
         /// The file.
         path: PathBuf,
-        /// The place, and what is wrong there.
+        /// The parser's message, with the position.
         detail: String,
     },
     /// The file is well-formed, but its values are impossible.
@@ -40,13 +40,13 @@ pub enum ConfigError {
         /// What is wrong, and with which value.
         what: String,
     },
-    /// The world file has a mistake.
+    /// The world file is invalid.
     #[error(transparent)]
     World(#[from] WorldFileError),
-    /// A policy has a mistake.
+    /// A policy is invalid.
     #[error(transparent)]
     Policy(#[from] PolicyError),
-    /// The shards and voters do not make a layout.
+    /// The numbers of shards and voters do not form a valid layout.
     #[error(transparent)]
     Layout(#[from] LayoutError),
 }

@@ -1,5 +1,4 @@
-//! `live.toml`, beside `node.toml`: the settings that a running node reads again on SIGHUP. They override those in `node.toml`; what is
-//! left out stays as that file has it.
+//! `live.toml`, beside `node.toml`: the settings that a running node reloads on SIGHUP. Each key that is present overrides `node.toml`.
 
 use super::bounds;
 use super::error::ConfigError;
@@ -13,12 +12,11 @@ use std::net::{IpAddr, SocketAddr};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-/// Load balancers keep idle connections for a minute: they must not use one that has just been closed.
+/// Longer than the minute for which load balancers keep idle connections, so that they never reuse one that the node has just closed.
 const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
-/// A load balancer that asks `/readyz` every second learns within this time that the node will stop.
+/// Long enough for a load balancer that polls `/readyz` every second.
 const DEFAULT_DRAIN: Duration = Duration::from_secs(1);
-/// The most HTTP connections at a time, unless a file says otherwise. An idle one takes about 20 kB, so these take 160 MB at most until they
-/// are used.
+/// An idle connection takes about 20 kB, so these take at most 160 MB until they are used.
 const DEFAULT_CONNECTIONS: usize = 8_192;
 const LOG_LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
@@ -64,14 +62,14 @@ impl TryFrom<String> for Network {
     }
 }
 
-/// How a node serves players and scripts, from both files. Paths are relative to the working directory.
+/// The gateway's settings, merged from both files. Paths are relative to the working directory.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ServingConfig {
     /// The settings that may change while the node runs.
     pub live: gateway::ReloadableSettings,
     /// The log level, if the file sets one.
     pub log: Option<String>,
-    /// The address at which operators find the console and everything else without a token.
+    /// The address that serves the console and the operators' routes without a token.
     pub http_admin: Option<SocketAddr>,
     /// See [`ClusterPolicy::replace_after_s`].
     pub replace_after_s: u64,
@@ -83,7 +81,7 @@ pub struct ServingConfig {
     pub sockets: usize,
     /// See [`Http`].
     pub connections: usize,
-    /// Players use HTTPS to reach a proxy, and the proxy uses HTTP.
+    /// Whether a proxy terminates TLS in front of the node.
     pub behind_https: bool,
     /// A connection without a request for this long is closed.
     pub idle: Duration,
@@ -91,7 +89,7 @@ pub struct ServingConfig {
     pub drain: Duration,
 }
 
-/// An origin as browsers send it. People copy theirs from the address bar, where a slash follows.
+/// Normalizes an origin to the form that browsers send. One copied from the address bar ends with a slash.
 fn normalize_origin(origin: &str) -> String {
     origin.trim().trim_end_matches('/').to_ascii_lowercase()
 }
@@ -134,7 +132,7 @@ impl ServingConfig {
         );
         let unknown_level = log.as_ref().filter(|level| !LOG_LEVELS.contains(&level.as_str()));
         let problem = http.problem();
-        // (What one file lacks, the other may have.)
+        // Validate after merging, since one file may complete the other, and blame the file that introduced the problem.
         let in_node_toml = text.is_empty() || problem.is_some() && problem == node_toml_problem;
         let problem = problem.map(|what| format!("http: {what}"));
         let problem =

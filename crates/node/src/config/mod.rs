@@ -26,7 +26,7 @@ use std::time::Duration;
 use transport::{Address, ClusterId};
 use world::rules::World;
 
-/// The configuration of one node, checked.
+/// The validated configuration of one node.
 #[derive(Clone, Debug)]
 pub struct NodeConfig {
     /// The path of `node.toml`.
@@ -35,15 +35,15 @@ pub struct NodeConfig {
     pub node: NodeId,
     /// The cluster's id.
     pub cluster: ClusterId,
-    /// The region in which the node stands.
+    /// The node's region.
     pub region: String,
-    /// The address at which peers and clients find the node.
+    /// The advertised address for peers and clients.
     pub quic: Address,
-    /// The address at which the node is found for HTTP.
+    /// The advertised HTTP address.
     pub http: Address,
-    /// The address at which it listens for peers and clients: that of `quic`, unless others see it under another one.
+    /// The bind address for QUIC. It differs from `quic` behind address translation.
     pub listen: SocketAddr,
-    /// The address at which it listens for HTTP.
+    /// The bind address for HTTP.
     pub listen_http: SocketAddr,
     /// The data directory.
     pub data: PathBuf,
@@ -55,21 +55,21 @@ pub struct NodeConfig {
     pub wan: Option<PathBuf>,
     /// The public keys that verify clients' tokens.
     pub tokens: TokenKeys,
-    /// How the node serves players and scripts. Paths are relative to the working directory.
+    /// The gateway's settings. Paths are relative to the working directory.
     pub public: ServingConfig,
     /// How the world is divided when the cluster is founded.
     pub layout: Layout,
-    /// The founders as this file has them, in the order in which they are given their shards.
+    /// The founding nodes according to this file, in the order in which shards are assigned to them.
     pub founders: Vec<NodeId>,
     /// The interval between two probes of a peer.
     pub probe: Duration,
     /// A peer that is silent for this long is suspected.
     pub election_timeout: Duration,
-    /// How long the node supports another at a time.
+    /// The duration of a lease grant.
     pub lease_grant: Duration,
-    /// Whether leaders may answer alone.
+    /// Whether leaders serve strong reads locally under a lease.
     pub leases: bool,
-    /// How fast or slow a clock may run, in parts per million.
+    /// The bound on clock drift, in parts per million.
     pub clock_drift_ppm: u64,
     /// The size of a log segment.
     pub segment_bytes: u32,
@@ -77,11 +77,11 @@ pub struct NodeConfig {
     pub checkpoint_bytes: usize,
     /// How many bytes of log are kept for nodes that lag.
     pub log_bytes: u64,
-    /// The most bytes a second at which checkpoints are fetched from other nodes.
+    /// The rate limit for fetching checkpoints from other nodes, in bytes per second.
     pub snapshot_rate: u64,
-    /// The memory for chunks, in bytes.
+    /// The size of the chunk cache.
     pub memory_bytes: usize,
-    /// Disk space kept back for when the disk is full, in bytes.
+    /// Disk space reserved for when the disk is full.
     pub reserve_bytes: u64,
     /// How much longer a sync of the log takes, for tests.
     pub sync_delay: Duration,
@@ -90,7 +90,7 @@ pub struct NodeConfig {
 
 /// Resolves a path from the file: relative to the file's directory, absolute, or from home (`~`).
 fn resolve(directory: &Path, path: &Path) -> PathBuf {
-    // (Version 0.1.0 made a folder that is called `~`.)
+    // Version 0.1.0 created a directory that is literally named `~`.
     let literal = directory.join(path);
     if literal.exists() {
         return literal;

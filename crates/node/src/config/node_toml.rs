@@ -31,13 +31,13 @@ pub struct NodeFile {
     pub wan: Option<PathBuf>,
     /// How the world is divided when the cluster is founded.
     pub layout: Layout,
-    /// How fast failures are noticed.
+    /// Failure detection and leases.
     #[serde(default)]
     pub timing: Timing,
-    /// How the stores are laid out.
+    /// Sizes and limits of the log and the checkpoints.
     #[serde(default)]
     pub storage: Storage,
-    /// How the node serves players and scripts.
+    /// The gateway's settings.
     #[serde(default)]
     pub http: Http,
     /// All nodes of the cluster.
@@ -59,14 +59,14 @@ pub struct Layout {
     pub shards: u32,
     /// The number of voters of each shard, odd.
     pub voters: usize,
-    /// The founders, in the order in which they are given their shards. It is written only if it is not all nodes by number, so that
-    /// the file of a cluster in one region works with earlier releases.
+    /// The founding nodes, in the order in which shards are assigned to them. Omitted if that is all nodes in order of id, so that earlier
+    /// releases can read the file of a single-region cluster.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub founders: Vec<String>,
 }
 
 impl Layout {
-    /// The founders of a cluster whose file lists these nodes. An error says what is wrong with [`Layout::founders`].
+    /// Parses the founding nodes; all of `nodes` by default.
     pub(super) fn founders(&self, nodes: &[(NodeId, NodeRow)]) -> Result<Vec<NodeId>, String> {
         let mut founders: Vec<NodeId> = Vec::new();
         for name in &self.founders {
@@ -80,7 +80,7 @@ impl Layout {
     }
 }
 
-/// How fast failures are noticed.
+/// Failure detection and leases.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Timing {
@@ -88,15 +88,14 @@ pub struct Timing {
     pub probe_ms: u64,
     /// A peer that is silent for this long is suspected.
     pub election_timeout_ms: u64,
-    /// A node supports another for this long at a time: a leader may answer strong reads by itself for about as long after it was last in
-    /// touch with a quorum. At most the election time-out, which is also the default.
+    /// The duration of a lease grant: a leader may serve strong reads locally for about this long after its last contact with a quorum. At
+    /// most the election time-out, which is also the default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub support_ms: Option<u64>,
-    /// Whether leaders answer strong reads alone for as long as a quorum supports them. Without this each such read asks a quorum, and
-    /// nothing rests on clocks.
+    /// Whether leaders serve strong reads locally while they hold a lease. Otherwise each strong read is confirmed by a quorum, and safety
+    /// does not depend on clocks.
     pub leases: bool,
-    /// No clock of the cluster runs fast or slow by more than this, in parts per million. Leases rest on it: if it is wrong, a strong read
-    /// may be stale.
+    /// The bound on the drift of any node's clock, in parts per million. If a clock exceeds it, a strong read under a lease may be stale.
     pub clock_drift_ppm: u64,
 }
 
@@ -106,23 +105,23 @@ impl Default for Timing {
     }
 }
 
-/// How the stores are laid out.
+/// Sizes and limits of the log and the checkpoints.
 #[derive(Clone, Copy, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Storage {
     /// The size of a log segment, in MiB.
     pub segment_mib: u32,
-    /// A shard is checkpointed after this much log, in KiB; at most once a second, unless eight times as much has built up.
+    /// A shard is checkpointed after this much log, in KiB; at most once a second, unless eight times as much has accumulated.
     pub checkpoint_kib: usize,
-    /// The log is kept for nodes that lag or are down, up to this many MiB; a node that needs more fetches a checkpoint instead. Up to
-    /// three eighths of it, or four segments, no checkpoint is made only to shorten the log.
+    /// The log's budget in MiB. A node that lags further fetches a checkpoint instead. Below three eighths of the budget, or four segments,
+    /// no checkpoint is forced only to shorten the log.
     pub log_mib: u64,
-    /// The most MiB a second at which checkpoints are fetched from other nodes.
+    /// The rate limit for fetching checkpoints from other nodes, in MiB per second.
     pub snapshot_mib_per_s: u64,
-    /// The memory for chunks, in MiB; those that have not been used lately are only on disk.
+    /// The size of the chunk cache, in MiB.
     pub memory_mib: usize,
-    /// Disk space kept back, in MiB, so that a node whose disk is full can still finish what it has begun and clean up. At least two
-    /// segments, which is also the default.
+    /// Reserved disk space in MiB, with which a node on a full disk can finish its writes and compact. At least two segments, which is also
+    /// the default.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub reserve_mib: Option<u32>,
     /// For tests only: simulates a slow disk. Every sync of the log takes this many milliseconds longer.
@@ -155,7 +154,7 @@ impl Storage {
     }
 }
 
-/// How a node serves players and scripts.
+/// The gateway's settings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Http {
@@ -167,17 +166,15 @@ pub struct Http {
     pub tls_key: Option<PathBuf>,
     /// The origins whose pages may use the API; `*` allows all. (A page has no more rights than the token it holds.)
     pub allow_origins: Vec<String>,
-    /// Whether pages are told of the other nodes, so that they can switch to one when this node is gone. Turn it off if one address stands
-    /// in front of all nodes.
+    /// Whether web pages get the other nodes' addresses, so that they can fail over. Turn it off behind a load balancer.
     pub tell_nodes: bool,
-    /// The most commands that a player may give in a second; twice as many in a burst.
+    /// The rate limit for a player's commands; bursts may be twice as large.
     pub commands_per_s: u32,
-    /// The most requests that one address may make in a second; twice as many in a burst.
+    /// The rate limit for requests from one address; bursts may be twice as large.
     pub requests_per_s: u32,
-    /// The most WebSockets at a time.
+    /// The maximum number of WebSockets.
     pub sockets: usize,
-    /// The most HTTP connections at a time, not counting WebSockets; callers beyond that are refused. (It is written only if somebody
-    /// sets it: version 0.1.0 does not know the key.)
+    /// The maximum number of HTTP connections, not counting WebSockets. Omitted unless set, because version 0.1.0 does not know the key.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub connections: Option<usize>,
 }
@@ -224,13 +221,13 @@ impl Http {
     }
 }
 
-/// One node of the cluster, as all nodes see it.
+/// One entry in the list of nodes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeRow {
     /// `n1`, `n2`, ...
     pub node: String,
-    /// The region in which the node stands.
+    /// The node's region.
     pub region: String,
     /// The address for peers and clients (UDP).
     pub quic: Address,
@@ -238,7 +235,7 @@ pub struct NodeRow {
     pub http: Address,
 }
 
-/// Reads a text file that people write, whatever encoding their editor saves it in.
+/// Reads a hand-written text file, in any encoding that editors commonly use.
 pub fn read_text(path: &Path) -> std::io::Result<String> {
     world::text::decode(std::fs::read(path)?).map_err(std::io::Error::other)
 }

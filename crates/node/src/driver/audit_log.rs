@@ -1,4 +1,4 @@
-//! Logs what operators change, and the jobs that the cluster begins by itself.
+//! The audit trail in the node's log: operators' changes, and the jobs that the cluster starts by itself.
 
 use placement::JobId;
 use placement::directory::{Ending, Reason};
@@ -6,7 +6,7 @@ use placement::homes::Chosen;
 use tracing::info;
 use wire::{Order, RequestBody, UpgradeOrder};
 
-/// Logs an order that the directory has applied. The steward's routine orders are left out.
+/// Logs an order that the directory has applied. The controller's routine orders are left out.
 pub(super) fn applied(order: &Order, job: Option<JobId>) {
     let job = job.map(|job| job.0);
     match order {
@@ -42,6 +42,17 @@ pub(super) fn requested(request: &RequestBody) {
         RequestBody::Upgrade(order) if *order != UpgradeOrder::Status => {
             info!(?order, "an operator gives an upgrade order");
         }
-        _ => {}
+        RequestBody::Read { .. }
+        | RequestBody::Gather { .. }
+        | RequestBody::Holdings(_)
+        | RequestBody::Locate(_)
+        | RequestBody::Node
+        | RequestBody::Shards
+        | RequestBody::Checksums
+        | RequestBody::Upgrade(_)
+        | RequestBody::Directory(_)
+        | RequestBody::Command { .. }
+        | RequestBody::Purchase { .. }
+        | RequestBody::Bargain { .. } => {}
     }
 }

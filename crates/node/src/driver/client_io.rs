@@ -6,7 +6,7 @@ use shard::ConnId;
 use wire::{Answer, AnswerBody, Refusal, RequestBody, codec};
 use world::FeatureLevel;
 
-/// The most answers, and fields in them, that share a frame.
+/// Each answer counts as at least one field.
 const MAX_FIELDS_PER_FRAME: usize = 4_096;
 
 impl Node {
@@ -59,8 +59,7 @@ impl Node {
         }
     }
 
-    /// Sends answers; they share a frame as long as they fit, and a large view has one of its own. An answer that the client's program
-    /// cannot read is replaced by a refusal that it can.
+    /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         let reads = self.clients.level(conn);
         if reads < FeatureLevel::NEWEST && answers.iter().any(|answer| answer.body.since() > reads) {
@@ -96,7 +95,7 @@ impl Node {
     }
 
     fn send_to_client(&self, conn: ConnId, frame: bytes::Bytes) {
-        // A client that has gone needs no answer; one that does not read has been disconnected.
+        // The client has disconnected, or was disconnected for reading too slowly.
         if let Err(error) = self.transport.send_client(transport::ConnId(conn.0), frame) {
             tracing::debug!(conn = conn.0, %error, "answer dropped");
         }
@@ -107,7 +106,7 @@ impl Node {
     }
 }
 
-/// The answer, or a refusal in its place if a client that reads only up to `reads` cannot read it.
+/// The answer, or a refusal if a client at level `reads` cannot decode the answer.
 fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
     let since = answer.body.since();
     if since <= reads {

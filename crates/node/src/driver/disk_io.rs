@@ -12,7 +12,7 @@ use std::time::Duration;
 const RECLAIM_INTERVAL: Duration = Duration::from_millis(200);
 
 impl Node {
-    /// Without its reserve of disk space this node only finishes what it has begun, and cleans up, until there is space again.
+    /// Tells the host when the disk reserve is lost or restored. Without the reserve, the node only finishes its writes and compacts.
     pub(super) fn check_disk_space(&mut self, now: host::Now) -> Result<(), NodeError> {
         let full = !self.reserve.is_held();
         if full != self.host.is_disk_full() {
@@ -56,11 +56,11 @@ impl Node {
                 self.host.handle_checkpointed(shard, slot);
             }
             PageDone::Split(shard, begins) => {
-                tracing::info!(%shard, begins, "a shard was split: this one is new");
+                tracing::info!(%shard, begins, "child shard split off");
                 self.host.handle_split(shard, begins);
             }
             PageDone::Merged(shard) => {
-                tracing::info!(%shard, "a shard has ended: the one before it has what it had");
+                tracing::info!(%shard, "shard merged into its left neighbour");
                 self.host.handle_merged(shard);
             }
             PageDone::Loaded(shard, chunk, page) => {
@@ -71,7 +71,7 @@ impl Node {
             PageDone::Staged(shard, fits) => self.host.handle_staged(shard, fits),
             PageDone::Installed(shard, restored) => {
                 let restored = restored.map_err(|source| host::HostError::Restore { shard, source })?;
-                tracing::info!(%shard, installed = restored.is_some(), "a checkpoint has come from another node");
+                tracing::info!(%shard, installed = restored.is_some(), "received a checkpoint from a peer");
                 self.host.handle_installed(shard, restored.map(|restored| *restored));
             }
             PageDone::Moved(moves) => {
@@ -96,7 +96,7 @@ impl Node {
         if self.pages.submit(job) { Ok(()) } else { self.thread_ended("checkpoint") }
     }
 
-    /// A thread that has ended has usually reported why: then the next look at its results returns the error.
+    /// A thread that has exited has usually queued its error, which the next turn returns.
     fn thread_ended(&self, which: &'static str) -> Result<(), NodeError> {
         if self.log_done.is_empty() && self.page_done.is_empty() { Err(NodeError::Thread(which)) } else { Ok(()) }
     }

@@ -1,11 +1,11 @@
-//! What the host wants remembered, on its way to the disk. The driver never waits for that: it goes on, and tells the host when a note is
-//! durable. Only what rests on a note waits for it.
+//! Batches the host's metadata updates for the metadata thread, and tells the host when they are durable. The driver never blocks on them;
+//! only work that depends on an update waits.
 //!
-//! * The host itself waits for meetings and levels before it lets other nodes rely on them.
-//! * It takes the news that starts are durable to be about all the starts that it knows. So while some are being written, other nodes' reports
-//!   of their starts are held back. The votes of those nodes do not count until then.
-//! * A new disk that joins a cluster at a later level gets nothing from the network until its `VERSION` says so: an earlier program must not
-//!   open what would be written.
+//! * The host waits for incarnations and feature levels to be durable before it lets peers rely on them.
+//! * The host takes a confirmation of boots to cover every boot that it knows. So while boots are being written, peers' boot reports are
+//!   deferred, and those peers' votes do not count yet.
+//! * A new disk that joins a cluster at a later feature level takes no network events until its `VERSION` file has that level: an earlier
+//!   release must not open the data that would be written.
 
 use super::Node;
 use crate::error::NodeError;
@@ -19,33 +19,33 @@ use storage::{DataDir, DataError};
 use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
 
-/// The notes on their way to the disk.
+/// The driver's side of the metadata thread.
 pub(super) struct MetadataWriter {
     thread: MetadataThread,
     done: MetadataResults,
     in_flight: bool,
-    /// What is written after that.
+    /// The batch that follows the one in flight.
     pending: MetadataBatch,
-    /// The level of the data on the disk, and the one that it is to have.
+    /// The data's durable feature level, and its target.
     level: (FeatureLevel, FeatureLevel),
     boots: BootReports,
 }
 
-/// What the host is told about other nodes' starts.
+/// Defers peers' boot reports while earlier ones are being written.
 #[derive(Default)]
 struct BootReports {
-    /// Whether some are on their way to the disk.
+    /// Whether boots are pending or in flight.
     writing: bool,
-    /// The last report of each node that has come meanwhile.
+    /// Each peer's latest report since the write began.
     deferred: BTreeMap<NodeId, Frame>,
-    /// Whether the host waits for starts to be durable. (If the disk is full, it waits although nothing is being written.)
+    /// Whether the host waits for boots to be durable. On a full disk it waits although nothing is being written.
     awaited: bool,
-    /// The nodes that have connected since then. They may have started again, while what becomes durable is about the start before.
+    /// The peers that have connected while the host waits. They may have rebooted, so that the write covers only their previous boot.
     connected: BTreeSet<NodeId>,
 }
 
 impl BootReports {
-    /// Takes out a node's report of its start, if that has to wait.
+    /// Removes a boot report from the frame if it must be deferred.
     fn defer(&mut self, from: NodeId, frame: &mut Frame) {
         if self.writing {
             let Frame { epoch, incarnation, messages } = frame;
@@ -57,7 +57,7 @@ impl BootReports {
         }
     }
 
-    /// This node has a new connection: what it reported on the one before may be out of date.
+    /// Drops the report from the peer's previous connection, which may be stale.
     fn connected(&mut self, node: NodeId) {
         self.deferred.remove(&node);
         if self.awaited {
@@ -65,13 +65,13 @@ impl BootReports {
         }
     }
 
-    /// The write has ended. Unless the disk was full, the starts are durable.
+    /// Completes the write, which is `durable` unless the disk was full.
     fn written(&mut self, now: Now, durable: bool, host: &mut Host) {
         self.writing = false;
         if durable {
             self.awaited = false;
             host.handle_lives_kept();
-            // Now the host believes that it knows their present starts. So it must ask again.
+            // The host now takes these peers' current boots for durable, so it must ask them again.
             for node in std::mem::take(&mut self.connected) {
                 host.resynchronize(node);
             }
@@ -98,24 +98,24 @@ impl MetadataWriter {
         Ok(self.done.recv().await.ok_or(NodeError::Thread("metadata"))??)
     }
 
-    /// What is to be written next. A newer note takes the place of an older one.
+    /// The batch that is written next. A newer value replaces an older one.
     pub fn pending(&mut self) -> &mut MetadataBatch {
         &mut self.pending
     }
 
-    /// The data goes on to another level, or the cluster is held at its level.
+    /// Queues the data's feature level and the upgrade hold.
     pub fn store_levels(&mut self, levels: Kept) {
         self.pending.levels = Some(levels);
         self.level.1 = levels.data;
     }
 
-    /// Other nodes have started, and the host waits until that is durable.
+    /// Queues the peers' boots, for which the host waits.
     pub fn store_boots(&mut self, boots: BTreeMap<NodeId, Lives>) {
         self.pending.boots = Some(boots);
         (self.boots.writing, self.boots.awaited) = (true, true);
     }
 
-    /// Begins to write what has been gathered, unless a write is under way.
+    /// Submits the pending batch, unless one is in flight.
     pub fn flush(&mut self) {
         if !self.in_flight && self.pending != MetadataBatch::default() {
             self.in_flight = true;
@@ -123,12 +123,12 @@ impl MetadataWriter {
         }
     }
 
-    /// Whether the data is about to reach a level at which the whole `cluster` is already.
+    /// Whether the durable level is below the `cluster`'s, and a write that raises it is outstanding.
     pub fn is_level_raise_pending(&self, cluster: FeatureLevel) -> bool {
         self.level.0 < self.level.1 && self.level.0 < cluster
     }
 
-    /// Writes what is left, and lets the directory go.
+    /// Writes the pending batch, and unlocks the directory.
     pub fn stop(mut self) -> Result<(), DataError> {
         self.thread.stop(self.pending);
         while let Ok(result) = self.done.try_recv() {
@@ -139,7 +139,7 @@ impl MetadataWriter {
 }
 
 impl Node {
-    /// These notes are durable: whatever waited for them goes on.
+    /// Resumes the work that waited for this batch.
     pub(super) fn metadata_done(&mut self, now: Now, durable: MetadataBatch) {
         let MetadataWriter { in_flight, pending, level, boots, .. } = &mut self.metadata;
         *in_flight = false;
@@ -161,13 +161,13 @@ impl Node {
         }
     }
 
-    /// There is a new connection to this node.
+    /// Handles a new connection to a peer.
     pub(super) fn peer_up(&mut self, now: Now, node: NodeId, key: KeyId, reads: FeatureLevel) {
         self.metadata.boots.connected(node);
         self.host.handle_connected(now, node, key, reads);
     }
 
-    /// A frame has arrived from this node.
+    /// Handles a frame from a peer.
     pub(super) fn peer_frame(&mut self, now: Now, from: NodeId, mut frame: Frame) {
         self.metadata.boots.defer(from, &mut frame);
         self.host.handle_frame(now, from, frame);

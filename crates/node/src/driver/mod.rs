@@ -1,4 +1,13 @@
-//! The turn: hand the host what has arrived, and carry out what it asks for, in the order it asks for.
+//! The node's event loop. Each turn delivers all pending inputs to the host, and then performs the host's effects in order.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `open` | start-up and recovery |
+//! | `client_io` | requests from clients, and their answers |
+//! | `disk_io` | jobs and results of the log and checkpoint threads |
+//! | `metadata` | metadata updates, and the work that waits for them |
+//! | `roster`, `peer_admission` | which nodes are peers, and which are refused |
+//! | `audit_log` | log lines for operators' changes |
 
 use crate::client_sessions::{ClientSessions, Received};
 use crate::clock::{self, micros};
@@ -35,11 +44,10 @@ mod roster;
 mod tests;
 pub use open::LOCK_TIMEOUT;
 
-/// The most events taken in one turn.
 const MAX_EVENTS_PER_TURN: usize = 1_024;
-/// The interval between two upkeeps of the metrics, in microseconds.
+/// The interval of housekeeping: histograms, handshake time-outs and expired lease grants.
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
-/// The interval between two readiness checks, in microseconds; each looks at all shards.
+/// The interval between readiness checks; each visits all shards.
 const READINESS_INTERVAL: Duration = Duration::from_millis(200);
 /// How long a clean stop may write checkpoints.
 const CHECKPOINT_GRACE: Duration = Duration::from_secs(4);
@@ -59,20 +67,20 @@ pub struct Node {
     page_done: mpsc::Receiver<PageDone>,
     clients: ClientSessions,
     legacy_clients: LegacyClients,
-    /// Clients that will be welcomed as soon as the node may do so.
+    /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// The gateway, until it is started.
     gateway: Option<embedded_gateway::PendingGateway>,
-    /// The gateway's subscriptions, and the way to report changes to it.
+    /// The channel to the gateway: subscriptions come in, changes go out.
     tap: NodeTap,
     ready: Arc<NodeReadiness>,
-    /// How long the node announces that it will stop before it does.
+    /// How long `/readyz` announces a shutdown before it begins.
     drain: Duration,
-    /// The data directory's small files. It is held until the node has ended, so that no other process uses it.
+    /// Holds the data directory's lock until the node has stopped.
     metadata: metadata::MetadataWriter,
     data: DataInfo,
     reserve: Reserve,
-    /// The length of this node's promises of support. Recorded, and then cleared, once no earlier promise can still stand.
+    /// The duration of this node's lease grants. It is stored, and then cleared, once all grants of earlier boots have expired.
     lease_grant: Option<Duration>,
     buffer: Vec<u8>,
     telemetry: Telemetry,
@@ -106,7 +114,7 @@ impl Node {
             match self.turn(&mut events, stop.as_mut()).await {
                 Ok(true) => {}
                 Ok(false) => {
-                    // Players can switch to another node while this one finishes.
+                    // Players can fail over while this node finishes.
                     if let Some(gateway) = &gateway {
                         gateway.stop();
                     }
@@ -135,14 +143,14 @@ impl Node {
         result
     }
 
-    /// Waits for something to do, and does it. Returns `false` if the node was told to stop.
+    /// Waits for an input and runs one turn. Returns `false` if `stop` has completed.
     async fn turn(
         &mut self,
         events: &mut Vec<Event>,
         stop: std::pin::Pin<&mut impl Future<Output = ()>>,
     ) -> Result<bool, NodeError> {
         let tick = self.until_tick();
-        // While the disk is behind, no new events are taken: the network's flow control holds the senders back.
+        // While the disk is stalled, take no events: QUIC's flow control then applies backpressure to the senders.
         let stalled = self.host.is_stalled() && !self.host.is_disk_full();
         let accepts_events = !stalled && !self.metadata.is_level_raise_pending(self.host.cluster_level());
         tokio::select! {
@@ -201,7 +209,7 @@ impl Node {
             for (conn, goodbye) in self.clients.overdue(now.mono) {
                 self.received(now, conn, goodbye);
             }
-            // (This only spares the next start a wait, so it can be written once there is space.)
+            // This only shortens the next boot's quarantine, so it can wait for disk space.
             if !self.host.in_quarantine(now.mono)
                 && !self.host.is_disk_full()
                 && let Some(grant) = self.lease_grant.take()
@@ -368,15 +376,15 @@ impl Node {
         Instant::now() + Duration::from_micros(wait)
     }
 
-    /// Writes checkpoints, which makes the next start short.
+    /// Gives up leadership, disconnects the clients, and writes checkpoints to shorten the next boot.
     async fn step_down_and_checkpoint(&mut self) -> Result<(), NodeError> {
-        // This way another node leads at once, instead of missing this one first.
+        // Step down, so that a successor is elected without waiting for the failure detector.
         self.host.step_down(clock::now());
         self.host.checkpoint_all();
         self.metadata.pending().final_boots = Some(self.host.lives().clone());
         let turn = self.host.finish_turn(clock::now());
         self.carry_out(turn)?;
-        // Nobody is heard any more. Who knows that asks another node at once.
+        // Close client connections, so that clients fail over immediately.
         for conn in self.clients.all() {
             self.close_client(conn, "the node is stopping");
         }

@@ -1,4 +1,4 @@
-//! Before the first turn: opening and recovering the stores, and binding the ports.
+//! Node start-up: locks the data directory, recovers the stores, binds the ports, and builds the host.
 
 use super::Node;
 use super::metadata::MetadataWriter;
@@ -30,19 +30,18 @@ use transport::{Address, Far, Limits, NodeIdentity, Transport, TransportConfig, 
 use wire::{Hold, NodeFigures, NodeReport, codec};
 use world::FeatureLevel;
 
-/// An old segment is dropped once at most one part in this many of a segment has to be rewritten. (Rewriting more would be endless work.)
+/// An old segment is dropped once at most this fraction (one in N) of it has to be rewritten, which bounds write amplification.
 const REWRITE_DIVISOR: u32 = 8;
 
 /// How long to wait for another process to release the data directory: a process that was just killed holds it until the disk has finished
 /// its last operation.
 pub const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
-/// The interval between two attempts to take the directory.
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// How long a checkpoint is kept for a node that fetches it, after that node's last request, in microseconds.
+/// How long a checkpoint stays pinned after the last request of the peer that fetches it.
 const SNAPSHOT_RETENTION: Duration = Duration::from_mins(1);
 
-/// The cluster moves to the next feature level after every node has been heard and able for this long, in microseconds: time enough to
-/// find out that the earlier version was better.
+/// The cluster moves to the next feature level once every node has been reachable and has supported it for this long. That leaves time for
+/// a rollback.
 const FINALIZE_AFTER: Duration = Duration::from_hours(24);
 
 /// About how many fields reads may return in one turn: some milliseconds' work.
@@ -98,7 +97,7 @@ impl Node {
             }
         }
         if let Some(Genesis { seed, rules, .. }) = genesis {
-            // (The file of a world whose rules have moved on since is an earlier version of them.)
+            // If the rules were updated since, the file legitimately holds an earlier version.
             if seed != world.seed || (rules != world.rules && rules.version <= world.rules.version) {
                 tracing::warn!(
                     file = %config.world_file.display(),
@@ -147,7 +146,7 @@ impl Node {
         for &node in &roster.removed {
             transport.remove_peer(node);
         }
-        // The other nodes are told the addresses in the file, unless the system chose the port.
+        // Advertise the configured addresses, with the actual port if the system chose it.
         let advertised = |address: &Address, bound: SocketAddr| {
             if address.port() == 0 { address.with_port(bound.port()) } else { address.clone() }
         };
@@ -206,8 +205,8 @@ impl Node {
         let limits = LogLimits::new(config.log_bytes, u64::from(config.segment_bytes));
         let reserve = data.reserve().clone();
         let log_config = LogConfig { limits, reserve: reserve.clone(), sync_delay: config.sync_delay };
-        let (log, log_done) = LogThread::start(log, log_config).map_err(system("start the log's thread"))?;
-        let (pages, page_done) = PageThread::start(pages).map_err(system("start the checkpoints' thread"))?;
+        let (log, log_done) = LogThread::start(log, log_config).map_err(system("start the log thread"))?;
+        let (pages, page_done) = PageThread::start(pages).map_err(system("start the checkpoint thread"))?;
         let (ready, telemetry) =
             (Arc::new(NodeReadiness::starting()), Telemetry::new(peers, config.public.live.certificate.is_some()));
         let (gateways_tap, tap) = gateway::tap();
@@ -228,7 +227,7 @@ impl Node {
             copied: data.is_copied(),
             marker: marker.path().to_owned(),
         };
-        let metadata = MetadataWriter::new(data, marker).map_err(system("start the notes' thread"))?;
+        let metadata = MetadataWriter::new(data, marker).map_err(system("start the metadata thread"))?;
         tracing::info!(node = %config.node, quic = %quic_addr, http = %http_addr, replicas, boot, "started");
         Ok(Self {
             host,

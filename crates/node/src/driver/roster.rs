@@ -1,4 +1,4 @@
-//! The cluster's nodes: this node connects to those that join, and tells its clients of them.
+//! Applies changes of the roster, the list of the cluster's nodes: updates the transport's peers, and notifies the clients.
 
 use super::Node;
 use crate::error::NodeError;
@@ -7,11 +7,11 @@ use shard::ConnId;
 use wire::{Answer, AnswerBody, Located, Roster};
 use world::FeatureLevel;
 
-/// The most nodes that a client is told of at once. It can ask any of them for the others.
+/// A client can ask any of these nodes for the others.
 const MAX_ADVERTISED_NODES: usize = 64;
 
 impl Node {
-    /// Lets in whoever belongs to the cluster now, and nobody who was removed.
+    /// Admits the roster's nodes as peers, and disconnects the removed ones.
     pub(super) fn follow_roster(&mut self, roster: Roster) -> Result<(), NodeError> {
         for (node, location) in &roster.nodes {
             match location.quic.parse() {
@@ -27,7 +27,7 @@ impl Node {
         tracing::info!(version = roster.version, nodes, removed, rules, "the roster has changed");
         self.push_roster(&roster);
         self.push_read_levels(&self.clients.all().collect::<Vec<_>>());
-        // Nothing waits for this: until it is durable, a restart means that this node is told again.
+        // Nothing waits for this write: after a restart, the peers send the roster again.
         self.metadata.pending().roster = Some(roster);
         if self.host.is_removed() {
             return Err(NodeError::Removed { node: self.data.node, data: self.data.path.clone() });
@@ -35,13 +35,13 @@ impl Node {
         Ok(())
     }
 
-    /// Some of the nodes that this one is connected to, with their addresses.
+    /// A sample of the connected peers, with their addresses.
     pub(super) fn advertised_peers(&self, conn: ConnId) -> Vec<(NodeId, String)> {
         let peers = self.transport.peers().into_iter().filter(|peer| peer.connected && self.host.accepts(peer.node));
         sample_nodes(conn, peers.filter_map(|peer| Some((peer.node, peer.addr?.to_string()))).collect())
     }
 
-    /// Tells these clients the default read levels. Clients of earlier releases have them only from the greeting.
+    /// Sends the default read levels. Clients of earlier releases get them only in the welcome.
     pub(super) fn push_read_levels(&mut self, clients: &[ConnId]) {
         let Some((version, levels)) = self.host.read_levels() else { return };
         let answer = [Answer { id: 0, body: AnswerBody::ReadLevels(version, Box::new(levels)) }];
@@ -52,7 +52,7 @@ impl Node {
         }
     }
 
-    /// Tells the clients of the cluster's nodes. A client may need none of the new ones yet, but the nodes that it knows may all leave.
+    /// Sends the roster to the clients. A client may not need the new nodes yet, but all nodes that it knows may leave.
     fn push_roster(&mut self, roster: &Roster) {
         let nodes: Vec<(NodeId, String)> = roster.nodes.iter().map(|(node, at)| (*node, at.quic.clone())).collect();
         let removed: Vec<NodeId> = roster.removed.iter().copied().collect();
@@ -65,7 +65,7 @@ impl Node {
     }
 }
 
-/// At most [`MAX_ADVERTISED_NODES`] nodes. Which ones depends on the client, so that not all clients use the same few.
+/// At most [`MAX_ADVERTISED_NODES`] nodes. The sample depends on the client, which spreads the load.
 fn sample_nodes(conn: ConnId, mut nodes: Vec<(NodeId, String)>) -> Vec<(NodeId, String)> {
     if nodes.len() > MAX_ADVERTISED_NODES {
         let first = usize::try_from(conn.0).unwrap_or(0) % nodes.len();

@@ -1,4 +1,4 @@
-//! A node goes on while its disk is busy with notes, and whatever rests on a note waits until it is durable.
+//! Tests that slow metadata writes do not block the node, and that dependent work waits until they are durable.
 
 use super::metadata::MetadataWriter;
 use super::*;
@@ -70,7 +70,7 @@ impl Drop for NodeDir {
     }
 }
 
-/// Gives the node a disk that finishes a batch of notes only when the test says so.
+/// Gives the node a disk that completes a metadata batch only when the test says so.
 fn slow_disk(node: &mut Node) -> SyncSender<()> {
     let (finish, finished) = sync_channel(10);
     let keep = move |metadata: MetadataBatch| {
@@ -90,19 +90,19 @@ async fn finish(node: &mut Node, disk: &SyncSender<()>, now: Now) {
     node.metadata_done(now, durable);
 }
 
-/// n2 says this.
+/// Delivers a message from n2.
 fn receive(node: &mut Node, now: Now, message: PeerMessage) {
     let frame = Frame { epoch: Epoch(1), incarnation: Incarnation(20), messages: vec![message] };
     node.event(now, Event::PeerFrame { from: N2, frame: frame.encode() });
 }
 
-/// n2 connects after a start with this number.
+/// Connects n2, which reports this boot number.
 fn boot_peer(node: &mut Node, now: Now, boot: u64) {
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
     receive(node, now, PeerMessage::Started(Start { boot, name: boot, reached: 0 }));
 }
 
-/// The node's next round of heartbeats: what it tells n2.
+/// Runs the next round of heartbeats, and returns the messages for n2.
 fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
     now.mono = now.mono.plus(250_000);
     node.host.handle_tick(*now);
@@ -112,7 +112,7 @@ fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
     sent
 }
 
-/// Whether the heartbeat is among these messages, and whether n2 is still asked for its present start, so that its votes do not count.
+/// Whether the messages include a heartbeat, and whether they still ask n2 for its boot, which means that its votes do not count.
 fn probes_and_awaits_boot(sent: &[PeerMessage]) -> (bool, bool) {
     let beats = sent.iter().any(|message| matches!(message, PeerMessage::Probe(_)));
     (beats, sent.iter().any(|message| matches!(message, PeerMessage::Remembered { .. })))
@@ -126,7 +126,7 @@ async fn a_turn_does_not_wait_for_metadata_and_a_failed_write_stops_the_node() {
     let taken = dir.0.join(format!("data/PEERS.{}.tmp", std::process::id()));
     fs::create_dir(&taken).expect("room");
     let (mut events, mut stop) = (Vec::new(), pin!(pending()));
-    // In its first turn, a node that is alone notes that it has met all nodes.
+    // In its first turn, a single node stores that it has met all nodes.
     let first = node.turn(&mut events, stop.as_mut()).await;
     assert!(matches!(first, Ok(true)), "the turn has waited for the disk: {first:?}");
     let error = loop {
@@ -146,11 +146,11 @@ async fn heartbeats_continue_and_a_peer_counts_only_once_its_current_boot_is_dur
     for _ in 0..3 {
         assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true));
     }
-    // It starts again, while the disk is still busy with the start before.
+    // n2 reboots while its previous boot is still being written.
     boot_peer(&mut node, now, 2);
     assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true));
     finish(&mut node, &disk, now).await;
-    assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true), "only the first start is durable");
+    assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true), "only the first boot is durable");
     finish(&mut node, &disk, now).await;
     assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, false));
 }
@@ -178,7 +178,7 @@ async fn stopping_flushes_pending_metadata_and_unlocks_the_directory() {
     let mut now = clock::now();
     boot_peer(&mut node, now, 7);
     round(&mut node, &mut now);
-    // The disk is busy with the notes of that round.
+    // That round's metadata batch is still in flight.
     node.metadata.pending().roster = Some(Roster { version: 3, ..Roster::default() });
     node.metadata.stop().expect("sound");
     let data = DataDir::open(&dir.0.join("data"), dir.1, N1, Incarnation(9)).expect("nobody holds it");

@@ -1,4 +1,4 @@
-//! Commands by verb: how many arrive, and how long their answers take.
+//! Per-verb metrics: the number of commands received, and their latency.
 
 use host::Mono;
 use metrics::{Counter, Histogram, counter, histogram};
@@ -10,10 +10,10 @@ use world::{Bargain, Command, Verb};
 
 /// One command in this many is timed: a node answers some 100,000 in a second.
 const SAMPLE_EVERY: u64 = 16;
-/// The most commands that are timed at once. (Clients may disconnect before they are answered.)
+/// Bounds the table, since clients may disconnect before they are answered.
 const MAX_TIMED: usize = 16_384;
 
-/// Counts and times the commands; see the module.
+/// A counter and a histogram per verb, and the start times of the sampled commands.
 pub struct Commands {
     verbs: Vec<(Counter, Histogram)>,
     timed: HashMap<(ConnId, u64), (usize, Mono)>,
@@ -28,14 +28,23 @@ impl Commands {
         Self { verbs: verbs().map(meters).collect(), timed: HashMap::new() }
     }
 
-    /// Notes the commands among the requests that have just arrived.
+    /// Counts the commands among these requests, and starts timing a sample.
     pub fn received(&mut self, now: Mono, conn: ConnId, requests: &[Request]) {
         for request in requests {
             let verb = match &request.body {
                 RequestBody::Command { envelope, .. } => verb_index(&envelope.command),
                 RequestBody::Purchase { purchase, .. } => verb_index(&purchase.command()),
                 RequestBody::Bargain { bargain, .. } => bargain_index(bargain),
-                _ => continue,
+                RequestBody::Read { .. }
+                | RequestBody::Gather { .. }
+                | RequestBody::Holdings(_)
+                | RequestBody::Locate(_)
+                | RequestBody::Node
+                | RequestBody::Shards
+                | RequestBody::Checksums
+                | RequestBody::Upgrade(_)
+                | RequestBody::Directory(_)
+                | RequestBody::Change { .. } => continue,
             };
             self.verbs[verb].0.increment(1);
             if request.id.is_multiple_of(SAMPLE_EVERY) {
@@ -47,7 +56,7 @@ impl Commands {
         }
     }
 
-    /// Notes that this answer is leaving.
+    /// Records the latency, if the command was sampled.
     pub fn answered(&mut self, now: Mono, conn: ConnId, answer: &Answer) {
         if answer.id.is_multiple_of(SAMPLE_EVERY)
             && let Some((verb, since)) = self.timed.remove(&(conn, answer.id))
@@ -57,12 +66,12 @@ impl Commands {
     }
 }
 
-/// The command's place among [`verbs`].
+/// The command's index in [`verbs`].
 fn verb_index(command: &Command) -> usize {
     command.verb().map_or(0, |verb| 1 + verb as usize)
 }
 
-/// The place of what concerns trades among [`verbs`].
+/// The trade command's index in [`verbs`].
 fn bargain_index(bargain: &Bargain) -> usize {
     let nth = match bargain {
         Bargain::Offer { .. } => 0,

@@ -1,4 +1,4 @@
-//! The names of the metrics, and their descriptions in `/metrics`.
+//! The help texts in `/metrics`, and the label values of refusals.
 
 use metrics::{Unit, describe_counter, describe_gauge, describe_histogram};
 use wire::Refusal;
@@ -25,7 +25,7 @@ pub const REFUSALS: [&str; 18] = [
     "too_far_ahead",
 ];
 
-/// The refusal's reason, in a word.
+/// The refusal's `reason` label.
 pub fn reason(refusal: &Refusal) -> &'static str {
     match refusal {
         Refusal::CannotChange { .. } => "cannot_change",

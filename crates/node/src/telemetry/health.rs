@@ -5,7 +5,7 @@ use host::Survey;
 use metrics::{Counter, Gauge, counter, describe_counter, describe_gauge, gauge};
 use wire::{PeerRefusal, Unmet};
 
-/// See the module.
+/// The health gauges, and the counters of refused peers.
 pub(super) struct Health {
     unserved: Gauge,
     /// In the order of [`Survey::unmet`].

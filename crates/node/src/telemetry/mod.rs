@@ -1,8 +1,8 @@
 //! The node's metrics, for Prometheus. Names begin with `icefarm_` and end with their unit; counters end with `_total`.
 //!
-//! Counters and histograms are updated as things pass through the driver; gauges are set when the metrics are asked for, from one look at
-//! the host. By default all metrics are about the node, or about the node and one peer; those for each shard are made only on request,
-//! since a node may hold thousands.
+//! Counters and histograms are updated as events pass through the driver; gauges are set at each scrape, from one status poll of the host.
+//! By default all metrics describe the node or one of its peers. Per-shard metrics are rendered only on request, since a node may hold
+//! thousands of replicas.
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -41,13 +41,13 @@ use world::Outcome;
 
 /// Upper bounds of durations, in seconds: 10 µs to 10 s.
 const DURATION_BUCKETS: [f64; 13] = [1e-5, 3e-5, 1e-4, 3e-4, 1e-3, 3e-3, 1e-2, 3e-2, 0.1, 0.3, 1.0, 3.0, 10.0];
-/// Upper bounds of the delay until viewers are told of a change: most of it is the time for which a gateway gathers changes.
+/// Upper bounds of the delay until viewers get a change; most of it is the gateway's batching window.
 const DELIVERY_BUCKETS: [f64; 13] = [0.002, 0.005, 0.01, 0.02, 0.03, 0.04, 0.05, 0.075, 0.1, 0.15, 0.3, 1.0, 10.0];
 /// Upper bounds of how long commands take.
 const COMMAND_BUCKETS: [f64; 14] = [5e-4, 1e-3, 2e-3, 3e-3, 5e-3, 0.01, 0.02, 0.03, 0.05, 0.1, 0.3, 1.0, 3.0, 10.0];
 /// Upper bounds of counts.
 const COUNT_BUCKETS: [f64; 12] = [1.0, 2.0, 4.0, 8.0, 16.0, 32.0, 64.0, 128.0, 256.0, 512.0, 1_024.0, 4_096.0];
-/// How many requests for the metrics may wait; more are turned away.
+/// The maximum number of queued scrapes; further ones fail.
 const MAX_SCRAPES: usize = 16;
 
 /// A request for the metrics.
@@ -57,7 +57,7 @@ pub struct Scrape {
     answer: oneshot::Sender<String>,
 }
 
-/// The gateway's end of the channel for such requests.
+/// The gateway's end of the channel for scrapes.
 #[derive(Debug)]
 pub struct Scraper(mpsc::Sender<Scrape>);
 
@@ -101,7 +101,7 @@ pub struct Telemetry {
     peers: BTreeMap<NodeId, Peer>,
     gateway: Meters,
     log_before: LogStats,
-    /// The figures that operators ask for, counted a second time because a recorder's counters cannot be read.
+    /// The figures for status reports, counted separately because a recorder's counters cannot be read.
     figures: NodeFigures,
     recorder: Arc<PrometheusRecorder>,
 }
@@ -118,7 +118,7 @@ struct Peer {
 }
 
 impl Telemetry {
-    /// All metrics at zero. `has_certificate` says whether there is a certificate for the public address.
+    /// Registers the metrics. `has_certificate` says whether the public address serves HTTPS.
     pub fn new(peers: impl IntoIterator<Item = NodeId>, has_certificate: bool) -> Self {
         let recorder = Arc::new(recorder());
         with_local_recorder(&*recorder, || {
@@ -170,7 +170,7 @@ impl Telemetry {
         })
     }
 
-    /// Counts what goes to and comes from `node`, which may be new.
+    /// Registers the metrics of a peer, unless they exist.
     pub fn add_peer(&mut self, node: NodeId) {
         let Self { recorder, peers, .. } = self;
         with_local_recorder(&**recorder, || peers.entry(node).or_insert_with(|| Peer::new(node)));
@@ -194,7 +194,7 @@ impl Telemetry {
         self.snapshot_bytes.increment(bytes);
     }
 
-    /// An answer leaves.
+    /// Counts an outgoing answer.
     pub fn answered(&mut self, now: Mono, conn: ConnId, answer: &Answer) {
         self.commands.answered(now, conn, answer);
         match &answer.body {
@@ -228,13 +228,13 @@ impl Telemetry {
         }
     }
 
-    /// A client has sent these requests, and `refused` others that were refused at once.
+    /// Counts a client's requests, and `refused` unauthorized ones.
     pub fn requested(&mut self, now: Mono, conn: ConnId, requests: &[Request], refused: usize) {
         self.requests.increment((requests.len() + refused) as u64);
         self.commands.received(now, conn, requests);
     }
 
-    /// A frame came from a peer.
+    /// Counts a frame from a peer.
     pub fn frame_received(&mut self, from: NodeId, bytes: usize) {
         if let Some(peer) = self.peers.get(&from) {
             peer.frames_received.increment(1);
@@ -242,7 +242,7 @@ impl Telemetry {
         }
     }
 
-    /// A frame went to a peer.
+    /// Counts a frame to a peer.
     pub fn frame_sent(&mut self, to: NodeId, bytes: usize) {
         self.figures.peer_frames += 1;
         if let Some(peer) = self.peers.get(&to) {
@@ -251,7 +251,7 @@ impl Telemetry {
         }
     }
 
-    /// A write is durable: how long its sync took, and the log's statistics.
+    /// Records a sync's duration, and the log's statistics.
     pub fn synced(&mut self, took: Duration, log: LogStats) {
         self.sync_seconds.record(took);
         let before = std::mem::replace(&mut self.log_before, log);
@@ -264,27 +264,27 @@ impl Telemetry {
         self.figures.log_size_bytes = log.bytes + log.spare_bytes;
     }
 
-    /// A node was not accepted as a peer.
+    /// Counts a refused peer.
     pub fn peer_refused(&self, why: PeerRefusal) {
         self.health.peer_refused(why);
     }
 
-    /// A checkpoint is durable.
+    /// Counts a durable checkpoint.
     pub fn checkpointed(&mut self) {
         self.checkpoints.increment(1);
     }
 
-    /// A chunk was loaded from the store.
+    /// Counts a chunk load.
     pub fn chunk_loaded(&mut self) {
         self.chunk_loads.increment(1);
     }
 
-    /// Folds what histograms have gathered; must be called regularly.
+    /// Drains the histograms' sample buffers; must be called regularly.
     pub fn upkeep(&self) {
         self.handle.run_upkeep();
     }
 
-    /// The figures for operators, given a fresh survey of the node.
+    /// The figures for a status report.
     pub fn figures(&self, status: &Survey, clients: usize) -> NodeFigures {
         let usage = process::usage();
         NodeFigures {
@@ -299,7 +299,7 @@ impl Telemetry {
         }
     }
 
-    /// Answers `scrape`, given a fresh survey of the node and the transport's statistics.
+    /// Samples the gauges, and renders all metrics.
     pub fn scrape(&self, scrape: Scrape, status: &Survey, network: transport::Stats, clients: usize, disk: Disk) {
         let usage = process::usage();
         with_local_recorder(&*self.recorder, || {
@@ -322,7 +322,7 @@ impl Telemetry {
         if scrape.per_shard {
             text += &per_shard::render(status);
         }
-        // The asking side may have gone.
+        // The scraper may have disconnected.
         let _ = scrape.answer.send(text);
     }
 }

@@ -1,4 +1,4 @@
-//! What the kernel reports about this process.
+//! The process's CPU time and resident memory, read from `/proc`.
 
 use std::fs;
 
