@@ -47,7 +47,7 @@ use crate::plan::Plan;
 use crate::player::Player;
 use crate::random::Random;
 use crate::stats::Stats;
-use crate::test_world::{self, FieldPool};
+use crate::test_world::FieldPool;
 use crate::trace::Trace;
 use bytes::Bytes;
 use connections::Connections;
@@ -55,7 +55,8 @@ use health_check::HealthCheck;
 use operator::Operator;
 use operator_errors::Unmounted;
 use paxos::NodeId;
-use placement::{Founding, ShardId, ShardMap};
+use placement::directory::HOME;
+use placement::{ShardId, ShardMap};
 use recovery::Recovery;
 use shard::ConnId;
 use std::collections::BTreeMap;
@@ -157,15 +158,13 @@ impl Cluster {
     /// A cluster whose machines have just been switched on.
     pub fn new(plan: Plan, traced: bool) -> Self {
         let mut random = Random::new(plan.seed);
-        let nodes: Vec<NodeId> = (1..=plan.nodes).map(NodeId).collect();
-        let founding =
-            Founding { seed: test_world::SEED, shards: plan.shards, voters: plan.voters, nodes: nodes.clone() };
+        let founding = plan.founding();
         let map = founding.map().expect("plans have layouts that work");
         let network = Network::new(plan.latency.clone(), plan.jitter, plan.network_faults);
-        let machines: Vec<Machine> = nodes
-            .iter()
+        let machines: Vec<Machine> = plan
+            .node_ids()
             .zip(plan.clocks.iter().zip(&plan.disks).zip(&plan.tunings))
-            .map(|(&id, ((&clock, &speed), &tuning))| {
+            .map(|(id, ((&clock, &speed), &tuning))| {
                 Machine::new(id, clock, Disk::new(speed), tuning, founding.clone())
             })
             .collect();
@@ -180,7 +179,7 @@ impl Cluster {
         let hot = (0..plan.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
         let mut cluster = Self {
             now: Time(0),
-            queue: EventQueue::new(),
+            queue: EventQueue::default(),
             random,
             network,
             interceptor: Interceptor::default(),
@@ -203,12 +202,10 @@ impl Cluster {
             hot,
         };
         cluster.digest.mix(cluster.plan.seed);
-        for node in nodes {
-            cluster.start(node);
-        }
+        cluster.start_all();
         for player in 0..cluster.players.len() {
-            for node in 1..=cluster.plan.nodes {
-                cluster.queue.schedule(Time(MS), Event::Connect(player, NodeId(node)));
+            for node in cluster.plan.node_ids() {
+                cluster.queue.schedule(Time(MS), Event::Connect(player, node));
             }
             if cluster.plan.act_every > 0 {
                 let first = cluster.random.below(cluster.plan.act_every);
@@ -257,9 +254,24 @@ impl Cluster {
         self.machines.iter().filter(leads).max_by_key(ballot).map(Machine::id)
     }
 
+    /// The shard that holds the directory.
+    pub fn directory_shard(&self) -> ShardId {
+        self.map.shard_of(HOME).shard
+    }
+
+    /// The controller: the leader of the directory's shard.
+    pub fn controller(&self) -> Option<NodeId> {
+        self.leader(self.directory_shard())
+    }
+
+    /// The controller's replica of the directory's shard.
+    pub fn controller_replica(&self) -> Option<&shard::Replica> {
+        self.machine(self.controller()?).replica(self.directory_shard())
+    }
+
     /// A replica's Paxos, if its machine is on.
     pub fn paxos(&self, node: NodeId, shard: ShardId) -> Option<&paxos::Replica> {
-        Some(self.machine(node).host()?.replica(shard)?.paxos())
+        Some(self.machine(node).replica(shard)?.paxos())
     }
 
     /// A digest of everything that has happened.

@@ -7,7 +7,7 @@
 use crate::stats::Stats;
 use paxos::{Message, Replica};
 use std::fmt;
-use std::ops::{Deref, DerefMut};
+
 use wire::peer::PeerMessage;
 
 /// The role that a replica had in its shard when a message reached it.
@@ -54,25 +54,11 @@ impl Role {
 
 /// Received: by kind of message and role of the receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Received([[u64; Role::COUNT]; KINDS.len()]);
+pub struct Received(pub [[u64; Role::COUNT]; KINDS.len()]);
 
 impl Default for Received {
     fn default() -> Self {
         Self([[0; Role::COUNT]; KINDS.len()])
-    }
-}
-
-impl Deref for Received {
-    type Target = [[u64; Role::COUNT]];
-
-    fn deref(&self) -> &Self::Target {
-        &self.0
-    }
-}
-
-impl DerefMut for Received {
-    fn deref_mut(&mut self) -> &mut Self::Target {
-        &mut self.0
     }
 }
 
@@ -228,7 +214,7 @@ pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
         };
         (name.to_owned(), count, frequency)
     });
-    let messages = KINDS.iter().zip(stats.received.iter()).flat_map(|((name, frequency), counts)| {
+    let messages = KINDS.iter().zip(stats.received.0.iter()).flat_map(|((name, frequency), counts)| {
         let cells = frequency.chars().zip(counts).zip(ROLES);
         cells.map(move |((frequency, &count), role)| {
             (format!("{name} received by a {role}"), count, expected(frequency))
@@ -257,7 +243,7 @@ pub(crate) fn table(received: &Received, f: &mut fmt::Formatter<'_>) -> fmt::Res
         write!(f, "{role:>14}")?;
     }
     writeln!(f)?;
-    for ((name, _), counts) in KINDS.iter().zip(received.iter()) {
+    for ((name, _), counts) in KINDS.iter().zip(received.0.iter()) {
         write!(f, "  {name:<12}")?;
         for count in counts {
             write!(f, "{count:>14}")?;
@@ -283,7 +269,7 @@ mod tests {
     #[test]
     fn an_event_that_occurred_is_not_missed() {
         let mut stats = Stats { crashes: 1, ..Stats::default() };
-        stats.received[4][Role::Follower as usize] = 1;
+        stats.received.0[4][Role::Follower as usize] = 1;
         let missed = missing(&stats, u64::MAX - 1);
         assert!(!missed.iter().any(|what| what == "crashes" || what == "Accept received by a follower"), "{missed:?}");
     }

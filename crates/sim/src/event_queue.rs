@@ -19,11 +19,6 @@ struct Scheduled<E> {
 }
 
 impl<E> EventQueue<E> {
-    /// An agenda with nothing planned.
-    pub fn new() -> Self {
-        Self { heap: BinaryHeap::new(), scheduled: 0 }
-    }
-
     /// Plans `event` for `at`.
     pub fn schedule(&mut self, at: Time, event: E) {
         self.scheduled += 1;
@@ -48,7 +43,7 @@ impl<E> EventQueue<E> {
 
 impl<E> Default for EventQueue<E> {
     fn default() -> Self {
-        Self::new()
+        Self { heap: BinaryHeap::new(), scheduled: 0 }
     }
 }
 
@@ -79,7 +74,7 @@ mod tests {
 
     #[test]
     fn earlier_first_and_at_one_moment_as_planned() {
-        let mut queue = EventQueue::new();
+        let mut queue = EventQueue::default();
         for (at, what) in [(5, 'c'), (1, 'a'), (5, 'd'), (2, 'b')] {
             queue.schedule(Time(at), what);
         }

@@ -302,7 +302,7 @@ fn random_offset(random: &mut Random, limit: u64) -> i64 {
 }
 
 /// Shuffles into a random order; all orders are equally likely (Fisher and Yates).
-pub fn shuffle<T>(random: &mut Random, items: &mut [T]) {
+fn shuffle<T>(random: &mut Random, items: &mut [T]) {
     for last in (1..items.len()).rev() {
         items.swap(last, random.index(last + 1));
     }

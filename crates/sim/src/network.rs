@@ -49,11 +49,6 @@ impl Network {
         Self { latency, jitter, faults, blocked: BTreeSet::new() }
     }
 
-    /// How many machines it joins.
-    pub fn machines(&self) -> usize {
-        self.latency.len()
-    }
-
     /// Whether messages pass from `from` to `to`. A machine always reaches itself.
     pub fn is_open(&self, from: NodeId, to: NodeId) -> bool {
         from == to || !self.blocked.contains(&(from, to))
@@ -64,14 +59,9 @@ impl Network {
         self.is_open(a, b) && self.is_open(b, a)
     }
 
-    /// Whether no link is cut.
-    pub fn is_whole(&self) -> bool {
-        self.blocked.is_empty()
-    }
-
     /// Cuts the network like this, and in no other way.
     pub fn partition(&mut self, partition: &Partition) {
-        let nodes: Vec<NodeId> = (1..).map(NodeId).take(self.machines()).collect();
+        let nodes: Vec<NodeId> = (1..).map(NodeId).take(self.latency.len()).collect();
         self.blocked = nodes
             .iter()
             .flat_map(|&from| nodes.iter().map(move |&to| (from, to)))
@@ -87,12 +77,6 @@ impl Network {
     /// Ends the bad weather.
     pub fn clear_faults(&mut self) {
         self.faults = NetworkFaults::default();
-    }
-
-    /// Opens all links again, and ends the bad weather.
-    pub fn repair_all(&mut self) {
-        self.heal();
-        self.clear_faults();
     }
 
     /// When the copies of a message arrive, in microseconds from now: none, one or two.

@@ -7,10 +7,11 @@ use crate::network::NetworkFaults;
 use crate::random::Random;
 use crate::releases::Releases;
 use crate::sabotage::Sabotage;
+use crate::test_world::SEED;
 use client_proto::Options;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
-use placement::{Deciding, PolicyBook};
+use placement::{Deciding, Founding, PolicyBook};
 use std::time::Duration;
 
 /// One run's parameters. Times in microseconds.
@@ -179,7 +180,7 @@ impl Plan {
         plan.options.look_timeout = Duration::from_millis(*random.pick(&[20, 100, 100, 1_000]));
         plan.watchers = random.index(3);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
-        let all: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
+        let all: Vec<NodeId> = plan.node_ids().collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
         if !large && random.chance(250_000) {
             fault::freeze_faults(&mut plan.script);
@@ -190,6 +191,16 @@ impl Plan {
         plan.min_commands = 200;
         plan.min_duration = Time(30 * SECOND);
         plan
+    }
+
+    /// The ids of all nodes.
+    pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
+        (1..=self.nodes).map(NodeId)
+    }
+
+    /// The layout that every node's config file has at first.
+    pub fn founding(&self) -> Founding {
+        Founding { seed: SEED, shards: self.shards, voters: self.voters, nodes: self.node_ids().collect() }
     }
 
     /// The policies in a world file that asks for this many `replicas`.

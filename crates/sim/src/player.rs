@@ -1,24 +1,17 @@
 //! One client: its player, its connections, and what it decides to do.
 
+mod workload;
+
 use crate::clock::{Clock, Time};
 use crate::network::index;
 use crate::oracle::Invocation;
 use crate::random::Random;
-use crate::test_world::FieldPool;
 use client_proto::{ClientProto, Failure, Now, OpId, Options, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
-use world::{
-    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Outcome, PlayerName,
-    Purchase, Trade, TradeId, TradeState, Verb,
-};
-
-/// The first of the fields that are reserved for the test of liveness.
-const FIRST_RESERVED_FIELD: usize = 150;
-/// How many fields are reserved.
-const LIVENESS_FIELDS: usize = 40;
+use world::{Acorns, Bargain, Command, FieldId, Goods, PlayerName, Purchase, Trade, TradeId};
 
 /// What a player does next.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -212,7 +205,16 @@ impl Player {
                 RequestBody::Bargain { ticket, .. } | RequestBody::Purchase { ticket, .. } => {
                     _ = self.attempts.insert(request.id, ticket.number);
                 }
-                _ => {}
+                RequestBody::Read { .. }
+                | RequestBody::Gather { .. }
+                | RequestBody::Change { .. }
+                | RequestBody::Node
+                | RequestBody::Shards
+                | RequestBody::Upgrade(_)
+                | RequestBody::Checksums
+                | RequestBody::Holdings(_)
+                | RequestBody::Directory(_)
+                | RequestBody::Locate(_) => {}
             }
             outgoing.entry(node).or_default().push(request);
         }
@@ -277,171 +279,5 @@ impl Player {
             self.proto.handle_timeout(self.now(time));
         }
         is_due
-    }
-
-    /// The field whose claim shows that a shard is alive.
-    pub fn liveness_field(pools: &FieldPool, attempt: usize) -> Option<FieldId> {
-        pools.field(FIRST_RESERVED_FIELD + attempt % LIVENESS_FIELDS)
-    }
-
-    /// A field that players claim only to see whether its shard decides.
-    pub fn health_field(pools: &FieldPool) -> Option<FieldId> {
-        pools.field(FIRST_RESERVED_FIELD + LIVENESS_FIELDS)
-    }
-
-    /// Decides what to do next. `hot` are the fields that all players fight for; this is player `me` of `players`.
-    pub fn next_operation(
-        &mut self,
-        random: &mut Random,
-        pools: &[FieldPool],
-        hot: &[FieldId],
-        me: usize,
-        players: usize,
-    ) -> Operation {
-        if !self.registered && random.chance(300_000) {
-            return Operation::Command(Command::Register);
-        }
-        if let Some(command) = self.tampering.pop() {
-            return Operation::Command(command);
-        }
-        if let Some(purchase) = self.for_sale.take_if(|_| random.chance(300_000)) {
-            return Operation::Purchase(purchase);
-        }
-        if !self.offers.is_empty() && random.chance(500_000) {
-            return self.trade(random, hot, (me, players));
-        }
-        let field = *random.pick(hot);
-        let character = CharacterId(0);
-        match random.below(100) {
-            0..18 => Operation::Command(Command::Claim { field, character }),
-            18..26 => Operation::Command(Command::Abandon { field }),
-            26..29 => Operation::Command(command(Verb::Buy, field, random)),
-            29..34 => Operation::Read(Read::Field(field), Level::Strong, None),
-            34..37 => Operation::Read(Read::Field(field), Level::Eventual, None),
-            37..42 => Operation::Read(Read::Field(field), Level::Session, None),
-            42..46 => {
-                Operation::Read(Read::Field(field), Level::Bounded(*random.pick(&[50, 100, 300, 1_000, 5_000])), None)
-            }
-            46..48 => {
-                let level = *random.pick(&[Level::Strong, Level::Session, Level::Bounded(500)]);
-                Operation::Read(Read::Player(self.name), level, None)
-            }
-            48..66 => {
-                let shard = &pools[random.index(pools.len())];
-                let nth = hot.len() + me + players * (self.claimed / pools.len());
-                self.claimed += 1;
-                let field = shard.field(nth).filter(|_| nth < FIRST_RESERVED_FIELD).unwrap_or(field);
-                Operation::Command(Command::Claim { field, character })
-            }
-            66..75 => self.trade(random, hot, (me, players)),
-            _ => Operation::Command(self.work(random, field)),
-        }
-    }
-
-    /// Looks for offers, deals with one, or makes one.
-    fn trade(&mut self, random: &mut Random, hot: &[FieldId], (me, players): (usize, usize)) -> Operation {
-        if let Some(trade) = self.offers.pop() {
-            let (id, with) = (trade.offer.id, trade.offer.with);
-            let first = |goods: &Goods| goods.fields.first().copied();
-            return Operation::Trade(match random.below(10) {
-                0..8 if with == self.name => {
-                    TradeAction::Accept(id, first(&trade.offer.gives), first(&trade.offer.wants))
-                }
-                _ => TradeAction::Decline(id),
-            });
-        }
-        if random.chance(500_000) {
-            return Operation::Read(Read::Trades(self.name), Level::Strong, None);
-        }
-        // (What nobody else competes for stays with its owner.)
-        let own: Vec<FieldId> = self.mine.iter().filter(|field| hot.contains(field)).copied().collect();
-        let own = if own.is_empty() { hot } else { &own };
-        let mut side = |from: &[FieldId], chance| (random.chance(chance).then(|| *random.pick(from)), random.below(20));
-        let (gives, wants) = (side(own, 700_000), side(hot, 250_000));
-        let with = (me + 1 + random.index((players - 1).clamp(1, 2))) % players;
-        let with = PlayerName::new(&format!("p{with}")).expect("a name");
-        Operation::Trade(TradeAction::Offer(with, gives, wants))
-    }
-
-    /// Hears of offers that stand. It takes an offer of its own back only if it has many.
-    pub fn hear_offers(&mut self, trades: &[Trade]) {
-        let open = trades.iter().filter(|trade| trade.state == TradeState::Open);
-        let (to_me, own): (Vec<Trade>, Vec<Trade>) = open.cloned().partition(|trade| trade.offer.with == self.name);
-        self.offers = to_me;
-        self.offers.extend(own.into_iter().skip(3));
-    }
-
-    /// Hears that its offer stands. After one in three, it changes the field that it gives: for the worse or for the better.
-    pub fn hear_offered(&mut self, random: &mut Random, field: FieldId) {
-        let verbs: &[Verb] = match random.below(9) {
-            0 => &[Verb::Claim, Verb::Abandon],
-            1 => &[Verb::Harvest, Verb::Plant],
-            2 => &[Verb::Offer],
-            _ => &[],
-        };
-        self.tampering = verbs.iter().map(|verb| command(*verb, field, random)).collect();
-    }
-
-    /// Sees a field, which it may buy later if it is for sale.
-    pub fn see(&mut self, view: &FieldView) {
-        if let Some(price) = view.price.filter(|_| view.owner != Some(self.name)) {
-            self.for_sale = Some(Purchase::new(view.field, price, view.version));
-        }
-    }
-
-    /// Draws its conclusions from the outcome of a command.
-    pub fn learn(&mut self, outcome: &Outcome) {
-        match outcome {
-            Outcome::Registered { .. } => self.registered = true,
-            Outcome::Done { deed: Deed::Claimed | Deed::Bought(_), field } if !self.mine.contains(&field.field) => {
-                self.mine.push(field.field);
-            }
-            _ => {}
-        }
-    }
-
-    fn work(&mut self, random: &mut Random, hot: FieldId) -> Command {
-        let field = if self.mine.is_empty() || random.chance(150_000) { hot } else { *random.pick(&self.mine) };
-        let verb = match random.below(10) {
-            0..4 => Verb::Plant,
-            4..8 => Verb::Harvest,
-            8 => Verb::Tend,
-            _ if random.chance(500_000) => Verb::Build,
-            _ => Verb::Offer,
-        };
-        command(verb, field, random)
-    }
-}
-
-/// Any command of this kind. (A new verb must also be chosen above: a test sees to that.)
-fn command(verb: Verb, field: FieldId, random: &mut Random) -> Command {
-    match verb {
-        Verb::Claim => Command::Claim { field, character: CharacterId(0) },
-        Verb::Plant => Command::Plant { field, crop: CropId(u8::try_from(random.below(2)).unwrap_or(0)) },
-        Verb::Tend => Command::Tend { field },
-        Verb::Harvest => Command::Harvest { field },
-        Verb::Build => Command::build(field, BuildingId(0), Acorns(random.below(60))),
-        Verb::Offer => Command::Offer { field, price: Some(Acorns(random.below(90))) },
-        Verb::Abandon => Command::Abandon { field },
-        Verb::Buy => Command::Buy { field, at_most: Acorns(random.below(150)) },
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn players_do_everything_that_can_be_done_with_a_field() {
-        let mut random = Random::new(7);
-        let mut player = Player::new(0, 3, Clock::default(), Options::default(), &mut random);
-        let (pools, hot) = ([FieldPool::default()], ["1,2".parse().unwrap()]);
-        let mut thinks = || player.next_operation(&mut random, &pools, &hot, 0, 1);
-        let done: Vec<Verb> = std::iter::repeat_with(&mut thinks)
-            .take(2_000)
-            .filter_map(|operation| if let Operation::Command(command) = operation { command.verb() } else { None })
-            .collect();
-        let missing: Vec<&Verb> = Verb::ALL.iter().filter(|verb| !done.contains(verb)).collect();
-        assert!(missing.is_empty(), "no simulated player will ever {missing:?}");
     }
 }

@@ -3,9 +3,6 @@
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 
-/// Chances are given in parts per million.
-pub const ALWAYS: u32 = 1_000_000;
-
 /// The run's source of chance.
 #[derive(Clone, Debug)]
 pub struct Random(Xoshiro256PlusPlus);
@@ -33,7 +30,7 @@ impl Random {
 
     /// True this often in a million.
     pub fn chance(&mut self, per_million: u32) -> bool {
-        per_million > 0 && self.below(u64::from(ALWAYS)) < u64::from(per_million)
+        per_million > 0 && self.below(1_000_000) < u64::from(per_million)
     }
 
     /// One of `choices`.

@@ -4,13 +4,9 @@
 //! later, and no node may send it anything that did. (The first release drops a whole frame if it does not know one of
 //! its messages.)
 
-use crate::clock::{SECOND, Time};
-use crate::machine::Machine;
-use crate::oracle::Oracle;
+use crate::clock::SECOND;
 use crate::random::Random;
 use host::{Kept, UpgradeConfig};
-use placement::ShardId;
-use shard::Batch;
 use wire::Hold;
 use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
@@ -93,41 +89,36 @@ impl LevelState {
 /// began a new one. (Paxos has to bear late messages all the same. What a program says of itself is true of its
 /// connection, and so is what the other one reads.)
 pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
-    let of_a_connection = |message: &PeerMessage| {
-        matches!(
-            message,
-            PeerMessage::Probe(_)
-                | PeerMessage::Heard(_)
-                | PeerMessage::Standing(_)
-                | PeerMessage::Started(_)
-                | PeerMessage::Remembered { .. }
-                | PeerMessage::Origin { .. }
-                | PeerMessage::Introduction(_)
-                | PeerMessage::Refused(_)
-                | PeerMessage::Health(_)
-        )
+    let is_connection_scoped = |message: &PeerMessage| match message {
+        PeerMessage::Probe(_)
+        | PeerMessage::Heard(_)
+        | PeerMessage::Standing(_)
+        | PeerMessage::Started(_)
+        | PeerMessage::Remembered { .. }
+        | PeerMessage::Origin { .. }
+        | PeerMessage::Introduction(_)
+        | PeerMessage::Refused(_)
+        | PeerMessage::Health(_) => true,
+        PeerMessage::Paxos { .. }
+        | PeerMessage::Members { .. }
+        | PeerMessage::MembersHeard { .. }
+        | PeerMessage::Pull { .. }
+        | PeerMessage::Part(_)
+        | PeerMessage::NoPart { .. }
+        | PeerMessage::Pay { .. }
+        | PeerMessage::Paid { .. }
+        | PeerMessage::Errand { .. }
+        | PeerMessage::Report { .. }
+        | PeerMessage::Checksums(_)
+        | PeerMessage::Survey
+        | PeerMessage::Surveyed(_)
+        | PeerMessage::Roster(_)
+        | PeerMessage::Change { .. } => false,
     };
-    frame.messages.retain(|message| !of_a_connection(message) && message.since() <= reads);
+    frame.messages.retain(|message| !is_connection_scoped(message) && message.since() <= reads);
 }
 
 /// A message in `frame` that a program does not know if it reads only up to level `reads`.
 pub(crate) fn unreadable_message(reads: FeatureLevel, frame: &Frame) -> Option<&PeerMessage> {
     frame.messages.iter().find(|message| message.since() > reads)
-}
-
-impl Oracle {
-    /// Nothing of a level may be chosen while a program that does not read it could start somewhere. (Disks that were
-    /// emptied or set back do not count: they do not vote, and a node that comes back on one is told of the level before it is let in.)
-    pub(crate) fn check_levels(&mut self, time: Time, machines: &[Machine], shard: ShardId, batch: &Batch) {
-        let newest = batch.items.iter().map(shard::Item::since).max().unwrap_or_default();
-        let matters =
-            |machine: &&Machine| machine.has_first_disk() && !machine.is_rolled_back() && !machine.is_retired();
-        let lags = |machine: &&Machine| matters(machine) && machine.levels().data() < newest;
-        if let Some(machine) = machines.iter().find(lags) {
-            let (node, data) = (machine.id(), machine.levels().data());
-            let what =
-                format!("an item of level {newest} is chosen in s{shard}, while the data of {node} is at level {data}");
-            self.report(time, "feature levels", what);
-        }
-    }
 }

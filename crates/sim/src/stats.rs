@@ -18,7 +18,7 @@ macro_rules! counters {
             #[must_use]
             pub fn plus(&self, other: &Self) -> Self {
                 let mut received = self.received.clone();
-                for (mine, theirs) in received.iter_mut().flatten().zip(other.received.iter().flatten()) {
+                for (mine, theirs) in received.0.iter_mut().flatten().zip(other.received.0.iter().flatten()) {
                     *mine += theirs;
                 }
                 Self { $($name: self.$name + other.$name,)* received }

@@ -19,6 +19,11 @@ pub fn shard(nth: usize) -> ShardId {
     ShardId(u32::try_from(nth + 1).expect("few shards"))
 }
 
+/// The bucket that holds `field`.
+pub fn bucket_of(field: FieldId) -> Bucket {
+    Bucket::of_chunk(SEED, field.chunk())
+}
+
 /// The claimable fields of one shard, chunk by chunk.
 #[derive(Clone, Debug, Default)]
 pub struct FieldPool {

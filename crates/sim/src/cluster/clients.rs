@@ -250,7 +250,17 @@ impl Cluster {
                 std::slice::from_ref(receipt)
             }
             Success::View { receipts, .. } | Success::Player { receipts, .. } => receipts,
-            _ => &[],
+            Success::Estate { .. }
+            | Success::Census { .. }
+            | Success::Command { .. }
+            | Success::Settled { .. }
+            | Success::Changed
+            | Success::Directory(_)
+            | Success::Node(_)
+            | Success::Shards(_)
+            | Success::Upgrade(_)
+            | Success::Checksums(_)
+            | Success::Holdings(_) => &[],
         };
         for receipt in receipts {
             self.oracle.on_read_receipt(self.now, number, &pending.invocation, level, receipt);

@@ -4,7 +4,7 @@
 use super::Cluster;
 use crate::network::index;
 use crate::sabotage::Sabotage;
-use crate::test_world;
+
 use paxos::NodeId;
 use placement::Founding;
 use world::WorldSeed;
@@ -43,7 +43,7 @@ impl Cluster {
     /// How the cluster began, according to the node of a machine that starts: from its disk, or else from its file. A
     /// file that cannot be right is refused, and then corrected.
     pub(super) fn founding(&mut self, node: NodeId) -> Founding {
-        let right = self.origin();
+        let right = self.plan.founding();
         let machine = &mut self.machines[index(node)];
         if self.plan.sabotage == Sabotage::TrustedConfigFiles {
             return machine.file().clone();
@@ -51,12 +51,6 @@ impl Cluster {
         let (founding, refused) = machine.read_file(right);
         self.stats.refused_files += u64::from(refused);
         founding
-    }
-
-    /// What every file said when the cluster was founded.
-    pub(super) fn origin(&self) -> Founding {
-        let nodes = (1..=self.plan.nodes).map(NodeId).collect();
-        Founding { seed: test_world::SEED, shards: self.plan.shards, voters: self.plan.voters, nodes }
     }
 
     /// Keeps how the cluster began, now that it is certain. A node that had it otherwise restarts; returns whether it does.

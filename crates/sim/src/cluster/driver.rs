@@ -12,7 +12,6 @@ use crate::trace;
 use host::{Host, Turn};
 use paxos::{Message, NodeId};
 use placement::Membership;
-use placement::directory::HOME;
 use wire::peer::{Frame, PeerMessage};
 use wire::{AnswerBody, Refusal};
 
@@ -58,29 +57,32 @@ impl Cluster {
                 }
                 return;
             }
-            Event::LogDone(_, of) if of == generation => {
-                let done = machine.disk_mut().finish_log();
-                self.notice_full_disk(node);
-                match done {
-                    Ok(Completion::Full) => {
-                        self.stats.full_waits += 1;
-                        return self.queue.schedule(self.now.plus(LOG_RETRY_INTERVAL), event);
-                    }
-                    done => self.disk_done(node, done),
+            Event::LogDone(_, of) | Event::PageDone(_, of) => {
+                if of != generation {
+                    return;
                 }
-            }
-            Event::PageDone(_, of) if of == generation => {
-                let done = machine.disk_mut().finish_page();
+                let (done, retry_after) = if matches!(event, Event::LogDone(..)) {
+                    (machine.disk_mut().finish_log(), LOG_RETRY_INTERVAL)
+                } else {
+                    (machine.disk_mut().finish_page(), PAGES_RETRY_INTERVAL)
+                };
                 self.notice_full_disk(node);
-                match done {
-                    Ok(Completion::Full) => {
-                        self.stats.full_waits += 1;
-                        return self.queue.schedule(self.now.plus(PAGES_RETRY_INTERVAL), event);
-                    }
-                    done => self.disk_done(node, done),
+                if matches!(done, Ok(Completion::Full)) {
+                    self.stats.full_waits += 1;
+                    return self.queue.schedule(self.now.plus(retry_after), event);
                 }
+                self.disk_done(node, done);
             }
-            _ => return,
+            Event::Connect(..)
+            | Event::Welcome(..)
+            | Event::Disconnect(..)
+            | Event::Answers(..)
+            | Event::Act(_)
+            | Event::Wake(_)
+            | Event::Fault(_)
+            | Event::Operate
+            | Event::CheckRecovery
+            | Event::SampleHealth => unreachable!("{event:?} is not addressed to a machine"),
         }
         self.wake_machine(node);
     }
@@ -118,7 +120,7 @@ impl Cluster {
         for message in &frame.messages {
             let (kind, shard) = (coverage::kind(message), coverage::shard(message));
             let replica = shard.and_then(|shard| host.replica(shard)).map(shard::Replica::paxos);
-            self.stats.received[kind][Role::of(replica) as usize] += 1;
+            self.stats.received.0[kind][Role::of(replica) as usize] += 1;
             self.digest.mix(u64::from(shard.map_or(0, |shard| shard.0)) << 8 | kind as u64);
             match message {
                 PeerMessage::Paxos { message, .. } => {
@@ -367,8 +369,8 @@ impl Cluster {
 
     /// Notes which nodes the directory has removed, as far as this machine knows.
     fn notice_removals(&mut self, node: NodeId) {
-        let home = self.map.shard_of(HOME).shard;
-        let Some(replica) = self.machines[index(node)].host().and_then(|host| host.replica(home)) else { return };
+        let home = self.directory_shard();
+        let Some(replica) = self.machines[index(node)].replica(home) else { return };
         let directory = replica.state().directory();
         let removed = self.member_machines().map(Machine::id).filter(|node| directory.was_removed(*node));
         for node in removed.collect::<Vec<_>>() {
@@ -385,7 +387,7 @@ impl Cluster {
         let at = index(node);
         self.oracle.check_leases(self.now, &self.machines, at);
         let ReplicaChanges { applied, elected } = self.machines[at].take_changes();
-        if applied.iter().any(|(shard, ..)| *shard == self.map.shard_of(HOME).shard) {
+        if applied.iter().any(|(shard, ..)| *shard == self.directory_shard()) {
             self.notice_removals(node);
             self.check_directory(node);
         }

@@ -8,10 +8,10 @@ use crate::clock::{MS, SECOND, Time};
 use crate::fault::FREEZE_DURATION;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Player};
-use crate::test_world::SEED;
+use crate::test_world::bucket_of;
 use client_proto::OpId;
 use wire::RequestNo;
-use world::{Bucket, CharacterId, Command, FeatureLevel, FieldId};
+use world::{CharacterId, Command, FeatureLevel, FieldId};
 
 /// Stalls end, and suspicions settle, within this time after the last fault.
 const SETTLING_TIME: u64 = 5 * SECOND;
@@ -117,8 +117,4 @@ impl Cluster {
             Some(host.map().shard_of(bucket).shard).filter(|shard| *shard == self.map.shard_of(bucket).shard)?;
         Some(!host.unserved(machine.now(self.now).mono).contains(&shard))
     }
-}
-
-fn bucket_of(field: FieldId) -> Bucket {
-    Bucket::of_chunk(SEED, field.chunk())
 }

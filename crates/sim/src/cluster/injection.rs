@@ -5,7 +5,7 @@ use crate::fault::Fault;
 use crate::network::{Partition, index};
 use crate::test_world::rules;
 use paxos::NodeId;
-use placement::directory::{HOME, JobId, Task};
+use placement::directory::{JobId, Task};
 use placement::{ClusterPolicy, PolicyBook, ShardId};
 use shard::ConnId;
 use wire::{Change, DirectoryAsk, Request, RequestBody};
@@ -43,16 +43,8 @@ impl Cluster {
                 self.stats.steps += 1;
                 self.machines[index(*node)].set_wall_clock(*ms);
             }
-            Fault::Transfer(shard, to) => {
-                let shards = self.map.shards();
-                let shard = shards[*shard as usize % shards.len()].shard;
-                self.transfer(shard, *to);
-            }
-            Fault::Reconfigure(shard, roll) => {
-                let shards = self.map.shards();
-                let shard = shards[*shard as usize % shards.len()].shard;
-                self.change_members(shard, *roll);
-            }
+            Fault::Transfer(shard, to) => _ = self.transfer(self.nth_shard(u64::from(*shard)), *to),
+            Fault::Reconfigure(shard, roll) => self.change_members(self.nth_shard(u64::from(*shard)), *roll),
             Fault::Order(roll) => self.order(*roll),
             Fault::SplitOrMerge(roll) => _ = self.ask_directory(self.split_or_merge(*roll)),
             Fault::Upgrade(node, order) => self.order_upgrade(*node, *order),
@@ -64,6 +56,12 @@ impl Cluster {
             Fault::Freeze => self.freeze_faults(),
             Fault::RepairAll => self.repair_all(),
         }
+    }
+
+    /// The `nth` shard of the map, wrapping around.
+    fn nth_shard(&self, nth: u64) -> ShardId {
+        let shards = self.map.shards();
+        shards[usize::try_from(nth).unwrap_or(0) % shards.len()].shard
     }
 
     /// Cuts the network like this, and in no other way.
@@ -127,10 +125,7 @@ impl Cluster {
             2 => DirectoryAsk::Begin(Task::DrainLeaders(node)),
             3..5 => DirectoryAsk::Undrain(node),
             5 if (roll / 64).is_multiple_of(2) => DirectoryAsk::Begin(Task::Rebalance),
-            5 => DirectoryAsk::Home(
-                self.map.shards()[usize::try_from(roll / 128).unwrap_or(0) % self.map.shards().len()].shard,
-                node,
-            ),
+            5 => DirectoryAsk::Home(self.nth_shard(roll / 128), node),
             6 if (roll / 64).is_multiple_of(3) => DirectoryAsk::Begin(Task::Remove(node)),
             6 => self.split_or_merge(roll / 64),
             7 if (roll / 64).is_multiple_of(5) => {
@@ -150,8 +145,7 @@ impl Cluster {
 
     /// Merges the last shard that was split off, or splits one, drawn by `dice`.
     fn split_or_merge(&self, roll: u64) -> DirectoryAsk {
-        let shards = self.map.shards();
-        let shard = shards[usize::try_from(roll / 8).unwrap_or(0) % shards.len()].shard;
+        let shard = self.nth_shard(roll / 8);
         match self.map.whole(shard).filter(|_| !roll.is_multiple_of(3)) {
             Some(parent) => DirectoryAsk::Merge(parent, shard),
             None => DirectoryAsk::Split(shard),
@@ -160,7 +154,7 @@ impl Cluster {
 
     /// Has an operator ask the directory for something. Returns whether there is a node to ask.
     pub fn ask_directory(&mut self, ask: DirectoryAsk) -> bool {
-        let Some(leader) = self.leader(self.map.shard_of(HOME).shard) else { return false };
+        let Some(leader) = self.controller() else { return false };
         self.stats.orders += 1;
         self.ask(leader, RequestBody::Directory(ask));
         true

@@ -183,7 +183,7 @@ impl Cluster {
 
     /// Makes all disks work well again. Those that are known to be broken are replaced.
     pub(super) fn repair_disks(&mut self) {
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             let machine = &self.machines[index(node)];
             let damaged = machine.is_damaged();
             if damaged || machine.disk().is_failing() {
@@ -193,7 +193,7 @@ impl Cluster {
                 self.wake_operator();
             }
         }
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             self.clear_space(node);
         }
         for machine in &mut self.machines {

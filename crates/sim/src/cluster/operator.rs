@@ -7,7 +7,7 @@ use crate::machine::Machine;
 use crate::network::index;
 use paxos::NodeId;
 use placement::ShardId;
-use placement::directory::{Duty, HOME};
+use placement::directory::Duty;
 use std::collections::BTreeMap;
 use wire::{Change, DirectoryAsk};
 
@@ -111,9 +111,9 @@ impl Cluster {
 
     /// The nodes that an operator would give a replica: those that nobody has drained or removed.
     pub(super) fn nodes_in_service(&self) -> Vec<NodeId> {
-        let home = self.map.shard_of(HOME).shard;
+        let home = self.directory_shard();
         let directories =
-            || self.machines.iter().filter_map(|machine| Some(machine.host()?.replica(home)?.state().directory()));
+            || self.machines.iter().filter_map(|machine| Some(machine.replica(home)?.state().directory()));
         let is_closed = |node: &NodeId| {
             directories()
                 .any(|directory| directory.nodes().get(node).is_some_and(|listed| listed.duty == Duty::Nothing))
@@ -158,7 +158,7 @@ impl Cluster {
     /// The operator's round: the next step for everything on the list.
     pub(super) fn operate(&mut self) {
         self.operator.scheduled = false;
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             let machine = &self.machines[index(node)];
             if machine.is_retired() {
                 // It was off when the others were told, and would wait for them for ever.
@@ -200,7 +200,7 @@ impl Cluster {
         if self.repaired_at().is_none() {
             return;
         }
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             let machine = &self.machines[index(node)];
             if !machine.is_retired()
                 && reports_rollback(machine)
@@ -214,9 +214,7 @@ impl Cluster {
 
     /// Takes all nodes back into service at the end. (The directory would take away again what the operator adds to a drained node.)
     fn undrain_all(&mut self) {
-        let home = self.leader(self.map.shard_of(HOME).shard);
-        let Some(home) = home.filter(|_| self.repaired_at().is_some()) else { return };
-        let replica = self.machines[index(home)].host().and_then(|host| host.replica(self.map.shard_of(HOME).shard));
+        let replica = self.controller_replica().filter(|_| self.repaired_at().is_some());
         let nodes = replica.into_iter().flat_map(|replica| replica.state().directory().nodes());
         let drained: Vec<NodeId> =
             nodes.filter(|(_, listed)| listed.duty != Duty::Full).map(|(node, _)| *node).collect();

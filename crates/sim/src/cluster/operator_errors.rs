@@ -7,7 +7,7 @@ use crate::fault::Fault;
 use crate::machine::{Machine, key_of};
 use crate::network::index;
 use paxos::{Incarnation, NodeId};
-use placement::directory::{Duty, HOME, Task};
+use placement::directory::{Duty, Task};
 use placement::{KeyId, Lives, PolicyBook, Start, WorldId};
 use wire::peer::{Frame, PeerMessage};
 use wire::{DirectoryAsk, FileDigests, Introduction, Roster};
@@ -62,15 +62,15 @@ impl Cluster {
     }
 
     fn stop_all(&mut self) {
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             self.crash(node);
         }
         // The observer follows one set of disks, so nothing that the other set has sent may arrive.
         self.queue.retain(|event| !matches!(event, Event::Frame(..)));
     }
 
-    fn start_all(&mut self) {
-        for node in (1..=self.plan.nodes).map(NodeId) {
+    pub(super) fn start_all(&mut self) {
+        for node in self.plan.node_ids() {
             self.start(node);
         }
     }
@@ -88,26 +88,24 @@ impl Cluster {
     /// Has the directory drain every node, with orders that are all validated before the first is applied.
     pub fn drain_all(&mut self) {
         // The leader guards orders once it has applied level 3, which can be later than its followers.
-        let home = self.map.shard_of(HOME).shard;
-        let leader = self.leader(home).and_then(|node| self.machines[index(node)].host()?.replica(home));
-        if leader.is_some_and(|replica| replica.state().level() >= FeatureLevel::THIRD) {
+        if self.controller_replica().is_some_and(|replica| replica.state().level() >= FeatureLevel::THIRD) {
             self.stats.races += 1;
-            for node in (1..=self.plan.nodes).map(NodeId) {
+            for node in self.plan.node_ids() {
                 self.ask_directory(DirectoryAsk::Begin(Task::Drain(node)));
             }
         }
     }
 
     fn is_at_third_level(&self) -> bool {
-        let home = self.map.shard_of(HOME).shard;
-        let mut replicas = self.member_machines().filter_map(|machine| machine.host()?.replica(home));
+        let home = self.directory_shard();
+        let mut replicas = self.member_machines().filter_map(|machine| machine.replica(home));
         replicas.any(|replica| replica.state().level() >= FeatureLevel::THIRD)
     }
 
     /// Checks the directory that `node` has just changed.
     pub(super) fn check_directory(&mut self, node: NodeId) {
-        let home = self.map.shard_of(HOME).shard;
-        let Some(replica) = self.machines[index(node)].host().and_then(|host| host.replica(home)) else { return };
+        let home = self.directory_shard();
+        let Some(replica) = self.machines[index(node)].replica(home) else { return };
         let directory = replica.state().directory();
         let is_divergent = |book: &PolicyBook| book.policies.iter().any(|entry| entry.replicas.is_some());
         if directory.record().policy.book.as_ref().is_some_and(is_divergent) {
@@ -125,7 +123,7 @@ impl Cluster {
             return;
         }
         let stray = NodeId(self.plan.nodes + 1);
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             let machine = &mut self.machines[index(node)];
             let (now, record) = (machine.now(self.now), machine.roster().record.clone());
             let later = Start { boot: machine.boots() + 1, name: roll, reached: 0 };

@@ -8,7 +8,6 @@ use crate::player::{Operation, Player};
 use crate::test_world;
 use paxos::NodeId;
 use placement::ShardId;
-use placement::directory::HOME;
 use std::collections::BTreeSet;
 use world::land::{PageKey, Readiness};
 use world::{CharacterId, ChunkId, Command, Land};
@@ -59,12 +58,13 @@ impl Recovery {
 impl Cluster {
     /// Mends everything. Patience begins to run once the disks have finished what they had under way.
     pub fn repair_all(&mut self) {
-        self.network.repair_all();
+        self.network.heal();
+        self.network.clear_faults();
         self.repair_disks();
         for (machine, clock) in self.machines.iter_mut().zip(&self.plan.clocks) {
             machine.set_wall_clock(clock.wall_ahead_ms);
         }
-        for node in (1..=self.plan.nodes).map(NodeId) {
+        for node in self.plan.node_ids() {
             self.resume(node);
             if !self.machines[index(node)].is_damaged() {
                 self.start(node);
@@ -142,8 +142,8 @@ impl Cluster {
         for info in self.map.shards() {
             let target = self.oracle.applied(info.shard);
             let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
-            for node in (1..=self.plan.nodes).map(NodeId) {
-                let replica = self.machines[index(node)].host().and_then(|host| host.replica(info.shard));
+            for node in self.plan.node_ids() {
+                let replica = self.machines[index(node)].replica(info.shard);
                 if !configuration.contains(node) {
                     match replica {
                         Some(_) => return Some(format!("{node} still holds shard {}, which it has left", info.shard)),
@@ -154,19 +154,18 @@ impl Cluster {
                 if applied != Some(target) {
                     return Some(format!("{node} has applied {applied:?} of shard {}, others {target}", info.shard));
                 }
-                let owes = replica.and_then(|replica| replica.state().land()?.payments().next());
-                let open = replica.and_then(|replica| replica.state().land()?.errands_after(None).next());
-                let in_force = replica.and_then(|replica| replica.state().land()).map(|land| land.rules().version);
+                let land = replica.and_then(|replica| replica.state().land());
+                let in_force = land.map(|land| land.rules().version);
                 if self.rules().is_some_and(|rules| in_force < Some(rules)) {
                     return Some(format!("{node} has version {in_force:?} of the rules in shard {}", info.shard));
                 }
-                if let Some(errand) = open {
+                if let Some(errand) = land.and_then(|land| land.errands_after(None).next()) {
                     return Some(format!("{node} still waits for the report of {errand:?} in shard {}", info.shard));
                 }
-                if !replica.and_then(|replica| replica.state().land()).is_none_or(Land::is_settled) {
+                if !land.is_none_or(Land::is_settled) {
                     return Some(format!("{node} has a trade that is not settled in shard {}", info.shard));
                 }
-                if let Some(payment) = owes {
+                if let Some(payment) = land.and_then(|land| land.payments().next()) {
                     return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
                 }
             }
@@ -190,9 +189,7 @@ impl Cluster {
 
     /// The version of the rules that the directory has, if an operator has changed them.
     fn rules(&self) -> Option<u32> {
-        let home = self.map.shard_of(HOME).shard;
-        let replica = self.machines[index(self.leader(home)?)].host()?.replica(home)?;
-        Some(replica.state().directory().rules()?.version)
+        Some(self.controller_replica()?.state().directory().rules()?.version)
     }
 
     /// Has the observer compare what is left, now that all is quiet.
@@ -214,7 +211,7 @@ impl Cluster {
     /// The land of a replica, with these chunks in memory.
     fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
         let machine = &self.machines[index(node)];
-        let replica = machine.host().and_then(|host| host.replica(shard));
+        let replica = machine.replica(shard);
         let land = replica.and_then(|replica| replica.state().land());
         let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
         for &chunk in chunks {

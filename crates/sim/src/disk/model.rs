@@ -51,9 +51,8 @@ impl DiskModel {
 
     /// Notes that a checkpoint of this node's own up to `slot` is durable.
     pub fn checkpoint(&mut self, shard: ShardId, slot: Slot) {
+        self.install(shard, slot);
         let model = self.shards.entry(shard).or_default();
-        model.checkpointed = slot;
-        model.known = model.known.max(slot);
         // Earlier slots are never asked for again.
         model.durable = model.durable.split_off(&slot);
         model.written = model.written.split_off(&slot);

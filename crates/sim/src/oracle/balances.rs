@@ -23,8 +23,22 @@ impl Balances {
     pub fn decided(&mut self, player: PlayerName, outcome: &Outcome, grant: Acorns) {
         match outcome {
             Outcome::Registered { new: true, .. } => self.add(player, grant),
-            Outcome::Done { deed: Deed::Harvested(amount), .. } => self.add(player, *amount),
-            _ => {}
+            Outcome::Done { deed, .. } => match deed {
+                Deed::Harvested(amount) => self.add(player, *amount),
+                // Paid deeds are accounted for when their errand runs; the others are free.
+                Deed::Built
+                | Deed::Bought(_)
+                | Deed::Claimed
+                | Deed::Planted
+                | Deed::Tended
+                | Deed::Offered
+                | Deed::Abandoned => {}
+            },
+            Outcome::Registered { .. }
+            | Outcome::Rejected(_)
+            | Outcome::Trade(_)
+            | Outcome::UnderWay(_)
+            | Outcome::Agreed => {}
         }
     }
 

@@ -27,7 +27,20 @@ impl OfferEvent {
                 Chore::Buy(purchase, _) => Some(Self::Purchased(*purchase)),
                 chore => chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
             },
-            _ => None,
+            Item::Client(_)
+            | Item::Bargain(..)
+            | Item::Purchase(..)
+            | Item::Genesis(_)
+            | Item::Receive(_)
+            | Item::Settle { .. }
+            | Item::Raise(_)
+            | Item::Order(_)
+            | Item::Report(..)
+            | Item::Rules(_)
+            | Item::Split(..)
+            | Item::Freeze
+            | Item::Absorb(..)
+            | Item::GiveUp(_) => None,
         }
     }
 }
@@ -53,7 +66,12 @@ impl OfferLog {
             let outcome = match effected {
                 Effected::Outcome(outcome, _) => Some(outcome),
                 Effected::Ran(Some(run)) => Some(&run.report.outcome),
-                _ => None,
+                Effected::Ran(None)
+                | Effected::Concluded(_)
+                | Effected::Repeated(..)
+                | Effected::Refused(_)
+                | Effected::Ordered(_)
+                | Effected::Internal => None,
             };
             let done = if let Some(Outcome::Done { field, .. }) = outcome { Some(field) } else { None };
             for (field, _) in effected.changes() {
@@ -70,7 +88,7 @@ impl OfferLog {
                     self.offers.offered(&offer);
                 }
                 (Some(OfferEvent::Purchased(purchase)), Some(after)) => goods::check_purchase(&purchase, after)?,
-                _ => {}
+                (Some(OfferEvent::Delivered(_) | OfferEvent::Purchased(_)) | None, _) => {}
             }
         }
         Ok(())

@@ -132,5 +132,5 @@ fn acks(cluster: &sim::cluster::Cluster) -> u64 {
 
 fn received(cluster: &sim::cluster::Cluster, message: Message) -> u64 {
     let message = wire::peer::PeerMessage::Paxos { shard: SHARD, configuration: 0, message };
-    cluster.stats().received[sim::coverage::kind(&message)].iter().sum()
+    cluster.stats().received.0[sim::coverage::kind(&message)].iter().sum()
 }

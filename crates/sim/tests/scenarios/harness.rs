@@ -10,10 +10,10 @@ use sim::oracle::PlayerNo;
 use sim::plan::Plan;
 use sim::player::{Operation, Player};
 use sim::releases::Releases;
-use sim::test_world::SEED;
+use sim::test_world::bucket_of;
 use wire::peer::{Frame, PeerMessage};
 use wire::{Change, DirectoryAsk, Level};
-use world::{Bucket, CharacterId, Command, Deed, FeatureLevel, FieldId, Outcome, PlayerName};
+use world::{CharacterId, Command, Deed, FeatureLevel, FieldId, Outcome, PlayerName};
 
 /// The only shard of most scenarios.
 pub const SHARD: ShardId = ShardId(1);
@@ -49,7 +49,7 @@ pub fn managed_cluster_of(plan: Plan) -> Cluster {
     let nodes = plan.nodes as usize;
     let mut cluster = cluster_of(Plan { releases: Releases::Newest, ..plan });
     let lists_all = |cluster: &Cluster| {
-        let replica = controller(cluster).and_then(|node| cluster.machine(node).host()?.replica(home(cluster)));
+        let replica = controller(cluster).and_then(|node| cluster.machine(node).replica(home(cluster)));
         replica.is_some_and(|replica| replica.state().directory().nodes().len() == nodes)
     };
     assert!(cluster.run_until(20 * SECOND, lists_all), "the directory lists no more than some");
@@ -79,7 +79,7 @@ pub fn order(cluster: &mut Cluster, ask: DirectoryAsk) {
 /// Has the directory do something until it is done. (A steward that has just taken over may not have heard the order.)
 fn carry_out(cluster: &mut Cluster, ask: &DirectoryAsk, done: impl Fn(&Cluster) -> bool) {
     let is_busy = |cluster: &Cluster| {
-        let replica = controller(cluster).and_then(|node| cluster.machine(node).host()?.replica(home(cluster)));
+        let replica = controller(cluster).and_then(|node| cluster.machine(node).replica(home(cluster)));
         replica.is_some_and(|replica| replica.state().directory().jobs_under_way().next().is_some())
     };
     for _ in 0..30 {
@@ -113,7 +113,7 @@ pub fn merge(cluster: &mut Cluster, child: ShardId) -> ShardId {
 
 /// The `nth` field of `shard`, as it is now, that nothing else uses.
 pub fn field_of(cluster: &Cluster, shard: ShardId, nth: usize) -> FieldId {
-    let here = |field: &FieldId| cluster.map().shard_of(Bucket::of_chunk(SEED, field.chunk())).shard == shard;
+    let here = |field: &FieldId| cluster.map().shard_of(bucket_of(*field)).shard == shard;
     let fields = cluster.pools().iter().flat_map(|pools| (100..150).filter_map(|nth| pools.field(nth)));
     fields.filter(here).nth(nth).expect("there are enough")
 }

@@ -158,7 +158,7 @@ fn five_nodes_two_stewards_found_the_directory_at_once_and_there_is_one() {
         // It wakes up and still believes that it is the one to list the nodes.
         cluster.resume(first);
         let listed = |cluster: &Cluster| {
-            let replicas = cluster.machines().iter().filter_map(|machine| machine.host()?.replica(home));
+            let replicas = cluster.machines().iter().filter_map(|machine| machine.replica(home));
             replicas.filter(|replica| replica.state().directory().nodes().len() == 5).count() == 3
         };
         assert!(cluster.run_until(20 * SECOND, listed), "step {step}: not every node is listed everywhere");

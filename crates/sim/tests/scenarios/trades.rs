@@ -10,7 +10,7 @@ use sim::network::Partition;
 use sim::oracle::PlayerNo;
 use sim::plan::Plan;
 use sim::player::{Operation, TradeAction};
-use sim::test_world::{FieldPool, SEED};
+use sim::test_world::{FieldPool, SEED, bucket_of};
 use wire::{Change, DirectoryAsk, Level};
 use world::{Acorns, Bucket, Command, FieldId, Outcome, Rect, Rejection, TradeId, TradeState};
 
@@ -204,7 +204,7 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
         // (That depends on when the steward looks next.)
         cluster.run_for(SECOND - cluster.now().0 % SECOND);
         let place = match moment / 2 % 3 {
-            0 => Bucket::of_chunk(SEED, a.chunk()),
+            0 => bucket_of(a),
             1 => Bucket::of_player(SEED, &name(cluster, 0)),
             _ => Bucket::of_player(SEED, &name(cluster, 1)),
         };
@@ -259,7 +259,7 @@ fn five_nodes_a_leader_dies_in_the_middle_of_a_trade_and_nobody_sees_half_of_it(
         let trade = market.offer(from, a, b);
         let op = market.accept(1 - from, trade, a, b);
         market.cluster.run_for(moment * MS / 4);
-        let place = market.cluster.map().shard_of(Bucket::of_chunk(SEED, b.chunk())).shard;
+        let place = market.cluster.map().shard_of(bucket_of(b)).shard;
         let leader = market.cluster.leader(place).expect("it has one");
         market.cluster.crash(leader);
         // The next leader may be asked before it hears what came of the trade.
@@ -326,7 +326,7 @@ fn without_a_quorum() -> (Market, TradeId, [NodeId; 2]) {
 }
 
 fn shard_of(cluster: &Cluster, field: FieldId) -> ShardId {
-    cluster.map().shard_of(Bucket::of_chunk(SEED, field.chunk())).shard
+    cluster.map().shard_of(bucket_of(field)).shard
 }
 
 #[test]

@@ -1,0 +1,150 @@
+//! A machine's disks over time: full, damaged, replaced by a new incarnation, or rolled back to an older copy.
+
+use super::{DiskImage, Machine, Metadata, first_incarnation};
+use crate::clock::Time;
+use crate::disk::{Disk, DiskModel};
+use crate::random::Random;
+use crate::releases::LevelState;
+use paxos::{Configuration, Incarnation, NodeId, Slot};
+use placement::ShardId;
+use wire::Roster;
+
+impl Machine {
+    /// The disk as it is.
+    pub fn disk(&self) -> &Disk {
+        &self.disk
+    }
+
+    /// The disk, for jobs, and for faults that damage nothing.
+    pub fn disk_mut(&mut self) -> &mut Disk {
+        &mut self.disk
+    }
+
+    /// The incarnation of the disk.
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+
+    /// The node's program, and the feature level of its data.
+    pub fn levels(&self) -> &LevelState {
+        &self.metadata.levels
+    }
+
+    /// The slot of `shard` up to which this node has installed another node's checkpoint.
+    pub fn installed_through(&self, shard: ShardId) -> Slot {
+        self.metadata.installed.get(&shard).copied().unwrap_or_default()
+    }
+
+    /// Gives the disk space again. Returns whether the node was told so, because it knew that its disk was full.
+    pub fn clear_space(&mut self, time: Time) -> bool {
+        self.disk.clear_space();
+        let now = self.now(time);
+        let Some(host) = self.host_mut().filter(|host| host.is_disk_full()) else { return false };
+        host.handle_disk_full(now, false);
+        true
+    }
+
+    /// Tells the node that its disk is full, if it is and the node does not know it yet. Returns whether it was told.
+    pub fn notice_full_disk(&mut self, time: Time) -> bool {
+        let (now, full) = (self.now(time), self.disk.is_full());
+        let Some(host) = self.host_mut().filter(|host| full && !host.is_disk_full()) else { return false };
+        host.handle_disk_full(now, true);
+        true
+    }
+
+    /// Flips a bit on the disk. Returns a description of what was hit, if the disk holds anything that counts.
+    pub fn corrupt(&mut self, random: &mut Random) -> Option<String> {
+        let what = self.disk.corrupt(random)?;
+        self.damaged = true;
+        Some(what)
+    }
+
+    /// Notes that the disk was found to hold something other than it once confirmed.
+    pub fn mark_damaged(&mut self) {
+        self.damaged = true;
+    }
+
+    /// Whether the disk is to be replaced, because it holds something other than it once confirmed.
+    pub fn is_damaged(&self) -> bool {
+        self.damaged
+    }
+
+    /// Whether the machine is off and waits for a new disk.
+    pub fn needs_disk(&self) -> bool {
+        self.damaged && self.process.is_none()
+    }
+
+    /// Replaces the disk with a new, empty one.
+    pub fn replace_disk(&mut self) {
+        let known = self.disk.replace();
+        self.former_disks.insert(self.incarnation, self.before_rollback.take().unwrap_or(known));
+        self.incarnation = Incarnation(self.incarnation.0 + (1 << 32));
+        (self.damaged, self.longest_grant, self.founding) = (false, 0, None);
+        self.metadata = Metadata::default();
+    }
+
+    /// Copies the disk, if the machine is off and the disk is sound.
+    pub fn copy_disk(&mut self) {
+        if self.process.is_none() && self.is_intact() {
+            self.copy = Some(DiskImage { disk: self.disk.copy(), metadata: self.metadata.clone() });
+        }
+    }
+
+    /// Discards the copy of the disk.
+    pub fn discard_copy(&mut self) {
+        self.copy = None;
+    }
+
+    /// Replaces what the disk holds with the copy of it; `shows` is whether the files show that they are copies. Returns
+    /// whether there was a copy.
+    pub fn roll_back(&mut self, shows: bool) -> bool {
+        let Some(DiskImage { disk, metadata }) = self.copy.take() else { return false };
+        self.before_rollback = Some(self.disk.restore(disk));
+        self.metadata = metadata;
+        self.metadata.memories.copied = shows;
+        true
+    }
+
+    /// The other nodes know of nothing newer than what the disk holds.
+    pub fn trust_disk(&mut self) {
+        (self.metadata.memories.copied, self.before_rollback) = (false, None);
+    }
+
+    /// What the observer knows of the disk that `configuration` means by this node, be it the present disk or an earlier one.
+    pub fn model(&self, configuration: &Configuration) -> Option<&DiskModel> {
+        let counted = incarnation_in(configuration, self.id);
+        let own = self.before_rollback.as_ref().unwrap_or(self.disk.model());
+        if counted == self.incarnation { Some(own) } else { self.former_disks.get(&counted) }
+    }
+
+    /// Whether the machine has the disk that `configuration` means, and the disk is sound.
+    pub fn is_intact_member(&self, configuration: &Configuration) -> bool {
+        self.is_intact() && incarnation_in(configuration, self.id) == self.incarnation
+    }
+
+    /// Whether the disk holds everything that it once confirmed.
+    pub fn is_intact(&self) -> bool {
+        !self.damaged && self.before_rollback.is_none()
+    }
+
+    /// Whether the disk was set back, and no node has said yet whether anything was forgotten.
+    pub fn is_rolled_back(&self) -> bool {
+        self.before_rollback.is_some()
+    }
+
+    /// The node's roster, as its disk has it.
+    pub fn roster(&self) -> &Roster {
+        &self.metadata.roster
+    }
+
+    /// Whether the disk was never replaced.
+    pub fn has_first_disk(&self) -> bool {
+        self.former_disks.is_empty()
+    }
+}
+
+/// The incarnation of a node's disk that counts. (If a configuration does not name it, it is the first one: all members
+/// met before any disk was replaced.)
+fn incarnation_in(configuration: &Configuration, node: NodeId) -> Incarnation {
+    configuration.incarnations.get(&node).copied().unwrap_or_else(|| first_incarnation(node))
+}

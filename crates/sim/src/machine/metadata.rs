@@ -1,0 +1,97 @@
+//! Stores a node's metadata (roster, founding, feature level, peers' boots) and confirms each write to the node, as the real driver does.
+
+use super::Machine;
+use host::{Host, Kept};
+use paxos::{Incarnation, NodeId, Slot};
+use placement::{Founding, Lives, Membership, ShardId, WorldId};
+use shard::{RestoreError, Restored, Stored};
+use std::collections::BTreeMap;
+use wire::Roster;
+use world::FeatureLevel;
+
+impl Machine {
+    /// Keeps which incarnation of another node's disk the node has met.
+    pub fn meet(&mut self, other: NodeId, incarnation: Incarnation) {
+        self.metadata.met.insert(other, incarnation);
+        if let Some(host) = self.host_mut() {
+            host.handle_met(other, incarnation);
+        }
+    }
+
+    /// Keeps what the node remembers of the others' starts.
+    pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
+        self.metadata.memories.lives = lives;
+        if let Some(host) = self.host_mut() {
+            host.handle_lives_kept();
+        }
+    }
+
+    /// Keeps the level of the disk's data. Returns whether the data was raised to it.
+    pub fn keep_levels(&mut self, kept: Kept) -> bool {
+        let raised = self.metadata.levels.keep(kept);
+        if let Some(host) = self.host_mut() {
+            host.handle_kept(kept);
+        }
+        raised
+    }
+
+    /// Keeps who belongs to the cluster. Returns whether the node was removed, and so must end.
+    pub fn keep_roster(&mut self, roster: Roster) -> bool {
+        if roster.record.world.is_some() {
+            self.leave_mark(roster.record.world);
+        }
+        // (Disks do not keep the rules.)
+        self.metadata.roster = Roster { rules: None, ..roster };
+        self.host().is_some_and(Host::is_removed)
+    }
+
+    /// Keeps how the cluster began, now that it is certain. Returns whether the node had it otherwise, and must restart.
+    pub fn keep_founding(&mut self, founding: Founding) -> bool {
+        let differs = self.host().is_some_and(|host| *host.founding() != founding);
+        self.leave_mark(None);
+        self.founding = Some(founding);
+        differs
+    }
+
+    /// Earlier releases know nothing of marks.
+    pub(super) fn leave_mark(&mut self, world: Option<WorldId>) {
+        if self.levels().reads() >= FeatureLevel::THIRD {
+            let (_, known) = self.mark.get_or_insert((self.incarnation, None));
+            *known = world.or(*known);
+        }
+    }
+
+    /// Tells the node that another node's checkpoint is in place, or was refused as too old.
+    pub fn installed(&mut self, shard: ShardId, stored: Option<&Stored>) -> Result<(), RestoreError> {
+        if let Some(stored) = stored {
+            self.metadata.installed.insert(shard, stored.slot);
+        }
+        let restored = stored.map(Restored::new).transpose()?;
+        if let Some(host) = self.host_mut() {
+            host.handle_installed(shard, restored);
+        }
+        Ok(())
+    }
+
+    /// Tells the node that a shard that was split off begins on its disk with everything up to `slot`, or that it was known.
+    pub fn split(&mut self, child: ShardId, slot: Slot, begins: bool) {
+        if begins {
+            self.metadata.installed.insert(child, slot);
+        }
+        if let Some(host) = self.host_mut() {
+            host.handle_split(child, begins);
+        }
+    }
+
+    /// Tells the node that the disk holds which shards it has joined or left.
+    pub fn moved(&mut self, moves: &[(ShardId, Membership)]) {
+        let Some(process) = &mut self.process else { return };
+        process.host.handle_moved(moves);
+        for (shard, membership) in moves {
+            process.applied.remove(shard);
+            if matches!(membership, Membership::Left(_)) {
+                self.metadata.installed.remove(shard);
+            }
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! A machine's node process: pauses, turns, ticks, and what its replicas have done.
+
+use super::{Machine, Process};
+use crate::clock::Time;
+use crate::cluster::Event;
+use crate::disk::{CrashLoss, DiskError};
+use crate::random::Random;
+use crate::sabotage::Sabotage;
+use host::{Host, Turn};
+use paxos::{Ballot, Slot};
+use placement::ShardId;
+use wire::Welcome;
+use world::FeatureLevel;
+
+/// What has changed in a node's replicas.
+#[derive(Debug, Default)]
+pub struct ReplicaChanges {
+    /// The shards in which slots were applied: after this one, up to that one.
+    pub applied: Vec<(ShardId, Slot, Slot)>,
+    /// The shards that the node leads under a new ballot.
+    pub elected: Vec<(ShardId, Ballot)>,
+}
+
+impl Machine {
+    /// The node, while it runs.
+    pub fn host(&self) -> Option<&Host> {
+        self.process.as_ref().map(|process| &process.host)
+    }
+
+    /// The node's replica of `shard`, if the node is running and has one.
+    pub fn replica(&self, shard: ShardId) -> Option<&shard::Replica> {
+        self.host()?.replica(shard)
+    }
+
+    /// The node, while it runs, to be handed something.
+    pub fn host_mut(&mut self) -> Option<&mut Host> {
+        self.process.as_mut().map(|process| &mut process.host)
+    }
+
+    /// Whether the process runs and is not paused.
+    pub fn is_awake(&self) -> bool {
+        self.process.as_ref().is_some_and(|process| process.held.is_none())
+    }
+
+    /// The node, while it runs and is not paused, to be asked for something.
+    pub fn awake(&mut self) -> Option<&mut Host> {
+        self.process.as_mut().filter(|process| process.held.is_none()).map(|process| &mut process.host)
+    }
+
+    /// Greets a client, if the node lets clients in.
+    pub fn welcome(&self, time: Time) -> Option<Welcome> {
+        let now = self.now(time);
+        let host = self.host().filter(|host| self.is_awake() && host.may_welcome(now.mono))?;
+        Some(host.welcome(now, FeatureLevel::NEWEST))
+    }
+
+    /// Pauses the process. Returns whether it was awake.
+    pub fn pause(&mut self) -> bool {
+        let was_awake = self.is_awake();
+        if let Some(process) = &mut self.process {
+            process.held.get_or_insert_default();
+        }
+        was_awake
+    }
+
+    /// Lets a paused process go on; returns the events that have arrived meanwhile.
+    pub fn resume(&mut self) -> Vec<Event> {
+        self.process.as_mut().and_then(|process| process.held.take()).unwrap_or_default()
+    }
+
+    /// Gives `event` back, unless the process is paused: then the event waits until the process goes on.
+    pub fn hold_if_paused(&mut self, event: Event) -> Option<Event> {
+        let Some(held) = self.process.as_mut().and_then(|process| process.held.as_mut()) else { return Some(event) };
+        held.push(event);
+        None
+    }
+
+    /// Notes that a turn is planned. False if one is planned already, or the process has ended and has no more turns.
+    pub fn plan_turn(&mut self) -> bool {
+        self.process.as_mut().is_some_and(|process| !std::mem::replace(&mut process.turn_planned, true))
+    }
+
+    /// Has the node finish its turn.
+    pub fn finish_turn(&mut self, time: Time) -> Option<Turn> {
+        let now = self.now(time);
+        let process = self.process.as_mut()?;
+        process.turn_planned = false;
+        Some(process.host.finish_turn(now))
+    }
+
+    /// When the node wants its next tick; `None` if it is planned for then already.
+    pub fn plan_tick(&mut self, time: Time) -> Option<Time> {
+        let process = self.process.as_mut()?;
+        let at = self.clock.when(process.host.next_tick()).max(time.plus(1));
+        (process.tick_at.replace(at) != Some(at)).then_some(at)
+    }
+
+    /// Tells the node that time has passed. Returns false if no tick is due.
+    pub fn tick(&mut self, time: Time) -> bool {
+        let now = self.now(time);
+        let is_due = |process: &&mut Process| process.tick_at.is_some_and(|at| at <= time);
+        let Some(process) = self.process.as_mut().filter(is_due) else { return false };
+        process.tick_at = None;
+        process.host.handle_tick(now);
+        true
+    }
+
+    /// What has changed in the replicas since this was last asked.
+    pub fn take_changes(&mut self) -> ReplicaChanges {
+        let mut changes = ReplicaChanges::default();
+        let Some(Process { host, applied, leads, .. }) = &mut self.process else { return changes };
+        for (shard, replica) in host.replicas() {
+            let before = applied.get(&shard).copied().unwrap_or_default();
+            if replica.applied() != before {
+                applied.insert(shard, replica.applied());
+                changes.applied.push((shard, before, replica.applied()));
+            }
+            let paxos = replica.paxos();
+            if paxos.is_leader() && leads.get(&shard) != Some(&paxos.promised()) {
+                leads.insert(shard, paxos.promised());
+                changes.elected.push((shard, paxos.promised()));
+            }
+        }
+        changes
+    }
+
+    /// The shards that the node has led since it started.
+    pub fn led(&self) -> impl Iterator<Item = ShardId> {
+        self.process.iter().flat_map(|process| process.leads.keys().copied())
+    }
+
+    /// Ends the process. The disk loses all or some of what was not synced.
+    pub fn kill(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<CrashLoss, DiskError> {
+        self.process = None;
+        self.disk.crash(random, sabotage)
+    }
+}

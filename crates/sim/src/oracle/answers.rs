@@ -1,0 +1,196 @@
+//! Checks what nodes answer and what clients receive: receipts, staleness bounds, session guarantees and exactly-once outcomes.
+
+use super::{Invocation, Oracle, PlayerNo, at};
+use crate::clock::Time;
+use crate::machine::Machine;
+use crate::player::Operation;
+use checker::sessions::Reached;
+use checker::{FieldOp, FieldRet};
+use host::Mono;
+use wire::{Answer, AnswerBody, ClientId, Level, Receipt, RequestNo};
+use world::{Command, Deed, FieldId, FieldView, Outcome, PlayerName};
+
+impl Oracle {
+    /// Checks an answer that a node sends.
+    pub fn on_answer_sent(&mut self, time: Time, machine: &Machine, answer: &Answer) {
+        let (receipt, level) = match &answer.body {
+            AnswerBody::Applied { receipt, .. } => (receipt, Some(Level::Strong)),
+            AnswerBody::Read { receipt, .. } => (receipt, None),
+            AnswerBody::Settled { receipts, .. } => {
+                // Each part was decided by another shard, perhaps on another machine.
+                let unsound = receipts.iter().find(|receipt| receipt.slot > self.applied(receipt.shard));
+                if let Some(receipt) = unsound {
+                    let what = format!("{} sends {receipt:?}, which no replica has applied", machine.id());
+                    self.report(time, "receipts", what);
+                }
+                for receipt in receipts {
+                    self.acknowledged.note(receipt.shard, receipt.slot, at(time));
+                }
+                return;
+            }
+            AnswerBody::Changed
+            | AnswerBody::Refused(_)
+            | AnswerBody::Node(_)
+            | AnswerBody::Shards(_)
+            | AnswerBody::Upgrade(_)
+            | AnswerBody::Checksums(_)
+            | AnswerBody::Holdings(_)
+            | AnswerBody::Directory(_)
+            | AnswerBody::Located(_)
+            | AnswerBody::ReadLevels(..) => return,
+        };
+        let applied = machine.replica(receipt.shard).map(shard::Replica::applied);
+        // (A replica may leave in the very turn in which it answered.)
+        let here = receipt.node == machine.id() && applied.is_none_or(|applied| receipt.slot <= applied);
+        // What a player has paid for was decided by another shard, perhaps on another machine.
+        let paid = |outcome: &Outcome| match outcome {
+            Outcome::Done { deed, .. } => matches!(deed, Deed::Bought(_) | Deed::Built),
+            Outcome::Rejected(_) => true,
+            Outcome::Registered { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => false,
+        };
+        let elsewhere = matches!(&answer.body, AnswerBody::Applied { outcome, .. } if paid(outcome))
+            && receipt.slot <= self.applied(receipt.shard);
+        let sound = (here || elsewhere) && level.is_none_or(|level| level == receipt.level);
+        if !sound {
+            self.report(time, "receipts", format!("{} sends {receipt:?} but has applied {applied:?}", machine.id()));
+        }
+        // A strong read shows what was acknowledged before it was asked: its client checks that. The bound of any other
+        // read holds as of this moment, by this machine's own clock.
+        if let (AnswerBody::Read { .. }, Some(bound)) = (&answer.body, receipt.bound_ms)
+            && receipt.level != Level::Strong
+        {
+            let since = machine.now(time).mono.0.saturating_sub(bound * 1_000);
+            self.check_freshness(time, receipt, machine.when(Mono(since)));
+        }
+        if receipt.level == Level::Strong {
+            self.acknowledged.note(receipt.shard, receipt.slot, at(time));
+        }
+    }
+
+    /// The answer with `receipt` must hold everything acknowledged before `since`.
+    fn check_freshness(&mut self, time: Time, receipt: &Receipt, since: Time) {
+        self.stats.receipts += 1;
+        if let Err(unsound) = self.acknowledged.check(receipt.shard, receipt.slot, at(since)) {
+            self.report(time, "receipts", format!("{receipt:?}: {unsound}"));
+        }
+    }
+
+    /// Notes that a client begins something; `ops` say what it does to which fields, if their histories record it.
+    pub fn begin(&mut self, time: Time, player: PlayerNo, ops: Vec<(FieldId, FieldOp)>) -> Invocation {
+        let reached = self.sessions.begin(player as u64);
+        let begin = |(field, op)| self.histories.begin(time, player as u64, field, op);
+        Invocation { at: time, reached, entries: ops.into_iter().map(begin).collect() }
+    }
+
+    /// Notes what came of a client's command.
+    pub fn on_write(
+        &mut self,
+        time: Time,
+        player: PlayerNo,
+        invocation: &Invocation,
+        outcome: &Outcome,
+        receipts: &[Receipt],
+    ) {
+        for receipt in receipts {
+            if let Err(broken) = self.sessions.write(player as u64, &invocation.reached, receipt.shard, receipt.slot) {
+                self.report(time, "sessions", broken);
+            }
+        }
+        for &entry in &invocation.entries {
+            self.histories.record_outcome(time, entry, outcome);
+        }
+    }
+
+    /// Notes that a client's read shows a field.
+    pub fn on_field_read(&mut self, time: Time, invocation: &Invocation, view: &FieldView) {
+        for &entry in &invocation.entries {
+            self.histories.answer(time, entry, FieldRet::from(view));
+        }
+    }
+
+    /// Notes that nothing came of what a client had begun.
+    pub fn on_not_applied(&mut self, invocation: &Invocation) {
+        for &entry in &invocation.entries {
+            self.histories.withdraw(entry);
+        }
+    }
+
+    /// Notes a command whose client never heard its outcome.
+    pub fn on_unknown_outcome(
+        &mut self,
+        invocation: &Invocation,
+        operation: Operation,
+        client: ClientId,
+        number: Option<RequestNo>,
+    ) {
+        for (&entry, number) in invocation.entries.iter().zip(std::iter::repeat(number).flatten()) {
+            self.histories.leave_open(client, number, entry);
+        }
+        self.harvests.unknown += u128::from(matches!(operation, Operation::Command(Command::Harvest { .. })));
+    }
+
+    /// Notes that a player was told that a field is its own now, for which no other player competes.
+    pub fn on_claim(&mut self, time: Time, field: FieldId, owner: PlayerName) {
+        if let Err(error) = self.ownership.acknowledged(field, owner) {
+            self.report(time, "one owner", error);
+        }
+    }
+
+    /// Checks the answer to a read at level `asked`.
+    pub fn on_read_receipt(
+        &mut self,
+        time: Time,
+        player: PlayerNo,
+        invocation: &Invocation,
+        asked: Level,
+        receipt: &Receipt,
+    ) {
+        let within = match asked {
+            Level::Strong => receipt.bound_ms == Some(0),
+            Level::Bounded(ms) => receipt.bound_ms.is_some_and(|bound| bound <= ms),
+            Level::Session | Level::Eventual => true,
+        };
+        if receipt.level != asked || !within {
+            self.report(time, "receipts", format!("a read at level {asked} was answered with {receipt:?}"));
+        }
+        if asked == Level::Strong {
+            self.check_freshness(time, receipt, invocation.at);
+        }
+        // Other reads need not show what the session has seen, but what they do show counts for the reads that follow.
+        self.stats.reads += 1;
+        let bound =
+            if matches!(asked, Level::Strong | Level::Session) { &invocation.reached } else { &Reached::default() };
+        if let Err(broken) = self.sessions.read(player as u64, bound, receipt.shard, receipt.slot) {
+            self.report(time, "sessions", broken);
+        }
+    }
+
+    /// Notes that a client hears the answer to a command. Returns whether it had heard one before.
+    pub fn on_outcome(&mut self, time: Time, player: PlayerNo, number: RequestNo, outcome: &Outcome) -> bool {
+        match self.answers.get(&(player, number)) {
+            Some(first) if first == outcome => true,
+            Some(first) => {
+                let what = format!("client {player} heard {first:?} and then {outcome:?} for its request {}", number.0);
+                self.report(time, "exactly once", what);
+                true
+            }
+            None => {
+                if let Outcome::Done { deed: Deed::Harvested(acorns), .. } = outcome {
+                    self.harvests.answered += u128::from(acorns.0);
+                }
+                self.answers.insert((player, number), outcome.clone());
+                false
+            }
+        }
+    }
+
+    /// Notes that a client hears that this command has expired.
+    pub fn on_expired(&mut self, player: PlayerNo, number: RequestNo) {
+        self.expired.insert((player, number));
+    }
+
+    /// Whether that command was answered.
+    pub fn is_answered(&self, player: PlayerNo, number: RequestNo) -> bool {
+        self.answers.contains_key(&(player, number))
+    }
+}
