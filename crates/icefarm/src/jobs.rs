@@ -66,7 +66,7 @@ async fn wait_for(session: &Session<'_>, doing: &str, order: DirectoryAsk, detac
     if let DirectoryAsk::Begin(Task::Drain(node) | Task::Remove(node)) = order {
         eprintln!("{doing} goes on if you interrupt this; `icefarm admin undrain {node}` calls it off");
     }
-    let mut told = None;
+    let (mut told, mut printed) = (None, String::new());
     loop {
         let report = find(session, doing, job).await?;
         if let DirectoryAsk::Begin(task) = order
@@ -75,14 +75,16 @@ async fn wait_for(session: &Session<'_>, doing: &str, order: DirectoryAsk, detac
         {
             eprintln!("{} is under way, and goes further", describe(report.task));
         }
-        let line = (report.done, report.state);
-        if told != Some(line) || detach {
-            told = Some(line);
+        let progress = (report.done, report.state);
+        if told.replace(progress) != Some(progress) {
+            let what = if report.task == Task::Rebalance { "moves" } else { "shards" };
+            let line = format!("{doing}: {} of {} {what}{}", report.done, report.of, why(&report));
             if session.globals.json {
                 stdout::json(&Job::from(&report))?;
-            } else {
-                let what = if report.task == Task::Rebalance { "moves" } else { "shards" };
-                eprintln!("{doing}: {} of {} {what}{}", report.done, report.of, why(&report));
+            } else if line != printed {
+                // The line does not show the state, so a change of state alone must not repeat it.
+                eprintln!("{line}");
+                printed = line;
                 if report.paused {
                     eprintln!("  let it go on: icefarm admin resume {job}");
                 }
