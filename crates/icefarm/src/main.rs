@@ -1,48 +1,36 @@
 //! `icefarm`: runs nodes, plays, and operates clusters.
 //!
 //! The program decides nothing about the game or the cluster: it sends requests through the SDK and presents the answer in words, as a
-//! drawing, or (`--json`) as one object whose shape scripts rely on. Scripts also rely on its exit status ([`exit::Exit`]).
+//! drawing, or (`--json`) as one object whose shape scripts rely on. Scripts also rely on its exit status ([`Exit`]).
+//!
+//! A module imports only modules above it in this table.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `output` | text, JSON, errors and exit statuses |
+//! | `args`, `runtime` | shared options and value parsers; the tokio runtime |
+//! | `cluster` | `cluster`, `up`, `node` and `wan`: creates and runs clusters |
+//! | `session` | the connection to a running cluster |
+//! | `play` | the players' subcommands |
+//! | `admin` | `admin`: the operators' subcommands |
+//! | `lab` | `lab`: compares textbook protocols |
+//! | `cli` | the tree of subcommands |
 
-mod add_node;
 mod admin;
-mod adopt;
-mod bots;
+mod args;
 mod cli;
-mod command;
-mod compare;
-mod condition;
-mod door;
-mod draw;
-mod exit;
-mod founding;
-mod jobs;
+mod cluster;
 mod lab;
-mod node;
+mod output;
 mod play;
-mod policy;
-mod ports;
-mod processes;
-mod refusal;
-mod regions;
-mod repair;
-mod replica;
-mod rules;
 mod runtime;
+mod session;
 #[cfg(test)]
-mod samples;
-mod stdout;
-mod token;
-mod top;
-mod trade;
-mod up;
-mod upgrade;
-mod verify;
-mod wan;
-mod watch;
-mod words;
+mod test_data;
 
-use cli::{AdminVerb, Cli, ClusterVerb, Verb};
-use exit::{Exit, Failure};
+use cli::{Cli, Verb};
+use output::failure::{Exit, Failure};
+use output::stdout;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
@@ -79,12 +67,12 @@ fn main() -> ExitCode {
 
 fn run(cli: Cli) -> Result<(), Failure> {
     match cli.verb {
-        Verb::Up(args) => up::run(&args),
-        Verb::Node(args) => node::run(&args),
-        Verb::Cluster(ClusterVerb::Init(args)) => founding::run_init(&args),
-        Verb::Cluster(ClusterVerb::AddNode(args)) => add_node::run(&args, cli.globals.json),
-        Verb::Cluster(ClusterVerb::Token(args)) => token::run(&cli.globals, &args),
-        Verb::Wan(verb) => wan::run(&cli.globals, verb),
+        Verb::Up(args) => cluster::up::run(&args),
+        Verb::Node(args) => cluster::node::run(&args),
+        Verb::Cluster(verb) => cluster::run(&cli.globals, &verb),
+        Verb::Wan(verb) => cluster::wan::run(&cli.globals, verb),
+        Verb::Play(verb) => play::run(&cli.globals, &verb),
+        Verb::Admin(verb) => admin::run(&cli.globals, verb),
         Verb::Lab(args) => lab::run(&args, cli.globals.json),
         Verb::Completions { shell } => {
             let mut script = Vec::new();
@@ -94,13 +82,6 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Verb::Man { folder } => std::fs::create_dir_all(&folder)
             .and_then(|()| write_manual(&cli::command(), &folder))
             .map_err(|error| Failure::new(Exit::Machine, format!("cannot write to {}: {error}", folder.display()))),
-        Verb::Admin(AdminVerb::Verify { data: Some(data) }) => verify::run(&cli.globals, &data),
-        Verb::Admin(AdminVerb::Adopt { data }) => adopt::run(&cli.globals, &data),
-        Verb::Admin(verb) => play::with_session(&cli.globals, false, async |session| admin::run(session, verb).await),
-        verb => {
-            let needs_player = play::needs_player(&verb);
-            play::with_session(&cli.globals, needs_player, async |session| play::run(session, &verb).await)
-        }
     }
 }
 

@@ -1,6 +1,6 @@
 //! The runtime on which a command runs.
 
-use crate::exit::{Exit, Failure};
+use crate::output::failure::{Exit, Failure};
 use std::pin::{Pin, pin};
 
 /// Runs `work` to its end, on this thread.

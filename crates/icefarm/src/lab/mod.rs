@@ -8,9 +8,10 @@
 mod print;
 mod serve;
 
-use crate::cli::parse_listen;
-use crate::exit::{Exit, Failure};
-use crate::{stdout, wan, words};
+use crate::args::parse_listen;
+use crate::cluster::wan;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
 use clap::Args;
 use lab::{Check, Experiment, Finding, Latencies, Protocol, Report, Run, Story, Trace, diagram};
 use serde::Serialize;
@@ -128,7 +129,7 @@ fn search(args: &LabArgs, json: bool) -> Result<(), Failure> {
         let mut known: Vec<&str> = Check::all().iter().map(|check| check.name).collect();
         known.dedup();
         return Err(usage(format!("there is no search called '{}'", name.escape_debug()))
-            .hint(format!("the searches are {}", words::list(known))));
+            .hint(format!("the searches are {}", text::list(known))));
     }
     let wanted = |check: &&Check| args.names.is_empty() || args.names.iter().any(|name| is_named(check, name));
     let mut findings: Vec<Finding> = Vec::new();
@@ -148,7 +149,7 @@ fn search(args: &LabArgs, json: bool) -> Result<(), Failure> {
 }
 
 fn check<'a>(args: &LabArgs, surprising: impl Iterator<Item = &'a str>) -> Result<(), Failure> {
-    match words::list(surprising) {
+    match text::list(surprising) {
         names if names.is_empty() || !args.check => Ok(()),
         names => Err(Failure::new(Exit::Rejected, format!("the outcome is not the expected one for {names}")).told()),
     }
@@ -178,7 +179,7 @@ fn load_story(name: &str) -> Result<Story, Failure> {
     let read = std::fs::File::open(name).and_then(|file| file.take(MAX_STORY_BYTES + 1).read_to_end(&mut bytes));
     let length = read.map_err(|error| {
         usage(format!("'{}' is neither a built-in story nor a readable file: {error}", name.escape_debug()))
-            .hint(format!("the built-in stories are {}", words::list(Story::builtins().map(|story| story.name))))
+            .hint(format!("the built-in stories are {}", text::list(Story::builtins().map(|story| story.name))))
     })?;
     if length as u64 > MAX_STORY_BYTES {
         return Err(usage(format!("{name}: a story file has at most {} KiB", MAX_STORY_BYTES / 1024)));

@@ -1,6 +1,6 @@
 //! The lab's tables and diagrams for the terminal.
 
-use crate::words;
+use crate::output::text;
 use lab::{Check, Experiment, Finding, Protocol, Report, Run, Story, Sweep, diagram};
 use std::fmt::Write;
 
@@ -13,14 +13,14 @@ pub fn story(experiment: &Experiment<'_>, runs: &[Run], diagrams: bool) -> Strin
     if let Some(latencies) = experiment.latencies {
         let nodes = runs.iter().map(|run| run.report.nodes).max().unwrap_or(0);
         let homes = (1..=nodes).zip(latencies.regions()).map(|(node, region)| format!("n{node} is in {region}"));
-        out += &wrap(&format!("{}.", words::list(homes)));
+        out += &wrap(&format!("{}.", text::list(homes)));
     }
     let mut header = vec!["protocol", "nodes", "decided", "agreement", "blocked", "delays", "messages", "syncs"];
     header.extend(experiment.latencies.map(|_| "ms"));
     header.push("outcome");
     let mut rows = vec![header.into_iter().map(str::to_owned).collect()];
     rows.extend(runs.iter().map(|run| row(experiment, &run.report)));
-    let _ = write!(out, "\n{}", words::table(&rows));
+    let _ = write!(out, "\n{}", text::table(&rows));
     if story.swept_node().is_some() && experiment.after.is_none() {
         out += "\nEach row is the protocol's worst run. --after N shows another.\n";
     }
@@ -88,17 +88,17 @@ pub fn caption(story: &Story, report: &Report) -> String {
     let fault = story
         .swept_node()
         .zip(report.after)
-        .map(|(node, after)| format!(", with the fault after {} of {node}", words::count(after as u64, "action")));
+        .map(|(node, after)| format!(", with the fault after {} of {node}", text::count(after as u64, "action")));
     format!("{} in {}{} ({})", report.protocol, story.name, fault.unwrap_or_default(), outcome(report))
 }
 
 /// One line about a search, and with `detail` its trace and its lesson.
 pub fn finding(check: &Check, finding: &Finding, detail: bool) -> String {
     let verdict = match (finding.fault, &finding.trace) {
-        (Some(fault), Some(trace)) => format!("{fault} in {}", words::count(trace.steps.len() as u64, "step")),
+        (Some(fault), Some(trace)) => format!("{fault} in {}", text::count(trace.steps.len() as u64, "step")),
         _ => "no fault".to_owned(),
     };
-    let states = words::count(finding.states as u64, "state");
+    let states = text::count(finding.states as u64, "state");
     let mut out = format!("{:20}  {verdict:19}  {states:>16}  {}\n", finding.name, finding.bound);
     if let (Some(trace), Some(explanation), true) = (&finding.trace, &finding.explanation, detail) {
         let lesson = check.mistake.map(|(_, lesson)| wrap(lesson)).unwrap_or_default();
@@ -116,7 +116,7 @@ pub fn finding_caption(finding: &Finding) -> String {
 pub fn catalogue(stories: &[Story]) -> String {
     fn section<'a>(heading: &str, rows: impl Iterator<Item = (&'a str, &'a str)>) -> String {
         let rows: Vec<Vec<String>> = rows.map(|(name, text)| vec![format!("  {name:20}"), text.to_owned()]).collect();
-        format!("{heading}\n{}", words::table(&rows))
+        format!("{heading}\n{}", text::table(&rows))
     }
     let first_sentence = |lesson: &'static str| lesson.split_inclusive('.').next().unwrap_or(lesson);
     let mistakes = super::mistakes().map(|(check, lesson)| (check.name, first_sentence(lesson)));

@@ -4,8 +4,9 @@
 //! one at a time on the only thread, which bounds the load.
 
 use super::{Table, catalogue, mistakes, print};
-use crate::exit::Failure;
-use crate::{runtime, stdout};
+use crate::output::failure::Failure;
+use crate::output::stdout;
+use crate::runtime;
 use axum::extract::{Query, State};
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;

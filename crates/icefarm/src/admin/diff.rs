@@ -1,0 +1,23 @@
+//! Prints what `admin rules apply` or `admin policy apply` changes.
+
+use crate::output::failure::Failure;
+use crate::output::{stdout, text};
+use crate::session::Session;
+use serde_json::{Value, json};
+use world::rules::Difference;
+
+/// Prints the changes as a table.
+pub fn show(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failure> {
+    if session.globals.json {
+        return Ok(());
+    }
+    let value = |value: &Option<String>| value.clone().unwrap_or_else(|| "-".to_owned());
+    let head = ["what", "now", "then"].map(str::to_owned).to_vec();
+    let rows = changes.iter().map(|change| vec![change.what.clone(), value(&change.before), value(&change.after)]);
+    stdout::text(&text::table(&std::iter::once(head).chain(rows).collect::<Vec<_>>()))
+}
+
+/// A change, for scripts.
+pub fn described(change: &Difference) -> Value {
+    json!({ "what": change.what, "before": change.before, "after": change.after })
+}

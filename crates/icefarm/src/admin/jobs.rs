@@ -1,0 +1,178 @@
+//! Changes that take a while: draining and removing nodes, and evening them out. The cluster carries them out by itself; this
+//! orders them and shows how far they are, and can be interrupted at any moment.
+
+use super::query::{LOOK_EVERY, ask, nonsense};
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use ::json::{Job, Jobs, PlanAnswer};
+use paxos::NodeId;
+use placement::directory::Task;
+use placement::{JobId, ShardId};
+use serde_json::json;
+use wire::{DirectoryAnswer, DirectoryAsk, JobReport, JobState};
+
+/// Begins a job, and waits for it unless told otherwise.
+pub async fn begin(session: &Session<'_>, task: Task, detach: bool) -> Result<(), Failure> {
+    wait_for(session, &describe(task), DirectoryAsk::Begin(task), detach).await
+}
+
+/// Removes a node, and waits for it unless told otherwise.
+pub async fn remove(session: &Session<'_>, node: NodeId, detach: bool) -> Result<(), Failure> {
+    let removed = begin(session, Task::Remove(node), detach).await;
+    let is_known = session.client.known_nodes().iter().any(|entry| entry.id == node);
+    let Err(failure) = removed else { return Ok(()) };
+    match session.client.directory(DirectoryAsk::Plan).await {
+        Ok(DirectoryAnswer::Plan(plan)) if is_known && !plan.effects.contains_key(&node) => Err(failure.hint(format!(
+            "if {node} was added and never started, delete its folder, and its entry in {}",
+            session.globals.cluster.display()
+        ))),
+        _ => Err(failure),
+    }
+}
+
+/// Splits a shard in two, and waits until both halves have leaders unless told otherwise.
+pub async fn split(session: &Session<'_>, shard: ShardId, detach: bool) -> Result<(), Failure> {
+    wait_for(session, &format!("splitting shard {shard}"), DirectoryAsk::Split(shard), detach).await
+}
+
+/// Merges two neighbouring shards, and waits until one holds all that both had unless told otherwise.
+pub async fn merge(session: &Session<'_>, [one, other]: [ShardId; 2], detach: bool) -> Result<(), Failure> {
+    let doing = format!("merging shards {one} and {other}");
+    wait_for(session, &doing, DirectoryAsk::Merge(one, other), detach).await
+}
+
+async fn wait_for(session: &Session<'_>, doing: &str, order: DirectoryAsk, detach: bool) -> Result<(), Failure> {
+    let DirectoryAnswer::Done(Some(job)) = ask(session, doing, order.clone()).await? else {
+        return Err(Failure::new(Exit::Bug, format!("{doing}: the cluster named no job")));
+    };
+    if let DirectoryAsk::Begin(Task::Drain(node) | Task::Remove(node)) = order {
+        eprintln!("{doing} goes on if you interrupt this; `icefarm admin undrain {node}` calls it off");
+    }
+    let (mut told, mut printed) = (None, String::new());
+    loop {
+        let report = find(session, doing, job).await?;
+        if let DirectoryAsk::Begin(task) = order
+            && report.task != task
+            && told.is_none()
+        {
+            eprintln!("{} is under way, and goes further", describe(report.task));
+        }
+        let progress = (report.done, report.state);
+        if told.replace(progress) != Some(progress) {
+            let what = if report.task == Task::Rebalance { "moves" } else { "shards" };
+            let line = format!("{doing}: {} of {} {what}{}", report.done, report.of, why(&report));
+            if session.globals.json {
+                stdout::json(&Job::from(&report))?;
+            } else if line != printed {
+                // The line does not show the state, so a change of state alone must not repeat it.
+                eprintln!("{line}");
+                printed = line;
+                if report.paused {
+                    eprintln!("  let it go on: icefarm admin resume {job}");
+                }
+            }
+        }
+        match report.state {
+            _ if detach => {
+                eprintln!("job {job} goes on; `icefarm admin jobs` shows how far it is");
+                return Ok(());
+            }
+            JobState::Done => return Ok(()),
+            JobState::Failed => return Err(Failure::new(Exit::Rejected, format!("{doing}: {}", report.reason))),
+            JobState::Running | JobState::Waiting => tokio::time::sleep(LOOK_EVERY).await,
+        }
+    }
+}
+
+async fn find(session: &Session<'_>, doing: &str, job: JobId) -> Result<JobReport, Failure> {
+    let DirectoryAnswer::Jobs(jobs) = ask(session, doing, DirectoryAsk::Jobs).await? else {
+        return Err(nonsense(doing));
+    };
+    let report = jobs.into_iter().find(|report| report.id == job);
+    report.ok_or_else(|| Failure::new(Exit::Rejected, format!("{doing}: job {job} is no longer known")))
+}
+
+/// Takes a node back into service.
+pub async fn undrain(session: &Session<'_>, node: NodeId) -> Result<(), Failure> {
+    ask(session, &format!("undraining {node}"), DirectoryAsk::Undrain(node)).await?;
+    if session.globals.json {
+        return stdout::json(&json!({ "outcome": "changed", "node": node.to_string() }));
+    }
+    stdout::text(&format!("{node} may hold and lead shards again\n"))
+}
+
+/// Pauses a job, or lets it go on.
+pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<(), Failure> {
+    let (doing, done) = if paused { ("pausing", "is paused") } else { ("resuming", "goes on") };
+    ask(session, &format!("{doing} job {job}"), DirectoryAsk::Pause(job, paused)).await?;
+    if session.globals.json {
+        return stdout::json(&json!({ "outcome": "changed", "job": job.0 }));
+    }
+    stdout::text(&format!("job {job} {done}\n"))
+}
+
+/// Lists the jobs.
+pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
+    const DOING: &str = "admin jobs";
+    let DirectoryAnswer::Jobs(jobs) = ask(session, DOING, DirectoryAsk::Jobs).await? else {
+        return Err(nonsense(DOING));
+    };
+    if session.globals.json {
+        return stdout::json(&Jobs::from(&jobs[..]));
+    }
+    if jobs.is_empty() {
+        return stdout::text("nothing is under way, and nothing was lately\n");
+    }
+    let mut rows = vec![["job", "what", "state", "shards", ""].map(str::to_owned).to_vec()];
+    rows.extend(jobs.iter().map(|job| {
+        let shards = format!("{} of {}", job.done, job.of);
+        vec![job.id.to_string(), describe(job.task), job.state.word().to_owned(), shards, job.reason.clone()]
+    }));
+    stdout::text(&text::table(&rows))
+}
+
+/// Shows what evening out would do.
+pub async fn plan(session: &Session<'_>) -> Result<(), Failure> {
+    const DOING: &str = "admin rebalance";
+    let DirectoryAnswer::Plan(plan) = ask(session, DOING, DirectoryAsk::Plan).await? else {
+        return Err(nonsense(DOING));
+    };
+    if session.globals.json {
+        return stdout::json(&PlanAnswer::from(&plan));
+    }
+    if plan.moves.is_empty() && plan.handovers.is_empty() {
+        return stdout::text("every node has its share already\n");
+    }
+    let moves = plan
+        .moves
+        .iter()
+        .map(|next| format!("shard {}: a replica moves from {} to {}\n", next.shard, next.from, next.to));
+    let leaders = plan
+        .handovers
+        .iter()
+        .map(|next| format!("shard {}: {} leads it instead of {}\n", next.shard, next.to, next.from));
+    let lines: String = moves.chain(leaders).collect();
+    let mut rows = vec![["node", "replicas", "then", "leads", "then"].map(str::to_owned).to_vec()];
+    rows.extend(plan.effects.iter().map(|(node, effect)| {
+        let figures = [effect.replicas.0, effect.replicas.1, effect.leads.0, effect.leads.1];
+        std::iter::once(node.to_string()).chain(figures.map(|figure| figure.to_string())).collect()
+    }));
+    stdout::text(&format!("{lines}\n{}", text::table(&rows)))
+}
+
+fn describe(task: Task) -> String {
+    match task {
+        Task::DrainLeaders(node) => format!("draining the leaders of {node}"),
+        Task::Drain(node) => format!("draining {node}"),
+        Task::Remove(node) => format!("removing {node}"),
+        Task::Replace(node) => format!("replacing what {node} held"),
+        Task::Rebalance => "evening out the nodes".to_owned(),
+        Task::Split { shard, .. } => format!("splitting shard {shard}"),
+        Task::Merge(shard) => format!("merging shard {shard} with the one before it"),
+    }
+}
+
+fn why(report: &JobReport) -> String {
+    if report.reason.is_empty() { String::new() } else { format!(" ({})", report.reason) }
+}

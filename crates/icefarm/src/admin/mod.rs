@@ -1,0 +1,259 @@
+//! `icefarm admin`: inspects and manages a cluster.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `status`, `shards`, `top`, `regions`, `why` | reports on nodes, shards and placement |
+//! | `jobs` | drain, remove, rebalance, split and merge |
+//! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
+//! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
+//! | `verify_replicas` | compares the replicas of a running cluster |
+//! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
+//! | `query`, `node_health`, `diff` | helpers of the above |
+
+mod adopt;
+mod diff;
+mod jobs;
+mod node_health;
+mod policy;
+mod query;
+mod regions;
+mod repair;
+mod replica;
+mod rules;
+mod shards;
+mod status;
+mod top;
+mod upgrade;
+mod verify_data;
+mod verify_replicas;
+mod why;
+
+use crate::args::{Globals, parse_shard, parse_time};
+use crate::output::failure::Failure;
+use crate::session::{Session, with_session};
+use clap::Subcommand;
+use paxos::NodeId;
+use placement::directory::Task;
+use placement::{JobId, ShardId};
+use policy::PolicyVerb;
+use replica::ReplicaVerb;
+use rules::RulesVerb;
+use std::path::PathBuf;
+use std::time::Duration;
+use upgrade::UpgradeVerb;
+
+/// Looking after clusters.
+#[derive(Clone, Debug, Subcommand)]
+pub enum AdminVerb {
+    /// Show the state of the cluster on one screen
+    Status,
+    /// List the nodes, and how many shards they lead
+    Nodes,
+    /// List the shards and their leaders
+    Shards,
+    /// Show one shard, replica by replica
+    Shard {
+        /// The shard's number
+        #[arg(value_parser = parse_shard)]
+        id: ShardId,
+    },
+    /// Show how busy the nodes are, refreshed until interrupted
+    #[command(after_help = "Examples:\n  icefarm admin top\n  icefarm admin top --every 5s --rounds 3 --json")]
+    Top {
+        /// Time between refreshes
+        #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_time)]
+        every: Duration,
+        /// Stop after this many refreshes
+        #[arg(long, value_name = "N")]
+        rounds: Option<u32>,
+    },
+    /// Change which nodes hold a shard
+    #[command(subcommand)]
+    Replica(ReplicaVerb),
+    /// Restore all shards of a node whose disk was wiped; if interrupted, run it again to continue
+    #[command(after_help = "Example:\n  icefarm admin repair n3 --dry-run\n  icefarm admin repair n3")]
+    Repair {
+        /// The node: it must be up, with an empty disk
+        node: NodeId,
+        /// Only print what would be done
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Check all data of stopped nodes for damage, or compare the replicas of a running cluster; nothing is changed
+    #[command(
+        after_help = "Examples:\n  icefarm admin verify icefarm-data/n2     # one stopped node\n  icefarm admin verify icefarm-data        # all nodes of a stopped local cluster\n  icefarm admin verify --cluster           # a running cluster"
+    )]
+    Verify {
+        /// A node's data directory, its home, or the directory of a local cluster; with --cluster and no path, the running cluster is checked
+        #[arg(required_unless_present = "cluster")]
+        data: Option<PathBuf>,
+    },
+    /// Accept the data of stopped nodes as the newest there is, though other nodes remember more: for use after a whole cluster was
+    /// restored from a backup
+    #[command(
+        after_help = "Examples:\n  icefarm admin adopt icefarm-data/n2     # one node\n  icefarm admin adopt icefarm-data        # all nodes of a local cluster\n\nIf a majority is restored from a backup, what other nodes decided with newer data is lost: read \"Copies and backups\" in docs/runbook.md first."
+    )]
+    Adopt {
+        /// A node's data directory, its home, or the directory of a local cluster
+        data: PathBuf,
+    },
+    /// Change the rules of the running world
+    #[command(subcommand)]
+    Rules(RulesVerb),
+    /// Show or change the default read levels, and where replicas and leaders should be
+    #[command(subcommand)]
+    Policy(PolicyVerb),
+    /// Show the feature level of the cluster's data and the versions of its nodes, or raise the level
+    #[command(subcommand)]
+    Upgrade(UpgradeVerb),
+    /// Move all shards off a node, or only their leaders, before it is stopped; if interrupted, the cluster carries on
+    #[command(
+        after_help = "Examples:\n  icefarm admin drain n2 --leaders   # for a short maintenance: its replicas stay\n  icefarm admin drain n2\n  icefarm admin undrain n2"
+    )]
+    Drain {
+        /// The node
+        node: NodeId,
+        /// Only let other nodes lead, and leave the replicas
+        #[arg(long)]
+        leaders: bool,
+        /// Do not wait until it is done
+        #[arg(long)]
+        detach: bool,
+    },
+    /// Let a drained node hold and lead shards again
+    Undrain {
+        /// The node
+        node: NodeId,
+    },
+    /// Move all shards off a node, and take it out of the cluster for good
+    #[command(
+        name = "remove-node",
+        after_help = "Until it is done, `icefarm admin undrain n1` calls it off.\n\nExample:\n  icefarm admin remove-node n1"
+    )]
+    RemoveNode {
+        /// The node; it may be dead
+        node: NodeId,
+        /// Do not wait until it is done
+        #[arg(long)]
+        detach: bool,
+    },
+    /// Even out what the nodes hold and lead; the cluster does this by itself where the difference is large
+    #[command(after_help = "Examples:\n  icefarm admin rebalance --dry-run\n  icefarm admin rebalance")]
+    Rebalance {
+        /// Only show what would move, and what that leads to
+        #[arg(long)]
+        dry_run: bool,
+        /// Do not wait until it is done
+        #[arg(long, conflicts_with = "dry_run")]
+        detach: bool,
+    },
+    /// Split a shard in two, so that another node can lead one half
+    ///
+    /// The second half becomes a new shard on the same nodes. Whatever players do goes on, here or there.
+    #[command(after_help = "Example:\n  icefarm admin split 3")]
+    Split {
+        /// The shard (see `icefarm admin shards`)
+        #[arg(value_parser = parse_shard)]
+        shard: ShardId,
+        /// Do not wait until it is done
+        #[arg(long)]
+        detach: bool,
+    },
+    /// Merge two neighbouring shards, the second of which was split off
+    ///
+    /// The first one keeps its number. The shards that the world was founded with stay.
+    #[command(after_help = "Example:\n  icefarm admin merge 3 68097")]
+    Merge {
+        /// One of the shards (see `icefarm admin shards`)
+        #[arg(value_parser = parse_shard)]
+        shard: ShardId,
+        /// The other one
+        #[arg(value_parser = parse_shard)]
+        other: ShardId,
+        /// Do not wait until it is done
+        #[arg(long)]
+        detach: bool,
+    },
+    /// List the changes under way, and the last ones
+    Jobs,
+    /// Pause a job
+    Pause {
+        /// The job's number (see `icefarm admin jobs`)
+        job: JobId,
+    },
+    /// Let a paused job go on
+    Resume {
+        /// The job's number (see `icefarm admin jobs`)
+        job: JobId,
+    },
+    /// Say why a shard is where it is
+    #[command(after_help = "Example:\n  icefarm admin why 7")]
+    Why {
+        /// The shard's number
+        #[arg(value_parser = parse_shard)]
+        shard: ShardId,
+    },
+    /// List the regions, what is led from there, and the milliseconds between them
+    Regions,
+    /// Have the leader of a shard stay in a region, wherever its players are
+    #[command(name = "move-home", after_help = "Example:\n  icefarm admin move-home 7 VA")]
+    MoveHome {
+        /// The shard's number
+        #[arg(value_parser = parse_shard)]
+        shard: ShardId,
+        /// The region (see `icefarm admin regions`)
+        #[arg(value_name = "REGION")]
+        home: String,
+    },
+    /// Make another voter the leader of a shard
+    #[command(name = "transfer-leader", after_help = "Example:\n  icefarm admin transfer-leader 7 n2")]
+    TransferLeader {
+        /// The shard's number
+        #[arg(value_parser = parse_shard)]
+        shard: ShardId,
+        /// The new leader
+        node: NodeId,
+    },
+}
+
+pub fn run(globals: &Globals, verb: AdminVerb) -> Result<(), Failure> {
+    match &verb {
+        AdminVerb::Verify { data: Some(data) } => verify_data::run(globals, data),
+        AdminVerb::Adopt { data } => adopt::run(globals, data),
+        _ => with_session(globals, false, async |session| run_connected(session, verb).await),
+    }
+}
+
+async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Failure> {
+    match verb {
+        AdminVerb::Status => status::status(session).await,
+        AdminVerb::Nodes => status::nodes(session).await,
+        AdminVerb::Shards => shards::list(session).await,
+        AdminVerb::Shard { id } => shards::show(session, id).await,
+        AdminVerb::Top { every, rounds } => top::run(session, every, rounds).await,
+        AdminVerb::Replica(verb) => replica::run(session, verb).await,
+        AdminVerb::Repair { node, dry_run } => repair::run(session, node, dry_run).await,
+        AdminVerb::Rules(RulesVerb::Apply { file, dry_run }) => rules::apply(session, &file, dry_run).await,
+        AdminVerb::Policy(PolicyVerb::Show) => policy::show(session).await,
+        AdminVerb::Policy(PolicyVerb::Apply { file, dry_run }) => policy::apply(session, &file, dry_run).await,
+        AdminVerb::Upgrade(verb) => upgrade::run(session, verb).await,
+        AdminVerb::Verify { data: None } => verify_replicas::run(session).await,
+        AdminVerb::Verify { .. } | AdminVerb::Adopt { .. } => unreachable!("`run` handles the offline verbs"),
+        AdminVerb::Drain { node, leaders, detach } => {
+            jobs::begin(session, if leaders { Task::DrainLeaders(node) } else { Task::Drain(node) }, detach).await
+        }
+        AdminVerb::Undrain { node } => jobs::undrain(session, node).await,
+        AdminVerb::RemoveNode { node, detach } => jobs::remove(session, node, detach).await,
+        AdminVerb::Rebalance { dry_run: true, .. } => jobs::plan(session).await,
+        AdminVerb::Rebalance { detach, .. } => jobs::begin(session, Task::Rebalance, detach).await,
+        AdminVerb::Split { shard, detach } => jobs::split(session, shard, detach).await,
+        AdminVerb::Merge { shard, other, detach } => jobs::merge(session, [shard, other], detach).await,
+        AdminVerb::Jobs => jobs::list(session).await,
+        AdminVerb::Pause { job } => jobs::pause(session, job, true).await,
+        AdminVerb::Resume { job } => jobs::pause(session, job, false).await,
+        AdminVerb::Why { shard } => why::run(session, shard).await,
+        AdminVerb::Regions => regions::list(session).await,
+        AdminVerb::MoveHome { shard, home } => regions::move_home(session, shard, &home).await,
+        AdminVerb::TransferLeader { shard, node } => replica::transfer(session, shard, node).await,
+    }
+}

@@ -1,0 +1,200 @@
+//! What keeps nodes that run from doing their share. A node that answers may have no vote, or a full disk.
+
+use crate::cluster::public_address;
+use crate::cluster::public_address::Missing;
+use crate::output::text;
+use crate::session::Session;
+use client::{NodeState, NodeStatus, ShardStatus};
+use paxos::NodeId;
+use placement::directory::{Duty, Task};
+use placement::planner::{Effect, Plan};
+use serde::Serialize;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use wire::{DirectoryAnswer, DirectoryAsk};
+
+/// The directory is waited for so long. (It may have no leader just now.)
+const PATIENCE: Duration = Duration::from_secs(2);
+
+/// What keeps one node from doing its share.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+pub struct Condition {
+    /// In so many shards its votes do not count, because its disk is not the one that they know.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unheeded_in: Option<u64>,
+    /// In so many of these shards too few votes count for a repair.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub beyond_repair_in: Option<u64>,
+    /// What it misses, as it says at `/readyz`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub missing: Vec<Missing>,
+    /// How it was drained, if nobody has taken it back into service: `drain` or `drain-leaders`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub drained: Option<&'static str>,
+    /// How many shards it still holds or leads, although it was drained.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub still_in: Option<u64>,
+}
+
+/// The condition of all nodes that are not well, or drained. And whether nobody evens them out until an operator asks for it; `None` if the
+/// directory does not say so.
+pub async fn of(
+    session: &Session<'_>,
+    nodes: &[NodeStatus],
+    shards: &[ShardStatus],
+) -> (BTreeMap<NodeId, Condition>, Option<bool>) {
+    let (mut conditions, plan) = tokio::join!(ask(nodes, shards), timeout(PATIENCE, ask_plan(session)));
+    let plan = plan.ok().flatten();
+    for (node, how) in plan.iter().flat_map(drained) {
+        let holds = |status: &&ShardStatus| {
+            status.leader == Some(node) || how == Task::Drain(node).kind() && status.replicas.contains_key(&node)
+        };
+        let left = shards.iter().filter(holds).count() as u64;
+        let condition = conditions.entry(node).or_default();
+        (condition.drained, condition.still_in) = (Some(how), Some(left).filter(|left| *left > 0));
+    }
+    (conditions, plan.map(|plan| plan.on_hold))
+}
+
+async fn ask_plan(session: &Session<'_>) -> Option<Plan> {
+    match session.client.directory(DirectoryAsk::Plan).await {
+        Ok(DirectoryAnswer::Plan(plan)) => Some(plan),
+        _ => None,
+    }
+}
+
+/// The nodes that are drained, and how.
+fn drained(plan: &Plan) -> BTreeMap<NodeId, &'static str> {
+    let how = |(&node, effect): (&NodeId, &Effect)| match effect.duty {
+        Duty::Full => None,
+        Duty::Follow => Some((node, Task::DrainLeaders(node).kind())),
+        Duty::Nothing => Some((node, Task::Drain(node).kind())),
+    };
+    plan.effects.iter().filter_map(how).collect()
+}
+
+async fn ask(nodes: &[NodeStatus], shards: &[ShardStatus]) -> BTreeMap<NodeId, Condition> {
+    let mut conditions: BTreeMap<NodeId, Condition> = BTreeMap::new();
+    for status in shards {
+        for node in unheeded(status) {
+            let condition = conditions.entry(node).or_default();
+            *condition.unheeded_in.get_or_insert(0) += 1;
+            if is_beyond_repair(status) {
+                *condition.beyond_repair_in.get_or_insert(0) += 1;
+            }
+        }
+    }
+    let mut asked = JoinSet::new();
+    for node in nodes {
+        if let NodeState::Up(report) = &node.state {
+            let (id, http) = (node.entry.id, report.http.clone());
+            asked.spawn(async move { (id, public_address::missing(&http).await) });
+        }
+    }
+    for (node, missing) in asked.join_all().await {
+        if !missing.is_empty() {
+            conditions.entry(node).or_default().missing = missing;
+        }
+    }
+    conditions
+}
+
+/// The members whose votes do not count in a shard, because their disk is not the one that it knows. Its leader says so, or without a
+/// leader everybody.
+pub fn unheeded(status: &ShardStatus) -> BTreeSet<NodeId> {
+    let leader = status.leader.and_then(|leader| status.replicas.get(&leader));
+    let told = leader.map_or_else(|| status.replicas.values().collect(), |leader| vec![leader]);
+    told.into_iter().flat_map(|report| report.unheeded.iter().copied()).collect()
+}
+
+/// What an operator can do when most of a shard's disks are lost.
+pub const BEYOND_REPAIR: &str =
+    "put an old disk back, or restore the whole cluster from a copy (\"No quorum\" in docs/runbook.md)";
+
+/// Whether so many of a shard's voters have new disks that the others are no majority. Such a shard cannot change its members.
+pub fn is_beyond_repair(status: &ShardStatus) -> bool {
+    let unheeded = unheeded(status);
+    status.leader.is_none()
+        && 2 * status.voters.iter().filter(|voter| unheeded.contains(voter)).count() >= status.voters.len()
+}
+
+impl Condition {
+    /// The same in sentences about `node`, each with what to do.
+    pub fn sentences(&self, node: NodeId) -> Vec<String> {
+        let unheeded = self.unheeded_in.map(|shards| {
+            let shards = text::count(shards, "shard");
+            let advice = match self.beyond_repair_in {
+                None => format!("run `icefarm admin repair {node}`"),
+                Some(lost) => format!("in {lost} of them too few old disks are left for a repair: {BEYOND_REPAIR}"),
+            };
+            format!("its disk is a new one, so its votes do not count in {shards}: {advice}")
+        });
+        // The first sentence says it better, and shards without a leader are listed anyway.
+        let is_said =
+            |missing: &&Missing| missing.what != "leader" && (missing.what != "incarnation" || unheeded.is_none());
+        let missing = self.missing.iter().filter(is_said).map(|missing| match missing.detail.as_str() {
+            "" => format!("it is not ready ({})", missing.what),
+            detail => detail.to_owned(),
+        });
+        let missing: Vec<String> = missing.collect();
+        let drained = self.drained.map(|how| {
+            let what = if how == Task::Drain(node).kind() { "holds" } else { "leads" };
+            match self.still_in {
+                Some(left) => format!(
+                    "it is being drained and still {what} {}: `icefarm admin jobs` shows how far that is",
+                    text::count(left, "shard")
+                ),
+                None => format!("it is drained and {what} no shard until somebody runs `icefarm admin undrain {node}`"),
+            }
+        });
+        unheeded.into_iter().chain(missing).chain(drained).collect()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+
+    const N3: NodeId = NodeId(3);
+
+    fn missing(what: &str, detail: &str) -> Missing {
+        Missing { what: what.into(), detail: detail.into() }
+    }
+
+    #[tokio::test]
+    async fn a_node_whose_votes_do_not_count_is_named_with_and_without_a_leader() {
+        let led = test_data::shard(&[1, 2, 3], &[], &[3]);
+        let leaderless = ShardStatus { leader: None, ..led.clone() };
+        let sound = test_data::shard(&[1, 2, 3], &[], &[]);
+        let conditions = ask(&[], &[led, leaderless, sound]).await;
+        assert_eq!(conditions.keys().collect::<Vec<_>>(), [&N3]);
+        let said = conditions[&N3].sentences(N3);
+        assert!(said[0].contains("2 shards") && said[0].contains("`icefarm admin repair n3`"), "{said:?}");
+    }
+
+    #[test]
+    fn everything_is_said_once() {
+        let all =
+            vec![missing("incarnation", "another disk"), missing("leader", "none"), missing("disk", "it is full")];
+        let condition = Condition { unheeded_in: Some(1), missing: all, ..Condition::default() };
+        assert_eq!(condition.sentences(N3)[1..], ["it is full"]);
+        let condition = Condition {
+            unheeded_in: None,
+            missing: vec![missing("incarnation", ""), missing("copy", "old")],
+            ..Condition::default()
+        };
+        assert_eq!(condition.sentences(N3), ["it is not ready (incarnation)", "old"]);
+    }
+
+    #[test]
+    fn a_drained_node_is_named_with_what_it_may_still_do() {
+        let effect = |duty| Effect { duty, ..Effect::default() };
+        let nodes = [(1, Duty::Full), (2, Duty::Follow), (3, Duty::Nothing)];
+        let effects = nodes.map(|(node, duty)| (NodeId(node), effect(duty))).into();
+        let plan = Plan { effects, ..Plan::default() };
+        assert_eq!(drained(&plan), [(NodeId(2), "drain-leaders"), (N3, "drain")].into());
+    }
+}

@@ -1,0 +1,214 @@
+//! `admin policy show` and `admin policy apply`: the default read levels and the placement policy, which the cluster stores.
+
+use super::diff;
+use super::query::{ask, nonsense};
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use clap::Subcommand;
+use node::config::read_text;
+use paxos::NodeId;
+use placement::{ClusterPolicy, PolicyBook};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::path::PathBuf;
+use std::time::Duration;
+use tokio::time::timeout;
+use wire::{DirectoryAnswer, DirectoryAsk, PolicyReport, PolicySource};
+use world::World;
+use world::rules::Difference;
+
+/// How long other verbs wait for the report. The directory may have no leader.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// The most entries that one order takes, so that it fits into a request.
+const MAX_ENTRIES: usize = 1_024;
+
+/// The policy that the cluster stores.
+#[derive(Clone, Debug, Subcommand)]
+pub enum PolicyVerb {
+    /// Print the policy in force, whose files differ, and which shards do not meet it
+    Show,
+    /// Show what a file's policy would change, and put it into force if the cluster can meet it
+    #[command(
+        after_help = "Example:\n  icefarm admin policy apply maps/worlds/ice-age.toml --dry-run\n\nThe file's [[reads]] and [[policies]] replace all those in force. What `admin policy show` prints is such a file."
+    )]
+    Apply {
+        /// A world file, or a file with only `[[reads]]`, `[[policies]]` and `replace_after_s`
+        file: PathBuf,
+        /// Only validate it, and show the changes
+        #[arg(long)]
+        dry_run: bool,
+    },
+}
+
+/// The report on the policy, if the cluster gives one soon.
+pub async fn report(session: &Session<'_>) -> Option<PolicyReport> {
+    match timeout(PATIENCE, session.client.directory(DirectoryAsk::Policy)).await {
+        Ok(Ok(DirectoryAnswer::Policy(report))) => Some(*report),
+        _ => None,
+    }
+}
+
+async fn ask_report(session: &Session<'_>, doing: &str) -> Result<PolicyReport, Failure> {
+    match ask(session, doing, DirectoryAsk::Policy).await? {
+        DirectoryAnswer::Policy(report) => Ok(*report),
+        _ => Err(nonsense(doing)),
+    }
+}
+
+/// Prints the policy in force, as a file that `apply` takes.
+pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
+    let report = ask_report(session, "admin policy show").await?;
+    let policy = ClusterPolicy { book: Some(report.book.clone()), replace_after_s: Some(report.replace_after_s) };
+    if session.globals.json {
+        let mut answer = summary(&report);
+        answer["policy"] = as_json(&policy)?;
+        return stdout::json(&answer);
+    }
+    let source = match report.source {
+        PolicySource::Files => "The policy in force, from the nodes' files.",
+        PolicySource::Operator => "The policy in force, from `icefarm admin policy apply`.",
+        PolicySource::Defaults => "The defaults are in force: the nodes have not all been heard with the same files.",
+    };
+    let comments: Vec<String> = std::iter::once(source.to_owned()).chain(warnings(&report)).collect();
+    stdout::text(&format!("# {}\n{policy}", comments.join("\n# ")))
+}
+
+/// Shows what the policy in `file` changes, and puts it into force if the cluster can meet it.
+pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
+    let name = file.display().to_string();
+    let doing = format!("admin policy apply {name}");
+    let text = read_text(file).map_err(|error| Failure::new(Exit::Usage, format!("{name}: {error}")))?;
+    let now = ask_report(session, &doing).await?;
+    let next = parse(session, &name, &text, now.shards)?;
+    let changes = differences(&now, &next);
+    let is_fragile = next.book.iter().flat_map(|book| &book.policies).any(|entry| entry.replicas == Some(1));
+    ask(session, &doing, DirectoryAsk::ApplyPolicy { policy: Box::new(next), dry_run }).await?;
+    if is_fragile {
+        stdout::aside(format_args!("{name}: with replicas = 1, one lost disk loses the land of its shards for good"));
+    }
+    if session.globals.json {
+        let changes: Vec<Value> = changes.iter().map(diff::described).collect();
+        return stdout::json(&json!({ "outcome": if dry_run { "planned" } else { "changed" }, "changes": changes }));
+    }
+    if changes.is_empty() {
+        return stdout::text("this policy is in force already\n");
+    }
+    diff::show(session, &changes)?;
+    stdout::text(&if dry_run {
+        format!("{} would change\n", text::count(changes.len() as u64, "value"))
+    } else {
+        "the policy is in force; `icefarm admin status` lists the shards that do not meet it yet\n".to_owned()
+    })
+}
+
+/// Reads a world file, or a file that has only a policy.
+fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<ClusterPolicy, Failure> {
+    let usage = |error: String| Failure::new(Exit::Usage, error);
+    let is_world = text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("seed"));
+    let policy = if is_world {
+        let world = World::parse(name, text).map_err(|error| usage(error.to_string()))?;
+        if world.seed != session.client.seed() {
+            return Err(usage(format!("{name}: this is another world, since its seed or landscape differs")));
+        }
+        if !session.client.rules().differences(&world.rules).is_empty() {
+            stdout::aside(format_args!(
+                "{name}: its rules are not those in force: `icefarm admin rules apply` changes them"
+            ));
+        }
+        PolicyBook::parse(name, text, shards).map(|book| ClusterPolicy { book: Some(book), replace_after_s: None })
+    } else {
+        ClusterPolicy::parse(name, text, shards)
+    };
+    let policy = policy.map_err(|error| usage(error.to_string()))?;
+    let entries = policy.book.as_ref().map_or(0, |book| book.reads.len() + book.policies.len());
+    if entries > MAX_ENTRIES {
+        return Err(usage(format!("{name}: {entries} entries, and at most {MAX_ENTRIES} can be applied"))
+            .hint("let one entry cover a range of shards"));
+    }
+    Ok(policy)
+}
+
+fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
+    let mut changes = next.book.as_ref().map(|book| now.book.differences(book, now.shards)).unwrap_or_default();
+    changes.extend(next.replace_after_s.filter(|next| *next != now.replace_after_s).map(|next| Difference {
+        what: "replace_after_s".to_owned(),
+        before: Some(now.replace_after_s.to_string()),
+        after: Some(next.to_string()),
+    }));
+    changes
+}
+
+/// Says so if the world file `text` has other policies than are in force: `admin rules apply` does not change them.
+pub async fn warn_if_different(session: &Session<'_>, name: &str, text: &str) {
+    let Some(now) = report(session).await else { return };
+    let is_same = |book: PolicyBook| now.book.differences(&book, now.shards).is_empty();
+    if !PolicyBook::parse(name, text, now.shards).is_ok_and(is_same) {
+        stdout::aside(format_args!(
+            "{name}: its [[policies]] and [[reads]] are not those in force, and are left out here: `icefarm admin policy apply {name}` applies them"
+        ));
+    }
+}
+
+/// What is wrong with the files or the shards, each with what to do.
+pub fn warnings(report: &PolicyReport) -> Vec<String> {
+    let differs = |what: &str, groups: &[Vec<NodeId>]| {
+        let groups: Vec<String> = groups.iter().map(text::list).collect();
+        (groups.len() > 1).then(|| {
+            format!(
+                "{what} between nodes ({}): no edit takes effect until all have it and were restarted",
+                groups.join(" | ")
+            )
+        })
+    };
+    let files = [
+        differs("the policies in world.toml differ", &report.world_files),
+        differs("replace_after_s in live.toml differs", &report.live_files),
+    ];
+    let advice = [
+        (
+            "with another number of voters than the policy asks for",
+            "add nodes, or set `replicas` with `icefarm admin policy apply`",
+        ),
+        ("that would not survive the loss of a region", "run `icefarm admin rebalance`, or add nodes in other regions"),
+        ("led from outside the home that the policy names", "start, add or undrain a node there"),
+    ];
+    let unmet = report.unmet.by_requirement().into_iter().zip(advice).filter(|((_, shards), _)| !shards.is_empty());
+    let unmet = unmet.map(|((_, shards), (what, advice))| {
+        let numbers: Vec<u32> = shards.iter().map(|shard| shard.0).collect();
+        format!(
+            "{} {what}: {}. If this lasts, {advice}",
+            text::count(shards.len() as u64, "shard"),
+            text::some(&numbers)
+        )
+    });
+    files.into_iter().flatten().chain(unmet).collect()
+}
+
+/// The same for scripts.
+pub fn summary(report: &PolicyReport) -> Value {
+    let differing =
+        |groups: &[Vec<NodeId>]| groups.iter().skip(1).flatten().map(ToString::to_string).collect::<Vec<_>>();
+    let unmet = report.unmet.by_requirement().map(|(what, shards)| (what.to_owned(), json!(shards)));
+    json!({
+        "source": match report.source {
+            PolicySource::Files => "files",
+            PolicySource::Operator => "operator",
+            PolicySource::Defaults => "defaults",
+        },
+        "differing_files": { "world.toml": differing(&report.world_files), "live.toml": differing(&report.live_files) },
+        "unmet": serde_json::Map::from_iter(unmet),
+    })
+}
+
+/// The policy with the keys and values of its file.
+fn as_json(policy: &ClusterPolicy) -> Result<Value, Failure> {
+    let mut value: Value = toml::from_str(&policy.to_string())
+        .map_err(|error| Failure::new(Exit::Bug, format!("the policy has no JSON form: {error}")))?;
+    for key in ["reads", "policies"] {
+        if value[key].is_null() {
+            value[key] = json!([]);
+        }
+    }
+    Ok(value)
+}

@@ -1,0 +1,69 @@
+//! `admin regions` and `admin move-home`: where a cluster's nodes stand, how far that is apart, and where shards are led from.
+
+use super::query::{ask, nonsense};
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use ::json::Regions;
+use placement::ShardId;
+use serde_json::json;
+use wire::{DirectoryAnswer, DirectoryAsk, RegionReport};
+
+async fn all(session: &Session<'_>, doing: &str) -> Result<Vec<RegionReport>, Failure> {
+    match ask(session, doing, DirectoryAsk::Regions).await? {
+        DirectoryAnswer::Regions(regions) => Ok(regions),
+        _ => Err(nonsense(doing)),
+    }
+}
+
+/// Lists the regions, with the milliseconds between them.
+pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
+    let regions = all(session, "admin regions").await?;
+    if session.globals.json {
+        return stdout::json(&Regions::from(&regions[..]));
+    }
+    let names = regions.iter().map(|report| report.region.clone());
+    let head = ["region", "nodes", "leads", "homes"].map(str::to_owned).into_iter().chain(names.clone());
+    let mut rows = vec![head.collect::<Vec<_>>()];
+    for report in &regions {
+        let far = |to: String| match report.round_trips.iter().find(|(region, _)| *region == to) {
+            Some((_, micros)) => format!("{} ms", micros / 1_000),
+            None if to == report.region => "-".to_owned(),
+            None => "?".to_owned(),
+        };
+        let about =
+            [report.region.clone(), text::list(&report.nodes), report.leads.to_string(), report.homes.to_string()];
+        rows.push(about.into_iter().chain(names.clone().map(far)).collect());
+    }
+    let head = std::iter::once("shown in".to_owned()).chain(names.clone().map(|region| format!("led from {region}")));
+    let mut ages = vec![head.collect::<Vec<_>>()];
+    for report in &regions {
+        let age = |led: String| match report.ages.iter().find(|(region, _)| *region == led) {
+            Some((_, ms)) => format!("{ms} ms"),
+            None => "-".to_owned(),
+        };
+        ages.push(std::iter::once(report.region.clone()).chain(names.clone().map(age)).collect());
+    }
+    let explained = "How old the land can be that is shown without asking the region from where it is led:";
+    stdout::text(&format!("{}\n{explained}\n\n{}", text::table(&rows), text::table(&ages)))
+}
+
+/// Has a shard's leader stay in a region.
+pub async fn move_home(session: &Session<'_>, shard: ShardId, region: &str) -> Result<(), Failure> {
+    let doing = format!("admin move-home {shard} {region}");
+    let regions = all(session, &doing).await?;
+    let Some(node) = regions.iter().find(|report| report.region == region).and_then(|report| report.nodes.first())
+    else {
+        let known = text::list(regions.iter().map(|report| &report.region));
+        return Err(
+            Failure::new(Exit::Usage, format!("there is no region {region}")).hint(format!("name one of {known}"))
+        );
+    };
+    ask(session, &doing, DirectoryAsk::Home(shard, *node)).await?;
+    if session.globals.json {
+        return stdout::json(&json!({ "outcome": "changed", "shard": shard.0, "region": region }));
+    }
+    stdout::text(&format!(
+        "the leader of shard {shard} moves to {region}, and stays there until somebody asks for a rebalance\n"
+    ))
+}

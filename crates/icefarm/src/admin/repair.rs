@@ -1,0 +1,212 @@
+//! `icefarm admin repair`: a node whose disk was wiped gets all its data back from the others, and votes again.
+//!
+//! Such a node has forgotten its promises, so the others ignore its votes. In each of its shards it is added anew, with the incarnation of
+//! its present disk and in the place of the old one, and promoted once it has all the data. The cluster itself shows what is left to do,
+//! shard by shard, so the repair can be interrupted at any moment and repeated.
+
+use super::node_health;
+use super::query::LOOK_EVERY;
+use super::replica::change;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use crate::session::errors::starting;
+use client::{NodeState, NodeStatus, ShardStatus};
+use json::Problem;
+use paxos::NodeId;
+use placement::ShardId;
+use serde_json::{Value, json};
+use std::path::Path;
+use tokio::time::Instant;
+use wire::Change;
+
+/// What is left to do in one shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Task {
+    shard: ShardId,
+    steps: Vec<Change>,
+}
+
+/// Repairs `node`, or only says how.
+pub async fn run(session: &Session<'_>, node: NodeId, dry_run: bool) -> Result<(), Failure> {
+    let tasks = tasks(session, node).await?;
+    if !dry_run {
+        for (done, task) in tasks.iter().enumerate() {
+            for &step in &task.steps {
+                let doing = format!("[{}/{}] {}", done + 1, tasks.len(), describe(step, task.shard));
+                change(session, &doing, task.shard, step).await.map_err(|failure| {
+                    failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
+                })?;
+            }
+            if !session.globals.json {
+                eprintln!("[{}/{}] shard {}: {node} is back", done + 1, tasks.len(), task.shard);
+            }
+        }
+    }
+    report(session, node, dry_run, &tasks)
+}
+
+fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) -> Result<(), Failure> {
+    if session.globals.json {
+        let outcome = if dry_run { "ok" } else { "changed" };
+        let shards: Vec<Value> = tasks
+            .iter()
+            .map(|task| json!({ "shard": task.shard.0, "steps": task.steps.iter().map(word).collect::<Vec<_>>() }))
+            .collect();
+        return stdout::json(&json!({ "outcome": outcome, "node": node.to_string(), "shards": shards }));
+    }
+    if dry_run {
+        let line = |task: &Task| {
+            let steps: Vec<&str> = task.steps.iter().map(word).collect();
+            format!("shard {}: {}\n", task.shard, steps.join(", "))
+        };
+        let lines: String = tasks.iter().map(line).collect();
+        return stdout::text(&format!("{lines}{} shards to repair on {node}\n", tasks.len()));
+    }
+    stdout::text(&format!("{node}: {} shards repaired\n", tasks.len()))
+}
+
+/// Says what is left to do. Waits until the others have heard `node`, for only then do they know which life of its disk it has, and
+/// until each shard has a leader: those that `node` led elect another one.
+async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure> {
+    let doing = format!("repairing {node}");
+    let begin = Instant::now();
+    loop {
+        let nodes = session.client.nodes().await.map_err(|error| session.explain(&doing, None, &error))?;
+        let Some(status) = nodes.iter().find(|status| status.entry.id == node) else {
+            return Err(Failure::new(Exit::Usage, format!("{doing}: there is no such node"))
+                .hint("`icefarm admin nodes` lists them"));
+        };
+        let obstacle = if let Some(why) = unheard(&status.state, node, &nodes) {
+            Failure::new(Exit::Unavailable, format!("{doing}: {why}"))
+                .hint(what_to_do(&status.state, node, &session.globals.cluster))
+                .with_problem(Problem::unavailable("no", "not_connected", &[node], 1_000))
+        } else {
+            let shards = session.client.shards().await.map_err(|error| session.explain(&doing, None, &error))?;
+            match shards.shards.iter().find_map(|status| unknown(&doing, status)) {
+                Some(obstacle) => obstacle,
+                None => return Ok(left(node, &shards.shards)),
+            }
+        };
+        if begin.elapsed() >= session.globals.timeout {
+            return Err(obstacle);
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// Why not every node that is up has heard `node`.
+fn unheard(state: &NodeState, node: NodeId, nodes: &[NodeStatus]) -> Option<String> {
+    if let NodeState::Down(why) = state {
+        return Some(format!("it does not answer: {why}"));
+    }
+    let deaf = nodes.iter().filter_map(|status| match &status.state {
+        NodeState::Up(report) if report.node != node && !report.hears.contains(&node) => Some(report.node),
+        _ => None,
+    });
+    deaf.min().map(|deaf| format!("{deaf} does not hear from it"))
+}
+
+/// What to do about a node that others do not hear. One that runs may keep silent on purpose: its data may be an older copy.
+fn what_to_do(state: &NodeState, node: NodeId, cluster: &Path) -> String {
+    match state {
+        NodeState::Down(_) => format!("start it: {}", starting(cluster, node)),
+        NodeState::Up(report) => {
+            format!("it runs: `/readyz` at {} says what is in its way, and so does `icefarm admin status`", report.http)
+        }
+    }
+}
+
+/// Why nobody knows who the members of a shard are.
+fn unknown(doing: &str, status: &ShardStatus) -> Option<Failure> {
+    if node_health::is_beyond_repair(status) {
+        let lost = text::list(node_health::unheeded(status));
+        let what = format!(
+            "{doing}: shard {} cannot be repaired, since {lost} have lost their disks and the others are no majority",
+            status.shard
+        );
+        let problem = Problem::unavailable("no", "no_leader", &[], 1_000);
+        return Some(Failure::new(Exit::Unavailable, what).hint(node_health::BEYOND_REPAIR).with_problem(problem));
+    }
+    let Some(leader) = status.leader else {
+        return Some(
+            Failure::new(Exit::Unavailable, format!("{doing}: shard {} has no leader", status.shard))
+                .hint("a majority of its voters must be up: see `icefarm admin status`")
+                .with_problem(Problem::unavailable("no", "no_leader", &[], 1_000)),
+        );
+    };
+    (!status.replicas.contains_key(&leader)).then(|| {
+        let what = format!("{doing}: the leader of shard {} did not say who its members are", status.shard);
+        Failure::new(Exit::Unavailable, what).hint("try again").with_problem(Problem::unavailable(
+            "no",
+            "not_connected",
+            &[],
+            1_000,
+        ))
+    })
+}
+
+/// The shards in which there is something left to do.
+fn left(node: NodeId, shards: &[ShardStatus]) -> Vec<Task> {
+    let task = |status: &ShardStatus| Task { shard: status.shard, steps: steps(node, status) };
+    shards.iter().map(task).filter(|task| !task.steps.is_empty()).collect()
+}
+
+/// What is left to do in a shard. An even number of voters says that a change was left half-way: this one, interrupted. (Who is
+/// no member was none before: a member that has lost its disk is added in the place of what it was, at once.)
+fn steps(node: NodeId, status: &ShardStatus) -> Vec<Change> {
+    let heeded = !node_health::unheeded(status).contains(&node);
+    let (votes, listens) = (status.voters.contains(&node), status.standbys.contains(&node));
+    let short = status.voters.len().is_multiple_of(2);
+    match (votes, listens, heeded) {
+        (true, _, false) => vec![Change::Add(node), Change::Promote(node)],
+        (false, true, false) if short => vec![Change::Add(node), Change::Promote(node)],
+        (false, true, false) => vec![Change::Add(node)],
+        (false, true, true) if short => vec![Change::Promote(node)],
+        _ => vec![],
+    }
+}
+
+fn word(step: &Change) -> &'static str {
+    match step {
+        Change::Remove(_) => "remove",
+        Change::Add(_) => "add",
+        Change::Promote(_) => "promote",
+        Change::Replace { .. } => "replace",
+        Change::Lead(_) => "lead",
+    }
+}
+
+fn describe(step: Change, shard: ShardId) -> String {
+    format!("shard {shard}: {}", word(&step))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data::shard as status;
+
+    const N3: NodeId = NodeId(3);
+
+    #[test]
+    fn whatever_step_it_was_interrupted_at_the_rest_is_what_is_left() {
+        let (add, promote) = (Change::Add(N3), Change::Promote(N3));
+        assert_eq!(steps(N3, &status(&[1, 2, 3], &[], &[3])), [add, promote]);
+        assert_eq!(steps(N3, &status(&[1, 2], &[3], &[])), [promote]);
+        assert_eq!(steps(N3, &status(&[1, 2, 3], &[], &[])), []);
+    }
+
+    #[test]
+    fn a_disk_wiped_again_half_way_and_a_standby_are_repaired_too_and_others_shards_left_alone() {
+        let (add, promote) = (Change::Add(N3), Change::Promote(N3));
+        assert_eq!(steps(N3, &status(&[1, 2], &[3], &[3])), [add, promote]);
+        assert_eq!(steps(N3, &status(&[1, 2, 4], &[3], &[3])), [add]);
+        assert_eq!(steps(N3, &status(&[1, 2, 4], &[3], &[])), []);
+        assert_eq!(steps(N3, &status(&[1, 2, 4], &[], &[])), []);
+        assert_eq!(
+            steps(N3, &status(&[1, 2, 4, 5], &[], &[])),
+            [],
+            "an even number is no reason to vote where it never did"
+        );
+    }
+}

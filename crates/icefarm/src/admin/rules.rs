@@ -1,0 +1,99 @@
+//! `admin rules apply`: a running world goes on with other rules.
+
+use super::query::{LOOK_EVERY, ask, nonsense};
+use super::{diff, policy};
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use clap::Subcommand;
+use serde_json::{Value, json};
+use std::path::Path;
+use std::path::PathBuf;
+use std::time::{Duration, Instant};
+use wire::{DirectoryAnswer, DirectoryAsk};
+use world::World;
+
+/// Shards that change their leader need no more than this.
+const PATIENCE: Duration = Duration::from_secs(30);
+
+/// The rules of the running world.
+#[derive(Clone, Debug, Subcommand)]
+pub enum RulesVerb {
+    /// Show what the rules in a map file would change, and put them into force in every shard
+    #[command(
+        after_help = "Example:\n  icefarm admin rules apply maps/worlds/ice-age.toml --dry-run\n\nNumbers may change and entries be added at the end; `version` must be higher than before."
+    )]
+    Apply {
+        /// The map file
+        file: PathBuf,
+        /// Only show the changes
+        #[arg(long)]
+        dry_run: bool,
+    },
+}
+
+/// Shows what a map file's rules change, and puts them into force in every shard.
+pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
+    let doing = format!("admin rules apply {}", file.display());
+    let usage = |error: String| Failure::new(Exit::Usage, error);
+    let unread = |error: String| usage(format!("{}: {error}", file.display()));
+    let bytes = std::fs::read(file).map_err(|error| unread(error.to_string()))?;
+    let text = world::text::decode(bytes).map_err(|error| unread(error.to_string()))?;
+    let next = World::parse(&file.display().to_string(), &text).map_err(|error| usage(error.to_string()))?;
+    if next.seed != session.client.seed() {
+        return Err(usage(format!("{}: this is another world, since its seed or landscape differs", file.display()))
+            .hint("rules can change while a world runs, its terrain cannot"));
+    }
+    policy::warn_if_different(session, &file.display().to_string(), &text).await;
+    let now = session.latest_rules().await;
+    let changes = now.differences(&next.rules);
+    if !changes.is_empty() {
+        now.check_successor(&next.rules).map_err(|error| usage(format!("{}: {error}", file.display())))?;
+        world::rules::version::check(Some(now.version), next.rules.version)
+            .map_err(|error| usage(format!("{}: {error}", file.display())))?;
+        diff::show(session, &changes)?;
+    }
+    let version = next.rules.version;
+    if !dry_run {
+        if !changes.is_empty() || version != now.version {
+            ask(session, &doing, DirectoryAsk::Adopt(Box::new(next.rules))).await?;
+        }
+        wait(session, &doing, version).await?;
+    }
+    let outcome = if dry_run { "planned" } else { "changed" };
+    if session.globals.json {
+        let changes: Vec<Value> = changes.iter().map(diff::described).collect();
+        return stdout::json(&json!({ "outcome": outcome, "version": version, "changes": changes }));
+    }
+    stdout::text(&match (dry_run, changes.len()) {
+        (_, 0) => format!("version {version} of the rules is in force already\n"),
+        (true, count) => format!("{} would change\n", text::count(count as u64, "value")),
+        (false, _) => format!("version {version} of the rules is in force in every shard\n"),
+    })
+}
+
+/// Waits until every shard has the rules, as long as more and more do.
+async fn wait(session: &Session<'_>, doing: &str, wanted: u32) -> Result<(), Failure> {
+    let (mut told, mut since) = (None, Instant::now());
+    loop {
+        let DirectoryAnswer::Rules { version, behind } = ask(session, doing, DirectoryAsk::Rules).await? else {
+            return Err(nonsense(doing));
+        };
+        if version >= wanted && behind == 0 {
+            return Ok(());
+        }
+        if told.replace(behind) != Some(behind) {
+            eprintln!("{} to go", text::count(behind.into(), "shard"));
+            since = Instant::now();
+        }
+        if since.elapsed() >= PATIENCE.max(session.globals.timeout) {
+            let shards = text::count(behind.into(), "shard");
+            return Err(Failure::new(
+                Exit::Unavailable,
+                format!("{doing}: the rules are ordered, and {shards} will get them once there is a leader"),
+            )
+            .hint("see `icefarm admin status`; run this again to wait"));
+        }
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}

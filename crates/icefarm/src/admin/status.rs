@@ -1,0 +1,163 @@
+//! The operator's commands.
+
+use super::node_health::Condition;
+use super::query::{ask_nodes, ask_shards};
+use super::shards::{lag, leader};
+use super::{node_health, policy};
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use client::{NodeState, NodeStatus, ShardStatus};
+use serde::Serialize;
+use serde_json::json;
+use std::collections::BTreeMap;
+use world::Bucket;
+
+pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
+    let (nodes, shards) = tokio::join!(ask_nodes(session, "admin nodes"), session.client.shards());
+    let nodes = nodes?;
+    let (conditions, _) = node_health::of(session, &nodes, &shards.unwrap_or_default().shards).await;
+    if session.globals.json {
+        let row = |node: &NodeStatus| Row { node: json::Node::from(node), condition: conditions.get(&node.entry.id) };
+        return stdout::json(&json!({ "nodes": nodes.iter().map(row).collect::<Vec<_>>() }));
+    }
+    let heading = [
+        "node", "state", "region", "process", "version", "level", "leads", "replicas", "hears", "QUIC", "HTTP", "data",
+        "",
+    ];
+    let mut rows = vec![heading.map(str::to_owned).to_vec()];
+    for node in &nodes {
+        let id = node.entry.id.to_string();
+        rows.push(match &node.state {
+            NodeState::Up(report) => vec![
+                id,
+                "up".into(),
+                report.region.clone(),
+                report.pid.to_string(),
+                report.version.clone(),
+                node.level.map_or_else(|| "1".to_owned(), |level| level.to_string()),
+                report.leads.to_string(),
+                report.replicas.to_string(),
+                text::list(&report.hears),
+                report.quic.clone(),
+                report.http.clone(),
+                report.data.clone(),
+                conditions.get(&node.entry.id).map_or_else(String::new, |it| it.sentences(node.entry.id).join("; ")),
+            ],
+            NodeState::Down(why) => vec![id, "down".into(), node.entry.region.clone(), why.clone()],
+        });
+    }
+    stdout::text(&text::table(&rows))
+}
+
+/// A node, and what is wrong with it.
+#[derive(Serialize)]
+struct Row<'a> {
+    #[serde(flatten)]
+    node: json::Node,
+    #[serde(flatten)]
+    condition: Option<&'a Condition>,
+}
+
+pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
+    let (nodes, shards) = tokio::join!(ask_nodes(session, "admin status"), ask_shards(session, "admin status"));
+    let (nodes, shards) = (nodes?, shards?);
+    let ((conditions, on_hold), policy) =
+        tokio::join!(node_health::of(session, &nodes, &shards.shards), policy::report(session));
+    let down: Vec<&NodeStatus> = nodes.iter().filter(|node| matches!(node.state, NodeState::Down(_))).collect();
+    let leaderless: Vec<u32> =
+        shards.shards.iter().filter(|status| status.leader.is_none()).map(|status| status.shard.0).collect();
+    let short: Vec<u32> = shards.shards.iter().filter(|status| is_short(status)).map(|status| status.shard.0).collect();
+    let fields: u64 = shards.shards.iter().map(|status| status.fields).sum();
+    let lag = shards.shards.iter().map(lag).max().unwrap_or(0);
+    let unseen = shards.unseen();
+    let why = |node: &NodeStatus| match &node.state {
+        NodeState::Down(why) => Some((node.entry.id.to_string(), why.clone())),
+        NodeState::Up(_) => None,
+    };
+    let mut leads: BTreeMap<String, u64> = BTreeMap::new();
+    for status in shards.shards.iter().filter(|status| status.leader.is_some()) {
+        *leads.entry(leader(status)).or_default() += 1;
+    }
+    if session.globals.json {
+        stdout::json(&json!({
+            "outcome": if leaderless.is_empty() && unseen == 0 { "ok" } else { "unavailable" },
+            "nodes": {
+                "up": nodes.len() - down.len(),
+                "down": down.iter().map(|node| node.entry.id.to_string()).collect::<Vec<_>>(),
+                "why": nodes.iter().filter_map(why).collect::<BTreeMap<_, _>>(),
+                "conditions": conditions.iter().map(|(node, condition)| (node.to_string(), condition)).collect::<BTreeMap<_, _>>(),
+            },
+            "shards": { "total": shards.shards.len(), "leaderless": leaderless, "short": short, "leads": leads },
+            "unseen_percent": percent(unseen),
+            "balancing": on_hold.map(|on_hold| if on_hold { "on_hold" } else { "on" }),
+            "policy": policy.as_ref().map(policy::summary),
+            "fields": fields,
+            "max_lag": lag,
+        }))?;
+        return unserved(&leaderless, unseen, down.len()).map_err(Failure::told);
+    }
+    let mut lines = vec![format!("nodes   {} of {} up", nodes.len() - down.len(), nodes.len())];
+    for node in &down {
+        if let NodeState::Down(why) = &node.state {
+            lines.push(format!("        {} is down: {why}", node.entry.id));
+        }
+    }
+    for (node, condition) in &conditions {
+        lines.extend(condition.sentences(*node).iter().map(|what| format!("        {node}: {what}")));
+    }
+    let led: Vec<String> = leads.iter().map(|(node, count)| format!("{node} leads {count}")).collect();
+    let led = if led.is_empty() { String::new() } else { format!(" ({})", led.join(", ")) };
+    let (with, total) = (shards.shards.len() - leaderless.len(), shards.shards.len());
+    lines.push(format!("shards  {with} of {total} have a leader{led}"));
+    if !leaderless.is_empty() {
+        lines.push(format!("        without one: {}", text::some(&leaderless)));
+    }
+    if unseen > 0 {
+        lines.push(format!("        none for {} % of the land: no node that has it answers", percent(unseen)));
+    }
+    if !short.is_empty() {
+        let shards = text::count(short.len() as u64, "shard");
+        lines.push(format!("        {shards} with fewer replicas than they should have: {}", text::some(&short)));
+    }
+    if on_hold == Some(true) {
+        lines.push(
+            "        an operator has placed something by hand: nodes are evened out again after `icefarm admin rebalance`"
+                .to_owned(),
+        );
+    }
+    let warnings = policy.as_ref().map(policy::warnings).unwrap_or_default();
+    if !warnings.is_empty() {
+        lines.push(format!("policy  {}", warnings.join("\n        ")));
+    }
+    lines.push(format!("land    {} owned", text::count(fields, "field")));
+    lines.push(format!("lag     the slowest replica is {} behind", text::count(lag, "slot")));
+    stdout::text(&(lines.join("\n") + "\n"))?;
+    unserved(&leaderless, unseen, down.len())
+}
+
+/// The part of the land that so many buckets are, rounded up.
+fn percent(buckets: u32) -> u32 {
+    (buckets * 100).div_ceil(Bucket::COUNT)
+}
+
+/// Whether a replica is missing that should be there: its node does not answer, has none, or must get its data back first.
+fn is_short(status: &ShardStatus) -> bool {
+    let unheeded = node_health::unheeded(status);
+    let mut members = status.voters.iter().chain(&status.standbys);
+    members.any(|node| !status.replicas.contains_key(node) || unheeded.contains(node))
+}
+
+/// Nodes report a leader only while it would choose a write. A shard without one takes no claims, nor does one that no node has: scripts see it by the exit status.
+fn unserved(leaderless: &[u32], unseen: u32, down: usize) -> Result<(), Failure> {
+    let what = match (leaderless.len(), percent(unseen)) {
+        (0, 0) => return Ok(()),
+        (0, percent) => format!("{percent} % of the land on no node that answers"),
+        (shards, _) => format!("{} without a leader", text::count(shards as u64, "shard")),
+    };
+    let hint = match down {
+        0 => "all nodes run: `/readyz` of each says what is in its way; docs/runbook.md says more",
+        _ => "start the nodes that are down; docs/runbook.md says more",
+    };
+    Err(Failure::new(Exit::Unavailable, format!("{what}: no claims there")).hint(hint))
+}

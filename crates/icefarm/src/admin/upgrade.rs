@@ -1,0 +1,184 @@
+//! `icefarm admin upgrade`: shows the cluster's feature level, raises it, or holds it.
+
+use super::query::LOOK_EVERY;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use clap::Subcommand;
+use json::Problem;
+use paxos::NodeId;
+use serde_json::{Value, json};
+use wire::{NodeLevel, UpgradeOrder, UpgradeReport};
+use world::FeatureLevel;
+
+/// Going on to what a new version can do, once every node runs it.
+#[derive(Clone, Copy, Debug, Subcommand)]
+pub enum UpgradeVerb {
+    /// Show which versions run, and whether the previous version can still be started
+    Status,
+    /// Move up to the highest level that every node can read; versions that cannot read it can no longer start on the data
+    Finalize {
+        /// Do not wait until the cluster has reached the level
+        #[arg(long)]
+        detach: bool,
+    },
+    /// Stay at this level until told to finalize, instead of moving up a day after every node can
+    Hold {
+        /// End the hold
+        #[arg(long)]
+        off: bool,
+    },
+}
+
+/// Does one of them.
+pub async fn run(session: &Session<'_>, verb: UpgradeVerb) -> Result<(), Failure> {
+    match verb {
+        UpgradeVerb::Status => {
+            let report = ask(session, "admin upgrade status", UpgradeOrder::Status).await?;
+            show(session, &report)
+        }
+        UpgradeVerb::Hold { off } => {
+            let report = ask(session, "admin upgrade hold", UpgradeOrder::Hold(!off)).await?;
+            if session.globals.json {
+                return stdout::json(&as_json(&report));
+            }
+            stdout::text(if off {
+                "the cluster moves up to the next level by itself, a day after every node can read it\n"
+            } else {
+                "the cluster stays at its level until you say `icefarm admin upgrade finalize`\n"
+            })
+        }
+        UpgradeVerb::Finalize { detach } => finalize(session, detach).await,
+    }
+}
+
+async fn ask(session: &Session<'_>, doing: &str, order: UpgradeOrder) -> Result<UpgradeReport, Failure> {
+    session.client.upgrade(order).await.map_err(|error| session.explain(doing, None, &error))
+}
+
+/// Raises the cluster, and waits until it is there. Interrupted, the cluster goes on by itself.
+async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
+    const DOING: &str = "admin upgrade finalize";
+    let before = ask(session, DOING, UpgradeOrder::Status).await?;
+    if let Some(failure) = in_the_way(&before) {
+        return Err(failure);
+    }
+    let mut report = ask(session, DOING, UpgradeOrder::Finalize).await?;
+    let target = report.target;
+    let mut told = String::new();
+    while !detach && !is_done(&report, target) {
+        let raised = report.nodes.iter().filter(|node| node.data >= target).count();
+        let (nodes, behind) = (report.nodes.len(), text::count(report.behind.into(), "shard"));
+        let now = if report.cluster < target {
+            format!("{raised} of {nodes} nodes have raised their data")
+        } else {
+            format!("{behind} to go")
+        };
+        if now != told && session.globals.json {
+            stdout::json(&json!({ "outcome": "raising", "step": now }))?;
+        } else if now != told {
+            eprintln!("{now}");
+        }
+        told = now;
+        tokio::time::sleep(LOOK_EVERY).await;
+        // If a node goes down in the meantime, wait for it: the others cannot continue without its report.
+        report = ask(session, DOING, UpgradeOrder::Status).await?;
+    }
+    if session.globals.json {
+        return stdout::json(&as_json(&report));
+    }
+    let needs = target.first_version();
+    stdout::text(&if detach {
+        format!("the cluster is moving up to level {target}; versions before {needs} can no longer start on its data\n")
+    } else {
+        format!("the cluster is at level {target}; versions before {needs} can no longer start on its data\n")
+    })
+}
+
+fn is_done(report: &UpgradeReport, target: FeatureLevel) -> bool {
+    report.cluster >= target && report.behind == 0
+}
+
+/// Nodes that do not let the cluster go on: those that are not heard, or run a program that reads less than another's.
+fn in_the_way(report: &UpgradeReport) -> Option<Failure> {
+    let silent: Vec<NodeId> = report.nodes.iter().filter(|node| !node.heard).map(|node| node.node).collect();
+    let refused = |message: String, hint: String, nodes: &[NodeId]| {
+        let problem = Problem::unavailable("no", "not_connected", nodes, 1_000);
+        Some(Failure::new(Exit::Unavailable, message).hint(hint).with_problem(problem))
+    };
+    if !silent.is_empty() {
+        let message = format!("admin upgrade finalize: {} cannot be reached", text::list(&silent));
+        return refused(
+            message,
+            "every node must be up and report what it can read: start it, and try again".into(),
+            &silent,
+        );
+    }
+    let newest = report.nodes.iter().filter_map(|node| node.reads).max().unwrap_or_default();
+    let old = |node: &&NodeLevel| node.reads.unwrap_or_default() < newest;
+    let old: Vec<NodeId> = report.nodes.iter().filter(old).map(|node| node.node).collect();
+    if old.is_empty() || report.cluster < report.target {
+        return None;
+    }
+    let message = format!("admin upgrade finalize: {} cannot read level {newest} yet", text::list(&old));
+    refused(message, format!("start version {} or later there, and try again", newest.first_version()), &old)
+}
+
+fn as_json(report: &UpgradeReport) -> Value {
+    let node = |node: &NodeLevel| {
+        json!({
+            "node": node.node.to_string(),
+            "heard": node.heard,
+            "version": version(node),
+            "reads": node.reads.map(|level| level.0),
+            "level": node.data.0,
+        })
+    };
+    json!({
+        "outcome": "ok",
+        "level": report.cluster.0,
+        "target": report.target.0,
+        "held": report.held,
+        "due_ms": report.due_ms,
+        "behind": report.behind,
+        "nodes": report.nodes.iter().map(node).collect::<Vec<_>>(),
+    })
+}
+
+/// What the node says; a program that says nothing is of the first release.
+fn version(node: &NodeLevel) -> Option<&str> {
+    let first = || node.reads.filter(|reads| *reads == FeatureLevel::FIRST).map(FeatureLevel::first_version);
+    node.program.as_deref().or_else(first)
+}
+
+fn show(session: &Session<'_>, report: &UpgradeReport) -> Result<(), Failure> {
+    if session.globals.json {
+        return stdout::json(&as_json(report));
+    }
+    let mut rows = vec![["node", "state", "version", "reads up to", "data at"].map(str::to_owned).to_vec()];
+    rows.extend(report.nodes.iter().map(|node| {
+        vec![
+            node.node.to_string(),
+            if node.heard { "up" } else { "not heard" }.to_owned(),
+            version(node).unwrap_or("?").to_owned(),
+            node.reads.map_or_else(|| "?".to_owned(), |level| level.to_string()),
+            node.data.to_string(),
+        ]
+    }));
+    let next = if report.cluster >= report.target {
+        match report.behind {
+            0 => "there is no later level that every node reads".to_owned(),
+            behind => format!("{} to be raised to it", text::count(behind.into(), "shard")),
+        }
+    } else if let Some(due) = report.due_ms {
+        let goes = format!("it moves up to level {} in {}", report.target, text::duration(due));
+        format!(
+            "{goes}, or with `icefarm admin upgrade finalize`; until then the previous version can still be started"
+        )
+    } else if report.held {
+        format!("it is held there; `icefarm admin upgrade finalize` takes it to level {}", report.target)
+    } else {
+        format!("it moves up to level {} when every node is heard and can read it", report.target)
+    };
+    stdout::text(&format!("the cluster is at feature level {}: {next}\n\n{}", report.cluster, text::table(&rows)))
+}

@@ -1,0 +1,213 @@
+//! `icefarm admin why`: explains a shard's placement, its quorum, and which failures it survives.
+
+use super::node_health;
+use super::query::{ask, nonsense};
+use crate::output::failure::Failure;
+use crate::output::{stdout, text};
+use crate::session::Session;
+use ::json::WhyAnswer;
+use client::{NodeState, NodeStatus, ShardStatus};
+use paxos::NodeId;
+use paxos::QuorumSystem;
+use paxos::quorum::QuorumSpec;
+use placement::ShardId;
+use placement::directory::Move;
+use placement::homes::Chosen;
+use placement::planner::ShardView;
+use serde::Serialize;
+use wire::{DirectoryAnswer, DirectoryAsk, Why};
+use world::{Bucket, Millis};
+
+/// Says why a shard is where it is.
+pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
+    const DOING: &str = "admin why";
+    let DirectoryAnswer::Why(why) = ask(session, DOING, DirectoryAsk::Why(shard)).await? else {
+        return Err(nonsense(DOING));
+    };
+    let (nodes, shards) = tokio::join!(session.client.nodes(), session.client.shards());
+    let state = State::of(shard, &why, &nodes.unwrap_or_default(), &shards.unwrap_or_default().shards);
+    if session.globals.json {
+        return stdout::json(&Reasons { why: WhyAnswer::new(shard, &why), state });
+    }
+    stdout::text(&format!("{}\n", reasons(shard, why, &state, session.client.time()).join("\n")))
+}
+
+/// What the directory does not know of a shard.
+#[derive(Debug, Default, PartialEq, Eq, Serialize)]
+struct State {
+    /// Voters that its leader does not hear.
+    silent: Vec<String>,
+    /// Voters that must be repaired before their votes count.
+    unheeded: Vec<String>,
+    /// Whether it was merged away.
+    ended: bool,
+}
+
+#[derive(Serialize)]
+struct Reasons {
+    #[serde(flatten)]
+    why: WhyAnswer,
+    #[serde(flatten)]
+    state: State,
+}
+
+impl State {
+    fn of(shard: ShardId, why: &Why, nodes: &[NodeStatus], shards: &[ShardStatus]) -> Self {
+        let Some(view) = &why.view else {
+            // If other shards have all the land, there is none left for this one.
+            let land: u32 = shards.iter().map(|status| u32::from(status.buckets.1 - status.buckets.0) + 1).sum();
+            let ended = land >= Bucket::COUNT && shards.iter().all(|status| status.shard != shard);
+            return Self { ended, ..Self::default() };
+        };
+        let leader = nodes.iter().find_map(|node| match &node.state {
+            NodeState::Up(report) if report.node == view.leader => Some(report),
+            _ => None,
+        });
+        let is_silent =
+            |node: &&NodeId| **node != view.leader && leader.is_some_and(|leader| !leader.hears.contains(node));
+        let status = shards.iter().find(|status| status.shard == shard);
+        let unheeded = status.map(node_health::unheeded).unwrap_or_default();
+        Self {
+            silent: view.voters.iter().filter(is_silent).map(ToString::to_string).collect(),
+            unheeded: view.voters.iter().filter(|node| unheeded.contains(node)).map(ToString::to_string).collect(),
+            ended: false,
+        }
+    }
+
+    fn counts(&self, node: NodeId) -> bool {
+        let node = node.to_string();
+        !self.silent.contains(&node) && !self.unheeded.contains(&node)
+    }
+}
+
+/// The same for people, line by line.
+fn reasons(shard: ShardId, why: Why, state: &State, now: Millis) -> Vec<String> {
+    let place = match &why.view {
+        None if state.ended => format!("there is no shard {shard} any more: it was merged with another one"),
+        None => format!("shard {shard} has no leader just now"),
+        Some(view) => {
+            let quorum = view.quorum.as_deref().and_then(decides).unwrap_or_default();
+            format!("{} leads shard {shard}; {} vote{quorum}", view.leader, text::list(&view.voters))
+        }
+    };
+    let silent = (!state.silent.is_empty()).then(|| format!("{} cannot be heard now", text::list(&state.silent)));
+    let unheeded = state.unheeded.iter().map(|node| {
+        format!("the vote of {node} does not count, since its disk is a new one: run `icefarm admin repair {node}`")
+    });
+    let quorum = why.view.as_ref().and_then(ShardView::quorum);
+    let survives = why.survives.zip(quorum).map(|(survives, quorum)| {
+        let all = quorum.voters().iter().all(|node| state.counts(*node));
+        let them = if all { "them" } else { "the others" };
+        let nodes = match spare(&quorum, state) {
+            0 => return format!("it needs all of {them} to go on"),
+            1 => "any one".to_owned(),
+            nodes => format!("any {nodes}"),
+        };
+        let regions = match survives.needs.as_slice() {
+            [] => String::new(),
+            needed => format!(", but not without region {}", text::list(needed)),
+        };
+        format!("it goes on without {nodes} of {them}{regions}")
+    });
+    let home = why.home.map(|home| {
+        let who = match home.chosen {
+            Chosen::Policy => "the map file says so",
+            Chosen::Operator => "an operator asked for it",
+            Chosen::Players => "most of those who write there are near",
+        };
+        let ago = text::duration(now.0.saturating_sub(home.since.0));
+        format!("its leader should be in {} since {ago} ago: {who}", home.region)
+    });
+    let moving =
+        why.moving.map(|next| format!("a replica is on its way from {} to {}: {}", next.from, next.to, next.reason));
+    let past = why.past.iter().map(|past| {
+        let ago = text::duration(now.0.saturating_sub(past.at.0));
+        let Move { from, to, reason, .. } = past.what;
+        let came = if past.arrived { "moved" } else { "did not get" };
+        format!("{ago} ago a replica {came} from {from} to {to}: {reason}")
+    });
+    let is_explained = home.is_some() || moving.is_some() || past.len() > 0 || state.ended;
+    let unexplained = (!is_explained).then(|| {
+        "none of its replicas has moved lately, unless an operator has done so by hand; leaders change when nodes stop, and to even out \
+         what the nodes do"
+            .to_owned()
+    });
+    let now = std::iter::once(place).chain(silent).chain(unheeded).chain(survives);
+    now.chain(home).chain(moving).chain(past).chain(unexplained).collect()
+}
+
+/// How many more voters a shard can lose and still go on, whichever they are.
+fn spare(quorum: &QuorumSystem, state: &State) -> u32 {
+    let there: Vec<NodeId> = quorum.voters().iter().copied().filter(|node| state.counts(*node)).collect();
+    // At most 16 vote, so there are few enough sets of them to try.
+    let is_fatal = |lost: &u32| {
+        let votes = |node| there.iter().position(|voter| *voter == node).is_some_and(|nth| lost >> nth & 1 == 0);
+        !quorum.prepare_quorum_where(votes) || !quorum.accept_quorum_where(votes)
+    };
+    (1..1_u32 << there.len()).filter(is_fatal).map(u32::count_ones).min().unwrap_or(0).saturating_sub(1)
+}
+
+/// Who decides, if it is not any majority.
+fn decides(quorum: &QuorumSystem) -> Option<String> {
+    match quorum.spec() {
+        QuorumSpec::Flexible { prepare, accept, .. } => {
+            Some(format!(": any {accept} of them decide, and any {prepare} elect a leader"))
+        }
+        QuorumSpec::Weighted { weights, threshold } => {
+            let several = weights.iter().filter(|(_, weight)| **weight > 1);
+            let several = several.map(|(node, weight)| format!("{node} has {weight}"));
+            Some(format!(": {threshold} votes decide, and {}", text::list(several)))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+    use placement::Survival;
+
+    fn why(voters: &[u32]) -> Why {
+        let view = ShardView {
+            shard: ShardId(1),
+            configuration: 0,
+            leader: NodeId(1),
+            voters: voters.iter().copied().map(NodeId).collect(),
+            quorum: None,
+            standbys: Vec::new(),
+            fields: 0,
+            commands: 0,
+            rules: 1,
+            buckets: (Bucket(0), Bucket(9)),
+            frozen: false,
+            ended: Vec::new(),
+        };
+        Why { view: Some(view), survives: Some(Survival::default()), home: None, moving: None, past: Vec::new() }
+    }
+
+    fn said(voters: &[u32], silent: &[&str], unheeded: &[&str]) -> String {
+        let names = |nodes: &[&str]| nodes.iter().map(ToString::to_string).collect();
+        let state = State { silent: names(silent), unheeded: names(unheeded), ended: false };
+        reasons(ShardId(1), why(voters), &state, Millis(0)).join("\n")
+    }
+
+    #[test]
+    fn what_a_shard_survives_depends_on_who_is_there() {
+        assert!(said(&[1, 2, 3], &[], &[]).contains("it goes on without any one of them"));
+        assert!(said(&[1, 2, 3], &["n3"], &[]).contains("n3 cannot be heard now\nit needs all of the others to go on"));
+        assert!(said(&[1, 2, 3], &[], &["n2"]).contains("`icefarm admin repair n2`\nit needs all of the others"));
+        assert!(said(&[1, 2, 3, 4, 5], &["n5"], &[]).contains("it goes on without any one of the others"));
+        assert!(said(&[1], &[], &[]).contains("it needs all of them to go on"));
+    }
+
+    #[test]
+    fn a_shard_whose_land_others_have_was_merged_away_and_any_other_waits_for_a_leader() {
+        let none = Why { view: None, survives: None, home: None, moving: None, past: Vec::new() };
+        let (mut whole, part) = (test_data::shard(&[1], &[], &[]), test_data::shard(&[1], &[], &[]));
+        whole.buckets = (0, u16::MAX);
+        let ended = |shard, shards: &[ShardStatus]| State::of(ShardId(shard), &none, &[], shards).ended;
+        assert!(ended(2, std::slice::from_ref(&whole)));
+        assert!(!ended(2, &[part]) && !ended(1, &[whole]));
+    }
+}

@@ -1,0 +1,110 @@
+//! The options and value parsers that all subcommands share.
+
+use clap::{Args, FromArgMatches, Parser};
+use paxos::NodeId;
+use placement::ShardId;
+use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
+use std::path::PathBuf;
+use std::time::Duration;
+use wire::Level;
+use world::PlayerName;
+
+/// For every verb that talks to a cluster.
+#[derive(Clone, Debug, Args)]
+#[command(next_help_heading = "Talking to a cluster")]
+pub struct Globals {
+    /// The cluster's profile
+    #[arg(
+        long,
+        value_name = "FILE",
+        global = true,
+        env = "ICEFARM_CLUSTER",
+        default_value = PROFILE
+    )]
+    pub cluster: PathBuf,
+    /// Play as this player [default: the profile's player]; a new name is registered on first use
+    #[arg(long = "as", value_name = "PLAYER", global = true)]
+    pub player: Option<PlayerName>,
+    /// Print one JSON object on stdout
+    #[arg(long, global = true)]
+    pub json: bool,
+    /// Give up after this long, for example 10s or 500ms
+    #[arg(long, value_name = "TIME", global = true, default_value = "10s", value_parser = parse_time)]
+    pub timeout: Duration,
+    /// Read from this node's replica, for example n2
+    #[arg(long, value_name = "NODE", global = true)]
+    pub from: Option<NodeId>,
+    /// How fresh a read must be: strong, bounded:MS, session or eventual [default: what the world file sets for the shard;
+    /// otherwise strong, or eventual for view and watch; session with --session]
+    #[arg(long, value_name = "LEVEL", global = true)]
+    pub read: Option<Level>,
+    /// Keep a session in this file: later reads show at least what was seen and written before
+    #[arg(long, value_name = "FILE", global = true)]
+    pub session: Option<PathBuf>,
+    /// Play from this region's distance, in a cluster of `icefarm up --regions` [default: next to every node]
+    #[arg(long, value_name = "NAME", global = true)]
+    pub region: Option<String>,
+}
+
+/// The profile of a cluster that `icefarm up` runs in this folder.
+pub const PROFILE: &str = "./icefarm-data/client.toml";
+
+/// Where to listen, as people type it: `127.0.0.1:8080`, `localhost:8080`, `8080`.
+pub fn parse_listen(text: &str) -> Result<SocketAddr, String> {
+    if let Ok(port) = text.trim_start_matches(':').parse() {
+        return Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
+    }
+    let found: Vec<SocketAddr> = text.to_socket_addrs().map_err(|_| "write HOST:PORT or PORT")?.collect();
+    found.iter().find(|addr| addr.is_ipv4()).or(found.first()).copied().ok_or_else(|| "this host has no address".into())
+}
+
+pub fn parse_shard(text: &str) -> Result<ShardId, String> {
+    text.parse().map(ShardId).map_err(|_| "shards are numbered 1, 2, ... (see `icefarm admin shards`)".into())
+}
+
+pub fn parse_size(text: &str) -> Result<(u32, u32), String> {
+    let wrong = || "write width x height, for example 64x32".to_owned();
+    let (w, h) = text.split_once('x').ok_or_else(wrong)?;
+    Ok((w.parse().map_err(|_| wrong())?, h.parse().map_err(|_| wrong())?))
+}
+
+/// The longest time that can be typed. Its microseconds are below 2^53, and any clock can add it.
+const LONGEST_DAYS: u64 = 100_000;
+
+pub fn parse_time(text: &str) -> Result<Duration, String> {
+    let wrong = || "write a time such as 10s or 500ms".to_owned();
+    let (number, unit) = text.split_at(text.find(|sign: char| !sign.is_ascii_digit()).unwrap_or(text.len()));
+    if number.is_empty() {
+        return Err(wrong());
+    }
+    let number: u64 = number.parse().unwrap_or(u64::MAX);
+    let time = match unit {
+        "ms" => Duration::from_millis(number),
+        "s" | "" => Duration::from_secs(number),
+        "m" | "min" => Duration::from_secs(number.saturating_mul(60)),
+        "h" => Duration::from_secs(number.saturating_mul(3_600)),
+        "d" => Duration::from_secs(number.saturating_mul(86_400)),
+        _ => return Err(wrong()),
+    };
+    if time > Duration::from_hours(24 * LONGEST_DAYS) {
+        return Err(format!("the time must be at most {LONGEST_DAYS}d"));
+    }
+    if time.is_zero() { Err("the time must be longer than 0".into()) } else { Ok(time) }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_and_sizes_are_read() {
+        assert_eq!(parse_time("500ms"), Ok(Duration::from_millis(500)));
+        let local = SocketAddr::from((Ipv4Addr::LOCALHOST, 8080));
+        for text in ["127.0.0.1:8080", "localhost:8080", "8080", ":8080"] {
+            assert_eq!(parse_listen(text), Ok(local), "{text}");
+        }
+        assert!(parse_listen("localhost").is_err() && parse_listen("nowhere.invalid:1").is_err());
+        assert_eq!(parse_time("2min"), Ok(Duration::from_mins(2)));
+        assert_eq!(parse_size("100x40"), Ok((100, 40)));
+    }
+}

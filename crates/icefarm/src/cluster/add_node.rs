@@ -1,0 +1,190 @@
+//! `icefarm cluster add-node`: makes the folder of a new node. The node joins when it is started: its certificate lets it in.
+
+use super::files::{Site, folders, founded, was_removed, write};
+use super::init::{Keys, make_home, parse_site, profile_nodes};
+use super::wan;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use auth::TokenKey;
+use client::{NodeEntry, Profile};
+use node::NodeFile;
+use node::config::{NodeRow, read_text};
+use paxos::NodeId;
+use serde_json::json;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use transport::ClusterCa;
+
+/// `icefarm cluster add-node`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct AddNodeArgs {
+    /// The cluster's files, as `icefarm cluster init` or `icefarm up` made them
+    pub dir: PathBuf,
+    /// The new node's address: its IP address or host name and its QUIC port, and its HTTP port; then its region, if it has one
+    #[arg(long, value_name = "HOST:PORT,HTTP-PORT[,REGION]")]
+    pub node: String,
+    /// The region in which it stands, if `--node` does not say so [default: local]
+    #[arg(long, value_name = "NAME")]
+    pub region: Option<String>,
+    /// A node that is lost for good, whose address the new one may take; remove it once the new one runs
+    #[arg(long, value_name = "NODE")]
+    pub replaces: Option<NodeId>,
+}
+
+/// Makes the folder. A number that a node once had is not given again, even if its folder is gone.
+pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
+    let dir = &args.dir;
+    if founded(dir)?.is_none() {
+        return Err(Failure::new(Exit::Usage, format!("{} holds no cluster", dir.display()))
+            .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
+    }
+    let site = parse_site(&args.node)?;
+    let counter = dir.join("ca/last-node");
+    let (last, model) = homes(dir)?;
+    let counted = fs::read_to_string(&counter).ok().and_then(|text| text.trim().parse::<u32>().ok());
+    let id = NodeId(counted.map_or(last.0, |counted| counted.max(last.0)) + 1);
+    let mut file: NodeFile = toml::from_str(&model.1)
+        .map_err(|error| Failure::new(Exit::Machine, format!("{}: {error}", model.0.display())))?;
+    let site = Site { region: args.region.clone().unwrap_or(site.region), ..site };
+    let homes = own_rows(dir)?;
+    let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
+    check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &site)?;
+    let profile = Profile::load(&dir.join("client.toml")).ok();
+    let learned = profile.as_ref().map_or(&[][..], |profile| &profile.nodes);
+    let others = others(&file.nodes, homes, learned);
+    if let Some(lost) = args.replaces.filter(|lost| !others.contains_key(lost)) {
+        return Err(Failure::new(Exit::Usage, format!("--replaces {lost}: {} knows no such node", dir.display())));
+    }
+    // The address of a node whose folder was deleted may be taken without the flag.
+    let displaced: Vec<NodeId> =
+        others.iter().filter(|(_, row)| row.quic == site.quic).map(|(node, _)| *node).collect();
+    file.nodes = present(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
+    check_region(&file.nodes, &site, args.region.is_some() || args.node.matches(',').count() > 1)?;
+    wan::add(dir, &site)?;
+    let row = NodeRow { node: id.to_string(), region: site.region, quic: site.quic, http: site.http };
+    file.node = id.to_string();
+    file.nodes.retain(|known| known.node != row.node);
+    file.nodes.push(row.clone());
+    let cluster = file.cluster.parse().map_err(|error| Failure::broken("read the cluster's id", error))?;
+    let ca = dir.join("ca");
+    let keys = Keys {
+        ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::broken("read the cluster's authority", error))?,
+        tokens: TokenKey::load(&ca.join("token.key"))
+            .map_err(|error| Failure::broken("read the tokens' key", error))?,
+        players: TokenKey::load(&model.0.with_file_name("keys").join(node::PLAYERS_KEY))
+            .map_err(|error| Failure::broken("read the players' key", error))?,
+    };
+    write(&counter, &format!("{}\n", id.0))?;
+    make_home(dir, id, cluster, &keys, &file)?;
+    if let Some(mut profile) = profile {
+        profile.nodes.retain(|known| known.id != id && !displaced.contains(&known.id));
+        profile.nodes.extend(profile_nodes(&[row])?);
+        profile.save(&dir.join("client.toml")).map_err(|error| Failure::broken("save the client's profile", error))?;
+    }
+    if as_json {
+        let home = dir.join(id.to_string()).display().to_string();
+        return stdout::json(&json!({ "outcome": "added", "node": id.to_string(), "dir": home }));
+    }
+    let then = args.replaces.map_or_else(
+        || "It then gets its share of the shards; `icefarm admin jobs` shows how far that is.".to_owned(),
+        |lost| format!("Then move the replicas of {lost} to it:\n  icefarm admin remove-node {lost}"),
+    );
+    stdout::text(&format!(
+        "{dir}/{id} is ready: copy it and {dir}/world.toml to its machine if that is another one, and start it there:\n\
+        \x20 icefarm node --config {dir}/{id}/node.toml\n\
+        {then}\n",
+        dir = dir.display()
+    ))
+}
+
+/// What the nodes that have a folder say of themselves.
+fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
+    let row = |node: NodeId| {
+        // (A folder without such a file was never finished.)
+        let text = read_text(&dir.join(node.to_string()).join("node.toml")).ok()?;
+        let rows = toml::from_str::<NodeFile>(&text).ok()?.nodes;
+        Some((node, rows.into_iter().find(|row| row.node == node.to_string())?))
+    };
+    Ok(folders(dir)?.into_iter().filter_map(row).collect())
+}
+
+/// The nodes by which a new one finds the cluster. Those that another node's file names may all have left since: so this adds the nodes that
+/// have a folder, and those that clients have heard of.
+fn others(named: &[NodeRow], homes: BTreeMap<NodeId, NodeRow>, learned: &[NodeEntry]) -> BTreeMap<NodeId, NodeRow> {
+    let learned = learned.iter().filter_map(|NodeEntry { id, quic, http, region }| {
+        let (quic, http) = (quic.parse().ok()?, http.parse().ok()?);
+        Some((*id, NodeRow { node: id.to_string(), region: region.clone(), quic, http }))
+    });
+    let named = named.iter().filter_map(|row| Some((row.node.parse().ok()?, row.clone())));
+    named.chain(learned).chain(homes).collect()
+}
+
+/// Leaves out the nodes that have left, as far as it can: a node starts only if its file names as many, itself among them, as each shard had
+/// `voters` when the world was founded.
+fn present(nodes: BTreeMap<NodeId, NodeRow>, voters: usize, has_left: impl Fn(NodeId) -> bool) -> Vec<NodeRow> {
+    let (left, mut present): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|(node, _)| has_left(*node));
+    let missing = voters.saturating_sub(present.len() + 1);
+    present.extend(left.into_iter().take(missing));
+    present.into_iter().map(|(_, row)| row).collect()
+}
+
+/// Refuses a node without a region where all others have one: it would count as a region of its own.
+fn check_region(others: &[NodeRow], site: &Site, is_named: bool) -> Result<(), Failure> {
+    let regions: BTreeSet<&str> = others.iter().map(|row| row.region.as_str()).collect();
+    if is_named || regions.is_empty() || regions.contains(site.region.as_str()) {
+        return Ok(());
+    }
+    let regions: Vec<&str> = regions.into_iter().collect();
+    Err(Failure::new(
+        Exit::Usage,
+        format!("say in which region {} is: the other nodes are in {}", site.quic, text::list(&regions)),
+    )
+    .hint("add `--region NAME`"))
+}
+
+/// Refuses the address of a node that has a folder.
+fn check_free<'a>(homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>, site: &Site) -> Result<(), Failure> {
+    for (node, own) in homes {
+        let taken = [(&own.quic, &site.quic), (&own.http, &site.http)].into_iter().find(|(own, new)| own == new);
+        if let Some((taken, _)) = taken {
+            return Err(Failure::new(Exit::Usage, format!("{taken} is the address of {node}")).hint(format!(
+                "name another port; if {node} is lost for good, or was removed from the cluster, add `--replaces {node}`"
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// The highest node that has a folder, and the configuration of the lowest, to be copied.
+fn homes(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
+    let nodes = folders(dir)?;
+    let configured = nodes.iter().find_map(|node| {
+        let path = dir.join(node.to_string()).join("node.toml");
+        Some((path.clone(), read_text(&path).ok()?))
+    });
+    let missing = || Failure::new(Exit::Machine, format!("{} has no node's folder left to copy from", dir.display()));
+    Ok((*nodes.last().ok_or_else(missing)?, configured.ok_or_else(missing)?))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_node_that_has_left_is_named_only_if_the_new_one_could_not_start_without_it() {
+        let row = |node: u32| NodeRow {
+            node: format!("n{node}"),
+            region: "local".to_owned(),
+            quic: format!("127.0.0.1:{node}").parse().expect("an address"),
+            http: format!("127.0.0.1:{node}").parse().expect("an address"),
+        };
+        let named = |voters| {
+            let nodes = (1..=5).map(|node| (NodeId(node), row(node))).collect();
+            let rows = present(nodes, voters, |node| node.0 <= 2);
+            rows.into_iter().map(|row| row.node).collect::<Vec<_>>()
+        };
+        assert_eq!(named(3), ["n3", "n4", "n5"]);
+        assert_eq!(named(5), ["n3", "n4", "n5", "n1"]);
+    }
+}

@@ -1,0 +1,134 @@
+//! Reads and edits a cluster's directory, as `cluster init` and `up` create it.
+//!
+//! | file | purpose |
+//! |---|---|
+//! | `cluster.toml` | the settings that the cluster was founded with; its presence marks the directory as ours |
+//! | `world.toml` | the world, copied when the cluster was founded |
+//! | `ca/` | the keys of the authority and of the tokens: needed to add nodes and tokens, but not to run |
+//! | `client.toml` | a profile for the command line and the SDK; holds a token, so only its owner may read it |
+//! | `wan.toml`, `regions.toml` | an emulated network between regions, if the cluster has one |
+//! | `LOCK` | held by the `icefarm up` that runs the cluster |
+//! | `nI/` | node I: `node.toml`, `keys/`, `data/`, `logs/`, `pid` |
+
+use crate::output::failure::{Exit, Failure};
+use client::NodeEntry;
+use client::Profile;
+use node::NodeFile;
+use node::config::read_text;
+use paxos::NodeId;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
+use std::path::Path;
+use storage::replace_durably;
+use transport::Address;
+
+/// This file beside `node.toml` marks a node that was removed from its cluster.
+pub const REMOVED: &str = "removed";
+
+/// What a cluster is founded with.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Founded {
+    /// The cluster's id.
+    pub cluster: String,
+    /// How many nodes.
+    pub nodes: u32,
+    /// Voters of each shard.
+    pub voters: usize,
+    /// Shards.
+    pub shards: u32,
+    /// The name of the world.
+    pub world: String,
+}
+
+/// One node to be.
+#[derive(Clone, Debug)]
+pub struct Site {
+    /// Where peers and clients find it.
+    pub quic: Address,
+    /// Where it is found for HTTP.
+    pub http: Address,
+    /// Where it is.
+    pub region: String,
+}
+
+/// What a directory's cluster was founded with; `None`: there is none.
+pub fn founded(dir: &Path) -> Result<Option<Founded>, Failure> {
+    let path = dir.join("cluster.toml");
+    match fs::read_to_string(&path) {
+        Ok(text) => toml::from_str(&text)
+            .map(Some)
+            .map_err(|error| Failure::new(Exit::Machine, format!("{} is damaged: {error}", path.display()))),
+        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
+        Err(error) => Err(Failure::cannot("read", &path, &error)),
+    }
+}
+
+/// The nodes that have a folder in `dir`, the lowest first.
+pub fn folders(dir: &Path) -> Result<Vec<NodeId>, Failure> {
+    let entries = fs::read_dir(dir).map_err(|error| Failure::cannot("read", dir, &error))?;
+    let mut nodes: Vec<NodeId> = entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
+    nodes.sort_unstable();
+    Ok(nodes)
+}
+
+/// Whether a node knows that it was removed from the cluster.
+pub fn was_removed(dir: &Path, node: NodeId) -> bool {
+    dir.join(node.to_string()).join(REMOVED).exists()
+}
+
+/// The first node of a founded cluster that runs on another machine. What is in its folder here was only copied there: a node started from
+/// it would take the real one's place, with an empty disk.
+pub fn elsewhere(dir: &Path) -> Option<NodeEntry> {
+    let is_here = |quic: &str| match quic.to_socket_addrs() {
+        Ok(mut addrs) => addrs.any(|addr| UdpSocket::bind((addr.ip(), 0)).is_ok()),
+        // (A name that nobody knows just now says nothing.)
+        Err(_) => true,
+    };
+    let nodes = Profile::load(&dir.join("client.toml")).ok()?.nodes;
+    nodes.into_iter().find(|node| !is_here(&node.quic))
+}
+
+/// Gives the nodes of a founded cluster other HTTP addresses.
+pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
+    let addr_of = |node: NodeId| http.get(node.0.checked_sub(1)? as usize).copied();
+    for index in 0..http.len() {
+        let path = dir.join(format!("n{}", index + 1)).join("node.toml");
+        if !path.exists() {
+            // It was removed from the cluster since, and its folder deleted.
+            continue;
+        }
+        let text = read_text(&path).map_err(|error| Failure::cannot("read", &path, &error))?;
+        let mut file: NodeFile = toml::from_str(&text)
+            .map_err(|error| Failure::new(Exit::Machine, format!("{}: {error}", path.display())))?;
+        // Users may have edited the file, and a file that is already right is not put at risk.
+        let mut changed = false;
+        for row in &mut file.nodes {
+            if let Some(addr) = row.node.parse().ok().and_then(addr_of).map(Address::Number)
+                && row.http != addr
+            {
+                (row.http, changed) = (addr, true);
+            }
+        }
+        if changed {
+            write(&path, &file.render())?;
+        }
+    }
+    let path = dir.join("client.toml");
+    let mut profile = Profile::load(&path).map_err(|error| Failure::new(Exit::Machine, error.to_string()))?;
+    let mut changed = false;
+    for node in &mut profile.nodes {
+        if let Some(addr) = addr_of(node.id).map(|addr| addr.to_string()).filter(|addr| *addr != node.http) {
+            (node.http, changed) = (addr, true);
+        }
+    }
+    if changed {
+        profile.save(&path).map_err(|error| Failure::broken("save the client's profile", error))?;
+    }
+    Ok(())
+}
+
+pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
+    replace_durably(path, text.as_bytes()).map_err(|error| Failure::cannot("write", path, &error))
+}

@@ -1,0 +1,283 @@
+//! Founds a cluster: creates its authority, its nodes' identities and configurations, its world, and a client's profile.
+
+use super::files::{Founded, Site, founded, write};
+use super::wan;
+use super::wan::RegionsText;
+use crate::output::failure::{Exit, Failure};
+use crate::output::stdout;
+use auth::{Subject, Token, TokenKey};
+use client::NodeEntry;
+use client::Profile;
+use node::NodeFile;
+use node::config::{Http, Layout, NodeRow, Storage, Timing, read_text};
+use paxos::NodeId;
+use placement::founding::interleave;
+use placement::{PolicyBook, ShardMap};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::time::{SystemTime, UNIX_EPOCH};
+use transport::{Address, ClusterCa, ClusterId, draw_cluster_id};
+use world::Millis;
+use world::rules::World;
+
+/// The world that is used unless another one is named.
+pub const DEFAULT_WORLD: &str = include_str!("../../../../maps/worlds/ice-age.toml");
+
+/// `icefarm cluster init`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct InitArgs {
+    /// Where to put the cluster's files (must not exist, or be empty)
+    pub dir: PathBuf,
+    /// A node's address: its IP address or host name and its QUIC port, its HTTP port, and its region if there are several; once for
+    /// each node
+    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION]", required = true)]
+    pub nodes: Vec<String>,
+    /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
+    #[arg(long)]
+    pub voters: Option<usize>,
+    /// Number of shards, a power of two
+    #[arg(long, default_value_t = 64)]
+    pub shards: u32,
+    /// The world file (default: the ice age)
+    #[arg(long, value_name = "FILE")]
+    pub world: Option<PathBuf>,
+}
+
+/// Everything a founding needs.
+#[derive(Debug)]
+pub struct Plan {
+    /// The nodes, n1 first.
+    pub sites: Vec<Site>,
+    /// Voters of each shard.
+    pub voters: usize,
+    /// Shards.
+    pub shards: u32,
+    /// The world's text, checked.
+    pub world: WorldText,
+    /// The regions whose distances are emulated, if they are.
+    pub regions: Option<RegionsText>,
+}
+
+/// A world file that was read and found good.
+#[derive(Debug)]
+pub struct WorldText {
+    /// What its file is called, for errors.
+    pub file: String,
+    /// The file's text.
+    pub text: String,
+    /// What it says.
+    pub world: World,
+}
+
+/// Reads and checks a world file; `None`: the default world.
+pub fn read_world(file: Option<&Path>) -> Result<WorldText, Failure> {
+    let (file, text) = match file {
+        Some(path) => {
+            let text = read_text(path).map_err(|error| {
+                Failure::new(Exit::Usage, format!("cannot read the world file {}: {error}", path.display()))
+            })?;
+            (path.display().to_string(), text)
+        }
+        None => ("the default world".to_owned(), DEFAULT_WORLD.to_owned()),
+    };
+    let world = World::parse(&file, &text).map_err(|error| {
+        Failure::new(Exit::Usage, error.to_string())
+            .hint("correct the file, or leave --world out for the default world")
+    })?;
+    Ok(WorldText { file, text, world })
+}
+
+/// How `node.toml` divides the world among these nodes.
+fn layout(plan: &Plan, ids: &[NodeId]) -> Layout {
+    let placed: Vec<(NodeId, &str)> =
+        ids.iter().zip(&plan.sites).map(|(id, site)| (*id, site.region.as_str())).collect();
+    let order = interleave(&placed);
+    let founders = if order == ids { Vec::new() } else { order.iter().map(ToString::to_string).collect() };
+    Layout { shards: plan.shards, voters: plan.voters, founders }
+}
+
+/// Makes a cluster's files in `dir`, which must be empty or not there.
+pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
+    world::rules::version::check(None, plan.world.world.rules.version)
+        .map_err(|error| Failure::new(Exit::Usage, format!("{}: {error}", plan.world.file)))?;
+    let ids: Vec<NodeId> = (1..).map(NodeId).take(plan.sites.len()).collect();
+    // Report impossible settings before anything is written.
+    let impossible = |error: String| Failure::new(Exit::Usage, error);
+    ShardMap::initial(plan.shards, &ids, plan.voters).map_err(|error| impossible(error.to_string()))?;
+    let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards)
+        .map_err(|error| impossible(error.to_string()))?;
+    let mut regions: BTreeMap<&str, usize> = BTreeMap::new();
+    for site in &plan.sites {
+        *regions.entry(&site.region).or_default() += 1;
+    }
+    for lack in policies.obstacles(&regions, (plan.shards, plan.voters)) {
+        // (Other nodes may join later.)
+        stdout::aside(format_args!("{}: [[policies]] {lack}", plan.world.file));
+    }
+    for (nth, site) in plan.sites.iter().enumerate() {
+        if let Some(other) = plan.sites[..nth].iter().position(|other| other.http == site.http) {
+            // (They may get others before they are started.)
+            let (one, other, http) = (other + 1, nth + 1, &site.http);
+            stdout::aside(format_args!(
+                "n{one} and n{other} have the same HTTP address, {http}: only one can run there"
+            ));
+            break;
+        }
+    }
+    if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
+        let holds = if founded(dir)?.is_some() {
+            "holds a cluster already"
+        } else {
+            "is not empty, and does not hold a cluster"
+        };
+        return Err(Failure::new(Exit::Machine, format!("{} {holds}", dir.display())).hint("name another directory"));
+    }
+    let cluster = draw_cluster_id().map_err(|error| Failure::broken("draw random bits", error))?;
+    let ca_dir = dir.join("ca");
+    fs::create_dir_all(&ca_dir).map_err(|error| Failure::cannot("create", &ca_dir, &error))?;
+    let ca = ClusterCa::create(cluster).map_err(|error| Failure::broken("make the cluster's authority", error))?;
+    ca.save(&ca_dir).map_err(|error| Failure::broken("save the cluster's authority", error))?;
+    let key = TokenKey::create().map_err(|error| Failure::broken("make the tokens' key", error))?;
+    key.save(&ca_dir.join("token.key")).map_err(|error| Failure::broken("save the tokens' key", error))?;
+    let players = TokenKey::create().map_err(|error| Failure::broken("make the players' key", error))?;
+    write(&dir.join("world.toml"), &plan.world.text)?;
+    if let Some(regions) = &plan.regions {
+        wan::found(dir, regions, &plan.sites)?;
+    }
+    let rows: Vec<NodeRow> = (plan.sites.iter().zip(&ids))
+        .map(|(site, id)| NodeRow {
+            node: id.to_string(),
+            region: site.region.clone(),
+            quic: site.quic.clone(),
+            http: site.http.clone(),
+        })
+        .collect();
+    let keys = Keys { ca, tokens: key, players };
+    for id in &ids {
+        let file = NodeFile {
+            node: id.to_string(),
+            cluster: cluster.to_string(),
+            data: "data".into(),
+            keys: "keys".into(),
+            world: "../world.toml".into(),
+            wan: plan.regions.as_ref().map(|_| Path::new("..").join(wan::FILE)),
+            token_key: keys.tokens.public(),
+            player_key: keys.players.public(),
+            layout: layout(plan, &ids),
+            timing: Timing::default(),
+            storage: Storage::default(),
+            http: Http::default(),
+            nodes: rows.clone(),
+        };
+        make_home(dir, *id, cluster, &keys, &file)?;
+    }
+    let key = keys.tokens;
+    let token = key.issue(&Token { cluster, subject: Subject::LocalOperator, issued: now(), expires: None });
+    let ca = dir.join("ca/ca.crt");
+    let profile = Profile { cluster, ca, token, nodes: profile_nodes(&rows)?, player: None };
+    profile.save(&dir.join("client.toml")).map_err(|error| Failure::broken("save the client's profile", error))?;
+    let founded = Founded {
+        cluster: cluster.to_string(),
+        nodes: u32::try_from(ids.len()).unwrap_or(u32::MAX),
+        voters: plan.voters,
+        shards: plan.shards,
+        world: plan.world.world.name.clone(),
+    };
+    // This file comes last: a directory without it was never finished.
+    let text = toml::to_string(&founded).map_err(|error| Failure::broken("write cluster.toml", error))?;
+    write(&dir.join("cluster.toml"), &text)?;
+    Ok(founded)
+}
+
+/// The secrets with which nodes are made.
+pub struct Keys {
+    /// The cluster's authority.
+    pub ca: ClusterCa,
+    /// The key that signs operators' and gateways' tokens.
+    pub tokens: TokenKey,
+    /// The key with which gateways sign players' tokens.
+    pub players: TokenKey,
+}
+
+/// Makes a node's folder, ready for `icefarm node`. Its `node.toml` comes last: a folder without it was never finished.
+pub fn make_home(dir: &Path, id: NodeId, cluster: ClusterId, keys: &Keys, file: &NodeFile) -> Result<(), Failure> {
+    let home = dir.join(id.to_string());
+    let folder = home.join("keys");
+    fs::create_dir_all(&folder).map_err(|error| Failure::cannot("create", &folder, &error))?;
+    let identity = keys.ca.issue_node(id).map_err(|error| Failure::broken("issue a node's certificate", error))?;
+    identity.save(&folder).map_err(|error| Failure::broken("save a node's identity", error))?;
+    keys.players
+        .save(&folder.join(node::PLAYERS_KEY))
+        .map_err(|error| Failure::broken("save the players' key", error))?;
+    let token = keys.tokens.issue(&Token { cluster, subject: Subject::Gateway(id), issued: now(), expires: None });
+    token.save(&folder.join(node::GATEWAY_TOKEN)).map_err(|error| Failure::broken("save a gateway's token", error))?;
+    write(&home.join("node.toml"), &file.render())
+}
+
+/// As many voters as survive the loss of one node, where there are enough nodes for that.
+pub fn default_voters(nodes: usize) -> usize {
+    if nodes < 3 { 1 } else { 3 }
+}
+
+/// `icefarm cluster init`.
+pub fn run(args: &InitArgs) -> Result<(), Failure> {
+    let sites = args.nodes.iter().map(|text| parse_site(text)).collect::<Result<Vec<_>, _>>()?;
+    // (The HTTP port may yet change where a node is started.)
+    let mut taken = BTreeSet::new();
+    if let Some(site) = sites.iter().find(|site| !taken.insert(site.quic.to_string())) {
+        return Err(Failure::new(Exit::Usage, format!("--node: two nodes have the address {}", site.quic))
+            .hint("nodes on the same machine need ports of their own"));
+    }
+    let world = read_world(args.world.as_deref())?;
+    let voters = args.voters.unwrap_or_else(|| default_voters(sites.len()));
+    let plan = Plan { sites, voters, shards: args.shards, world, regions: None };
+    let founded = found(&args.dir, &plan)?;
+    let dir = args.dir.display();
+    let folder =
+        |index| format!("  {dir}/n{index} and {dir}/world.toml, then: icefarm node --config n{index}/node.toml\n");
+    let folders: String = (1..=founded.nodes).map(folder).collect();
+    stdout::text(&format!(
+        "founded cluster {} of {} nodes in {dir}\n\nCopy a node's folder and the world to each machine, and start the node there:\n\
+        {folders}\
+        Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n",
+        founded.cluster, founded.nodes
+    ))
+}
+
+pub fn parse_site(text: &str) -> Result<Site, Failure> {
+    let wrong = |what: &str| {
+        Failure::new(Exit::Usage, format!("--node {text}: {what}")).hint(
+            "write HOST:QUIC-PORT,HTTP-PORT[,REGION], for example 10.0.0.1:4400,8080 or n1.farm.example:4400,8080,VA",
+        )
+    };
+    let mut parts = text.split(',');
+    let quic: Address =
+        parts.next().unwrap_or_default().parse().map_err(|_| wrong("the first part is not an address and port"))?;
+    let port: u16 = parts
+        .next()
+        .ok_or_else(|| wrong("the HTTP port is missing"))?
+        .parse()
+        .map_err(|_| wrong("the second part is not a port"))?;
+    let region = parts.next().unwrap_or("local").to_owned();
+    if parts.next().is_some() || region.is_empty() {
+        return Err(wrong("there are too many parts, or an empty one"));
+    }
+    let http = quic.with_port(port);
+    Ok(Site { quic, http, region })
+}
+
+pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {
+    let entry = |row: &NodeRow| {
+        let id = row.node.parse().map_err(|error| Failure::broken("name the nodes", error))?;
+        let (quic, http) = (row.quic.to_string(), row.http.to_string());
+        Ok(NodeEntry { id, quic, http, region: row.region.clone() })
+    };
+    rows.iter().map(entry).collect()
+}
+
+/// By this machine's clock.
+pub fn now() -> Millis {
+    let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+    Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}

@@ -1,0 +1,59 @@
+//! Creates clusters and runs their nodes: `icefarm cluster`, `up`, `node` and `wan`.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `init`, `add_node`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
+//! | `node` | `icefarm node`: one node in the foreground |
+//! | `up`, `supervisor`, `processes`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
+//! | `wan` | `icefarm wan`: the emulated network between regions |
+//! | `files` | the layout of a cluster's directory |
+//! | `ports`, `public_address` | free local ports; the readiness probe of a node |
+
+mod add_node;
+mod bots;
+pub mod files;
+mod init;
+pub mod node;
+mod ports;
+mod processes;
+pub mod public_address;
+mod supervisor;
+mod token;
+pub mod up;
+pub mod wan;
+
+use crate::args::Globals;
+use crate::output::failure::Failure;
+use add_node::AddNodeArgs;
+use clap::Subcommand;
+use init::InitArgs;
+use token::TokenArgs;
+
+/// Making clusters.
+#[derive(Clone, Debug, Subcommand)]
+pub enum ClusterVerb {
+    /// Create a cluster's authority, identities and configurations
+    #[command(
+        after_help = "Example:\n  icefarm cluster init farm --node 10.0.0.1:4400,8080 --node 10.0.0.2:4400,8080 --node 10.0.0.3:4400,8080"
+    )]
+    Init(InitArgs),
+    /// Create the folder of a new node, which joins the cluster when it is started
+    #[command(
+        name = "add-node",
+        after_help = "Example:\n  icefarm cluster add-node farm --node 10.0.0.4:4400,8080\n  icefarm node --config farm/n4/node.toml"
+    )]
+    AddNode(AddNodeArgs),
+    /// Create a token: for monitoring the cluster, or for a player who has lost token and recovery code
+    #[command(
+        after_help = "Examples:\n  icefarm cluster token --days 365 > console.token\n  icefarm cluster token scrat"
+    )]
+    Token(TokenArgs),
+}
+
+pub fn run(globals: &Globals, verb: &ClusterVerb) -> Result<(), Failure> {
+    match verb {
+        ClusterVerb::Init(args) => init::run(args),
+        ClusterVerb::AddNode(args) => add_node::run(args, globals.json),
+        ClusterVerb::Token(args) => token::run(globals, args),
+    }
+}

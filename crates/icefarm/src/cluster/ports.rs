@@ -1,0 +1,71 @@
+//! Free ports of this machine, for the nodes of a local cluster.
+
+use crate::output::failure::{Exit, Failure};
+use std::io::{self, ErrorKind};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::ops::Range;
+
+/// Linux gives the ports above these to programs that connect, or listen without naming a port. A node's port must still be free when the
+/// node starts, also for the second time.
+const PORTS: Range<u16> = 20_000..32_768;
+/// After so many ports in use, any other one will do.
+const TRIES: usize = 1_000;
+
+/// `count` free UDP ports of this machine.
+pub fn free_udp_ports(count: usize) -> Result<Vec<SocketAddr>, Failure> {
+    let sockets = listen(count, |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)));
+    let addrs = sockets.and_then(|sockets| sockets.iter().map(UdpSocket::local_addr).collect());
+    addrs.map_err(|error| Failure::broken("find free UDP ports", error))
+}
+
+/// HTTP addresses for `count` nodes: `base` and the ports after it, or free ones where its port is 0.
+pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Failure> {
+    if base.port() == 0 {
+        let listeners = listen(count, |port| TcpListener::bind((base.ip(), port)));
+        let addrs = listeners.and_then(|listeners| listeners.iter().map(TcpListener::local_addr).collect());
+        return addrs.map_err(|error| Failure::broken("find free TCP ports", error));
+    }
+    (0..count)
+        .map(|index| {
+            let port = u16::try_from(index).ok().and_then(|index| base.port().checked_add(index));
+            port.map(|port| SocketAddr::new(base.ip(), port)).ok_or_else(|| {
+                Failure::new(Exit::Usage, format!("--http {base}: there are fewer than {count} ports from there up"))
+            })
+        })
+        .collect()
+}
+
+/// Listens on `count` free ports.
+fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<T>> {
+    let mut free = Vec::new();
+    for _ in 0..TRIES {
+        if free.len() == count {
+            break;
+        }
+        // (Clusters that are founded at the same time should not meet.)
+        let lot = getrandom::u32().map_err(io::Error::other)? % u32::from(PORTS.end - PORTS.start);
+        match on(PORTS.start + u16::try_from(lot).unwrap_or(0)) {
+            Ok(listener) => free.push(listener),
+            Err(error) if error.kind() == ErrorKind::AddrInUse => {}
+            Err(error) => return Err(error),
+        }
+    }
+    while free.len() < count {
+        free.push(on(0)?);
+    }
+    Ok(free)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn ports_are_below_those_that_are_given_away_as_long_as_there_are_any() {
+        let ports = listen(3, Ok).unwrap();
+        assert!(ports.len() == 3 && ports.iter().all(|port| PORTS.contains(port)), "{ports:?}");
+        let in_use = |port| if port == 0 { Ok(port) } else { Err(ErrorKind::AddrInUse.into()) };
+        assert_eq!(listen(2, in_use).unwrap(), [0, 0]);
+        assert!(listen::<u16>(1, |_| Err(ErrorKind::PermissionDenied.into())).is_err());
+    }
+}

@@ -1,0 +1,183 @@
+//! A node's public address as seen from the same machine: its URL, and whether the node serves there.
+
+use crate::output::failure::{Exit, Failure};
+use node::NodeConfig;
+use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
+use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
+use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
+use rustls::{CertificateError, ClientConfig, DigitallySignedStruct, SignatureScheme};
+use serde::{Deserialize, Serialize};
+use std::io;
+use std::net::SocketAddr;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+use tokio_rustls::TlsConnector;
+use transport::Address;
+
+/// A node that does not answer for so long does not serve.
+const PATIENCE: Duration = Duration::from_secs(2);
+/// As much of an answer is read.
+const ANSWER: u64 = 64 << 10;
+
+/// See the module.
+pub struct Door {
+    /// As others find it.
+    name: Address,
+    /// As this machine does.
+    addr: SocketAddr,
+    tls: Option<TlsConnector>,
+}
+
+impl Door {
+    /// Of the node that is configured so.
+    pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
+        let tls = config.public.live.certificate.as_ref().map(|files| {
+            let expected = files.own().map_err(|error| Failure::new(Exit::Machine, error.to_string()))?;
+            let provider = Arc::new(ring::default_provider());
+            let only = Arc::new(Only { expected, provider: provider.clone() });
+            let config = ClientConfig::builder_with_provider(provider)
+                .with_safe_default_protocol_versions()
+                .map_err(|error| Failure::new(Exit::Bug, format!("TLS: {error}")))?
+                .dangerous()
+                .with_custom_certificate_verifier(only)
+                .with_no_client_auth();
+            Ok(TlsConnector::from(Arc::new(config)))
+        });
+        Ok(Self { name: config.http.clone(), addr: config.listen_http, tls: tls.transpose()? })
+    }
+
+    /// Where a browser goes.
+    pub fn url(&self) -> String {
+        format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.name)
+    }
+
+    /// Why the node does not serve; `None`: it does.
+    pub async fn not_ready(&self) -> Option<String> {
+        match timeout(PATIENCE, self.ask()).await {
+            Err(_) => Some("it does not answer on HTTP".into()),
+            Ok(Err(error)) => Some(format!("it does not answer on HTTP: {error}")),
+            Ok(Ok(answer)) if answer.starts_with(b"HTTP/1.1 200") => None,
+            Ok(Ok(answer)) => {
+                let text = String::from_utf8_lossy(&answer);
+                Some(text.split("\r\n\r\n").nth(1).unwrap_or("it is not ready").to_owned())
+            }
+        }
+    }
+
+    async fn ask(&self) -> io::Result<Vec<u8>> {
+        let stream = TcpStream::connect(self.addr).await?;
+        match &self.tls {
+            None => ready(stream).await,
+            Some(tls) => ready(tls.connect(ServerName::from(self.addr.ip()), stream).await?).await,
+        }
+    }
+}
+
+/// One thing that keeps a node from serving.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Missing {
+    /// The word for scripts.
+    pub what: String,
+    /// The sentence for people; empty if the node tells it only to its operators.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub detail: String,
+}
+
+/// What keeps the node at this HTTP address from serving, as far as it says so. (Without its certificate, nobody can ask one that speaks
+/// HTTPS.)
+pub async fn missing(http: &str) -> Vec<Missing> {
+    let ask = async { ready(TcpStream::connect(http).await?).await };
+    let answer = timeout(PATIENCE, ask).await.ok().and_then(Result::ok).unwrap_or_default();
+    listed(&answer)
+}
+
+fn listed(answer: &[u8]) -> Vec<Missing> {
+    #[derive(Deserialize)]
+    struct Problem {
+        missing: Vec<Missing>,
+    }
+    let text = String::from_utf8_lossy(answer);
+    let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body);
+    let mut missing = serde_json::from_str(body).map_or_else(|_| Vec::new(), |problem: Problem| problem.missing);
+    // Without HTTPS anybody may have written this, and it is shown on a terminal.
+    for text in missing.iter_mut().flat_map(|missing| [&mut missing.what, &mut missing.detail]) {
+        text.retain(|sign| !sign.is_control());
+    }
+    missing
+}
+
+async fn ready(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<Vec<u8>> {
+    stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").await?;
+    let mut answer = Vec::new();
+    match stream.take(ANSWER).read_to_end(&mut answer).await {
+        // (A server that closes without a TLS goodbye has still sent its whole answer.)
+        Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
+        _ => Ok(answer),
+    }
+}
+
+/// Takes this certificate and no other, whatever name it is for: it is the node's own, which is for the name that the world
+/// knows.
+#[derive(Debug)]
+struct Only {
+    expected: CertificateDer<'static>,
+    provider: Arc<CryptoProvider>,
+}
+
+impl ServerCertVerifier for Only {
+    fn verify_server_cert(
+        &self,
+        shown: &CertificateDer<'_>,
+        _: &[CertificateDer<'_>],
+        _: &ServerName<'_>,
+        _: &[u8],
+        _: UnixTime,
+    ) -> Result<ServerCertVerified, rustls::Error> {
+        if *shown == self.expected {
+            Ok(ServerCertVerified::assertion())
+        } else {
+            Err(CertificateError::ApplicationVerificationFailure.into())
+        }
+    }
+
+    fn verify_tls12_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls12_signature(message, certificate, signed, &self.provider.signature_verification_algorithms)
+    }
+
+    fn verify_tls13_signature(
+        &self,
+        message: &[u8],
+        certificate: &CertificateDer<'_>,
+        signed: &DigitallySignedStruct,
+    ) -> Result<HandshakeSignatureValid, rustls::Error> {
+        verify_tls13_signature(message, certificate, signed, &self.provider.signature_verification_algorithms)
+    }
+
+    fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
+        self.provider.signature_verification_algorithms.supported_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_a_node_misses_is_read_from_its_answer_and_anything_else_says_nothing() {
+        let problem = r#"{"missing":[{"detail":"it is \u001bfull","what":"disk"},{"what":"copy"}],"status":503}"#;
+        let read = listed(format!("HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\n{problem}").as_bytes());
+        let read: Vec<_> = read.iter().map(|missing| (missing.what.as_str(), missing.detail.as_str())).collect();
+        assert_eq!(read, [("disk", "it is full"), ("copy", "")]);
+        for other in ["", "\u{15}\u{3}", "HTTP/1.1 200 OK\r\n\r\nready\n", "HTTP/1.1 502 Bad Gateway\r\n\r\n{}"] {
+            assert_eq!(listed(other.as_bytes()), []);
+        }
+    }
+}

@@ -1,0 +1,287 @@
+//! The supervisor of `icefarm up`: starts the node processes, waits until they are ready, reports those that exit, and stops them.
+
+use super::files::Founded;
+use super::processes::{NodeProcess, describe};
+use super::public_address::Door;
+use super::{bots, files, processes};
+use crate::output::failure::{Exit, Failure};
+use crate::output::stdout;
+use client::{Client, Profile};
+use node::NodeConfig;
+use paxos::NodeId;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::time::{Instant, interval};
+
+/// Between two looks at the nodes.
+const LOOK: Duration = Duration::from_millis(50);
+
+/// Without any node for so long, `up` ends.
+const DESERTED: Duration = Duration::from_secs(5);
+
+/// How long the nodes may take to serve.
+const START: Duration = Duration::from_mins(1);
+
+/// How long a stop may take before it is forced; a second remains for the rest.
+const STOP: Duration = Duration::from_secs(8);
+
+/// How soon a killed process is gone.
+const GONE: Duration = Duration::from_secs(1);
+
+/// The nodes to start: those that the cluster was founded with and those added since, without those removed.
+fn homes(data: &Path, founded: &Founded) -> Result<Vec<String>, Failure> {
+    let mut nodes = files::folders(data)?;
+    nodes.extend((1..=founded.nodes).map(NodeId));
+    nodes.sort_unstable();
+    nodes.dedup();
+    // (A folder without this file was never finished.)
+    let (here, gone): (Vec<NodeId>, Vec<NodeId>) =
+        nodes.into_iter().partition(|node| data.join(node.to_string()).join("node.toml").is_file());
+    if here.is_empty() {
+        return Err(Failure::new(Exit::Machine, format!("{} has no node's folder left", data.display())));
+    }
+    for node in gone {
+        let folder = if data.join(node.to_string()).is_dir() { "no finished folder" } else { "no folder" };
+        stdout::aside(format_args!("node {node} has {folder} in {}, so it is not started", data.display()));
+    }
+    Ok(here.into_iter().filter(|node| !files::was_removed(data, *node)).map(|node| node.to_string()).collect())
+}
+
+/// The running nodes.
+pub struct Cluster {
+    data: PathBuf,
+    nodes: Vec<NodeProcess>,
+    terminate: Signal,
+    interrupt: Signal,
+}
+
+impl Cluster {
+    pub async fn run(data: &Path, founded: &Founded, bots: usize) -> Result<(), Failure> {
+        let listen = |kind| {
+            signal(kind).map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")))
+        };
+        let mut cluster = Self {
+            data: data.to_owned(),
+            nodes: Vec::new(),
+            terminate: listen(SignalKind::terminate())?,
+            interrupt: listen(SignalKind::interrupt())?,
+        };
+        let result = cluster.serve(founded, bots).await;
+        cluster.stop().await;
+        result
+    }
+
+    async fn serve(&mut self, founded: &Founded, bots: usize) -> Result<(), Failure> {
+        for name in homes(&self.data, founded)? {
+            let process = NodeProcess::start(&self.data.join(&name), &name)?;
+            self.nodes.push(process);
+        }
+        let doors = self.configs()?.iter().map(Door::of).collect::<Result<Vec<_>, _>>()?;
+        if !self.until_ready(&doors).await? {
+            return Ok(());
+        }
+        // (Those that have ended were removed from the cluster.)
+        let first = self.nodes.iter().position(|node| !node.has_reported_end());
+        self.nodes.retain(|node| !node.has_reported_end());
+        let Some(first) = first.map(|first| doors[first].url()) else {
+            return Err(Failure::new(Exit::Machine, "all nodes were removed from the cluster"));
+        };
+        let profile = self.data.join("client.toml");
+        stdout::text(&format!("{}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
+        let bots = self.start_bots(bots, &profile).await?;
+        let result = self.watch().await;
+        if let Some(bots) = bots {
+            bots.abort();
+        }
+        result
+    }
+
+    /// Waits until every node serves; `false`: told to stop meanwhile. A node that ends now is a failure, unless it was
+    /// removed from the cluster.
+    async fn until_ready(&mut self, doors: &[Door]) -> Result<bool, Failure> {
+        let deadline = Instant::now() + START;
+        let mut look = interval(LOOK);
+        loop {
+            tokio::select! {
+                _ = look.tick() => {}
+                _ = self.terminate.recv() => return Ok(false),
+                _ = self.interrupt.recv() => return Ok(false),
+            }
+            for node in &mut self.nodes {
+                if let Some(status) = node.poll_ended() {
+                    let words = node.last_words();
+                    if node.name().parse().is_ok_and(|node| files::was_removed(&self.data, node)) {
+                        stdout::aside(words);
+                        continue;
+                    }
+                    let status = match status.code() {
+                        Some(2) => Exit::Usage,
+                        Some(6) => Exit::Machine,
+                        _ => Exit::Bug,
+                    };
+                    return Err(Failure::new(status, format!("node {} did not start: {words}", node.name())));
+                }
+            }
+            let mut waiting = None;
+            for (node, door) in self.nodes.iter().zip(doors).filter(|(node, _)| !node.has_reported_end()) {
+                // Another program may answer at the node's address. A node that has written its process id has bound its ports.
+                let began = processes::running(&self.data.join(node.name())) == Some(node.pid());
+                let why = if began { door.not_ready().await } else { Some("it has not started".to_owned()) };
+                if let Some(why) = why {
+                    waiting = Some((node.name().to_owned(), why));
+                    break;
+                }
+            }
+            match waiting {
+                None => return Ok(true),
+                Some((name, why)) if Instant::now() >= deadline => {
+                    let logs = self.data.join(&name).join("logs");
+                    return Err(Failure::new(
+                        Exit::Unavailable,
+                        format!("node {name} is not ready after {} s: {why}", START.as_secs()),
+                    )
+                    .hint(format!("its log is in {}", logs.display())));
+                }
+                Some(_) => {}
+            }
+        }
+    }
+
+    fn table(&self, founded: &Founded) -> Result<String, Failure> {
+        let (shards, voters, world) = (founded.shards, founded.voters, &founded.world);
+        let mut rows = vec![
+            format!("{shards} shards with {voters} voters each, world '{world}'"),
+            String::new(),
+            format!("{:<6}{:<10}{:<23}{:<23}log", "node", "process", "QUIC", "HTTP"),
+        ];
+        for (node, config) in self.nodes.iter().zip(self.configs()?) {
+            let (pid, logs) = (node.pid(), self.data.join(node.name()).join("logs"));
+            let (quic, http) = (config.quic.to_string(), config.http.to_string());
+            rows.push(format!("{:<6}{pid:<10}{quic:<23}{http:<23}{}", node.name(), logs.display()));
+        }
+        Ok(rows.join("\n"))
+    }
+
+    /// How each node is configured.
+    fn configs(&self) -> Result<Vec<NodeConfig>, Failure> {
+        let load = |node: &NodeProcess| {
+            let config = NodeConfig::load(&self.data.join(node.name()).join("node.toml"));
+            config.map_err(|error| Failure::new(Exit::Machine, error.to_string()))
+        };
+        self.nodes.iter().map(load).collect()
+    }
+
+    fn next_steps(&self, page: &str) -> String {
+        let program = std::env::args().next().unwrap_or_else(|| "icefarm".into());
+        let data = self.data.display();
+        let export = if self.data == Path::new("./icefarm-data") {
+            String::new()
+        } else {
+            format!("  export ICEFARM_CLUSTER={data}/client.toml\n")
+        };
+        format!(
+            "Play in a browser:        {page}/\n\
+Watch the cluster there:  {page}/console\n\n\
+Or from another terminal:\n{export}\
+  \x20 {program} claim 30980,8190 --as scrat       # take a field\n\
+  \x20 {program} view 30960,8180                   # look around\n\
+  \x20 {program} admin nodes                       # who leads what\n\
+  \x20 kill -9 $(cat {data}/n2/pid)                # and see the others carry on\n\
+Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
+        )
+    }
+
+    async fn start_bots(&self, count: usize, profile: &Path) -> Result<Option<tokio::task::JoinHandle<()>>, Failure> {
+        if count == 0 {
+            return Ok(None);
+        }
+        let profile = Profile::load(profile).map_err(|error| Failure::broken("read the profile", error))?;
+        let client = Client::connect(profile, client::Options::default())
+            .await
+            .map_err(|error| Failure::new(Exit::Unavailable, format!("the bots cannot connect: {error}")))?;
+        stdout::text(&format!("{count} bots roam and farm\n"))?;
+        Ok(Some(tokio::spawn(bots::run(client, count, std::future::pending()))))
+    }
+
+    /// Tells of nodes that end, until told to stop. Where all have ended and nobody starts one, there is nothing left to watch.
+    async fn watch(&mut self) -> Result<(), Failure> {
+        let mut look = interval(LOOK);
+        let mut lively = Instant::now();
+        loop {
+            tokio::select! {
+                _ = look.tick() => {}
+                _ = self.terminate.recv() => return Ok(()),
+                _ = self.interrupt.recv() => return Ok(()),
+            }
+            let runs = |node: &NodeProcess| {
+                !node.has_reported_end() || processes::running(&self.data.join(node.name())).is_some()
+            };
+            if self.nodes.iter().any(runs) {
+                lively = Instant::now();
+            } else if lively.elapsed() >= DESERTED {
+                return Err(Failure::new(Exit::Machine, "all nodes have ended, and none was started again")
+                    .hint("the lines above say why; `icefarm up` continues with the same data"));
+            }
+            for node in &mut self.nodes {
+                if let Some(status) = node.poll_ended() {
+                    let words = node.last_words();
+                    stdout::aside(format_args!("node {} has ended: {}", node.name(), describe(status)));
+                    if !words.is_empty() {
+                        stdout::aside(words);
+                    }
+                    let config = self.data.join(node.name()).join("node.toml");
+                    stdout::aside(format_args!("  to restart it: icefarm node --config {}", config.display()));
+                }
+            }
+        }
+    }
+
+    /// Stops every node: asks, waits, insists.
+    async fn stop(&mut self) {
+        for node in &self.nodes {
+            node.terminate();
+        }
+        let homes: Vec<PathBuf> = self.nodes.iter().map(|node| self.data.join(node.name())).collect();
+        let ours: Vec<u32> = self.nodes.iter().map(NodeProcess::pid).collect();
+        // Nodes that a user has restarted by hand.
+        let others = homes.iter().filter_map(|home| processes::running(home)).filter(|pid| !ours.contains(pid));
+        let others: Vec<u32> = others.collect();
+        for &pid in &others {
+            processes::terminate(pid);
+        }
+        let deadline = Instant::now() + STOP;
+        let mut look = interval(LOOK);
+        let mut left = vec![true; self.nodes.len()];
+        loop {
+            look.tick().await;
+            for (node, left) in self.nodes.iter_mut().zip(&mut left) {
+                *left = *left && !node.has_ended();
+            }
+            if !left.contains(&true) && !others.iter().any(|&pid| processes::is_there(pid)) {
+                return;
+            }
+            if Instant::now() >= deadline {
+                break;
+            }
+        }
+        for (node, _) in self.nodes.iter_mut().zip(&left).filter(|(_, left)| **left) {
+            stdout::aside(format_args!(
+                "node {} did not stop and was killed (nothing acknowledged is lost)",
+                node.name()
+            ));
+            node.kill();
+        }
+        for &pid in &others {
+            processes::kill(pid);
+        }
+        // The processes take a moment to end, and only then is their data free.
+        let deadline = Instant::now() + GONE;
+        while Instant::now() < deadline
+            && (self.nodes.iter_mut().any(|node| !node.has_ended())
+                || others.iter().any(|&pid| processes::is_there(pid)))
+        {
+            look.tick().await;
+        }
+    }
+}

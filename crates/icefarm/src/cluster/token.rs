@@ -1,0 +1,59 @@
+//! `icefarm cluster token`: signs tokens on the machine where the cluster was founded.
+
+use super::init::now;
+use crate::args::Globals;
+use crate::output::failure::{Exit, Failure};
+use crate::output::stdout;
+use auth::{Subject, Token, TokenKey};
+use client::Profile;
+use serde_json::json;
+use std::path::PathBuf;
+use std::time::Duration;
+use world::{Millis, PlayerName};
+
+/// The longest life of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
+const MAX_DAYS: i64 = 1_000_000;
+
+/// `icefarm cluster token`.
+#[derive(Clone, Debug, clap::Args)]
+pub struct TokenArgs {
+    /// The player it is for; without one, it can read everything and change nothing: for the console and for monitoring
+    pub player: Option<PlayerName>,
+    /// It may change everything, like the profile of the cluster's founder: keep it as safe
+    #[arg(long, conflicts_with = "player")]
+    pub operator: bool,
+    /// Days until it expires [default: never]
+    #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..=MAX_DAYS))]
+    pub days: Option<u32>,
+}
+
+/// Prints a token, and nothing else: it may go straight into a file.
+pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
+    let profile = Profile::load(&globals.cluster).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let path: PathBuf = profile.ca.with_file_name("token.key");
+    let key = TokenKey::load(&path).map_err(|error| {
+        Failure::new(Exit::Machine, error.to_string())
+            .hint("tokens are made where the cluster was founded, with its `ca` directory: name the profile there with --cluster")
+    })?;
+    let issued = now();
+    let lasts = args.days.map(|days| u64::from(days) * u64::try_from(DAY.as_millis()).unwrap_or(u64::MAX));
+    let token = key.issue(&Token {
+        cluster: profile.cluster,
+        subject: match args.player {
+            Some(player) => Subject::Player(player),
+            None if args.operator => Subject::LocalOperator,
+            None => Subject::Observer,
+        },
+        issued,
+        expires: lasts.map(|lasts| Millis(issued.0 + lasts)),
+    });
+    let text = token.to_hex();
+    if globals.json {
+        let player = args.player.map(|player| player.to_string());
+        stdout::json(&json!({ "outcome": "issued", "player": player, "token": text }))
+    } else {
+        stdout::text(&format!("{text}\n"))
+    }
+}
+
+const DAY: Duration = Duration::from_hours(24);

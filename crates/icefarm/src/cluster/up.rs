@@ -1,0 +1,200 @@
+//! `icefarm up`: runs a whole cluster on this machine, with every node in a process of its own.
+
+use super::files::{Founded, Site};
+use super::init::Plan;
+use super::supervisor::Cluster;
+use super::{files, init, ports, processes, wan};
+use crate::args::parse_listen;
+use crate::output::failure::{Exit, Failure};
+use crate::output::stdout;
+use crate::runtime;
+use clap::builder::RangedU64ValueParser;
+use paxos::NodeId;
+use std::fs::{self, File, TryLockError};
+use std::io::{Read, Write};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+
+/// Where the first node of a new cluster serves players.
+const HTTP: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8080);
+
+/// `icefarm up`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "\
+Everything is kept under --data: run `icefarm up` again to continue where it stopped. Ctrl-C or SIGTERM stops all nodes.
+A node that ends is reported and not restarted; to see the others carry on without it:
+  kill -9 $(cat icefarm-data/n2/pid)
+  icefarm node --config icefarm-data/n2/node.toml     # bring it back")]
+pub struct UpArgs {
+    /// Number of nodes, each in its own process [default: 3, or one in each region]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(..=1_000))]
+    pub nodes: Option<u32>,
+    /// Spread the nodes over the regions of this file, and emulate the distances between them
+    #[arg(long, value_name = "FILE")]
+    pub regions: Option<PathBuf>,
+    /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
+    #[arg(long)]
+    pub voters: Option<usize>,
+    /// Number of shards, a power of two [default: 64]
+    #[arg(long)]
+    pub shards: Option<u32>,
+    /// The world file [default: the ice age]
+    #[arg(long, value_name = "FILE")]
+    pub world: Option<PathBuf>,
+    /// Where data, logs, process ids and the client's profile are kept
+    #[arg(long, value_name = "DIR", default_value = "./icefarm-data")]
+    pub data: PathBuf,
+    /// HTTP address of n1; the others use the ports after it; port 0 picks free ones [default: as before, or 127.0.0.1:8080]
+    #[arg(long, value_parser = parse_listen, value_name = "ADDR")]
+    pub http: Option<SocketAddr>,
+    /// Let N players roam and farm, so that there is something to see
+    #[arg(long, value_name = "N", default_value_t = 0, value_parser = RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
+    pub bots: usize,
+    /// Delete --data first, if it holds a cluster that is not running
+    #[arg(long)]
+    pub fresh: bool,
+}
+
+/// Runs the cluster until it is told to stop.
+pub fn run(args: &UpArgs) -> Result<(), Failure> {
+    let world = init::read_world(args.world.as_deref())?;
+    let mut known = files::founded(&args.data)?;
+    if let Some(node) = known.as_ref().and_then(|_| files::elsewhere(&args.data)) {
+        let (id, data) = (node.id, args.data.display());
+        return Err(Failure::new(Exit::Machine, format!("{id} of {data} runs on another machine, {}", node.quic))
+            .hint(format!("start each node on its own machine: icefarm node --config {id}/node.toml")));
+    }
+    let mut held = match &known {
+        Some(_) => Some(hold(&args.data)?),
+        None => None,
+    };
+    if args.fresh && held.is_some() {
+        if let Some((name, pid)) = still_running(&args.data) {
+            return Err(Failure::new(
+                Exit::Machine,
+                format!("--fresh: node {name} of {} is still running (process {pid})", args.data.display()),
+            )
+            .hint(format!("stop it first: kill {pid}")));
+        }
+        fs::remove_dir_all(&args.data).map_err(|error| Failure::cannot("delete", &args.data, &error))?;
+        known = None;
+        held = None;
+    }
+    let is_new = known.is_none();
+    let founded = match known {
+        Some(founded) => {
+            check_same(args, &founded, &world)?;
+            founded
+        }
+        None => found(args, world)?,
+    };
+    let held = match held {
+        Some(held) => held,
+        None => hold(&args.data)?,
+    };
+    if let (Some(http), false) = (args.http, is_new) {
+        files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
+    }
+    let result = runtime::block_on(Cluster::run(&args.data, &founded, args.bots));
+    drop(held);
+    result
+}
+
+/// Takes the directory for this process; the file names who has it.
+fn hold(data: &Path) -> Result<File, Failure> {
+    let path = data.join("LOCK");
+    let mut file = File::options()
+        .read(true)
+        .write(true)
+        .create(true)
+        .truncate(false)
+        .open(&path)
+        .map_err(|error| Failure::cannot("open", &path, &error))?;
+    match file.try_lock() {
+        Ok(()) => {
+            let named = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
+            named.map_err(|error| Failure::cannot("write", &path, &error))?;
+            Ok(file)
+        }
+        Err(TryLockError::WouldBlock) => {
+            let mut holder = String::new();
+            let _ = file.read_to_string(&mut holder);
+            Err(Failure::new(
+                Exit::Machine,
+                format!("{} is in use by another `icefarm up` (process {})", data.display(), holder.trim()),
+            )
+            .hint("stop that one first, or name another --data directory"))
+        }
+        Err(TryLockError::Error(error)) => Err(Failure::cannot("lock", &path, &error)),
+    }
+}
+
+/// A node that runs from a folder in `data`, and its process.
+fn still_running(data: &Path) -> Option<(NodeId, u32)> {
+    files::folders(data)
+        .ok()?
+        .into_iter()
+        .find_map(|node| Some((node, processes::running(&data.join(node.to_string()))?)))
+}
+
+/// Asking for another cluster than the data's is a mistake, not a wish to change it.
+fn check_same(args: &UpArgs, founded: &Founded, world: &init::WorldText) -> Result<(), Failure> {
+    let differs = |what: &str, asked: String, has: String| {
+        Err(Failure::new(
+            Exit::Usage,
+            format!("{what} {asked}: the cluster in {} was founded with {has}", args.data.display()),
+        )
+        .hint(format!("leave {what} out to continue with it, or add --fresh to delete it and start over")))
+    };
+    if let Some(nodes) = args.nodes.filter(|&nodes| nodes != founded.nodes) {
+        return differs("--nodes", nodes.to_string(), founded.nodes.to_string());
+    }
+    if let Some(voters) = args.voters.filter(|&voters| voters != founded.voters) {
+        return differs("--voters", voters.to_string(), founded.voters.to_string());
+    }
+    if let Some(shards) = args.shards.filter(|&shards| shards != founded.shards) {
+        return differs("--shards", shards.to_string(), founded.shards.to_string());
+    }
+    if let Some(file) = &args.regions
+        && !wan::is_same(&args.data, &wan::read_regions(file)?)
+    {
+        return differs("--regions", file.display().to_string(), "other regions, or none".to_owned());
+    }
+    if let Some(file) = &args.world {
+        let path = args.data.join("world.toml");
+        let kept = fs::read_to_string(&path).map_err(|error| Failure::cannot("read", &path, &error))?;
+        if kept != world.text {
+            return differs("--world", file.display().to_string(), format!("the world in {}", path.display()));
+        }
+    }
+    Ok(())
+}
+
+fn found(args: &UpArgs, world: init::WorldText) -> Result<Founded, Failure> {
+    let regions = args.regions.as_deref().map(wan::read_regions).transpose()?;
+    let names: Vec<String> = match &regions {
+        Some(read) => read.regions.iter().map(|(name, _)| name.to_string()).collect(),
+        None => vec!["local".to_owned()],
+    };
+    let each = u32::try_from(names.len()).unwrap_or(u32::MAX);
+    let nodes = args.nodes.unwrap_or(if regions.is_some() { each } else { 3 });
+    if nodes == 0 {
+        return Err(Failure::new(Exit::Usage, "--nodes 0: a cluster has at least one node"));
+    }
+    let count = nodes as usize;
+    let quic = ports::free_udp_ports(count)?;
+    let http = ports::http_addrs(args.http.unwrap_or(HTTP), count)?;
+    // Neighbours in this order share shards, and so they are in different regions.
+    let sites = quic.into_iter().zip(http).zip(names.iter().cycle());
+    let site = |((quic, http), region): ((SocketAddr, SocketAddr), &String)| Site {
+        quic: quic.into(),
+        http: http.into(),
+        region: region.clone(),
+    };
+    let sites = sites.map(site).collect();
+    let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
+    let plan = Plan { sites, voters, shards: args.shards.unwrap_or(64), world, regions };
+    let founded = init::found(&args.data, &plan)?;
+    stdout::text(&format!("founded a cluster of {nodes} nodes in {}\n", args.data.display()))?;
+    Ok(founded)
+}

@@ -1,0 +1,351 @@
+//! The player's commands: one for each [`Verb`] of the world, made from its definition.
+
+use crate::args::parse_size;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use clap::builder::ValueParser;
+use clap::error::ErrorKind;
+use clap::{Arg, ArgMatches, FromArgMatches, Subcommand, value_parser};
+use client::{Done, Error, Player, ReadOptions};
+use json::{Argument, Words, building_name, character_name, crop_name};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use tokio::time::timeout;
+use world::{Deed, FieldId, PlayerName, Rect, Verb};
+
+/// The character that lives on a field unless the player names another. If the rule book does not know it, its first
+/// character is used.
+const USUAL_CHARACTER: &str = "squirrel";
+
+/// The option of `buy` that names a version of the field. (`--version` is the program's.)
+const IF_VERSION: &str = "if-version";
+
+/// A command as it was typed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Typed {
+    verb: Verb,
+    field: FieldId,
+    /// The argument that goes with the verb.
+    words: Words,
+    /// How many fields, if not only this one.
+    size: Option<(u32, u32)>,
+}
+
+impl Subcommand for Typed {
+    fn augment_subcommands(command: clap::Command) -> clap::Command {
+        command.subcommands(Verb::ALL.iter().map(|&verb| describe(verb)))
+    }
+
+    fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
+        Self::augment_subcommands(command)
+    }
+
+    fn has_subcommand(name: &str) -> bool {
+        name.parse::<Verb>().is_ok()
+    }
+}
+
+impl FromArgMatches for Typed {
+    fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
+        let missing = || clap::Error::new(ErrorKind::MissingSubcommand);
+        let (name, typed) = matches.subcommand().ok_or_else(missing)?;
+        let verb: Verb = name.parse().map_err(|_| missing())?;
+        let field = *typed.get_one("field").ok_or_else(|| clap::Error::new(ErrorKind::MissingRequiredArgument))?;
+        // To clap, it is an error to ask for an argument that the verb does not take; here it means that there is none.
+        let text = |argument: Argument| typed.try_get_one::<String>(argument.name()).ok().flatten().cloned();
+        let price = typed.try_get_one::<Price>(Argument::Price.name()).ok().flatten();
+        let words = Words {
+            character: text(Argument::Character),
+            crop: text(Argument::Crop),
+            building: text(Argument::Building),
+            price: price.and_then(|Price(acorns)| *acorns),
+            at_most: typed.try_get_one(Argument::AtMost.name()).ok().flatten().copied(),
+            version: typed.try_get_one(IF_VERSION).ok().flatten().copied(),
+        };
+        let size = typed.get_one("size").copied();
+        Ok(Self { verb, field, words, size })
+    }
+
+    fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
+        *self = Self::from_arg_matches(matches)?;
+        Ok(())
+    }
+}
+
+/// Describes how a verb is typed.
+fn describe(verb: Verb) -> clap::Command {
+    let field = Arg::new("field").value_name("FIELD").help("The field, as X,Y").required(true);
+    let command = clap::Command::new(verb.word()).about(verb.about());
+    let size = Arg::new("size").long("size").value_name("WxH").value_parser(ValueParser::new(parse_size));
+    let size = size.help(format!("All fields of a rectangle, with FIELD in its north-west corner; at most {MANY}"));
+    let command = command.arg(field.value_parser(value_parser!(FieldId))).arg(size);
+    let examples: &[&str] = match Argument::of(verb) {
+        None => &[""],
+        Some(Argument::Character) => &["", " --character mammoth"],
+        Some(Argument::Crop) => &[" lichen"],
+        Some(Argument::Building) => &[" hut"],
+        Some(Argument::Price) => &[" 250", " none"],
+        Some(Argument::AtMost) => &["", " --at-most 250", " --if-version 7"],
+    };
+    let lines: Vec<String> =
+        examples.iter().map(|words| format!("  icefarm {verb} 30980,8190{words} --as scrat")).collect();
+    let command =
+        command.after_help(format!("Example{}:\n{}", if lines.len() > 1 { "s" } else { "" }, lines.join("\n")));
+    let version = Arg::new(IF_VERSION).long(IF_VERSION).value_name("VERSION").value_parser(value_parser!(u32));
+    let version = version.help("Buy nothing unless the field is still at this version (see `icefarm field`)");
+    match Argument::of(verb) {
+        None => command,
+        Some(Argument::AtMost) => command.arg(argument_of(Argument::AtMost)).arg(version.conflicts_with("size")),
+        Some(argument) => command.arg(argument_of(argument)),
+    }
+}
+
+/// Describes how a verb's argument is typed: behind the field, or as an option if it has a usual value.
+fn argument_of(argument: Argument) -> Arg {
+    let behind = |value_name, help| Arg::new(argument.name()).value_name(value_name).help(help).required(true);
+    match argument {
+        Argument::Character => Arg::new(argument.name())
+            .long("character")
+            .value_name("NAME")
+            .help("Who will live there (see `icefarm rules`) [default: squirrel, or the first one listed]"),
+        Argument::Crop => behind("CROP", "What to sow (see `icefarm rules`)"),
+        Argument::Building => behind("BUILDING", "Which building (see `icefarm rules`)"),
+        Argument::Price => {
+            behind("PRICE", "The price in acorns, or `none`").value_parser(ValueParser::new(parse_price))
+        }
+        Argument::AtMost => Arg::new(argument.name())
+            .long("at-most")
+            .value_name("PRICE")
+            .help("Buy nothing if it costs more than so many acorns [default: what it costs now]")
+            .value_parser(ValueParser::new(parse_at_most)),
+    }
+}
+
+/// The most fields that one command may name.
+const MANY: usize = 256;
+/// How much longer than its first command a player's entrance may take.
+const WELCOME: Duration = Duration::from_secs(1);
+/// How many of the fields on which nothing was done are listed.
+const LISTED: usize = 10;
+
+/// A price, or none.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Price(Option<u64>);
+
+/// Any 64 bits are allowed: scripts write the highest value for "at any price".
+fn parse_at_most(text: &str) -> Result<u64, String> {
+    text.parse().map_err(|_| format!("write a whole number of acorns, at most {}", u64::MAX))
+}
+
+fn parse_price(text: &str) -> Result<Price, String> {
+    if text == "none" {
+        return Ok(Price(None));
+    }
+    text.parse()
+        .map(|price| Price(Some(price)))
+        .map_err(|_| "write a whole number of acorns, up to the highest price in `icefarm rules`, or none".into())
+}
+
+/// Gives the command to the cluster, and reports the result.
+pub async fn run(session: &Session<'_>, typed: &Typed) -> Result<(), Failure> {
+    let Typed { verb, field, mut words, size } = typed.clone();
+    let fields = named(field, size)?;
+    if session.rules().character_named(USUAL_CHARACTER).is_ok() {
+        words.character.get_or_insert_with(|| USUAL_CHARACTER.to_owned());
+    }
+    let asks_prices = verb == Verb::Buy && words.at_most.is_none();
+    let prices = if asks_prices { prices_now(session, field, size).await? } else { BTreeMap::new() };
+    let mut rules = session.rules();
+    if !asks_prices && words.command(verb, field, &rules).is_err() {
+        // The word may be a new one.
+        rules = session.latest_rules().await;
+    }
+    let command = |field| {
+        let mut words = words.clone();
+        if asks_prices {
+            // Without a price nothing is for sale, and the shard says so in its own words.
+            words.at_most = Some(prices.get(&field).copied().unwrap_or(0));
+        }
+        let command = words.command(verb, field, &rules);
+        command.map_err(|error| Failure::new(Exit::Usage, error.to_string()))
+    };
+    let doing = format!("{verb} {field}");
+    let name = session.who()?;
+    if session.globals.from.is_some() || session.globals.read.is_some() {
+        return Err(Failure::new(Exit::Usage, format!("{doing}: --from and --read only work with reads"))
+            .hint("leave them out: commands always go to the leader of the field's shard"));
+    }
+    let explain = |error: &Error| session.explain(&doing, None, error);
+    let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
+    // A new player enters the world with the first command. The two requests are sent together, unless the command needs the wallet.
+    let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
+    let purchase = commands.first().and_then(|command| words.purchase(*command));
+    let mut outcomes = if commands.iter().any(|command| command.funds().is_some()) {
+        // (If nobody answers for the wallet, nobody could pay from it either.)
+        enter(&player).await.map_err(|error| explain(&error))?;
+        match purchase {
+            Some(purchase) => vec![player.answer_purchase(purchase, None).await.result],
+            None => player.each(commands).await,
+        }
+    } else {
+        enter_and(&player, player.each(commands)).await
+    };
+    if size.is_some() {
+        return tell_each(session, &fields, &outcomes);
+    }
+    let done = outcomes.swap_remove(0).map_err(|error| match (&error, purchase) {
+        (Error::Rejected(why, receipt), Some(purchase)) if purchase.is_outdated(why) => {
+            Failure::new(Exit::Rejected, format!("{doing}: the field is not at version {}", purchase.version))
+                .hint(format!("nothing was paid; see what is on it now: icefarm field {field}"))
+                .with_problem(json::Problem::field_changed(receipt))
+        }
+        _ => explain(&error),
+    })?;
+    if session.globals.json {
+        return stdout::json(&json::Done::new(&done, &session.rules()));
+    }
+    stdout::text(&format!("{}\n", told(session, name, &done)))
+}
+
+/// Has the player enter the world.
+async fn enter(player: &Player) -> Result<(), Error> {
+    let registered = player.register().await?;
+    if registered.new {
+        eprintln!("welcome, {}: your wallet holds {} acorns", player.name(), registered.player.acorns);
+    }
+    Ok(())
+}
+
+/// Has the player enter the world beside what it does there, which is not held up for long if nobody answers for the player's wallet.
+async fn enter_and<T>(player: &Player, does: impl Future<Output = T>) -> T {
+    let enters = async {
+        if let Err(error) = enter(player).await {
+            let name = player.name();
+            eprintln!("nobody could say whether {name} has a wallet ({error}); the next command asks again");
+        }
+    };
+    tokio::pin!(enters, does);
+    tokio::select! {
+        () = &mut enters => does.await,
+        done = &mut does => {
+            let _ = timeout(WELCOME, enters).await;
+            done
+        }
+    }
+}
+
+/// The field, or those of the rectangle that begins with it.
+fn named(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, Failure> {
+    let Some((w, h)) = size else { return Ok(vec![corner]) };
+    let usage = |why: String| Failure::new(Exit::Usage, format!("--size {w}x{h}: {why}"));
+    if !(1..=MANY as u64).contains(&(u64::from(w) * u64::from(h))) {
+        return Err(usage(format!("name 1 to {MANY} fields")));
+    }
+    let rect = Rect::new(corner, w, h).map_err(|error| usage(error.to_string()))?;
+    Ok(rect.fields().collect())
+}
+
+/// What came of the same command on many fields. It has failed if nothing was done.
+fn tell_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
+    let explain = |(field, outcome): (&FieldId, &Result<Done, Error>)| {
+        outcome.as_ref().err().map(|error| session.explain(&field.to_string(), None, error))
+    };
+    let mut failures = fields.iter().zip(outcomes).filter_map(explain);
+    let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+    if session.globals.json {
+        stdout::json(&json::Each::new(outcomes, &session.rules()))?;
+        return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.told())) } else { Ok(()) };
+    }
+    // (If nothing was done, the first reason is told last.)
+    let first = if done == 0 { failures.next() } else { None };
+    let failures: Vec<Failure> = failures.collect();
+    failures.iter().take(LISTED).for_each(|failure| eprintln!("{failure}"));
+    if failures.len() > LISTED {
+        eprintln!("and {} more", failures.len() - LISTED);
+    }
+    if let Some(first) = first {
+        return Err(first);
+    }
+    stdout::text(&format!("done on {done} of {}\n", text::count(outcomes.len() as u64, "field")))
+}
+
+/// What was done, in a sentence.
+fn told(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
+    let field = &done.field;
+    let crop = field.crop.map(|crop| crop_name(&session.rules(), crop.crop));
+    let ripe = field.crop.map(|crop| text::until(crop.ripe, session.client.time()));
+    let (crop, ripe) = (crop.unwrap_or_default(), ripe.unwrap_or_default());
+    match done.deed {
+        Deed::Claimed => {
+            let character = field.character.map(|id| character_name(&session.rules(), id)).unwrap_or_default();
+            format!("{} is yours, {name}: {} with a {character} on it", field.field, field.terrain)
+        }
+        Deed::Planted => format!("{crop} grows on {}, ripe {ripe}", field.field),
+        Deed::Tended => format!("the {crop} on {} is tended, ripe {ripe}", field.field),
+        Deed::Harvested(acorns) => {
+            format!("harvested {}: {} on the way to you", field.field, text::count(acorns.0, "acorn"))
+        }
+        Deed::Built => {
+            let last = field.structures.last().map(|id| building_name(&session.rules(), *id)).unwrap_or_default();
+            format!("built: {last} on {}", field.field)
+        }
+        Deed::Offered => match field.price {
+            Some(price) => format!("{} is for sale at {}", field.field, text::count(price.0, "acorn")),
+            None => format!("{} is not for sale", field.field),
+        },
+        Deed::Abandoned => format!("{} is free again", field.field),
+        Deed::Bought(price) => format!("{} is yours, {name}, for {}", field.field, text::count(price.0, "acorn")),
+    }
+}
+
+/// What the owners ask for their fields at this moment. Whoever names no price agrees to these and to no others.
+async fn prices_now(
+    session: &Session<'_>,
+    corner: FieldId,
+    size: Option<(u32, u32)>,
+) -> Result<BTreeMap<FieldId, u64>, Failure> {
+    let (w, h) = size.unwrap_or((1, 1));
+    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let read = session.client.view(rect, ReadOptions::strong()).await;
+    let read = read.map_err(|error| session.explain(&format!("buy {corner}"), None, &error))?;
+    Ok(read.fields.iter().filter_map(|view| Some((view.field, view.price?.0))).collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+
+    fn typed(line: &str) -> Typed {
+        test_data::parse(line).unwrap_or_else(|error| panic!("{line}: {error}"))
+    }
+
+    #[test]
+    fn the_argument_of_a_verb_is_read() {
+        let price = |line| typed(line).words.price;
+        assert_eq!((price("icefarm offer 1,2 none"), price("icefarm offer 1,2 7")), (None, Some(7)));
+        let word = |words: Words| [words.character, words.crop, words.building].into_iter().flatten().next();
+        for (line, named) in [
+            ("icefarm claim 1,2", None),
+            ("icefarm claim 1,2 --character mammoth", Some("mammoth")),
+            ("icefarm plant 1,2 lichen", Some("lichen")),
+            ("icefarm build 1,2 hut", Some("hut")),
+        ] {
+            assert_eq!(word(typed(line).words).as_deref(), named, "{line}");
+        }
+    }
+
+    #[test]
+    fn the_examples_in_the_help_can_be_typed() {
+        let mut command = Typed::augment_subcommands(clap::Command::new("icefarm"));
+        for &verb in Verb::ALL {
+            let help = command.find_subcommand_mut(verb.word()).expect("each verb is there").render_help().to_string();
+            let examples: Vec<&str> = help.lines().filter_map(|line| line.strip_prefix("  icefarm ")).collect();
+            assert!(!examples.is_empty(), "{help}");
+            for example in examples {
+                assert_eq!(typed(&format!("icefarm {example}")).verb, verb);
+            }
+        }
+    }
+}

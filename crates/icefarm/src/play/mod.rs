@@ -1,0 +1,82 @@
+//! The players' subcommands.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `command` | `claim`, `plant` and the other commands on fields |
+//! | `trade` | `trade` |
+//! | `show` | `field`, `view`, `player` and `rules` |
+//! | `watch` | `watch` |
+
+mod command;
+mod show;
+mod trade;
+mod watch;
+
+use crate::args::{Globals, parse_size};
+use crate::output::failure::Failure;
+use crate::session::with_session;
+use clap::Subcommand;
+use command::Typed;
+use trade::TradeVerb;
+use world::{FieldId, PlayerName};
+
+#[derive(Clone, Debug, PartialEq, Subcommand)]
+pub enum PlayVerb {
+    /// What players do with a field
+    #[command(flatten)]
+    Command(Typed),
+    /// Trade fields and acorns with other players
+    #[command(subcommand)]
+    Trade(TradeVerb),
+    /// Show one field
+    Field {
+        /// The field, as X,Y
+        field: FieldId,
+    },
+    /// Draw the land south-east of X,Y
+    #[command(
+        after_help = "Examples:\n  icefarm view 30960,8180\n  icefarm view 30960,8180 --size 100x40 --as scrat   # scrat's land stands out"
+    )]
+    View {
+        /// The north-west corner, as X,Y
+        corner: FieldId,
+        /// Width and height; at most 65536 fields in all
+        #[arg(long, value_name = "WxH", default_value = "64x32", value_parser = parse_size)]
+        size: (u32, u32),
+    },
+    /// Draw the land south-east of X,Y, then report changes there until interrupted
+    #[command(
+        after_help = "Examples:\n  icefarm watch 30960,8180\n  icefarm watch 30960,8180 --json | while read -r line; do ...; done   # one object per line"
+    )]
+    Watch {
+        /// The north-west corner, as X,Y
+        corner: FieldId,
+        /// Width and height; at most 65536 fields in all
+        #[arg(long, value_name = "WxH", default_value = "64x32", value_parser = parse_size)]
+        size: (u32, u32),
+    },
+    /// Show a player's wallet, acorns on their way, and land
+    Player {
+        /// The player's name [default: the player you play as]
+        name: Option<PlayerName>,
+    },
+    /// List crops, characters and buildings
+    Rules,
+}
+
+pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
+    let needs_player = match verb {
+        PlayVerb::Command(_) | PlayVerb::Trade(_) => true,
+        PlayVerb::Player { name } => name.is_none(),
+        PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Watch { .. } | PlayVerb::Rules => false,
+    };
+    with_session(globals, needs_player, async |session| match verb {
+        PlayVerb::Command(typed) => command::run(session, typed).await,
+        PlayVerb::Trade(verb) => trade::run(session, verb).await,
+        PlayVerb::Field { field } => show::field(session, *field).await,
+        PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,
+        PlayVerb::Watch { corner, size } => watch::run(session, *corner, *size).await,
+        PlayVerb::Player { name } => show::player(session, *name).await,
+        PlayVerb::Rules => show::rules(session).await,
+    })
+}

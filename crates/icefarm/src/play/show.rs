@@ -1,0 +1,148 @@
+//! The commands with which players look at the world.
+
+use crate::output::failure::{Exit, Failure};
+use crate::output::{map, stdout, text};
+use crate::session::{Session, errors};
+use json::{building_name, character_name, crop_name};
+use std::io::IsTerminal;
+use world::{Acorns, FieldId, FieldView, Millis, PlayerName, Rect, RuleBook};
+
+pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure> {
+    let options = session.read_options();
+    let read = session.client.field(field, options).await;
+    let read = read.map_err(|error| session.explain(&format!("field {field}"), options.level, &error))?;
+    if session.globals.json {
+        return stdout::json(&json::FieldAnswer::new(&read, &session.rules()));
+    }
+    let description = describe(&read.field, &session.rules(), session.client.time());
+    stdout::text(&format!("{description}{}\n", worth(&read.receipt)))
+}
+
+fn describe(view: &FieldView, rules: &RuleBook, now: Millis) -> String {
+    let mut lines = vec![match view.owner {
+        Some(owner) => format!("{}: {}, owned by {owner}", view.field, view.terrain),
+        None if view.terrain.claimable() => format!("{}: {}, free to claim", view.field, view.terrain),
+        None => format!("{}: {}, nobody's", view.field, view.terrain),
+    }];
+    if let Some(character) = view.character {
+        lines.push(format!("  lives there:  {}", character_name(rules, character)));
+    }
+    if let Some(crop) = view.crop {
+        lines.push(format!("  grows there:  {}, ripe {}", crop_name(rules, crop.crop), text::until(crop.ripe, now)));
+    }
+    if !view.structures.is_empty() {
+        lines.push(format!(
+            "  stands there: {}",
+            text::list(view.structures.iter().map(|id| building_name(rules, *id)))
+        ));
+    }
+    if let Some(price) = view.price {
+        lines.push(format!("  for sale at:  {price} acorns"));
+        lines.push(format!("  version:      {}", view.version));
+    }
+    lines.join("\n") + "\n"
+}
+
+fn worth(receipt: &wire::Receipt) -> String {
+    let wire::Receipt { shard, node, slot, level, bound_ms } = receipt;
+    let bound = match bound_ms {
+        Some(0) => "nothing newer had been acknowledged when it was asked".to_owned(),
+        Some(ms) => format!("at most {ms} ms old"),
+        None => "of unknown age".to_owned(),
+    };
+    format!("  ({level} read of shard {shard} on {node} at slot {slot}: {bound})")
+}
+
+pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
+    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let options = session.read_options();
+    let read = session.client.view(rect, options).await;
+    let read = read.map_err(|error| session.explain(&format!("view {corner}"), options.level, &error))?;
+    if session.globals.json {
+        return stdout::json(&json::ViewAnswer::new(rect, &read, &session.rules()));
+    }
+    stdout::text(&picture(session, rect, &read.fields))
+}
+
+/// Draws a piece of land.
+pub fn picture(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> String {
+    let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
+    let scene = map::Scene {
+        rect,
+        fields,
+        terrain: session.client.terrain(),
+        rules: &session.rules(),
+        player: session.player,
+        now: session.client.time(),
+    };
+    map::draw(&scene, colour)
+}
+
+pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(), Failure> {
+    let name = match name {
+        Some(name) => name,
+        None => session.who()?,
+    };
+    let options = session.read_options();
+    let read = session.client.player_summary(name.as_str(), options).await;
+    let read = read.map_err(|error| session.explain(&format!("player {name}"), options.level, &error))?;
+    let Some(answer) = json::PlayerAnswer::new(&read) else {
+        return Err(errors::no_such_player(name.as_str(), read.receipts.first()));
+    };
+    if session.globals.json {
+        return stdout::json(&answer);
+    }
+    let acorns = read.player.map_or(Acorns::ZERO, |player| player.acorns);
+    let pending = match read.holdings.pending {
+        Acorns::ZERO => String::new(),
+        pending => format!("  {} more on the way\n", text::count(pending.0, "acorn")),
+    };
+    let (acorns, fields) = (text::count(acorns.0, "acorn"), text::count(read.holdings.fields, "field"));
+    stdout::text(&format!("{name}: {acorns}, {fields}\n{pending}"))
+}
+
+pub async fn rules(session: &Session<'_>) -> Result<(), Failure> {
+    let rules = &session.latest_rules().await;
+    if session.globals.json {
+        return stdout::json(&json::RulesAnswer::new(rules));
+    }
+    let mut characters = vec![["character", "sign", "brings", "about"].map(str::to_owned).to_vec()];
+    characters.extend(rules.characters.iter().map(|character| {
+        let brings = text::effects(character.effects);
+        vec![character.name.clone(), character.glyph.to_string(), brings, character.about.clone()]
+    }));
+    let mut crops = vec![["crop", "sign", "ripens in", "acorns", "grows on", "about"].map(str::to_owned).to_vec()];
+    crops.extend(rules.crops.iter().map(|crop| {
+        vec![
+            crop.name.clone(),
+            crop.glyph.to_string(),
+            text::duration(crop.ripens_after_ms.into()),
+            crop.yields.to_string(),
+            text::list(crop.grows_on.iter()),
+            crop.about.clone(),
+        ]
+    }));
+    let mut buildings = vec![["building", "sign", "costs", "brings", "about"].map(str::to_owned).to_vec()];
+    buildings.extend(rules.buildings.iter().map(|building| {
+        vec![
+            building.name.clone(),
+            building.glyph.to_string(),
+            building.costs.to_string(),
+            text::effects(building.effects),
+            building.about.clone(),
+        ]
+    }));
+    stdout::text(&format!(
+        "rule book '{}', version {}\n\
+        a new player has {} acorns; at most {} fields of one player in a chunk of 64 x 64; prices up to {}\n\
+        \n{}\n{}\n{}",
+        rules.name,
+        rules.version,
+        rules.starting_acorns,
+        rules.fields_per_chunk,
+        rules.max_price,
+        text::table(&characters),
+        text::table(&crops),
+        text::table(&buildings),
+    ))
+}

@@ -1,0 +1,220 @@
+//! `icefarm trade`: offers from player to player.
+
+use crate::args::parse_time;
+use crate::output::failure::Failure;
+use crate::output::{stdout, text};
+use crate::session::Session;
+use clap::Subcommand;
+use client::{Applied, Error, ReadOptions};
+use std::str::FromStr;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use world::{Acorns, Bargain, FieldId, Goods, PlayerName, Rejection, Trade, TradeId, TradeState};
+
+/// The longest time for which an offer stands.
+const LONGEST: Duration = Duration::from_millis(world::trade::LONGEST_MS);
+
+/// Trades with other players.
+#[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
+pub enum TradeVerb {
+    /// Offer fields and acorns to a player, for others
+    #[command(
+        after_help = "Examples:\n  icefarm trade offer --give 30980,8190 --want 250 --with sid --as scrat\n  icefarm trade offer --give 30980,8190 100 --want 30981,8190 --with sid --for 1h --as scrat"
+    )]
+    Offer {
+        /// What you give: fields, as X,Y, and a number of acorns; at most 32 things
+        #[arg(long, value_name = "ITEM", num_args = 1..)]
+        give: Vec<Item>,
+        /// What you want for it, written the same way
+        #[arg(long, value_name = "ITEM", num_args = 1..)]
+        want: Vec<Item>,
+        /// The other player
+        #[arg(long, value_name = "PLAYER")]
+        with: PlayerName,
+        /// How long the offer stands, for example 30min or 2d; at most 7d
+        #[arg(long = "for", value_name = "TIME", default_value = "1d", value_parser = parse_stands)]
+        stands: Duration,
+    },
+    /// Accept an offer: all of it changes hands, or nothing
+    #[command(after_help = "Example:\n  icefarm trade accept scrat-1 --as sid")]
+    Accept {
+        /// The trade (see `icefarm trade list`)
+        #[arg(value_name = "ID")]
+        trade: TradeId,
+    },
+    /// Decline an offer, or take your own back
+    #[command(after_help = "Example:\n  icefarm trade decline scrat-1 --as scrat")]
+    Decline {
+        /// The trade (see `icefarm trade list`)
+        #[arg(value_name = "ID")]
+        trade: TradeId,
+    },
+    /// List your offers and those made to you, with what became of them
+    #[command(after_help = "Example:\n  icefarm trade list --as sid")]
+    List,
+}
+
+/// Something that can be traded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Item {
+    /// A field, with everything on it.
+    Field(FieldId),
+    /// Acorns.
+    Acorns(u64),
+}
+
+impl FromStr for Item {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        if text.contains(',') {
+            return text.parse().map(Self::Field).map_err(|error: world::grid::GridError| error.to_string());
+        }
+        let Acorns(most) = Acorns::MAX_TRADED;
+        let acorns = text.parse().ok().filter(|acorns| *acorns <= most);
+        acorns
+            .map(Self::Acorns)
+            .ok_or_else(|| format!("write a field as X,Y, or a whole number of acorns up to {most}"))
+    }
+}
+
+fn parse_stands(text: &str) -> Result<Duration, String> {
+    let time = parse_time(text)?;
+    if time > LONGEST { Err("an offer stands for at most 7d".into()) } else { Ok(time) }
+}
+
+fn goods(items: &[Item]) -> Goods {
+    let fields = items.iter().filter_map(|item| if let Item::Field(field) = item { Some(*field) } else { None });
+    let acorns = items.iter().map(|item| if let Item::Acorns(acorns) = item { *acorns } else { 0 });
+    Goods { fields: fields.collect(), acorns: Acorns(acorns.fold(0, u64::saturating_add)) }
+}
+
+/// Carries out one of the verbs.
+pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure> {
+    let (doing, wanted) = match verb {
+        TradeVerb::List => return list(session).await,
+        TradeVerb::Offer { give, want, with, stands } => {
+            let for_ms = u64::try_from(stands.as_millis()).unwrap_or(u64::MAX);
+            let offer = Bargain::Offer { with: *with, gives: goods(give), wants: goods(want), for_ms };
+            (format!("trade with {with}"), offer)
+        }
+        TradeVerb::Accept { trade } => (format!("accept {trade}"), Bargain::Accept(*trade)),
+        TradeVerb::Decline { trade } => (format!("decline {trade}"), Bargain::Decline(*trade)),
+    };
+    let name = session.who()?;
+    if let TradeVerb::Offer { give, .. } = verb {
+        check_owned(session, name, &doing, &goods(give)).await?;
+    }
+    let explain = |error: &Error| {
+        let failure = refused(session, &doing, error);
+        match error {
+            Error::Unavailable { applied: Applied::Unknown, .. } => {
+                failure.hint("it may still take effect: check with `icefarm trade list` before you try again")
+            }
+            _ => failure,
+        }
+    };
+    let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
+    let traded = player.bargain(wanted.clone(), None).await.map_err(|error| explain(&error))?;
+    if session.globals.json {
+        return stdout::json(&json::TradeAnswer::new(&wanted, &traded));
+    }
+    let Trade { offer, state } = &traded.trade;
+    stdout::text(&match (&wanted, state) {
+        (Bargain::Offer { .. }, _) => {
+            let stands = text::until(offer.until, session.client.time());
+            format!("offered to {} as {}: {}; it ends {stands}\n", offer.with, offer.id, terms(offer, name))
+        }
+        (Bargain::Accept(_), _) => format!("traded with {}: {}\n", offer.id.by, terms(offer, name)),
+        (Bargain::Decline(_), state) => format!("{}: {}\n", offer.id, state.word()),
+    })
+}
+
+/// Refuses to offer what belongs to somebody else: otherwise only the other player would hear of it, after accepting.
+async fn check_owned(session: &Session<'_>, name: PlayerName, doing: &str, gives: &Goods) -> Result<(), Failure> {
+    let look = |&field: &FieldId| {
+        let client = session.client.clone();
+        async move { client.field(field, ReadOptions::strong()).await }
+    };
+    // All at once: the fields may be far away.
+    let reads: JoinSet<_> = gives.fields.iter().map(look).collect();
+    for read in reads.join_all().await {
+        let read = read.map_err(|error| refused(session, doing, &error))?;
+        let (field, owner) = (read.field.field, read.field.owner);
+        if owner != Some(name) {
+            let rejected = Error::Rejected(Rejection::NotOwner { field, owner }, read.receipt);
+            return Err(refused(session, doing, &rejected));
+        }
+    }
+    Ok(())
+}
+
+/// Why a trade did not come about. Scripts hear also which of its fields is in the way.
+fn refused(session: &Session<'_>, doing: &str, error: &Error) -> Failure {
+    session.explain(doing, None, error).with_problem(json::Problem::of_trade(error, &session.client.rules()))
+}
+
+/// What a player gives and gets.
+fn terms(offer: &world::Offer, player: PlayerName) -> String {
+    let (gives, gets) = sides(offer, player);
+    format!("you give {}, and get {}", listed(gives), listed(gets))
+}
+
+fn sides(offer: &world::Offer, player: PlayerName) -> (&Goods, &Goods) {
+    if offer.id.by == player { (&offer.gives, &offer.wants) } else { (&offer.wants, &offer.gives) }
+}
+
+fn listed(goods: &Goods) -> String {
+    let acorns = (goods.acorns > Acorns::ZERO).then(|| text::count(goods.acorns.0, "acorn"));
+    let all: Vec<String> = goods.fields.iter().map(FieldId::to_string).chain(acorns).collect();
+    if all.is_empty() { "nothing".into() } else { text::list(all) }
+}
+
+async fn list(session: &Session<'_>) -> Result<(), Failure> {
+    let name = session.who()?;
+    let explain = |error: &Error| session.explain("trade list", None, error);
+    let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
+    let (trades, receipt) = player.trades().await.map_err(|error| explain(&error))?;
+    if session.globals.json {
+        return stdout::json(&json::TradesAnswer::new(&trades, &receipt));
+    }
+    if trades.is_empty() {
+        return stdout::text(&format!("no offers by {name} or to {name}\n"));
+    }
+    let mut rows = vec![["trade", "with", "you give", "you get", "state"].map(str::to_owned).to_vec()];
+    for Trade { offer, state } in &trades {
+        let (gives, gets) = sides(offer, name);
+        let other = if offer.id.by == name { offer.with } else { offer.id.by };
+        let state = match state {
+            TradeState::Open => format!("open, ends {}", text::until(offer.until, session.client.time())),
+            ended => ended.word().replace('_', " "),
+        };
+        rows.push(vec![offer.id.to_string(), other.to_string(), listed(gives), listed(gets), state]);
+    }
+    stdout::text(&text::table(&rows))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data::parse;
+
+    #[test]
+    fn items_are_fields_and_acorns_in_any_order() {
+        let offer = parse("trade offer --give 1,2 30 3,4 12 --want 7 --with sid --for 2d --as scrat").unwrap();
+        let TradeVerb::Offer { give, want, stands, .. } = offer else { panic!("{offer:?}") };
+        assert_eq!(listed(&goods(&give)), "1,2, 3,4 and 42 acorns");
+        assert_eq!((listed(&goods(&want)), listed(&goods(&[]))), ("7 acorns".into(), "nothing".into()));
+        assert_eq!(stands, Duration::from_hours(48));
+        for line in [
+            "--give 7 --with sid --for 8d",
+            "--give much --want 7 --with sid",
+            "--give 1,2 --want 7",
+            "--give 1000000,2 --with sid",
+        ] {
+            let line = format!("trade offer {line}");
+            assert!(parse::<TradeVerb>(&line).is_err(), "{line}");
+        }
+        assert!(parse::<TradeVerb>("trade accept scrat").is_err());
+    }
+}

@@ -1,0 +1,190 @@
+//! `icefarm watch`: shows the land, and then a line for each change until it is interrupted.
+
+use super::show;
+use crate::output::failure::{Exit, Failure};
+use crate::output::{stdout, text};
+use crate::session::Session;
+use client::{Error, Event};
+use json::{building_name, character_name, crop_name};
+use std::collections::{BTreeMap, BTreeSet};
+use tokio::signal::unix::{SignalKind, signal};
+use world::{FieldId, FieldView, Millis, Rect, RuleBook};
+
+/// Watches until somebody has had enough: Ctrl-C, SIGTERM, or nobody reads any more.
+pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
+    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let listen =
+        |kind| signal(kind).map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")));
+    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let options = session.read_options();
+    let explain = |error: &Error| session.explain(&format!("watch {corner}"), options.level, error);
+    let (view, mut watch) = session.client.watch(rect, options).await.map_err(|error| explain(&error))?;
+    let json = session.globals.json;
+    let listened = if json {
+        stdout::json_line(&json::ViewAnswer::new(rect, &view, &session.rules()))?
+    } else {
+        stdout::heard(&show::picture(session, rect, &view.fields))?
+    };
+    if !listened {
+        return Ok(());
+    }
+    let mut shown: BTreeMap<FieldId, FieldView> = view.fields.into_iter().map(|view| (view.field, view)).collect();
+    let mut silent = BTreeSet::new();
+    loop {
+        let event = tokio::select! {
+            event = watch.next() => event.map_err(|error| explain(&error))?,
+            _ = terminate.recv() => return Ok(()),
+            _ = interrupt.recv() => return Ok(()),
+        };
+        let heard_from = match &event {
+            Event::Changed { receipt, .. } | Event::Still { receipt } => Some(receipt.shard),
+            Event::Silent { .. } => None,
+        };
+        if let Some(shard) = heard_from.filter(|shard| silent.remove(shard)) {
+            stdout::aside(format!("shard {shard} answers again; nothing was missed"));
+        }
+        let listened = match event {
+            Event::Changed { field, receipt } if json => {
+                stdout::json_line(&json::Changed::new(&field, &receipt, &session.rules()))?
+            }
+            Event::Changed { field, .. } => {
+                let told = told(shown.get(&field.field), &field, &session.rules(), session.client.time());
+                shown.insert(field.field, field);
+                stdout::heard(&format!("{told}\n"))?
+            }
+            Event::Still { .. } => true,
+            Event::Silent { shard, error } => {
+                if silent.insert(shard) {
+                    stdout::aside(format!("shard {shard} does not answer; asking again: {error}"));
+                }
+                true
+            }
+        };
+        if !listened {
+            return Ok(());
+        }
+    }
+}
+
+/// What has become of a field, in a sentence.
+fn told(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Millis) -> String {
+    let mut news = Vec::new();
+    let owner_before = before.and_then(|before| before.owner);
+    // Whoever buys or trades a field gets it with everything on it. But somebody may have given it up in between.
+    let (last, before) = (before, before.filter(|_| owner_before == now.owner));
+    match (owner_before, now.owner) {
+        (None, Some(owner)) => {
+            let who = now.character.map(|id| character_name(rules, id)).unwrap_or_default();
+            news.push(format!("claimed by {owner}, a {who} lives there"));
+        }
+        (Some(owner), None) => news.push(format!("given up by {owner}")),
+        (Some(old), Some(owner)) if old != owner => news.push(format!("now owned by {owner}, before that by {old}")),
+        (None, None) => news.push("claimed and given up again".to_owned()),
+        _ => {}
+    }
+    let crop_before = last.and_then(|last| last.crop).filter(|crop| before.is_some() || now.crop == Some(*crop));
+    match (crop_before, now.crop) {
+        (Some(old), Some(crop)) if old == crop => {}
+        (Some(old), Some(crop)) if old.planted == crop.planted => {
+            let ripe = text::until(crop.ripe, time);
+            news.push(format!("the {} was tended, ripe {ripe}", crop_name(rules, crop.crop)));
+        }
+        (_, Some(crop)) => {
+            let ripe = text::until(crop.ripe, time);
+            news.push(format!("{} grows there, ripe {ripe}", crop_name(rules, crop.crop)));
+        }
+        (Some(old), None) => news.push(format!("the {} was harvested", crop_name(rules, old.crop))),
+        (None, None) => {}
+    }
+    let stood = last.filter(|last| before.is_some() || now.structures.starts_with(&last.structures));
+    let stood = stood.map_or(0, |last| last.structures.len());
+    let built: Vec<String> = now.structures.iter().skip(stood).map(|id| building_name(rules, *id)).collect();
+    if !built.is_empty() {
+        news.push(format!("{} built", text::list(built)));
+    }
+    match (before.and_then(|before| before.price), now.price) {
+        (old, Some(price)) if old != Some(price) => {
+            news.push(format!("for sale at {}", text::count(price.0, "acorn")));
+        }
+        (Some(_), None) => news.push("no longer for sale".to_owned()),
+        _ => {}
+    }
+    if news.is_empty() {
+        // Several changes that cancel each other out were seen at once.
+        news.push("unchanged".to_owned());
+    }
+    format!("{}: {}", now.field, news.join("; "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_data;
+    use world::{Acorns, CharacterId, CropView, Terrain};
+
+    fn field(owner: Option<&str>, version: u32) -> FieldView {
+        FieldView {
+            field: "5,6".parse().unwrap(),
+            terrain: Terrain::Snow,
+            owner: owner.map(test_data::name),
+            character: owner.map(|_| CharacterId(0)),
+            crop: None,
+            structures: Vec::new(),
+            price: None,
+            version,
+        }
+    }
+
+    fn crop(planted: u64, ripe: u64) -> CropView {
+        CropView { crop: world::CropId(0), planted: Millis(planted), ripe: Millis(ripe) }
+    }
+
+    #[test]
+    fn a_change_is_told_by_what_is_new() {
+        let rules = test_data::rules();
+        let told = |before: Option<&FieldView>, now: &FieldView| told(before, now, &rules, Millis(1_000));
+        let (free, scrats, mannys) = (field(None, 2), field(Some("scrat"), 1), field(Some("manny"), 3));
+        let character = character_name(&rules, CharacterId(0));
+        assert_eq!(told(None, &scrats), format!("5,6: claimed by scrat, a {character} lives there"));
+        assert_eq!(told(Some(&scrats), &free), "5,6: given up by scrat");
+        assert_eq!(told(Some(&scrats), &mannys), "5,6: now owned by manny, before that by scrat");
+        assert_eq!(told(None, &free), "5,6: claimed and given up again");
+        let lichen = crop_name(&rules, world::CropId(0));
+        let sown = FieldView { crop: Some(crop(1_000, 21_000)), version: 2, ..scrats.clone() };
+        assert_eq!(told(Some(&scrats), &sown), format!("5,6: {lichen} grows there, ripe in 20 s"));
+        let tended = FieldView { crop: Some(crop(1_000, 11_000)), version: 3, ..sown.clone() };
+        assert_eq!(told(Some(&sown), &tended), format!("5,6: the {lichen} was tended, ripe in 10 s"));
+        let harvested = FieldView { crop: None, version: 4, ..tended.clone() };
+        assert_eq!(told(Some(&tended), &harvested), format!("5,6: the {lichen} was harvested"));
+        let offered = FieldView { price: Some(Acorns(5)), version: 5, ..harvested.clone() };
+        assert_eq!(told(Some(&harvested), &offered), "5,6: for sale at 5 acorns");
+        assert_eq!(told(Some(&offered), &harvested), "5,6: no longer for sale");
+        let hut = building_name(&rules, world::BuildingId(0));
+        let built = FieldView { structures: vec![world::BuildingId(0)], version: 6, ..offered.clone() };
+        assert_eq!(told(Some(&offered), &built), format!("5,6: {hut} built"));
+        assert_eq!(told(Some(&offered), &offered), "5,6: unchanged");
+    }
+
+    #[test]
+    fn what_was_on_a_field_before_it_was_sold_is_no_news() {
+        let rules = test_data::rules();
+        let huts = |count| vec![world::BuildingId(0); count];
+        let before = FieldView { crop: Some(crop(0, 500)), structures: huts(1), ..field(Some("scrat"), 1) };
+        let sold = FieldView { owner: Some(test_data::name("manny")), version: 2, ..before.clone() };
+        let sale = "5,6: now owned by manny, before that by scrat";
+        assert_eq!(told(Some(&before), &sold, &rules, Millis(1_000)), sale);
+        let hut = building_name(&rules, world::BuildingId(0));
+        let extended = FieldView { structures: huts(2), ..sold };
+        assert_eq!(told(Some(&before), &extended, &rules, Millis(1_000)), format!("{sale}; {hut} built"));
+    }
+
+    #[test]
+    fn what_is_new_on_the_field_of_a_new_owner_is_news() {
+        let rules = test_data::rules();
+        let before = FieldView { price: Some(Acorns(5)), ..field(Some("scrat"), 1) };
+        let now = FieldView { crop: Some(crop(0, 500)), ..field(Some("manny"), 4) };
+        let lichen = crop_name(&rules, world::CropId(0));
+        let told = told(Some(&before), &now, &rules, Millis(1_000));
+        assert_eq!(told, format!("5,6: now owned by manny, before that by scrat; {lichen} grows there, ripe now"));
+    }
+}
