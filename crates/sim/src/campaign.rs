@@ -1,5 +1,5 @@
-//! Many seeds on many threads. Results do not depend on the number of threads: each seed is a run of its own, and their
-//! digests are mixed in the order of the seeds.
+//! Runs a range of seeds on several threads and reports the results. Runs are independent and their digests are combined in seed order, so
+//! the results do not depend on the number of threads.
 
 use crate::coverage;
 use crate::digest::Digest;
@@ -12,25 +12,25 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::mpsc;
 use std::time::{Duration, Instant};
 
-/// The most failures that are described.
+/// A campaign stops after this many failures.
 const MAX_REPORTED_FAILURES: usize = 10;
-/// How many lines of the diagram are shown of a failure.
+/// How many trace lines a failure report shows.
 const TRACE_EXCERPT_LINES: usize = 45;
 
-/// What to play.
+/// Which seeds to run, and how.
 #[derive(Clone, Copy, Debug)]
 pub struct Campaign {
-    /// The most seeds to play.
+    /// The maximum number of seeds.
     pub seeds: u64,
-    /// No seed starts after this much wall-clock time. Seeds that have started finish, so the played seeds have no gaps.
+    /// No seed starts after this much wall-clock time. Seeds that have started finish, so the range has no gaps.
     pub time_limit: Option<Duration>,
     /// The first seed.
     pub from: u64,
     /// How many threads to use.
     pub jobs: usize,
-    /// Whether to print the diagrams.
+    /// Whether to print the traces.
     pub traced: bool,
-    /// Whether shards are split and merged all the time.
+    /// Whether shards are split and merged throughout each run.
     pub with_splits: bool,
 }
 
@@ -45,7 +45,7 @@ impl Campaign {
         self.from.checked_add(index).filter(|_| index < self.seeds)
     }
 
-    /// The flags that a command needs to play the same plans.
+    /// The command-line flags that reproduce this campaign's plans.
     fn flags(&self) -> &'static str {
         if self.with_splits { " --reshape" } else { "" }
     }
@@ -62,13 +62,13 @@ pub struct Summary {
     pub stats: Stats,
     /// The digests of all runs, mixed in order.
     pub digest: u64,
-    /// How many seeds were played.
+    /// How many seeds were run.
     pub completed: u64,
     /// The failures, by seed.
     pub failures: BTreeMap<u64, String>,
 }
 
-/// Plays a campaign, and calls `tell` with each run's report as it ends (in any order).
+/// Runs a campaign, and calls `on_report` as each run ends, in any order.
 pub fn run_campaign(campaign: &Campaign, mut on_report: impl FnMut(&Report)) -> Summary {
     let began = Instant::now();
     let next = AtomicU64::new(0);
@@ -84,7 +84,7 @@ pub fn run_campaign(campaign: &Campaign, mut on_report: impl FnMut(&Report)) -> 
                 while !stop.load(Ordering::Relaxed) {
                     let Some(seed) = campaign.seed(next.fetch_add(1, Ordering::Relaxed)) else { return };
                     let report = run(campaign.plan(seed), campaign.traced);
-                    // The time is checked after a seed, so that no campaign passes without having played one.
+                    // Checked after a seed, so that a campaign cannot pass without running one.
                     if sender.send(report).is_err() || campaign.is_out_of_time(began.elapsed()) {
                         return;
                     }
@@ -111,7 +111,7 @@ pub fn run_campaign(campaign: &Campaign, mut on_report: impl FnMut(&Report)) -> 
     Summary { stats, digest: digest.value(), completed: digests.len() as u64, failures }
 }
 
-/// Plays a campaign for a person to follow. Returns whether all went well. An error means that `out` takes no more.
+/// Runs a campaign, shows its progress and writes the summary to `out`. Returns whether it passed.
 pub fn run_and_report(campaign: &Campaign, out: &mut impl Write) -> io::Result<bool> {
     let began = Instant::now();
     let mut progress =
@@ -153,14 +153,14 @@ pub fn run_and_report(campaign: &Campaign, out: &mut impl Write) -> io::Result<b
     Ok(summary.failures.is_empty() && missing.is_empty())
 }
 
-/// Describes one failure: what failed, what led to it, and how to see it again.
+/// Describes one failure: the violation, the end of the trace, and the command that reproduces it.
 fn describe(campaign: &Campaign, seed: u64, failure: &str, out: &mut impl Write) -> io::Result<()> {
     let plan = campaign.plan(seed);
     let (nodes, voters, shards, network_faults) = (plan.nodes, plan.voters, plan.shards, plan.network_faults);
     let lines = run(plan, true).lines;
     writeln!(out, "seed {seed} FAILED: {failure}")?;
     writeln!(out, "  {nodes} nodes, {voters} voters, {shards} shards, {network_faults:?}")?;
-    writeln!(out, "  the last of {} lines (seconds, from -> to, message; then what came of it):", lines.len())?;
+    writeln!(out, "  the last of {} lines (seconds, from -> to, message; then its effects):", lines.len())?;
     for line in lines.iter().skip(lines.len().saturating_sub(TRACE_EXCERPT_LINES)) {
         writeln!(out, "    {}", shorten(line))?;
     }
@@ -181,7 +181,7 @@ fn shorten(line: &str) -> String {
     }
 }
 
-/// How far a campaign has come.
+/// The progress line on stderr.
 struct Progress {
     began: Instant,
     shown_at: Instant,
@@ -195,7 +195,7 @@ impl Progress {
         self.completed += 1;
         if let Some(failure) = &report.failure {
             self.failed += 1;
-            // At once: a campaign may go on for hours.
+            // Reported immediately, because a campaign may run for hours.
             self.clear_line();
             eprintln!("seed {} failed: {failure}", report.seed);
         }

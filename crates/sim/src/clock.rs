@@ -1,9 +1,9 @@
-//! Time: the run's own, which only the observer sees, and each machine's two inaccurate clocks.
+//! Virtual time, and each machine's drifting monotonic and wall clocks.
 
 use host::{Mono, Now};
 use world::Millis;
 
-/// A moment of the run, in microseconds since it began. No machine can see it.
+/// True simulated time, in microseconds since the run began. Nodes and clients see only their own [`Clock`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Time(pub u64);
 
@@ -12,10 +12,10 @@ pub const MS: u64 = 1_000;
 /// One second, in microseconds.
 pub const SECOND: u64 = 1_000_000;
 
-/// No run lasts this long (some days): up to here the arithmetic of a drift does not overflow.
+/// About 12 days. Up to here the drift arithmetic does not overflow.
 const MAX_RUN_TIME: u64 = 1 << 40;
 
-/// What a correct wall clock shows when a run begins: some day in 2026.
+/// The correct wall-clock time at the start of a run: a day in 2026.
 const WALL_CLOCK_START_MS: u64 = 1_780_000_000_000;
 
 impl Time {
@@ -62,7 +62,7 @@ impl Clock {
             return Time(u64::MAX);
         }
         let guess = elapsed * 1_000_000 / 1_000_000_u64.saturating_add_signed(self.drift_ppm);
-        // Rounding may have gone past it.
+        // Rounding may have overshot.
         let mut time = guess.saturating_sub(2);
         while self.mono(Time(time)) < mono.0 {
             time += 1;
@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fast_and_a_slow_clock_are_read_and_read_backwards() {
+    fn when_inverts_read_for_fast_and_slow_clocks() {
         for drift_ppm in [-30_000, -1, 0, 7, 50_000] {
             let clock = Clock { began: 77, drift_ppm, wall_ahead_ms: -3 };
             for at in [0, 1, 999_999, 31 * SECOND + 1] {

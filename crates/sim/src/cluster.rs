@@ -1,24 +1,21 @@
-//! A whole cluster in one thread: its machines, its network, its clients, and the observer.
+//! The event loop that connects machines, network, clients and oracle.
 //!
-//! Everything that happens is an [`Event`] on the agenda. Nothing else drives a machine, so a seed determines its run.
-//!
-//! Every piece of state has one owner, which knows nothing of the others. Only this module and its submodules know them
-//! all.
+//! Only an [`Event`] from the queue drives a machine, so a seed determines its run. The parts do not know each other; this module and its
+//! submodules connect them.
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `serve` | what reaches a machine, and its turns |
-//! | `power` | machines that start, lose power and pause; disks that fail |
-//! | `copies` | disks that are set back to an older copy |
-//! | `edits` | files that people edit |
-//! | `mistakes` | operators' mistakes: empty data directories, differing policies, twins, racing orders |
-//! | `standstill` | what nodes report of the shards' health, against what clients experience |
-//! | `upgrades` | which program a machine starts with |
-//! | `operator` | the operator, who replaces broken disks and brings their nodes back |
-//! | `connections` | the open connections between clients and nodes |
-//! | `play`, `watch` | what players do, hear and watch |
-//! | `faults` | faults strike |
-//! | `ending` | the end of a run |
+//! | `driver` | delivers events to nodes and carries out their turns |
+//! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
+//! | `injection` | applies faults and admin requests |
+//! | `lifecycle` | boots, crashes, pauses and disk faults |
+//! | `rollbacks` | disks restored from an older copy |
+//! | `config_edits` | config files edited while a node is down |
+//! | `upgrades` | which release a node boots |
+//! | `operator` | the simulated operator, who replaces lost disks |
+//! | `operator_errors` | empty data directories, divergent policies, intruders, racing orders |
+//! | `health_check` | compares health reports with what clients experience |
+//! | `recovery` | the final phase: repair and liveness check |
 
 mod clients;
 mod config_edits;
@@ -65,22 +62,22 @@ use wire::peer::Frame;
 use wire::{Answer, Request, Welcome};
 use world::FieldId;
 
-/// Something that happens.
+/// A scheduled event. Those addressed to one process carry its generation, and are dropped if the node has restarted since.
 #[derive(Debug)]
 pub enum Event {
-    /// A frame reaches a machine, sent over this connection.
+    /// A frame arrives: sender, receiver, and the number of the connection it was sent on.
     Frame(NodeId, NodeId, u64, Packet),
-    /// A machine's turn, in this life of its process.
+    /// A node's turn is due.
     Turn(NodeId, u64),
-    /// A machine's timer.
+    /// A node's timer fires.
     Tick(NodeId, u64),
-    /// The log's next job is done.
+    /// The next log job completes.
     LogDone(NodeId, u64),
-    /// The pages' next job is done.
+    /// The next page job completes.
     PageDone(NodeId, u64),
     /// A client tries to connect.
     Connect(PlayerNo, NodeId),
-    /// A client is greeted.
+    /// A node's welcome reaches a client.
     Welcome(PlayerNo, NodeId, ConnId, Box<Welcome>),
     /// A client's connection breaks.
     Disconnect(PlayerNo, NodeId, ConnId),
@@ -88,41 +85,41 @@ pub enum Event {
     Requests(PlayerNo, NodeId, ConnId, Vec<Request>),
     /// Answers reach a client.
     Answers(PlayerNo, NodeId, ConnId, Vec<Answer>),
-    /// A client does something.
+    /// A player issues its next operation.
     Act(PlayerNo),
-    /// A client's timer.
+    /// A client's timer fires.
     Wake(PlayerNo),
-    /// Something goes wrong, or is mended.
+    /// A fault is injected or repaired.
     Fault(Box<Fault>),
-    /// The operator looks after broken disks.
+    /// The operator's next round of repairs is due.
     Operate,
-    /// The observer checks whether all is well.
+    /// The next check whether the cluster has recovered is due.
     CheckRecovery,
-    /// The observer reads what the nodes report of the shards' health.
+    /// The next sample of the nodes' health reports is due.
     SampleHealth,
 }
 
-/// A frame on its way: as values, or as the bytes that would really travel.
+/// A frame in transit.
 #[derive(Clone, Debug)]
 pub enum Packet {
-    /// Values.
+    /// Not encoded, for speed.
     Values(Frame),
-    /// Bytes.
+    /// Encoded, to exercise the codec.
     Bytes(Bytes),
 }
 
-/// More events than this mean that time stands still.
+/// A run with more events than this is considered livelocked.
 const MAX_EVENTS: u64 = 3_000_000;
 
-/// A cluster and everything around it.
+/// A simulated cluster with its network, clients and oracle.
 #[derive(Debug)]
 pub struct Cluster {
     plan: Plan,
-    /// The shards, as the log has them by now.
+    /// The current shard map, according to the chosen logs.
     map: ShardMap,
     /// The claimable fields, shard by shard.
     pools: Vec<FieldPool>,
-    /// The fields that all players fight for.
+    /// The fields that all players contend for.
     hot: Vec<FieldId>,
 
     /// The current time of the run.
@@ -131,13 +128,13 @@ pub struct Cluster {
     random: Random,
 
     network: Network,
-    /// Interferes with single messages, if a scenario needs that.
+    /// A scenario's hooks on individual messages.
     interceptor: Interceptor,
     connections: Connections,
     /// The machines, in the order of their nodes.
     machines: Vec<Machine>,
     operator: Operator,
-    /// The machines with their disks, while all run with empty data directories.
+    /// The original machines, while all nodes run on empty data directories.
     unmounted: Option<Unmounted>,
     health_check: HealthCheck,
     /// The clients.
@@ -155,11 +152,11 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// A cluster whose machines have just been switched on.
+    /// Boots all machines and schedules the clients and the fault script.
     pub fn new(plan: Plan, traced: bool) -> Self {
         let mut random = Random::new(plan.seed);
         let founding = plan.founding();
-        let map = founding.map().expect("plans have layouts that work");
+        let map = founding.map().expect("a plan's layout is valid");
         let network = Network::new(plan.latency.clone(), plan.jitter, plan.network_faults);
         let machines: Vec<Machine> = plan
             .node_ids()
@@ -218,7 +215,7 @@ impl Cluster {
         cluster
     }
 
-    /// Runs until everything is well after the calm, something is broken, or patience ends.
+    /// Runs until the cluster has recovered or a property is violated, then checks the final state.
     pub fn run_to_end(&mut self) {
         while !self.recovery.is_complete() && self.oracle.violation().is_none() && self.step() {}
         if self.oracle.violation().is_none() {
@@ -226,7 +223,7 @@ impl Cluster {
         }
     }
 
-    /// Lets `micros` pass.
+    /// Runs for `micros` of simulated time.
     pub fn run_for(&mut self, micros: u64) {
         let until = self.now.plus(micros);
         while self.oracle.violation().is_none() && self.queue.next_at().is_some_and(|at| at <= until) {
@@ -235,7 +232,7 @@ impl Cluster {
         self.now = until;
     }
 
-    /// Lets time pass until `done` is true, at most `micros`; returns whether it became true.
+    /// Runs until `done` holds, for at most `micros`. Returns whether it holds.
     pub fn run_until(&mut self, micros: u64, mut done: impl FnMut(&Self) -> bool) -> bool {
         let until = self.now.plus(micros);
         while !done(self) {
@@ -269,7 +266,7 @@ impl Cluster {
         self.machine(self.controller()?).replica(self.directory_shard())
     }
 
-    /// A replica's Paxos, if its machine is on.
+    /// The Paxos state of a replica, if its node is running.
     pub fn paxos(&self, node: NodeId, shard: ShardId) -> Option<&paxos::Replica> {
         Some(self.machine(node).replica(shard)?.paxos())
     }
@@ -299,7 +296,7 @@ impl Cluster {
         &self.machines[index(node)]
     }
 
-    /// The machine of `node`, for what happens to it alone.
+    /// The machine of `node`, for faults that affect only that machine.
     pub fn machine_mut(&mut self, node: NodeId) -> &mut Machine {
         &mut self.machines[index(node)]
     }
@@ -309,7 +306,7 @@ impl Cluster {
         &self.players
     }
 
-    /// The shards, as the log has them by now.
+    /// The current shard map, according to the chosen logs.
     pub fn map(&self) -> &ShardMap {
         &self.map
     }
@@ -319,17 +316,17 @@ impl Cluster {
         &self.pools
     }
 
-    /// What interferes with single messages.
+    /// The hooks on individual messages.
     pub fn interceptor(&mut self) -> &mut Interceptor {
         &mut self.interceptor
     }
 
-    /// The observer.
+    /// The oracle that checks this run.
     pub fn oracle(&self) -> &Oracle {
         &self.oracle
     }
 
-    /// What has happened, counted. (The observer counts for itself.)
+    /// The counters so far, without the oracle's.
     pub fn stats(&self) -> &Stats {
         &self.stats
     }
@@ -339,26 +336,26 @@ impl Cluster {
         self.elections.get(&shard).copied().unwrap_or_default()
     }
 
-    /// The diagram so far.
+    /// The trace so far.
     pub fn lines(&self) -> impl Iterator<Item = &str> {
         self.trace.lines()
     }
 
-    /// Everything that has happened, counted, and the diagram of it.
+    /// All counters, including the oracle's, and the trace.
     pub fn into_results(self) -> (Stats, Vec<String>) {
         let OracleStats { reconfigurations, raised_logs, whole_trades, receipts, reads } = self.oracle.stats();
         let stats = Stats { reconfigurations, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
         (stats, self.trace.into_lines())
     }
 
-    /// Carries out the next event. False if there is none.
+    /// Processes the next event. Returns false if there is none.
     fn step(&mut self) -> bool {
         let Some((at, event)) = self.queue.pop() else { return false };
         self.now = at;
         self.stats.events += 1;
         self.stats.simulated = at.0;
         if self.stats.events > MAX_EVENTS {
-            self.oracle.report(at, "progress", format!("{MAX_EVENTS} events and no end: time stands still"));
+            self.oracle.report(at, "progress", format!("{MAX_EVENTS} events without an end: the run is livelocked"));
         }
         self.digest.mix(at.0);
         self.dispatch(event);

@@ -1,8 +1,7 @@
-//! Which paths a campaign has taken: a run that met nothing has shown nothing.
+//! Coverage of a campaign: a run in which no fault or message occurred proves nothing.
 //!
-//! This covers every kind of message, by the role that its receiver had in the shard, and every counter of [`Stats`].
-//! Each has a length of campaign by which it must have been met; a campaign that is long enough and has not met it
-//! fails.
+//! Each counter of [`Stats`], and each kind of message by its receiver's role, is expected within some number of seeds. A campaign of that
+//! length fails if the count is still zero.
 
 use crate::stats::Stats;
 use paxos::{Message, Replica};
@@ -13,17 +12,17 @@ use wire::peer::PeerMessage;
 /// The role that a replica had in its shard when a message reached it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
-    /// It votes and follows, or waits.
+    /// A voter that neither leads nor campaigns.
     Follower,
-    /// It stands for election.
+    /// Campaigning for leadership.
     Candidate,
-    /// It leads.
+    /// The leader.
     Leader,
-    /// It is a standby.
+    /// A non-voting member.
     Standby,
-    /// It is no longer a member.
+    /// No longer a member.
     Former,
-    /// It has not yet reached the configuration that it joined with.
+    /// Not yet caught up to the configuration that added it.
     Joining,
     /// There is no replica, or the message is about all shards.
     NoReplica,
@@ -52,7 +51,7 @@ impl Role {
     }
 }
 
-/// Received: by kind of message and role of the receiver.
+/// Counts of received messages, by kind and by the receiver's role.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Received(pub [[u64; Role::COUNT]; KINDS.len()]);
 
@@ -62,14 +61,14 @@ impl Default for Received {
     }
 }
 
-/// How many clusters must have been played before something that was never met counts as missing.
+/// Within how many seeds an event is expected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Expected {
-    /// As few as CI plays.
+    /// Within a CI run.
     Often,
-    /// As many as a night plays.
+    /// Within a nightly run.
     Rarely,
-    /// It need not be met at all.
+    /// Not required.
     Never,
 }
 
@@ -83,8 +82,7 @@ impl Expected {
     }
 }
 
-/// Each kind of message, and how soon it must have reached a follower, a candidate, a leader, a standby, a former
-/// member, a joining replica and a stranger: `o` often, `r` rarely, `.` never. In the order of [`kind`].
+/// Each kind of message, in the order of [`kind`], and when each [`Role`] is expected to receive it: `o` often, `r` rarely, `.` never.
 const KINDS: [(&str, &str); 36] = [
     ("PreVote", "ooooorr"),
     ("PreVoted", "ooo.r.."),
@@ -124,10 +122,9 @@ const KINDS: [(&str, &str); 36] = [
     ("Health", "......o"),
 ];
 
-/// Counters that only a long campaign moves.
+/// Counters that are expected only in long campaigns.
 const RARE_COUNTERS: [&str; 2] = ["damage met", "starts part-way"];
-/// Counters that need not move: so few players overload no node, and clients whose clocks are nearly right are not
-/// ahead of the log.
+/// Counters that may stay zero: so few players overload no node, and clients' clocks are never far ahead of the log.
 const OPTIONAL_COUNTERS: [&str; 2] = ["overloaded", "too far ahead"];
 
 /// The kind of a message, as an index into a [`Received`].
@@ -204,7 +201,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
     }
 }
 
-/// What a campaign of this many clusters should have met and did not.
+/// The events that were expected within `seeds` seeds and did not occur.
 pub fn missing(stats: &Stats, seeds: u64) -> Vec<String> {
     let counters = stats.named().into_iter().map(|(name, count)| {
         let frequency = match name {
@@ -258,7 +255,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_that_never_occurred_is_missed_by_name_once_the_campaign_is_long_enough() {
+    fn an_absent_event_is_reported_once_the_campaign_is_long_enough() {
         let stats = Stats::default();
         assert_eq!(missing(&stats, 999), Vec::<String>::new());
         let missed = missing(&stats, 1_000);
@@ -267,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_that_occurred_is_not_missed() {
+    fn an_event_that_occurred_is_not_reported() {
         let mut stats = Stats { crashes: 1, ..Stats::default() };
         stats.received.0[4][Role::Follower as usize] = 1;
         let missed = missing(&stats, u64::MAX - 1);
@@ -275,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn every_cell_of_the_table_says_how_soon_it_must_be_met() {
+    fn every_kind_has_an_expectation_for_every_role() {
         for (name, frequency) in KINDS {
             assert!(
                 frequency.len() == Role::COUNT && frequency.chars().all(|c| "or.".contains(c)),

@@ -1,6 +1,6 @@
-//! A number that two runs share only if they took the same course.
+//! A running hash of a run's events, for checking that the simulation is deterministic.
 
-/// Mixes what happens into one number.
+/// A running hash.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Digest(u64);
 
@@ -8,7 +8,7 @@ impl Digest {
     /// The digest of nothing.
     pub const EMPTY: Self = Self(0xcbf2_9ce4_8422_2325);
 
-    /// Mixes in what happened next.
+    /// Mixes in the next value.
     pub fn mix(&mut self, value: u64) {
         // One round of the finalizer of MurmurHash3 (Appleby, public domain) over both.
         let mut mixed = self.0.rotate_left(23) ^ value.wrapping_mul(0x9e37_79b9_7f4a_7c15);

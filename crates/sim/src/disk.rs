@@ -1,7 +1,7 @@
-//! One machine's disk: a log and pages that take time, and fail in every way that the product must survive. They stall,
-//! fill up, fail a sync, fail a commit that is durable all the same, rot, and lose what was not synced when power fails.
+//! A simulated disk with a log and a page store. Jobs take time, and the disk fails in every way that a node must survive: it stalls, fills
+//! up, fails a sync, reports a durable commit as failed, flips bits, and loses unsynced writes.
 //!
-//! Jobs of one kind are done in order, but a job that waits for space lets read-only jobs pass, as the node's threads do.
+//! Each store completes its jobs in order, except that reads overtake a write that waits for space, as in the node's threads.
 
 mod crash;
 mod model;
@@ -28,11 +28,11 @@ const READ_BYTES: usize = 64 << 10;
 /// How fast a disk is, in microseconds.
 #[derive(Clone, Copy, Debug)]
 pub struct DiskSpeed {
-    /// The least time that a sync takes.
+    /// The minimum duration of a sync.
     pub sync: u64,
-    /// The most that is added to that.
+    /// The maximum that is added to `sync`.
     pub jitter: u64,
-    /// How many times as long a checkpoint or a chunk takes.
+    /// The duration of a page job, in syncs.
     pub pages: u64,
 }
 
@@ -46,33 +46,33 @@ enum LogJob {
 /// The result of a job.
 #[derive(Debug)]
 pub enum Completion {
-    /// There was no job.
+    /// There is nothing to report.
     Nothing,
     /// The job cannot be done until there is space, and must be tried again.
     Full,
-    /// This write is durable, and the log ends there.
+    /// The write with this id is durable, and the log ends at this position.
     Written(u64, u64),
     /// These values were in the log.
     Read(LogRead, Vec<Value>),
     /// This checkpoint is durable.
     Checkpointed(ShardId, Slot),
-    /// The first shard is split and its checkpoint durable; the second one begins with its own (or the disk knew it).
+    /// A split is durable: parent shard, slot, child shard, and whether the child is new on this disk.
     Split(ShardId, Slot, ShardId, bool),
-    /// The first shard's checkpoint is durable, with all that the second had, which has ended.
+    /// A merge is durable: parent shard, slot, and the child shard that it absorbed.
     Merged(ShardId, Slot, ShardId),
     /// This chunk's page was read.
     Chunk(ShardId, ChunkId, Option<Bytes>),
-    /// A part of a checkpoint for another node.
+    /// A snapshot part was read for another node.
     PartRead(PartRead, Option<PartOf>),
-    /// A part of another node's checkpoint is put aside.
+    /// A received snapshot part was staged, or did not continue the staged ones.
     Staged(ShardId, bool),
-    /// Another node's checkpoint is in place.
+    /// A received snapshot was installed, or was too old.
     Installed(ShardId, Option<Stored>),
     /// These shards were joined or left. What was stored of a shard that was left is gone.
     Moved(Vec<(ShardId, Membership)>),
 }
 
-/// Why a store is out of use. Damage and failed syncs occur only when they are planned; everything else is a bug.
+/// Why a store failed. Damage and failed syncs are injected faults; any other error is a bug.
 #[derive(Debug, thiserror::Error)]
 pub enum DiskError {
     /// A sync has failed, so it is unknown what is on the disk.
@@ -87,13 +87,13 @@ pub enum DiskError {
 }
 
 impl DiskError {
-    /// Whether the disk holds something other than what it once confirmed.
+    /// Whether stored data is corrupt.
     pub fn is_damage(&self) -> bool {
         matches!(self, Self::Log(LogError::Damaged { .. }) | Self::Pages(PagesError::Damaged { .. }))
     }
 
-    /// Whether the disk is at fault, and not the product.
-    pub fn is_planned(&self) -> bool {
+    /// Whether the error is an injected fault rather than a bug.
+    pub fn is_injected(&self) -> bool {
         self.is_damage() || matches!(self, Self::Sync)
     }
 }
@@ -116,15 +116,15 @@ pub struct Disk {
     speed: DiskSpeed,
     /// Whether the disk has no space left.
     full: bool,
-    /// How many writes still fit on a full disk, because its reserve has given way to them.
+    /// How many more writes fit into the reserve of a full disk.
     reserve: u32,
     /// Whether the next sync will fail.
     failing: bool,
-    /// Whether the first job of the pages is a write that has found the disk full.
+    /// Whether the first page job has already been refused for lack of space.
     refused: bool,
-    /// How many writes of the pages have found the disk full.
+    /// How many page writes were refused for lack of space.
     refusals: u64,
-    /// What the observer knows to be on the disk.
+    /// The oracle's model of the contents.
     model: DiskModel,
 }
 
@@ -161,7 +161,7 @@ impl Disk {
         }
     }
 
-    /// Replaces the disk with an empty one of the same speed; returns what the observer knew of the former contents.
+    /// Replaces the disk with an empty one of the same speed, and returns the model of the old one.
     pub fn replace(&mut self) -> DiskModel {
         let empty = Self::new(self.speed);
         std::mem::replace(self, empty).model
@@ -172,13 +172,13 @@ impl Disk {
         DiskCopy { log: self.log.clone(), pages: self.pages.clone(), model: self.model.clone() }
     }
 
-    /// Replaces what the disk holds with a copy; returns what the observer knew of the former contents.
+    /// Restores a copy, and returns the model of the overwritten contents.
     pub fn restore(&mut self, copy: DiskCopy) -> DiskModel {
         (self.log, self.pages) = (copy.log, copy.pages);
         std::mem::replace(&mut self.model, copy.model)
     }
 
-    /// What the observer knows to be on the disk.
+    /// The oracle's model of the contents.
     pub fn model(&self) -> &DiskModel {
         &self.model
     }
@@ -188,68 +188,68 @@ impl Disk {
         self.log.stats().reached
     }
 
-    /// When everything that the disk was given is done.
+    /// When all queued jobs are complete.
     pub fn busy_until(&self) -> Time {
         self.pages_free_at.max(self.next_sync_ends.unwrap_or(self.sync_ends))
     }
 
-    /// Takes a write; returns when it will be done.
+    /// Queues a log write. Like the methods below, returns when the job completes.
     pub fn write(&mut self, now: Time, random: &mut Random, write: Write) -> Time {
         self.model.submit(&write.records);
         self.log_jobs.push_back(LogJob::Write(write));
         self.log_time(now, random)
     }
 
-    /// Takes a read of the log; returns when it will be done.
+    /// Queues a log read.
     pub fn read(&mut self, now: Time, random: &mut Random, read: LogRead) -> Time {
         self.log_jobs.push_back(LogJob::Read(read));
         self.log_time(now, random)
     }
 
-    /// Takes a checkpoint; returns when it will be done.
+    /// Queues a checkpoint.
     pub fn checkpoint(&mut self, now: Time, random: &mut Random, shard: ShardId, cut: Cut) -> Time {
         self.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         self.page_time(now, random)
     }
 
-    /// Takes a read of a chunk's page; returns when it will be done.
+    /// Queues the load of a chunk.
     pub fn load(&mut self, now: Time, random: &mut Random, shard: ShardId, chunk: ChunkId) -> Time {
         self.page_jobs.push_back(PageJob::Load(shard, chunk));
         self.page_time(now, random)
     }
 
-    /// Takes a read of a part of a checkpoint; returns when it will be done.
+    /// Queues the read of a snapshot part.
     pub fn read_part(&mut self, now: Time, random: &mut Random, read: PartRead) -> Time {
         self.page_jobs.push_back(PageJob::ReadPart(read));
         self.page_time(now, random)
     }
 
-    /// Has the pages let go of the checkpoint of this shard that is held for other nodes.
+    /// Queues the release of the checkpoint that was pinned for snapshot transfers.
     pub fn unpin(&mut self, now: Time, random: &mut Random, shard: ShardId) -> Time {
         self.page_jobs.push_back(PageJob::Unpin(shard));
         self.page_time(now, random)
     }
 
-    /// Takes a part of another node's checkpoint.
+    /// Queues the write of a received snapshot part.
     pub fn stage(&mut self, now: Time, random: &mut Random, part: PartOf) -> Time {
         self.page_jobs.push_back(PageJob::Stage(part));
         self.page_time(now, random)
     }
 
-    /// Notes that this node joins or has left shards.
+    /// Queues the record that this node joins or leaves shards.
     pub fn note_memberships(&mut self, now: Time, random: &mut Random, moves: Vec<(ShardId, Membership)>) -> Time {
         self.page_jobs.push_back(PageJob::Memberships(moves));
         self.page_time(now, random)
     }
 
-    /// Lets the log forget everything of `shard` up to `through`.
+    /// Trims the log of `shard` up to `through`.
     pub fn release(&mut self, shard: ShardId, through: Slot) -> Result<(), DiskError> {
         self.log.release(shard, through);
         self.log.compact(0)?;
         Ok(())
     }
 
-    /// Has the disk do nothing until `time`.
+    /// Stalls the disk until `time`.
     pub fn stall(&mut self, time: Time) {
         self.stalled_until = self.stalled_until.max(time);
     }
@@ -269,7 +269,7 @@ impl Disk {
         self.full
     }
 
-    /// Has the next sync fail.
+    /// Makes the next sync fail.
     pub fn fail_sync(&mut self) {
         self.failing = true;
     }
@@ -279,7 +279,7 @@ impl Disk {
         self.failing
     }
 
-    /// Makes the disk work well again. (What is damaged stays so.)
+    /// Clears stalls, pending sync failures and slowness. Corrupt data stays corrupt.
     pub fn repair(&mut self) {
         self.failing = false;
         self.stalled_until = Time(0);
@@ -296,7 +296,7 @@ impl Disk {
         }
     }
 
-    /// Does the log's next job.
+    /// Completes the next log job.
     pub fn finish_log(&mut self) -> Result<Completion, DiskError> {
         match self.log_jobs.front() {
             Some(LogJob::Write(_)) if !self.has_room() => return Ok(Completion::Full),
@@ -325,11 +325,10 @@ impl Disk {
         Ok(())
     }
 
-    /// When a new job of the log will be done. As in the node's driver, one sync covers everything that arrived while
-    /// the sync before it was under way.
+    /// When a new log job completes. As in the node's driver, one sync covers everything that arrived during the previous sync.
     fn log_time(&mut self, now: Time, random: &mut Random) -> Time {
         if now >= self.sync_ends {
-            // The sync for the jobs gathered meanwhile has begun, or is over.
+            // The sync of the waiting jobs has begun, or is over.
             self.sync_ends = std::mem::take(&mut self.next_sync_ends).unwrap_or(self.sync_ends);
         }
         let took = self.speed.sync + random.below(self.speed.jitter);

@@ -1,10 +1,10 @@
-//! What will happen, in order of time; events of the same moment happen in the order in which they were planned.
+//! The queue of future events, ordered by time. Simultaneous events keep the order in which they were scheduled.
 
 use crate::clock::Time;
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 
-/// The future.
+/// A priority queue of events.
 #[derive(Debug)]
 pub struct EventQueue<E> {
     heap: BinaryHeap<Scheduled<E>>,
@@ -19,13 +19,13 @@ struct Scheduled<E> {
 }
 
 impl<E> EventQueue<E> {
-    /// Plans `event` for `at`.
+    /// Schedules `event` for `at`.
     pub fn schedule(&mut self, at: Time, event: E) {
         self.scheduled += 1;
         self.heap.push(Scheduled { at, sequence: self.scheduled, event });
     }
 
-    /// Drops the events that are not to be kept.
+    /// Drops the events for which `keep` is false.
     pub fn retain(&mut self, keep: impl Fn(&E) -> bool) {
         self.heap.retain(|scheduled| keep(&scheduled.event));
     }
@@ -49,7 +49,7 @@ impl<E> Default for EventQueue<E> {
 
 impl<E> Ord for Scheduled<E> {
     fn cmp(&self, other: &Self) -> Ordering {
-        // The heap gives its greatest element first.
+        // Reversed, because `BinaryHeap` is a max-heap.
         (other.at, other.sequence).cmp(&(self.at, self.sequence))
     }
 }
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn earlier_first_and_at_one_moment_as_planned() {
+    fn events_pop_by_time_then_in_scheduling_order() {
         let mut queue = EventQueue::default();
         for (at, what) in [(5, 'c'), (1, 'a'), (5, 'd'), (2, 'b')] {
             queue.schedule(Time(at), what);

@@ -1,4 +1,5 @@
-//! What may go wrong, and when: each seed mixes its own (swarm testing: Groce et al. 2012), so that no fault hides another.
+//! The kinds of faults, and the random fault script of a seed. Each seed enables only some kinds (swarm testing, Groce et al. 2012), so
+//! that one fault does not always mask another.
 
 use crate::clock::{MS, Time};
 use crate::network::Partition;
@@ -7,22 +8,22 @@ use paxos::NodeId;
 use std::fmt;
 use wire::UpgradeOrder;
 
-/// Something goes wrong, or is mended.
+/// A fault, its repair, or an operator's action.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// The network is cut like this, and in no other way.
+    /// This partition replaces the current one.
     Partition(Partition),
-    /// The network is whole.
+    /// The partition is removed.
     Heal,
     /// Power fails at a machine.
     Crash(NodeId),
-    /// A machine comes back.
+    /// A stopped machine boots.
     Start(NodeId),
-    /// A machine pauses for a while, without noticing.
+    /// A node's process is suspended.
     Pause(NodeId),
-    /// A paused machine goes on.
+    /// A paused process resumes.
     Resume(NodeId),
-    /// A machine's disk does nothing for this many microseconds.
+    /// A machine's disk stalls for this many microseconds.
     Stall(NodeId, u64),
     /// A machine's disk has no space left.
     Fill(NodeId),
@@ -34,17 +35,17 @@ pub enum Fault {
     Corrupt(NodeId),
     /// A machine's disk is replaced by an empty one.
     Wipe(NodeId),
-    /// The disk of a machine that is off is copied.
+    /// A stopped machine's disk is copied.
     CopyDisk(NodeId),
-    /// The copy replaces what the disk holds by now.
+    /// The copy is restored.
     RollBack(NodeId),
-    /// The file of a node that is off is edited; the number says how.
+    /// A stopped node's config file is edited; the number selects the edit.
     EditConfig(NodeId, u64),
     /// A machine's wall clock is set to this many milliseconds ahead of the right time.
     StepClock(NodeId, i64),
-    /// The leader of the shard with this index hands it over to a node.
+    /// Leadership of the shard with this index is transferred to a node.
     Transfer(u32, NodeId),
-    /// The leader of the shard with this index is asked for a change of its members, drawn by the second number.
+    /// The shard with this index gets a configuration change, which the second number selects.
     Reconfigure(u32, u64),
     /// An operator gives the directory an order, drawn by this number.
     Order(u64),
@@ -52,19 +53,19 @@ pub enum Fault {
     SplitOrMerge(u64),
     /// An operator asks a node to raise the cluster's feature level, or to hold it.
     Upgrade(NodeId, UpgradeOrder),
-    /// The policy in the file of a node that is off is edited, or the edit is undone.
+    /// The policy in a stopped node's world file is edited, or the edit is undone.
     EditPolicy(NodeId),
     /// All nodes are started with empty data directories, as if their disks were not mounted. Other faults wait.
     Unmount,
     /// All nodes are started on their disks again.
     Mount,
-    /// A twin of this node, a stray or a node of another world calls every node; the number says which.
+    /// An intruder connects to every node, possibly under this node's id; the number selects the kind of intruder.
     Intrude(NodeId, u64),
     /// Operators drain every node at the same moment.
     DrainAll,
-    /// No more faults strike, and none is mended. The observer compares what nodes report with what clients experience.
+    /// The current faults stay in effect and no new ones occur, while health reports are checked.
     Freeze,
-    /// Everything is mended at once, and stays so.
+    /// All faults are repaired, and the final phase begins.
     RepairAll,
 }
 
@@ -75,11 +76,11 @@ impl fmt::Display for Fault {
             Self::Partition(Partition::OneWay(a, b)) => write!(f, "partition: nothing from {a} reaches {b}"),
             Self::Partition(Partition::Chain(order)) => write!(f, "partition: chain {order:?}"),
             Self::Partition(Partition::Star(hub)) => write!(f, "partition: only {hub} reaches the others"),
-            Self::Heal => f.write_str("the network is whole again"),
+            Self::Heal => f.write_str("the partition is healed"),
             Self::Crash(node) => write!(f, "{node} loses power"),
             Self::Start(node) => write!(f, "{node} is switched on"),
             Self::Pause(node) => write!(f, "{node} is paused"),
-            Self::Resume(node) => write!(f, "{node} goes on"),
+            Self::Resume(node) => write!(f, "{node} is resumed"),
             Self::Stall(node, time) => write!(f, "{node}'s disk stalls for {} ms", time / MS),
             Self::Fill(node) => write!(f, "{node}'s disk is full"),
             Self::FreeSpace(node) => write!(f, "{node}'s disk has space again"),
@@ -88,20 +89,20 @@ impl fmt::Display for Fault {
             Self::Wipe(node) => write!(f, "{node}'s disk is replaced"),
             Self::CopyDisk(node) => write!(f, "{node}'s disk is copied"),
             Self::EditConfig(node, _) => write!(f, "{node}'s file is edited"),
-            Self::RollBack(node) => write!(f, "{node}'s disk is set back"),
+            Self::RollBack(node) => write!(f, "{node}'s disk is rolled back"),
             Self::StepClock(node, ms) => write!(f, "{node}'s wall clock is set to {ms} ms ahead"),
-            Self::Transfer(shard, to) => write!(f, "shard {} shall go to {to}", shard + 1),
-            Self::Reconfigure(shard, _) => write!(f, "the members of shard {} shall change", shard + 1),
+            Self::Transfer(shard, to) => write!(f, "leadership of shard {} is transferred to {to}", shard + 1),
+            Self::Reconfigure(shard, _) => write!(f, "shard {} is reconfigured", shard + 1),
             Self::Order(_) => f.write_str("an operator gives the directory an order"),
             Self::SplitOrMerge(_) => f.write_str("an operator has shards split or merged"),
             Self::Upgrade(node, order) => write!(f, "{node} is asked: {order:?}"),
             Self::EditPolicy(node) => write!(f, "the policy in {node}'s file is edited"),
             Self::Unmount => f.write_str("all nodes start with empty data directories"),
             Self::Mount => f.write_str("all nodes start on their disks again"),
-            Self::Intrude(node, _) => write!(f, "an intruder calls, perhaps as {node}"),
+            Self::Intrude(node, _) => write!(f, "an intruder connects, possibly as {node}"),
             Self::DrainAll => f.write_str("operators drain every node at once"),
-            Self::Freeze => f.write_str("the faults stand still"),
-            Self::RepairAll => f.write_str("everything is mended"),
+            Self::Freeze => f.write_str("the faults are frozen"),
+            Self::RepairAll => f.write_str("all faults are repaired"),
         }
     }
 }
@@ -161,9 +162,9 @@ const KINDS: [Kind; 24] = [
     Kind::DrainAll,
 ];
 
-/// A seed's faults, in order: some kinds of them, between `from` and `until`, and [`Fault::RepairAll`] at the end.
+/// A random script of faults between `from` and `until`, in order of time, ending with [`Fault::RepairAll`].
 pub fn script(random: &mut Random, nodes: &[NodeId], from: Time, until: Time) -> Vec<(Time, Fault)> {
-    // Shards move and nodes are drained in every run; what else happens is drawn.
+    // Every run has configuration changes and directory orders.
     let always = [Kind::Reconfigure, Kind::Order];
     let kinds: Vec<Kind> = KINDS.into_iter().filter(|kind| random.chance(450_000) || always.contains(kind)).collect();
     let every = random.between(300, 3_000) * MS;
@@ -176,15 +177,15 @@ pub fn script(random: &mut Random, nodes: &[NodeId], from: Time, until: Time) ->
     }
     script.retain(|(at, _)| *at < until);
     script.push((until, Fault::RepairAll));
-    // The sort is stable: of two faults at the same moment, the one planned first happens first.
+    // The sort is stable, so simultaneous faults keep their order.
     script.sort_by_key(|(at, _)| *at);
     script
 }
 
-/// How long faults stand still, in microseconds.
+/// How long faults stay frozen.
 pub const FREEZE_DURATION: u64 = 13_000 * MS;
 
-/// Lets the faults that are in effect at the end of a script stand still before the calm.
+/// Inserts a freeze before the script's final repair.
 pub fn freeze_faults(script: &mut Vec<(Time, Fault)>) {
     if let Some((at, repair)) = script.pop() {
         script.extend([(at, Fault::Freeze), (at.plus(FREEZE_DURATION), repair)]);
@@ -226,13 +227,13 @@ fn add_fault(random: &mut Random, nodes: &[NodeId], kind: Kind, at: Time, script
         }
         Kind::Pause => script.extend([(at, Fault::Pause(node)), (end, Fault::Resume(node))]),
         Kind::Reconfigure => {
-            // Several steps, so that a change can come to its end.
+            // Several steps, so that an added node can also be promoted.
             let shard = u32::try_from(random.below(64)).unwrap_or(0);
             for nth in 0..random.between(1, 6) {
                 script.push((at.plus(nth * random.between(5, 400) * MS), Fault::Reconfigure(shard, random.bits())));
             }
         }
-        // A later order may call the first one off while replicas are on their way.
+        // The second order may cancel the first while replicas are moving.
         Kind::Order => script.extend([(at, Fault::Order(random.bits())), (end, Fault::Order(random.bits()))]),
         Kind::Transfer => script.push((at, Fault::Transfer(u32::try_from(random.below(64)).unwrap_or(0), node))),
         Kind::Upgrade => {
@@ -272,19 +273,19 @@ fn add_fault(random: &mut Random, nodes: &[NodeId], kind: Kind, at: Time, script
             }
         }
         Kind::EditConfig => {
-            // A node with an empty disk believes what its file says, until another node corrects it.
+            // A node with an empty disk trusts its config file until a peer corrects it.
             let off = if random.chance(300_000) { Fault::Wipe(node) } else { Fault::Crash(node) };
             let edited = at.plus(MS);
             script.extend([(at, off), (edited, Fault::EditConfig(node, random.bits())), (end, Fault::Start(node))]);
         }
         Kind::StepClock => {
             let limit = *random.pick(&[50, 1_000, 4_000]);
-            // Only one machine's clock may be far off: log time is what most of them say.
+            // Only one machine's clock may be far off, because log time follows the majority.
             let limit =
                 if node == nodes[0] && random.chance(200_000) { *random.pick(&LARGE_CLOCK_OFFSETS_MS) } else { limit };
             script.push((at, Fault::StepClock(node, random_offset(random, limit))));
             if random.chance(100_000) {
-                // Or the clocks of all machines, until they are corrected.
+                // Alternatively all clocks are off by the same amount, until they are corrected.
                 let limit = *random.pick(&LARGE_CLOCK_OFFSETS_MS);
                 let ms = random_offset(random, limit);
                 script.extend(nodes.iter().map(|&node| (at, Fault::StepClock(node, ms))));
@@ -294,7 +295,7 @@ fn add_fault(random: &mut Random, nodes: &[NodeId], kind: Kind, at: Time, script
     }
 }
 
-/// How far off clocks may be that nobody looks after, in milliseconds: some minutes, or a day.
+/// The offsets of an unsynchronized clock: from minutes to a day.
 const LARGE_CLOCK_OFFSETS_MS: [u64; 3] = [100_000, 900_000, 86_400_000];
 
 fn random_offset(random: &mut Random, limit: u64) -> i64 {

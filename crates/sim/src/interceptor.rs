@@ -1,28 +1,28 @@
-//! Interferes in the network, for scenarios that need one message to go astray and not another.
+//! Hooks that let a scenario drop, delay or duplicate individual messages.
 
 use crate::oracle::PlayerNo;
 use paxos::NodeId;
 use wire::peer::Frame;
 use wire::{Answer, Request};
 
-/// What happens to a message on its way.
+/// How a message is delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Delivery {
-    /// Whatever the network does to it.
+    /// As the network decides, including its faults.
     #[default]
     Normal,
-    /// It never arrives.
+    /// Never.
     Drop,
-    /// It arrives this many microseconds later.
+    /// After this many microseconds.
     Delay(u64),
-    /// It arrives, and once more this many microseconds later.
+    /// Normally, and again after this many microseconds.
     Duplicate(u64),
 }
 
-/// Decides about a `What` that a `From` sends to a `To`.
+/// Decides how a message is delivered.
 type Hook<From, To, What> = Box<dyn FnMut(From, To, &What) -> Delivery>;
 
-/// Decides the fate of messages.
+/// The installed hooks.
 #[derive(Default)]
 pub struct Interceptor {
     frames: Option<Hook<NodeId, NodeId, Frame>>,
@@ -31,22 +31,22 @@ pub struct Interceptor {
 }
 
 impl Interceptor {
-    /// From now on `judge` decides about frames from one node to another.
+    /// Sets the hook for frames between nodes.
     pub fn frames(&mut self, hook: impl FnMut(NodeId, NodeId, &Frame) -> Delivery + 'static) {
         self.frames = Some(Box::new(hook));
     }
 
-    /// From now on `judge` decides about clients' requests.
+    /// Sets the hook for clients' requests.
     pub fn requests(&mut self, hook: impl FnMut(PlayerNo, NodeId, &[Request]) -> Delivery + 'static) {
         self.requests = Some(Box::new(hook));
     }
 
-    /// From now on `judge` decides about answers.
+    /// Sets the hook for answers to clients.
     pub fn answers(&mut self, hook: impl FnMut(NodeId, PlayerNo, &[Answer]) -> Delivery + 'static) {
         self.answers = Some(Box::new(hook));
     }
 
-    /// Everything passes again.
+    /// Removes all hooks.
     pub fn clear(&mut self) {
         *self = Self::default();
     }

@@ -1,29 +1,26 @@
-//! Whole clusters in one thread under one seed: virtual time, a network that loses, duplicates, reorders and cuts off,
-//! disks that tear, stall, rot, fill up and fail, clocks that drift, machines that crash and pause, an operator, and
-//! clients that keep asking.
+//! Deterministic simulation of whole clusters: one thread, virtual time, and faults of network, disks, clocks, processes and operators, all
+//! drawn from one seed.
 //!
-//! The simulation runs the product's own code (`host` and `client-proto`); only its surroundings are simulated. A run
-//! has three parts: faults strike while players claim, farm and look; then everything is repaired; then, within a
-//! bound, every shard must serve and every replica must be the same. All along, an observer that sees everything checks
-//! the run against the product's promises. A seed and a commit reproduce a run exactly, on any machine and any number
-//! of threads.
+//! The production code of `host` and `client-proto` runs unchanged; only its environment is simulated. First faults are injected while
+//! clients run a random workload. Then all faults are repaired, and within a time limit every shard must serve and its replicas must
+//! converge. Throughout, an oracle that sees every node checks the safety properties. A seed and a commit reproduce a run exactly, on any
+//! machine and any number of threads.
 //!
-//! The idea is `FoundationDB`'s and `TigerBeetle`'s; the swarm of fault mixes is Groce's (*Swarm Testing*, 2012).
+//! The approach is `FoundationDB`'s and `TigerBeetle`'s; the varying fault mixes are Groce's (*Swarm Testing*, 2012).
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`campaign`] | many seeds on many threads, and the report on them |
-//! | [`run`] | one seed, from its plan to the verdict |
-//! | [`plan`], [`fault`] | what a seed plays, and what goes wrong in it |
-//! | [`cluster`] | the event loop; knows all parts |
-//! | [`machine`], [`disk`], [`network`], [`clock`] | the simulated surroundings of a node |
-//! | [`releases`] | programs of different feature levels side by side |
-//! | [`player`], [`test_world`] | a client, and the land where it plays |
-//! | [`oracle`] | the observer, and what it knows to be on a disk |
-//! | [`interceptor`] | a hook into the network, for scenarios in which one message must go astray |
-//! | [`sabotage`] | broken surroundings, so that tests see the observer object |
-//! | [`trace`], [`stats`], [`coverage`], [`digest`] | reports on a run, and the events that a campaign should have met |
-//! | [`event_queue`], [`random`] | the events to come, and chance |
+//! | [`campaign`], [`run`] | run many seeds, and one |
+//! | [`plan`], [`fault`] | a run's parameters and fault script |
+//! | [`cluster`] | the event loop, which connects all parts |
+//! | [`machine`], [`disk`], [`network`], [`clock`] | a node's simulated environment |
+//! | [`releases`] | releases of different feature levels side by side |
+//! | [`player`], [`test_world`] | a client with its workload, and the world it plays in |
+//! | [`oracle`] | checks the safety properties |
+//! | [`interceptor`] | lets a scenario drop or delay individual messages |
+//! | [`sabotage`] | deliberate bugs that test the oracle |
+//! | [`trace`], [`stats`], [`coverage`], [`digest`] | reports on a run |
+//! | [`event_queue`], [`random`] | future events, and seeded randomness |
 
 pub mod campaign;
 pub mod clock;

@@ -1,6 +1,4 @@
-//! One machine: a node's process, its clocks and its disk.
-//!
-//! As a node's driver does, the machine keeps what the node must remember, and then tells the node so.
+//! A simulated machine: a node's process, its clocks, its config file and its disk.
 
 mod boot;
 mod disks;
@@ -28,45 +26,45 @@ pub struct Machine {
     clock: Clock,
     /// The settings that the node gets at its next start.
     tuning: Tuning,
-    /// How the cluster began, according to the node's file.
+    /// The founding layout in the node's config file.
     file: Founding,
     /// Whether the node's world file asks for a single replica of each shard, unlike the others' files.
     has_divergent_policy: bool,
-    /// The mark beside the node's keys: the first disk with which it was part of the world, and the world's id.
+    /// The mark stored outside the data directory: the node's first disk incarnation in this world, and the world's id.
     mark: Option<(Incarnation, Option<WorldId>)>,
-    /// The nodes that this node knows: it lets no other node in.
+    /// The peers that this node accepts.
     nodes: Vec<NodeId>,
-    /// Counts the starts of the process, so that an event planned for one process does not reach the next.
+    /// The process generation. It counts starts across all disks, so that an event scheduled for one process does not reach the next.
     generation: u64,
     process: Option<Process>,
 
     disk: Disk,
     metadata: Metadata,
-    /// How the cluster began, according to the node's disk, once that is certain.
+    /// The founding layout on the node's disk, once it is confirmed.
     founding: Option<Founding>,
-    /// The longest support that the node has given with this disk.
+    /// The longest lease grant that the node may have given with this disk.
     longest_grant: u64,
     incarnation: Incarnation,
-    /// Whether the disk holds something other than it once confirmed, so that it is to be replaced.
+    /// Whether the disk is corrupt and must be replaced.
     damaged: bool,
-    /// Whether the node was removed from the cluster, so that nobody needs the machine any more.
+    /// Whether the node was removed from the cluster.
     retired: bool,
     copy: Option<DiskImage>,
-    /// What the disk had held before it was set back, as long as no node has said whether anything was forgotten.
+    /// The model of the disk before it was rolled back, until the node trusts or discards the disk.
     before_rollback: Option<DiskModel>,
-    /// What the observer knows of the disks that the machine had before.
+    /// The models of the machine's earlier disks.
     former_disks: BTreeMap<Incarnation, DiskModel>,
 }
 
-/// A node's process, and what ends with it.
+/// A node's process, and the state that ends with it.
 #[derive(Debug)]
 struct Process {
     host: Host,
-    /// The events that have arrived since the process was paused, if it is. (It does not notice.)
+    /// While the process is paused, the events that have arrived since.
     held: Option<Vec<Event>>,
-    /// Whether a turn is planned.
-    turn_planned: bool,
-    /// The tick that is planned.
+    /// Whether a turn is scheduled.
+    turn_scheduled: bool,
+    /// When the next tick is scheduled.
     tick_at: Option<Time>,
     /// The slot up to which each replica was last seen to have applied its log.
     applied: BTreeMap<ShardId, Slot>,
@@ -77,21 +75,21 @@ struct Process {
 /// What a disk holds beside its log and its pages.
 #[derive(Clone, Debug, Default)]
 struct Metadata {
-    /// Counts the node's starts with this disk.
+    /// The number of boots with this disk.
     boot: u64,
-    /// The incarnations of other nodes' disks that this node has met.
+    /// The disk incarnation that this node has seen of each peer.
     met: BTreeMap<NodeId, Incarnation>,
-    /// Who belongs to the cluster, as far as the node was told.
+    /// The latest roster that the node has stored.
     roster: Roster,
-    /// What the disk remembers of this node's starts and of the other nodes' starts.
+    /// The recorded boots of this node and its peers.
     memories: Memories,
-    /// The node's program, and the feature level of its data.
+    /// The node's release, and the feature level of its data.
     levels: LevelState,
-    /// For each shard, the slot up to which this node has installed another node's checkpoint.
+    /// The slot of the last snapshot installed in each shard.
     installed: BTreeMap<ShardId, Slot>,
 }
 
-/// Everything that was on a disk while its machine was off.
+/// A complete copy of a stopped machine's disk.
 #[derive(Debug)]
 struct DiskImage {
     disk: DiskCopy,
@@ -129,7 +127,7 @@ impl Machine {
         self.id
     }
 
-    /// How often the process was started.
+    /// The process generation: how often the process was started.
     pub fn generation(&self) -> u64 {
         self.generation
     }
@@ -154,32 +152,32 @@ impl Machine {
         self.tuning = tuning;
     }
 
-    /// How the cluster began, according to the node's file.
+    /// The founding layout in the node's config file.
     pub fn file(&self) -> &Founding {
         &self.file
     }
 
-    /// Replaces the node's file.
+    /// Replaces the founding layout in the node's config file.
     pub fn edit(&mut self, file: Founding) {
         self.file = file;
     }
 
-    /// Whether the node's world file has another policy than the others'.
+    /// Whether the policy in the node's world file differs from its peers'.
     pub fn has_divergent_policy(&self) -> bool {
         self.has_divergent_policy
     }
 
-    /// Gives the node's world file another policy than the others have, or the same again.
+    /// Makes the policy in the node's world file differ from its peers', or match again.
     pub fn edit_policy(&mut self, is_divergent: bool) {
         self.has_divergent_policy = is_divergent;
     }
 
-    /// Whether the node has left its mark.
+    /// Whether the node has written its mark outside the data directory.
     pub fn is_marked(&self) -> bool {
         self.mark.is_some()
     }
 
-    /// This machine, which is off, with an empty data directory in the place of its disk.
+    /// A stand-in for this stopped machine, with an empty data directory.
     #[must_use]
     pub fn unmounted(&self, empty: Disk) -> Self {
         let Self { generation, mark, retired, has_divergent_policy, .. } = *self;
@@ -194,12 +192,12 @@ impl Machine {
         }
     }
 
-    /// Takes the place of the machine that [`Machine::unmounted`] made.
+    /// Takes over from the stand-in that [`Machine::unmounted`] made.
     pub fn mount(&mut self, unmounted: &Self) {
         self.generation = unmounted.generation;
     }
 
-    /// Notes that the node was removed from the cluster.
+    /// Records that the node was removed from the cluster.
     pub fn retire(&mut self) {
         self.retired = true;
     }
@@ -209,7 +207,7 @@ impl Machine {
         self.retired
     }
 
-    /// Whether this node lets `node` in.
+    /// Whether this node accepts `node` as a peer.
     pub fn knows(&self, node: NodeId) -> bool {
         self.nodes.contains(&node)
     }

@@ -1,4 +1,4 @@
-//! `sim`: plays clusters under faults, many seeds at a time.
+//! The command line of `sim`, which runs simulated clusters under faults.
 
 use clap::Parser;
 use sim::campaign::{self, Campaign};
@@ -7,11 +7,11 @@ use std::time::Duration;
 
 const DEFAULT_SEEDS: u64 = 100;
 
-/// Play whole clusters under faults, and check that they keep their promises.
+/// Simulate whole clusters under faults, and check their safety and liveness.
 ///
-/// Each seed is one cluster of 3 to 5 nodes with its own mix of crashes, partitions, pauses, slow disks, skewed clocks
-/// and a bad network, and with clients that claim, farm and look, for at least 30 simulated seconds. The same seeds give
-/// the same digest on every machine and any number of threads.
+/// Each seed is one cluster of 3 to 5 nodes with its own mix of crashes, partitions, pauses, slow disks, skewed clocks and network faults,
+/// and with clients that claim, farm and read, for at least 30 simulated seconds. The same seeds give the same digest on every machine and
+/// any number of threads.
 #[derive(Debug, Parser)]
 #[command(
     version,
@@ -21,13 +21,13 @@ Examples:
   sim --minutes 10 --from 5000000      as many as fit into ten minutes
   sim --from 4711 --seeds 1 --trace    one cluster again, message by message
 
-Exit status: 0 all promises kept; 1 one was broken (the output says which, when, and how to repeat it); 2 wrong usage."
+Exit status: 0 all checks passed; 1 a check failed (the output says which, when, and how to repeat it); 2 wrong usage."
 )]
 struct Arguments {
-    /// How many seeds to play [default: 100; with --minutes, no limit]
+    /// How many seeds to run [default: 100; with --minutes, no limit]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
-    /// Play as many seeds as fit into this many minutes, such as 10 or 0.5
+    /// Run as many seeds as fit into this many minutes, such as 10 or 0.5
     #[arg(long, value_name = "N", value_parser = parse_minutes)]
     minutes: Option<Duration>,
     /// The first seed
@@ -36,7 +36,7 @@ struct Arguments {
     /// Print every message and its effect (with many seeds, that is a lot)
     #[arg(long)]
     trace: bool,
-    /// Have shards split and merged all the time
+    /// Split and merge shards throughout each run
     #[arg(long)]
     reshape: bool,
     /// Number of threads [default: one per core]

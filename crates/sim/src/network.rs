@@ -1,4 +1,4 @@
-//! The network between machines: what it does to a message, and which links are cut.
+//! The simulated network: latency, message loss, duplication, reordering and partitions.
 
 use crate::clock::MS;
 use crate::interceptor::Delivery;
@@ -6,31 +6,30 @@ use crate::random::Random;
 use paxos::NodeId;
 use std::collections::BTreeSet;
 
-/// What the network does to all messages.
+/// The random faults that affect all messages.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NetworkFaults {
-    /// How many are lost, per million.
+    /// Messages lost, per million.
     pub loss: u32,
-    /// How many are delivered twice, per million.
+    /// Messages delivered twice, per million.
     pub duplicates: u32,
-    /// How many are delivered late, per million, so that later ones overtake them.
+    /// Messages delayed, and so reordered, per million.
     pub delayed: u32,
-    /// How late they are at most, in microseconds.
+    /// The maximum extra delay.
     pub max_delay: u64,
 }
 
-/// The network.
+/// The links between all machines.
 #[derive(Clone, Debug)]
 pub struct Network {
     /// One-way latency of each link, in microseconds, without jitter.
     latency: Vec<Vec<u64>>,
     jitter: u64,
-    /// What it does to messages.
     faults: NetworkFaults,
     blocked: BTreeSet<(NodeId, NodeId)>,
 }
 
-/// How to cut a network.
+/// The shape of a network partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Partition {
     /// These nodes on one side, all others on the other.
@@ -44,7 +43,7 @@ pub enum Partition {
 }
 
 impl Network {
-    /// A network without cuts: `latency[a][b]` is from node a + 1 to node b + 1.
+    /// A network without partitions: `latency[a][b]` is from node a + 1 to node b + 1.
     pub fn new(latency: Vec<Vec<u64>>, jitter: u64, faults: NetworkFaults) -> Self {
         Self { latency, jitter, faults, blocked: BTreeSet::new() }
     }
@@ -59,7 +58,7 @@ impl Network {
         self.is_open(a, b) && self.is_open(b, a)
     }
 
-    /// Cuts the network like this, and in no other way.
+    /// Replaces the current partition, if any, with this one.
     pub fn partition(&mut self, partition: &Partition) {
         let nodes: Vec<NodeId> = (1..).map(NodeId).take(self.latency.len()).collect();
         self.blocked = nodes
@@ -69,17 +68,17 @@ impl Network {
             .collect();
     }
 
-    /// Opens all links again.
+    /// Removes the partition.
     pub fn heal(&mut self) {
         self.blocked.clear();
     }
 
-    /// Ends the bad weather.
+    /// Ends message loss, duplication and reordering.
     pub fn clear_faults(&mut self) {
         self.faults = NetworkFaults::default();
     }
 
-    /// When the copies of a message arrive, in microseconds from now: none, one or two.
+    /// The delays of the zero, one or two copies of a message that arrive.
     pub fn delays(&self, random: &mut Random, delivery: Delivery, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
         match delivery {
             Delivery::Normal => self.pass(random, from, to),
@@ -124,7 +123,7 @@ impl Partition {
     }
 }
 
-/// Nodes count from 1, vectors from 0.
+/// The index of `node` in per-node vectors. Node ids start at 1.
 pub fn index(node: NodeId) -> usize {
     node.0 as usize - 1
 }
@@ -141,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn each_cut_leaves_exactly_the_ways_its_name_says() {
+    fn each_partition_leaves_exactly_its_links_open() {
         assert_eq!(open(&Partition::Sides(vec![NodeId(1)])), [(2, 3), (3, 2)]);
         assert_eq!(open(&Partition::OneWay(NodeId(1), NodeId(2))), [(1, 3), (2, 1), (2, 3), (3, 1), (3, 2)]);
         let chain = Partition::Chain(vec![NodeId(1), NodeId(2), NodeId(3)]);

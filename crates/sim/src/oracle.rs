@@ -1,4 +1,14 @@
-//! Watches a run from outside, sees everything at once, and reports what was broken first.
+//! The oracle: sees every node and client, checks the safety properties, and keeps the first violation.
+//!
+//! | module | what it checks |
+//! |---|---|
+//! | `replay` | agreement, durability and identical state, slot by slot |
+//! | `answers` | receipts, staleness bounds, sessions and exactly-once outcomes |
+//! | `histories` | linearizability of each field |
+//! | `views` | views and watches against the log |
+//! | `trades`, `offers` | trades are atomic, and goods are as offered |
+//! | `balances` | each player's acorns |
+//! | `final_state` | convergence and conservation at the end of a run |
 
 mod answers;
 mod balances;
@@ -30,15 +40,15 @@ use wire::{ClientId, RequestNo};
 use world::land::Totals;
 use world::{Bucket, FeatureLevel, FieldId, Millis, Outcome};
 
-/// A promise that was not kept.
+/// A violated property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{property} at {at}: {what}")]
 pub struct Violation {
-    /// The promise.
+    /// The property's name.
     pub property: &'static str,
-    /// When it was seen.
+    /// When the violation was detected.
     pub at: Time,
-    /// What was seen.
+    /// The details.
     pub what: String,
 }
 
@@ -55,17 +65,17 @@ struct Fingerprint {
     checksum: Option<u64>,
 }
 
-/// What the observer knows of something that a client has begun.
+/// The start of a client's operation.
 #[derive(Clone, Debug)]
 pub struct Invocation {
     at: Time,
     /// What the client had read and written by then.
     reached: Reached,
-    /// Its places in the histories of the fields that it is about.
+    /// The operation's entries in the per-field histories.
     entries: Vec<Entry>,
 }
 
-/// What is known of harvests.
+/// The harvests that clients know of.
 #[derive(Clone, Copy, Debug, Default)]
 struct Harvests {
     /// Acorns of harvests that were answered.
@@ -74,14 +84,14 @@ struct Harvests {
     unknown: u128,
 }
 
-/// What the observer has seen and checked, counted.
+/// The oracle's counters.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct OracleStats {
-    /// Changes of a shard's members that were chosen.
+    /// Configuration changes chosen.
     pub reconfigurations: u64,
     /// Logs raised to the next feature level.
     pub raised_logs: u64,
-    /// Trades of several fields, of which nobody was shown a part alone.
+    /// Trades of several fields that were checked for atomicity.
     pub whole_trades: u64,
     /// Receipts checked.
     pub receipts: u64,
@@ -92,7 +102,7 @@ pub struct OracleStats {
 /// The first and the last bucket of a shard, from this slot on.
 type BucketRange = (Slot, (Bucket, Bucket));
 
-/// The observer.
+/// The state of all checks of one run.
 #[derive(Debug)]
 pub struct Oracle {
     map: ShardMap,
@@ -100,12 +110,12 @@ pub struct Oracle {
     fingerprints: BTreeMap<(ShardId, Slot), (NodeId, Fingerprint)>,
     /// The highest slot of each shard that any replica was seen to have applied.
     applied: BTreeMap<ShardId, Slot>,
-    /// The last stop of each shard, with which its configuration began.
+    /// The slot of each shard's last configuration change.
     configured: BTreeMap<ShardId, Slot>,
     /// Which buckets each shard has had, and from which slot on.
     bucket_ranges: BTreeMap<ShardId, Vec<BucketRange>>,
     histories: Histories,
-    /// The claims of fields that no other player competes for.
+    /// The claims of uncontended fields.
     ownership: Ownership,
     /// The first answer to each command.
     answers: BTreeMap<(PlayerNo, RequestNo), Outcome>,
@@ -115,25 +125,25 @@ pub struct Oracle {
     decided: BTreeMap<(ClientId, RequestNo), (Time, Outcome)>,
     /// Commands that a client was told will never be applied.
     expired: BTreeSet<(PlayerNo, RequestNo)>,
-    /// What was acknowledged, and when.
+    /// The acknowledged slots, with their times.
     acknowledged: Acknowledged,
     /// What every client has seen and written.
     sessions: Sessions,
     watches: Watches,
-    /// What watches were shown and is not checked against the log yet: the replica that was the first to apply it may
-    /// have left in the same turn, and another must get as far first.
+    /// Views at slots that the oracle has not replayed yet. The first replica to apply a slot may leave the shard in the same turn, so the
+    /// check waits for another replica.
     unchecked_views: Vec<ObservedView>,
     harvests: Harvests,
     trades: TradeLog,
     offers: OfferLog,
     balances: Balances,
     stats: OracleStats,
-    /// What was broken first.
+    /// The first violation.
     violation: Option<Violation>,
 }
 
 impl Oracle {
-    /// An observer that has seen nothing.
+    /// An oracle for a cluster founded with `map`.
     pub fn new(map: ShardMap) -> Self {
         Self {
             agreement: Agreement::new(),
@@ -165,12 +175,12 @@ impl Oracle {
         }
     }
 
-    /// What was broken first, if anything was.
+    /// The first violation, if any.
     pub fn violation(&self) -> Option<&Violation> {
         self.violation.as_ref()
     }
 
-    /// What was seen and checked so far, counted.
+    /// The counters so far.
     pub fn stats(&self) -> OracleStats {
         self.stats
     }
@@ -182,7 +192,7 @@ impl Oracle {
         }
     }
 
-    /// The shards, as the log has them by now.
+    /// The current shard map, according to the chosen logs.
     pub fn map(&self) -> &ShardMap {
         &self.map
     }
@@ -217,12 +227,12 @@ impl Oracle {
         QuorumSystem::majority(voters).ok().map(Configuration::first)
     }
 
-    /// The stop that began this configuration; 0 if there was none.
+    /// The slot of the last configuration change of `shard`; 0 if there was none.
     pub fn configured(&self, shard: ShardId) -> Slot {
         self.configured.get(&shard).copied().unwrap_or_default()
     }
 
-    /// At most one machine may answer alone at a time.
+    /// Checks that no other node holds a lease that `machines[at]` holds.
     pub fn check_leases(&mut self, time: Time, machines: &[Machine], at: usize) {
         let holds = |machine: &Machine, shard| {
             let lease = machine.host().and_then(|host| host.lease_until(shard));
@@ -240,7 +250,7 @@ impl Oracle {
     }
 }
 
-/// The observer's time, as the checkers take it.
+/// Converts a time for the `checker` crate.
 fn at(time: Time) -> At {
     At(time.0)
 }

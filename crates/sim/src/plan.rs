@@ -1,4 +1,4 @@
-//! What a run is to be: drawn from its seed, or set by a test.
+//! The parameters of a run: drawn from a seed, or set by a scenario.
 
 use crate::clock::{Clock, MS, SECOND, Time};
 use crate::disk::DiskSpeed;
@@ -17,7 +17,7 @@ use std::time::Duration;
 /// One run's parameters. Times in microseconds.
 #[derive(Clone, Debug)]
 pub struct Plan {
-    /// The seed for everything drawn while the run goes on.
+    /// The seed of all random choices during the run.
     pub seed: u64,
     /// How many machines there are.
     pub nodes: u32,
@@ -27,23 +27,23 @@ pub struct Plan {
     pub shards: u32,
     /// How many clients there are, each with its own player.
     pub players: usize,
-    /// How many fields all players fight for.
+    /// How many fields all players contend for.
     pub hot_fields: usize,
-    /// The average time between two things a player does; 0 if players do only what they are told.
+    /// The average time between a player's operations; 0 if only the scenario issues operations.
     pub act_every: u64,
     /// When players stop acting.
     pub act_until: Time,
-    /// Players go on, however, until they have given this many commands between them.
+    /// Players continue after `act_until` until they have issued this many commands in total.
     pub min_commands: u64,
     /// Over how many regions the machines are spread.
     pub regions: u32,
-    /// Which voters of each shard decide.
+    /// The quorum system of each shard.
     pub deciding: Deciding,
     /// The one-way latency between any two machines.
     pub latency: Vec<Vec<u64>>,
     /// The most that is added to the latency.
     pub jitter: u64,
-    /// What the network does to messages until [`Fault::RepairAll`].
+    /// The network's faults until [`Fault::RepairAll`].
     pub network_faults: NetworkFaults,
     /// How fast each machine's disk is.
     pub disks: Vec<DiskSpeed>,
@@ -51,13 +51,13 @@ pub struct Plan {
     pub clocks: Vec<Clock>,
     /// How many of the clients also watch land.
     pub watchers: usize,
-    /// A turn begins this long after what wakes it.
+    /// The maximum delay between a node's input and its turn.
     pub turn_delay: u64,
     /// The time between two probes of a peer.
     pub probe_every: u64,
     /// Each machine's tuning.
     pub tunings: Vec<Tuning>,
-    /// Whether nodes come back with other tunings than they had.
+    /// Whether nodes get a random new tuning at each boot.
     pub retune_on_restart: bool,
     /// The greatest drift that nodes expect of each other's clocks.
     pub clock_drift_ppm: u64,
@@ -65,27 +65,27 @@ pub struct Plan {
     pub checkpoint_bytes: usize,
     /// Whether logs are trimmed even if some replicas lag: those then take snapshots.
     pub trim_eagerly: bool,
-    /// The most bytes of a checkpoint that are sent in a second.
+    /// The rate limit of snapshot transfers, in bytes per second.
     pub snapshot_rate: u64,
-    /// How long a checkpoint that was given to another node is kept for it.
+    /// How long a checkpoint stays pinned for a snapshot transfer.
     pub snapshot_kept: u64,
     /// The clients' options.
     pub options: Options,
     /// About how many bytes of chunks a node keeps in memory.
     pub memory_bytes: usize,
-    /// About how many fields reads show in a turn.
+    /// About how many fields reads may return in one turn.
     pub turn_fields: usize,
-    /// Whether the operator brings nodes back whose disks were lost, and lets no others take their places.
+    /// Whether the operator always re-adds a node that has lost its disk, instead of sometimes replacing it.
     pub always_readd: bool,
     /// Whether frames travel as bytes.
     pub encode: bool,
-    /// Which programs the machines have.
+    /// Which releases the machines run.
     pub releases: Releases,
-    /// What goes wrong, in order.
+    /// The faults, in order of time.
     pub script: Vec<(Time, Fault)>,
-    /// The run goes on at least until then.
+    /// The earliest end of the run.
     pub min_duration: Time,
-    /// How long after the calm everything must be well.
+    /// How long the cluster may take to recover after all faults are repaired.
     pub recovery_timeout: u64,
     /// What is broken on purpose.
     pub sabotage: Sabotage,
@@ -94,15 +94,15 @@ pub struct Plan {
 /// What an operator may set differently at each node.
 #[derive(Clone, Copy, Debug)]
 pub struct Tuning {
-    /// How long a peer may be silent before it is counted out.
+    /// How long a peer may be silent before it is suspected.
     pub election_timeout: u64,
-    /// How long the node supports another at a time.
+    /// The duration of the node's lease grants.
     pub lease_grant: u64,
-    /// Whether the node's leaders answer alone.
+    /// Whether the node's leaders serve strong reads under a lease.
     pub leases: bool,
 }
 
-/// One seed in this many plays a large cluster.
+/// One seed in this many has a large cluster.
 const LARGE_EVERY: u64 = 1_000;
 /// No clock drifts by more than this.
 pub const MAX_DRIFT_PPM: u64 = 20_000;
@@ -112,7 +112,7 @@ const TIGHT_MEMORY: usize = 1_000;
 const ENCODE_EVERY: u64 = 100;
 
 impl Plan {
-    /// The plan that `seed` plays.
+    /// The random plan of `seed`.
     pub fn of_seed(seed: u64) -> Self {
         let mut random = Random::new(seed ^ 0x1ce_a6e0);
         let large = seed % LARGE_EVERY == LARGE_EVERY - 1;
@@ -132,7 +132,7 @@ impl Plan {
             }
         }
         plan.regions = if wan { 3 } else { 1 };
-        // (Not drawn, so that seeds play on as they did.)
+        // Derived from the seed, because another draw would change every existing seed's run.
         plan.deciding = match seed % 8 {
             2 | 5 => Deciding::Any(2),
             6 => Deciding::Home(3),
@@ -159,7 +159,7 @@ impl Plan {
         for clock in &mut plan.clocks {
             clock.began = random.below(1_000 * SECOND);
             if drifts {
-                // To the very edge of what the nodes are told to expect.
+                // Includes the exact limits of the drift that nodes are configured to tolerate.
                 let reach = i64::try_from(MAX_DRIFT_PPM).unwrap_or(0);
                 let within = i64::try_from(random.below(2 * MAX_DRIFT_PPM + 1)).unwrap_or(0) - reach;
                 clock.drift_ppm = *random.pick(&[within, -reach, reach]);
@@ -209,7 +209,7 @@ impl Plan {
         PolicyBook { reads: Vec::new(), policies: vec![entry] }
     }
 
-    /// The same, in which shards are also split or merged all the time.
+    /// Adds an order to split or merge shards every two seconds.
     #[must_use]
     pub fn with_splits(mut self) -> Self {
         let splits = (1..10).map(|nth| (Time(nth * 2 * SECOND), Fault::SplitOrMerge(self.seed * 7 + nth * 5)));
@@ -218,7 +218,7 @@ impl Plan {
         self
     }
 
-    /// A cluster on a good local network in which nothing goes wrong and players do only what they are told.
+    /// A cluster on a fast local network, without faults and without a random workload.
     pub fn quiet(seed: u64, nodes: u32, voters: usize, shards: u32) -> Self {
         let count = nodes as usize;
         Self {

@@ -1,4 +1,4 @@
-//! One client: its player, its connections, and what it decides to do.
+//! A simulated client: wraps `ClientProto` with a clock, connections and pending operations.
 
 mod workload;
 
@@ -13,27 +13,27 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
 use world::{Acorns, Bargain, Command, FieldId, Goods, PlayerName, Purchase, Trade, TradeId};
 
-/// What a player does next.
+/// An operation that a client can issue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation {
-    /// Give this command.
+    /// A command.
     Command(Command),
-    /// Buy a field at the version that was seen.
+    /// A purchase of a field at the version that the player saw.
     Purchase(Purchase),
-    /// Ask this question.
+    /// A read, optionally from a given node.
     Read(Read, Level, Option<NodeId>),
-    /// Offer a trade, or accept or decline one.
+    /// A step of a trade.
     Trade(TradeAction),
 }
 
-/// What a player wants concerning a trade of at most one field on each side.
+/// A step of a trade that has at most one field on each side.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum TradeAction {
-    /// Offers a field or acorns to another player, for the same.
+    /// Offers a field and acorns to another player, for a field and acorns.
     Offer(PlayerName, (Option<FieldId>, u64), (Option<FieldId>, u64)),
     /// Accepts this offer, in which the first field would be gained and the second one given.
     Accept(TradeId, Option<FieldId>, Option<FieldId>),
-    /// Declines it, or takes it back.
+    /// Declines or withdraws this offer.
     Decline(TradeId),
 }
 
@@ -53,16 +53,16 @@ impl TradeAction {
     }
 }
 
-/// Something under way.
+/// An operation in flight.
 #[derive(Clone, Debug)]
 pub struct Pending {
-    /// What the player wants.
+    /// The operation.
     pub operation: Operation,
-    /// What the observer knows of its beginning.
+    /// The oracle's record of its start.
     pub invocation: Invocation,
-    /// Its number, if it is a command.
+    /// Its request number, if it is a command.
     pub number: Option<RequestNo>,
-    /// The shard that it is to show alive.
+    /// The shard whose liveness it probes, if any.
     pub probed_shard: Option<usize>,
 }
 
@@ -75,36 +75,36 @@ pub struct Player {
     /// The client's protocol code, which is under test.
     proto: ClientProto,
     clock: Clock,
-    /// Its connections, by node.
+    /// The connection to each node.
     conns: Vec<Option<ConnId>>,
-    /// Connections known to break.
+    /// The connections whose break is scheduled.
     breaking: BTreeSet<ConnId>,
-    /// What is under way.
+    /// The operations in flight.
     pending: BTreeMap<OpId, Pending>,
     /// The number of the command that each attempt sent.
     attempts: BTreeMap<u64, RequestNo>,
     /// When the client is woken next.
     wake_at: Option<Time>,
-    /// Results, for the test that gave the orders.
+    /// The results, kept for scenarios.
     results: BTreeMap<OpId, Result<Success, Failure>>,
-    /// Whether its player has entered the world.
+    /// Whether the player has registered.
     registered: bool,
-    /// Fields that it believes it owns.
+    /// The fields that the player believes it owns.
     mine: Vec<FieldId>,
-    /// Fields it has claimed for itself so far.
+    /// How many uncontended fields the player has tried to claim.
     claimed: usize,
-    /// Offers that it has heard of.
+    /// The open offers that the player will accept or decline.
     offers: Vec<Trade>,
-    /// The last field that it saw for sale.
+    /// The last field that the player saw for sale.
     for_sale: Option<Purchase>,
-    /// What it will do to the field that it has offered last, last command first.
+    /// The commands that will change the field that the player offered last, in reverse order.
     tampering: Vec<Command>,
 }
 
 impl Player {
     /// Client `number` of a run.
     pub fn new(number: usize, nodes: u32, clock: Clock, options: Options, random: &mut Random) -> Self {
-        let home = NodeId(u32::try_from(number).expect("few") % nodes + 1);
+        let home = NodeId(u32::try_from(number).expect("there are few players") % nodes + 1);
         let client = ClientId((u128::from(random.bits()) << 64) | u128::from(random.bits()));
         Self {
             name: PlayerName::new(&format!("p{number}")).expect("a name"),
@@ -127,48 +127,48 @@ impl Player {
         }
     }
 
-    /// Its name in the world.
+    /// The player's name.
     pub fn name(&self) -> PlayerName {
         self.name
     }
 
-    /// The machine that the client is near: a cut that isolates the machine isolates the client too.
+    /// The machine that the client is near. A partition that isolates the machine isolates the client too.
     pub fn home(&self) -> NodeId {
         self.home
     }
 
-    /// Which client of the protocol it is.
+    /// The client's id in the protocol.
     pub fn client(&self) -> ClientId {
         self.client
     }
 
-    /// What its clock shows.
+    /// The time on the client's clock.
     fn now(&self, time: Time) -> Now {
         Now(self.clock.read(time).mono.0)
     }
 
-    /// Its connection to `node`.
+    /// The connection to `node`.
     pub fn conn(&self, node: NodeId) -> Option<ConnId> {
         self.conns[index(node)]
     }
 
-    /// Whether it is connected to every node.
+    /// Whether the client is connected to every node.
     pub fn is_connected(&self) -> bool {
         self.conns.iter().all(Option::is_some)
     }
 
-    /// A node greets it over a new connection.
+    /// Handles a node's welcome on a new connection.
     pub fn connected(&mut self, time: Time, node: NodeId, conn: ConnId, welcome: &Welcome) -> Result<(), WelcomeError> {
         self.conns[index(node)] = Some(conn);
         self.proto.handle_welcome(self.now(time), node, welcome)
     }
 
-    /// Notes that a connection will break, because something was lost on it. Returns false if that was known already.
+    /// Marks a connection as about to break. Returns false if it already was.
     pub fn note_loss(&mut self, conn: ConnId) -> bool {
         self.breaking.insert(conn)
     }
 
-    /// A connection breaks. Returns false if it was no longer in use.
+    /// Handles a broken connection. Returns false if it was no longer in use.
     pub fn disconnected(&mut self, time: Time, node: NodeId, conn: ConnId) -> bool {
         self.breaking.remove(&conn);
         if self.conn(node) != Some(conn) {
@@ -179,7 +179,7 @@ impl Player {
         true
     }
 
-    /// Begins something, without sending anything yet; `None` if it cannot just now. [`Player::wait_for`] must follow.
+    /// Starts an operation without sending it; `None` if the client cannot accept one now. [`Player::wait_for`] must follow.
     pub fn begin(&mut self, time: Time, operation: Operation) -> Option<OpId> {
         let now = self.now(time);
         let started = match operation {
@@ -191,13 +191,13 @@ impl Player {
         started.ok()
     }
 
-    /// Waits for the outcome of what it has begun.
+    /// Registers a started operation as pending.
     pub fn wait_for(&mut self, op: OpId, operation: Operation, invocation: Invocation, probed_shard: Option<usize>) {
         let number = self.proto.request_no(op);
         self.pending.insert(op, Pending { operation, invocation, number, probed_shard });
     }
 
-    /// Takes what the client wants sent to each node.
+    /// Moves the client's pending requests to `outgoing`.
     pub fn take_requests(&mut self, outgoing: &mut BTreeMap<NodeId, Vec<Request>>) {
         while let Some((node, request)) = self.proto.poll_transmit() {
             match &request.body {
@@ -218,7 +218,7 @@ impl Player {
             }
             outgoing.entry(node).or_default().push(request);
         }
-        // A command that was dated wrongly goes on under another number.
+        // A command with a wrong deadline is retried under a new number.
         for (op, pending) in &mut self.pending {
             pending.number = self.proto.request_no(*op).or(pending.number);
         }
@@ -229,39 +229,39 @@ impl Player {
         self.attempts.get(&answer.id).copied()
     }
 
-    /// Hears answers from `node`.
-    pub fn hear(&mut self, time: Time, node: NodeId, answers: Vec<Answer>) {
+    /// Handles answers from `node`.
+    pub fn handle_answers(&mut self, time: Time, node: NodeId, answers: Vec<Answer>) {
         self.proto.handle_answers(self.now(time), node, answers);
     }
 
-    /// The next outcome, and what it is the outcome of, unless that had one before.
+    /// The next result, with its pending operation; that is `None` if the operation already had a result.
     pub fn next_outcome(&mut self) -> Option<(OpId, Option<Pending>, Result<Success, Failure>)> {
         let (op, result) = self.proto.poll_outcome()?;
         Some((op, self.pending.remove(&op), result.map(Success::in_brief)))
     }
 
-    /// Whether the client has anything under way.
+    /// Whether the client has operations in flight.
     pub fn is_waiting(&self) -> bool {
         self.proto.in_flight() > 0
     }
 
-    /// The first of the things under way.
+    /// The first operation in flight.
     pub fn first_pending(&self) -> Option<&Pending> {
         self.pending.values().next()
     }
 
-    /// Keeps a result for the test that gave the order.
+    /// Keeps a result for a scenario.
     pub fn keep_result(&mut self, op: OpId, result: Result<Success, Failure>) {
         self.results.insert(op, result);
     }
 
-    /// The result of an operation, if there is one and a test gave the order.
+    /// The kept result of an operation, if any.
     pub fn result(&self, op: OpId) -> Option<&Result<Success, Failure>> {
         self.results.get(&op)
     }
 
-    /// When the client is to be woken; `None` if it will be woken early enough already.
-    pub fn plan_wake(&mut self, time: Time) -> Option<Time> {
+    /// When to schedule the client's timer; `None` if it is already scheduled early enough.
+    pub fn schedule_wake(&mut self, time: Time) -> Option<Time> {
         let when = self.proto.next_timeout()?;
         let at = self.clock.when(host::Mono(when.0)).max(time.plus(1));
         if self.wake_at.is_some_and(|wake| wake <= at) {
@@ -271,7 +271,7 @@ impl Player {
         Some(at)
     }
 
-    /// Wakes the client. Returns false if that is not due.
+    /// Fires the client's timer. Returns false if it is not due.
     pub fn wake(&mut self, time: Time) -> bool {
         let is_due = self.wake_at.is_some_and(|at| at <= time);
         if is_due {

@@ -1,14 +1,14 @@
-//! One seeded source of chance for a whole run; integers only, so that every machine draws the same.
+//! The seeded random number generator of a run. It uses only integers, so that every platform draws the same values.
 
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 
-/// The run's source of chance.
+/// A seeded generator.
 #[derive(Clone, Debug)]
 pub struct Random(Xoshiro256PlusPlus);
 
 impl Random {
-    /// A source that draws the same for the same seed.
+    /// A generator that draws the same values for the same seed.
     pub fn new(seed: u64) -> Self {
         Self(Xoshiro256PlusPlus::seed_from_u64(seed))
     }
@@ -28,7 +28,7 @@ impl Random {
         low + self.below(high.saturating_sub(low) + 1)
     }
 
-    /// True this often in a million.
+    /// True with this probability, in parts per million.
     pub fn chance(&mut self, per_million: u32) -> bool {
         per_million > 0 && self.below(1_000_000) < u64::from(per_million)
     }

@@ -1,8 +1,7 @@
-//! Machines with programs of different feature levels, upgraded and downgraded while everything else goes on.
+//! Simulates releases of different feature levels side by side.
 //!
-//! The older program is the product's own code, told that it reads only an earlier level: it sends nothing that came
-//! later, and no node may send it anything that did. (The first release drops a whole frame if it does not know one of
-//! its messages.)
+//! An old release is the current code, configured to read only an earlier level. It sends no later messages and must receive none, because
+//! the real first release drops a whole frame that contains an unknown message.
 
 use crate::clock::SECOND;
 use crate::random::Random;
@@ -11,22 +10,22 @@ use wire::Hold;
 use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
 
-/// Which programs the machines of a run have.
+/// Which releases the machines of a run boot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Releases {
     /// The first release.
     First,
     /// The newest, while the cluster is held at the first level.
     Held,
-    /// The newest from the beginning: no node waits before it goes to the next level.
+    /// The newest release from the founding on, so the cluster goes to the newest level without delay.
     Newest,
-    /// The cluster began with the first release; each start draws a program that may run there. Once every machine has
-    /// had the newest for this many microseconds, the cluster goes to the next level.
+    /// The cluster was founded with the first release, and each boot draws a release that may run there. The level is raised once every
+    /// machine has run the newest release for this long.
     Mixed(u64),
 }
 
 impl Releases {
-    /// Draws a run's programs.
+    /// Draws the releases of a run.
     pub fn draw(random: &mut Random) -> Self {
         match random.below(5) {
             0 | 1 => Self::Newest,
@@ -35,24 +34,24 @@ impl Releases {
     }
 }
 
-/// What a disk remembers of levels, and which program runs on it.
+/// A disk's feature-level state, and the release that runs on it.
 #[derive(Clone, Copy, Debug)]
 pub struct LevelState {
     reads: FeatureLevel,
     data: FeatureLevel,
-    born: Option<FeatureLevel>,
+    founded_at: Option<FeatureLevel>,
     hold: Hold,
 }
 
 impl Default for LevelState {
     fn default() -> Self {
         let first = FeatureLevel::FIRST;
-        Self { reads: first, data: first, born: None, hold: Hold::default() }
+        Self { reads: first, data: first, founded_at: None, hold: Hold::default() }
     }
 }
 
 impl LevelState {
-    /// The highest level that the program reads.
+    /// The highest level that the release reads.
     pub fn reads(&self) -> FeatureLevel {
         self.reads
     }
@@ -62,32 +61,31 @@ impl LevelState {
         self.data
     }
 
-    /// Whether a program that reads up to `reads` would be a newer one than ran here before.
+    /// Whether a release that reads up to `reads` is newer than the last one that ran here.
     pub fn is_upgrade(&self, reads: FeatureLevel) -> bool {
-        self.born.is_some() && reads > self.reads
+        self.founded_at.is_some() && reads > self.reads
     }
 
-    /// Starts a program that reads up to `reads`; returns what its node is told.
+    /// Boots a release that reads up to `reads`, and returns the node's upgrade configuration.
     pub fn start(&mut self, releases: Releases, reads: FeatureLevel) -> UpgradeConfig {
         self.reads = reads;
         let founded_by = if releases == Releases::Newest { FeatureLevel::NEWEST } else { FeatureLevel::FIRST };
-        let born = *self.born.get_or_insert(founded_by);
+        let born = *self.founded_at.get_or_insert(founded_by);
         let hold = if releases == Releases::Held { Hold { number: 1, on: true } } else { self.hold };
         let finalize_after = if let Releases::Mixed(after) = releases { after } else { u64::MAX };
         UpgradeConfig { program: reads.first_version().to_owned(), reads, data: self.data, born, hold, finalize_after }
     }
 
-    /// Notes what the disk remembers from now on. Returns whether its data was raised to another level.
+    /// Stores the node's feature-level state. Returns whether the data's level was raised.
     pub fn keep(&mut self, kept: Kept) -> bool {
         let raised = kept.data > self.data;
-        (self.data, self.born, self.hold) = (kept.data, Some(kept.born), kept.hold);
+        (self.data, self.founded_at, self.hold) = (kept.data, Some(kept.born), kept.hold);
         raised
     }
 }
 
-/// Removes from a late frame what was true only of its connection: one of the two nodes has restarted since, which
-/// began a new one. (Paxos has to bear late messages all the same. What a program says of itself is true of its
-/// connection, and so is what the other one reads.)
+/// Filters a frame that arrives after either node has restarted. Paxos must tolerate such late messages, but connection-scoped ones, and
+/// those that the receiver's new release cannot read, would never cross into a new connection.
 pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
     let is_connection_scoped = |message: &PeerMessage| match message {
         PeerMessage::Probe(_)
@@ -118,7 +116,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
     frame.messages.retain(|message| !is_connection_scoped(message) && message.since() <= reads);
 }
 
-/// A message in `frame` that a program does not know if it reads only up to level `reads`.
+/// A message in `frame` that is newer than level `reads`, if any.
 pub(crate) fn unreadable_message(reads: FeatureLevel, frame: &Frame) -> Option<&PeerMessage> {
     frame.messages.iter().find(|message| message.since() > reads)
 }

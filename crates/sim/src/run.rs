@@ -1,4 +1,4 @@
-//! One seed, from its plan to the verdict.
+//! Runs one plan to its end and reports the result, turning panics into failures.
 
 use crate::cluster::Cluster;
 use crate::oracle::Violation;
@@ -15,21 +15,21 @@ pub struct Report {
     pub seed: u64,
     /// A digest of everything that happened.
     pub digest: u64,
-    /// What happened, counted.
+    /// The run's counters.
     pub stats: Stats,
-    /// What was broken: a promise, or an assertion of the product.
+    /// The violated property or failed assertion, if any.
     pub failure: Option<String>,
-    /// The diagram, if it was wanted.
+    /// The trace, if it was enabled.
     pub lines: Vec<String>,
 }
 
 thread_local! {
-    /// Whether this thread is playing a run, so that its panics belong in the run's report.
+    /// Whether this thread is in a run, so that its panics belong in the run's report.
     static RUNNING: Cell<bool> = const { Cell::new(false) };
     static PANIC: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Plays `plan` to its end. A panic in the product is a failure like any other.
+/// Runs `plan` to its end. A panic in the code under test is a failure like any other.
 pub fn run(plan: Plan, traced: bool) -> Report {
     quiet_panics();
     let seed = plan.seed;
@@ -48,7 +48,7 @@ pub fn run(plan: Plan, traced: bool) -> Report {
     Report { seed, digest, stats, failure, lines }
 }
 
-/// Keeps a run's panics off the terminal: its report tells of them.
+/// Captures a run's panic messages for its report, instead of printing them.
 fn quiet_panics() {
     static ONCE: Once = Once::new();
     ONCE.call_once(|| {

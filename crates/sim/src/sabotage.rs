@@ -1,5 +1,5 @@
-//! Ways to break the environment that the product relies on, so that tests can see each checker catch what it is for.
-//! None of them is a switch in the product: they lie on its behalf, on the disk or on the wire.
+//! Deliberate bugs that test the oracle: each breaks an assumption of the protocol, and some check must catch it. They are injected on the
+//! simulated disk or wire, so the production code needs no switches for them.
 
 use bytes::Bytes;
 use placement::Lives;
@@ -8,47 +8,47 @@ use wire::{Answer, AnswerBody, Reply, Request, RequestBody};
 use world::errand::Chore;
 use world::{Acorns, FieldView, Outcome, PlayerName, Rejection};
 
-/// What is broken.
+/// A deliberate bug.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Sabotage {
-    /// Nothing.
+    /// No bug.
     #[default]
     None,
-    /// A crash wipes the disk, and the node comes back under its old name.
+    /// A crash wipes the disk, and the node keeps its incarnation.
     Amnesia,
-    /// Writes are reported durable when they are handed in.
+    /// Writes are reported durable as soon as they are submitted.
     EarlyDurability,
     /// The network acknowledges every Accept in its receiver's name, as if no quorum were needed.
     ForgedVotes,
     /// The network confirms every leader's ballot in its voters' names.
     ForgedConfirmations,
-    /// Payments between shards grow on their way.
+    /// Payments between shards are increased in transit.
     InflatedPayments,
-    /// Errands that set fields aside lose the versions at which the fields were offered.
+    /// Errands that prepare fields lose the versions at which the fields were offered.
     ForgottenAppraisals,
     /// Every so often an answer names another owner than the node gave.
     WrongOwners,
-    /// The second answer to a request is not the first.
+    /// A repeated answer differs from the first.
     ChangedRepeats,
-    /// Strong answers claim a bound that they do not have.
+    /// Every read's receipt carries the same made-up staleness bound.
     WrongBounds,
-    /// Watchers are told of all changes but one.
+    /// Each answer to a watch lacks its last change.
     LostChanges,
     /// Views lack the last field.
     ShortViews,
-    /// Leaders seem to say that less is chosen than is.
+    /// Leaders' commit watermarks are lowered in transit.
     LowWatermarks,
-    /// Requests lose on their way what their client has already seen.
+    /// Reads lose their session's slot in transit.
     ForgottenSessions,
     /// Checkpoints come back from the disk as if their logs had never left the first feature level.
     ForgottenLevels,
-    /// Nothing shows that a disk was set back: neither its files, nor what others remember of its starts.
+    /// A rollback leaves no trace, neither in the files nor in the boots that peers have recorded.
     HiddenRollbacks,
-    /// Files decide how the cluster began, whatever disks and other nodes say.
+    /// The config file determines the founding layout, overriding disks and peers.
     TrustedConfigFiles,
     /// Nodes leave no mark outside their data directory.
     LostMarks,
-    /// Nodes seem to say that their disks take writes, and that they serve the first shard.
+    /// Health reports always claim a writable disk, and that the first shard is served.
     FalseHealth,
 }
 
@@ -62,7 +62,7 @@ impl Sabotage {
         }
     }
 
-    /// What the network answers in the receiver's name.
+    /// The replies that the network forges in the receiver's name.
     pub(crate) fn forge(self, frame: &Frame) -> Frame {
         let forged = frame.messages.iter().filter_map(|message| {
             let PeerMessage::Paxos { shard, configuration, message } = message else { return None };

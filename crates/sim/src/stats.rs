@@ -1,4 +1,4 @@
-//! What happened, counted: a run that met nothing has shown nothing.
+//! The counters of a run or a campaign, and the summary table that prints them.
 
 use crate::coverage::{self, Received};
 use std::fmt;
@@ -9,12 +9,12 @@ macro_rules! counters {
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Stats {
             $($(#[$doc])* pub $name: u64,)*
-            /// Received: by kind of message and role of the receiver.
+            /// Received messages, by kind and by the receiver's role.
             pub received: Received,
         }
 
         impl Stats {
-            /// These counters and another run's together.
+            /// The sum of both sets of counters.
             #[must_use]
             pub fn plus(&self, other: &Self) -> Self {
                 let mut received = self.received.clone();
@@ -24,7 +24,7 @@ macro_rules! counters {
                 Self { $($name: self.$name + other.$name,)* received }
             }
 
-            /// Each counter by name; fields without a name are not counters.
+            /// The labelled counters, with their labels.
             pub fn named(&self) -> Vec<(&'static str, u64)> {
                 [$(($label, self.$name),)*].into_iter().filter(|(name, _)| !name.is_empty()).collect()
             }
@@ -35,13 +35,13 @@ macro_rules! counters {
 counters! {
     /// Simulated microseconds.
     simulated = "",
-    /// Things that happened.
+    /// Events processed.
     events = "events",
     /// Turns of nodes.
     turns = "turns",
     /// Frames between nodes.
     frames = "frames",
-    /// Messages of Paxos in them.
+    /// Paxos messages in those frames.
     messages = "messages",
     /// Frames lost, cut off or sent to a machine that was off.
     lost_frames = "frames lost",
@@ -53,7 +53,7 @@ counters! {
     restarts = "restarts",
     /// Pauses.
     pauses = "pauses",
-    /// Cuts of the network.
+    /// Network partitions.
     partitions = "partitions",
     /// Disks that stalled.
     stalls = "disk stalls",
@@ -73,29 +73,29 @@ counters! {
     damaged_starts = "no start: damage",
     /// Disks replaced by empty ones.
     wipes = "disks replaced",
-    /// Disks set back to an older copy.
+    /// Disks rolled back to an older copy.
     rollbacks = "disks set back",
-    /// Disks that were set back and that their nodes gave up.
+    /// Rolled-back disks that were discarded.
     discarded_disks = "disks given up",
-    /// Copies that were trusted because no node knew of anything newer.
+    /// Restored copies that were trusted because no peer knew of a later boot.
     trusted = "copies trusted",
-    /// Files edited.
+    /// Config files edited.
     edits = "files edited",
-    /// Files that were refused for what they said.
+    /// Config files refused as inconsistent.
     refused_files = "files refused",
-    /// Nodes that had from a file how the cluster began, and were corrected.
+    /// Nodes that booted with a wrong founding layout and were corrected by a peer.
     corrected_foundings = "nodes taught",
     /// Policies edited in one node's file.
     policy_edits = "policies edited",
     /// Starts of all nodes with empty data directories.
     unmounts = "all started empty",
-    /// Twins, strays and nodes of another world that were refused.
+    /// Intruding nodes that were refused.
     intruders = "intruders refused",
-    /// Orders given at the same moment.
+    /// Simultaneous drains of all nodes.
     races = "racing orders",
-    /// Shards reported as served while faults stood still, in which a claim succeeded.
+    /// Health probes that confirmed a shard as served.
     seen_served = "served as reported",
-    /// Shards reported as unserved while faults stood still, in which no claim succeeded.
+    /// Health probes that confirmed a shard as unserved.
     seen_unserved = "unserved as reported",
     /// Members brought back on empty disks.
     readded = "members re-added",
@@ -103,37 +103,37 @@ counters! {
     substituted = "members replaced",
     /// Wall clocks that were set.
     steps = "clock steps",
-    /// Leaders that were told to hand over.
+    /// Leadership transfers begun.
     transfers = "transfers",
-    /// Changes of a shard's members begun.
+    /// Configuration changes requested.
     changes = "changes",
     /// Orders to the directory.
     orders = "orders to the directory",
     /// Nodes removed from the cluster.
     removed = "nodes removed",
-    /// Replicas that began because their shard was split off.
+    /// Replicas of child shards created by a split.
     splits = "replicas split off",
-    /// Replicas that ended because their shard became a part of another one.
+    /// Replicas of child shards ended by a merge.
     merged = "replicas merged",
-    /// Changes of a shard's members chosen.
+    /// Configuration changes chosen.
     reconfigurations = "stops",
     /// Replicas that joined.
     joins = "joins",
     /// Replicas that left.
     leaves = "leaves",
-    /// Starts with a newer program than before.
+    /// Boots of a newer release than before.
     upgrades = "upgrades",
-    /// Starts with an older program than before.
+    /// Boots of an older release than before.
     downgrades = "downgrades",
     /// Disks whose data was raised to the next feature level.
     raised = "data raised",
     /// Shards whose logs were raised to the next feature level.
     raised_logs = "logs raised",
-    /// Parts of checkpoints read for others.
+    /// Snapshot parts read.
     parts = "checkpoint parts",
-    /// Shards whose checkpoints were no longer held for others.
+    /// Checkpoints unpinned after a snapshot transfer.
     unpinned = "checkpoints let go",
-    /// Checkpoints of others installed.
+    /// Snapshots installed.
     installed = "checkpoints installed",
     /// Elections that were won.
     elections = "elections",
@@ -155,7 +155,7 @@ counters! {
     receipts = "receipts checked",
     /// Reads whose receipts were checked against their session.
     session_reads = "reads checked",
-    /// Questions about several fields at once.
+    /// Queries for several fields at once.
     batched_reads = "fields read together",
     /// Views answered.
     viewed = "views answered",
@@ -177,17 +177,17 @@ counters! {
     torn_frames = "torn frames",
     /// Restarts that found a checkpoint.
     from_checkpoint = "starts from checkpoint",
-    /// Starts that found part of another node's checkpoint.
+    /// Boots that found a partly received snapshot.
     from_staged = "starts part-way",
-    /// Starts of a node that has left a shard.
+    /// Boots of a node that has left a shard.
     from_left = "starts, shards left",
-    /// Starts of replicas that joined later than their shard began.
+    /// Boots with a replica that joined after its shard began.
     from_joined = "starts, shards joined",
-    /// First starts on an empty disk in the place of another.
+    /// First boots on a replacement disk.
     from_nothing = "starts, empty disk",
     /// Restarts that replayed a log.
     from_log = "starts with a log",
-    /// Acks that told of a gap.
+    /// Acks that reported a gap.
     gaps = "gaps",
     /// Catch-ups that the disk had to serve.
     log_reads = "catch-ups from disk",
@@ -195,7 +195,7 @@ counters! {
     chunk_loads = "chunk loads",
     /// Checkpoints made.
     checkpoints = "checkpoints",
-    /// Logs told to forget.
+    /// Log trims.
     releases = "log releases",
     /// Answers repeated.
     repeats = "answers repeated",
@@ -205,19 +205,19 @@ counters! {
     no_quorum = "no quorum",
     /// Refusals: the leader is elsewhere.
     not_leader = "not leader",
-    /// Refusals: too much to do.
+    /// Refusals: the node is overloaded.
     overloaded = "overloaded",
     /// Turns that had no room for all reads.
     truncated_turns = "turns cut short",
     /// Refusals: dated too far ahead of the log.
     too_far_ahead = "too far ahead",
-    /// Refusals: no proof that this is fresh enough.
+    /// Refusals: the staleness bound cannot be proven.
     too_stale = "too stale",
-    /// Refusals: the session has seen more.
+    /// Refusals: the replica is behind the session.
     behind = "behind session",
-    /// Refusals: it is being traded.
+    /// Refusals: the field is prepared for a trade.
     being_traded = "being traded",
-    /// Refusals: the members cannot be changed so.
+    /// Refusals: the configuration change is not allowed.
     cannot_change = "cannot change",
     /// Refusals: the future voter is still catching up.
     catching_up = "catching up",
@@ -225,15 +225,15 @@ counters! {
     change_under_way = "change under way",
     /// Refusals: the disk is full.
     disk_full = "disk full",
-    /// Refusals: too late.
+    /// Refusals: the deadline has passed.
     expired = "expired",
-    /// Refusals: answered and forgotten.
+    /// Refusals: the outcome is no longer remembered.
     forgotten = "forgotten",
     /// Payments between shards.
     payments = "payments",
     /// Trades carried out.
     trades = "trades",
-    /// Trades of several fields, all of which were seen whole.
+    /// Trades of several fields that were checked for atomicity.
     whole_trades = "trades seen whole",
     /// Fields bought at the version that the buyer named.
     purchases = "bought as seen",

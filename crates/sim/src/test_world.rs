@@ -1,4 +1,4 @@
-//! Where the games are played: some claimable fields of every shard, the same in every run.
+//! The game world of every run: its seed, its rule book, and a pool of claimable fields for each shard.
 
 use placement::{ShardId, ShardMap};
 use std::sync::OnceLock;
@@ -14,7 +14,7 @@ const CHUNKS_PER_SHARD: usize = 8;
 /// Chunks looked at in each direction: with 256 shards, every one finds enough.
 const CHUNKS: u32 = 80;
 
-/// The shard for which these are the `nth` sites, when the cluster was founded.
+/// The founding shard of the `nth` pool.
 pub fn shard(nth: usize) -> ShardId {
     ShardId(u32::try_from(nth + 1).expect("few shards"))
 }
@@ -31,7 +31,7 @@ pub struct FieldPool {
 }
 
 impl FieldPool {
-    /// The sites of each shard of `map`, in its order.
+    /// The pool of each shard of `map`, in its order.
     pub fn of(map: &ShardMap) -> Vec<Self> {
         let mut pools = vec![Self::default(); map.shards().len()];
         let mut wanting = pools.len() * CHUNKS_PER_SHARD;
@@ -56,7 +56,7 @@ impl FieldPool {
     }
 }
 
-/// The rules of every run: crops that ripen while one waits.
+/// The rule book of every run. Crops ripen within seconds.
 pub fn rules() -> RuleBook {
     static RULES: OnceLock<RuleBook> = OnceLock::new();
     RULES.get_or_init(make_rules).clone()

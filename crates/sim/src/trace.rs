@@ -1,26 +1,26 @@
-//! A run, told line by line: who sent what to whom, and what came of it.
+//! The human-readable trace of a run: one line for each message, fault and state change.
 
 use crate::clock::Time;
 use paxos::{Message, NodeId};
 use wire::peer::{Frame, Heard, PeerMessage};
 use wire::{Answer, AnswerBody, Request, RequestBody};
 
-/// The most lines that a diagram keeps; the oldest go first.
+/// The maximum length of a trace. The oldest lines are dropped first.
 const MAX_LINES: usize = 2_000_000;
 
-/// The diagram, if it is wanted.
+/// The lines of a trace, if it is enabled.
 #[derive(Clone, Debug, Default)]
 pub struct Trace {
     lines: Option<std::collections::VecDeque<String>>,
 }
 
 impl Trace {
-    /// A diagram that is kept, or not.
+    /// An empty trace.
     pub fn new(enabled: bool) -> Self {
         Self { lines: enabled.then(std::collections::VecDeque::new) }
     }
 
-    /// Writes a line, if the diagram is kept.
+    /// Appends a line, if the trace is enabled.
     pub fn note(&mut self, at: Time, line: impl FnOnce() -> String) {
         if let Some(lines) = &mut self.lines {
             if lines.len() == MAX_LINES {
@@ -35,7 +35,7 @@ impl Trace {
         self.lines.iter().flatten().map(String::as_str)
     }
 
-    /// The diagram.
+    /// All lines.
     pub fn into_lines(self) -> Vec<String> {
         self.lines.unwrap_or_default().into()
     }
@@ -66,18 +66,21 @@ fn peer(message: &PeerMessage) -> String {
         PeerMessage::Heard(heard) => {
             let Heard { seq, word, epoch, length, cover } = heard;
             format!(
-                "heard {seq} (boot {}, hears {:?}, epoch {:x} for {length}, covers {:?})",
+                "heard {seq} (boot {}, hears {:?}, epoch {:x} for {length}, watermarks {:?})",
                 word.boot, word.hears, epoch.0, cover.changed
             )
         }
-        PeerMessage::Standing(standing) => format!("stands at {} of {}", standing.data, standing.reads),
+        PeerMessage::Standing(standing) => format!("data at level {}, reads {}", standing.data, standing.reads),
         PeerMessage::Checksums(checksums) => format!("checksums of {} replicas", checksums.len()),
-        PeerMessage::Introduction(said) => {
-            format!("is of world {:?}, founded: {}, asks: {}", said.world, said.founded, said.asks)
+        PeerMessage::Introduction(introduction) => {
+            format!(
+                "is of world {:?}, founded: {}, asks: {}",
+                introduction.world, introduction.founded, introduction.asks
+            )
         }
         PeerMessage::Refused(why) => format!("refuses: {}", why.word()),
         PeerMessage::Health(health) => format!("writable: {}, {:?}", health.writable, health.served),
-        PeerMessage::Survey => "looks after the directory".to_owned(),
+        PeerMessage::Survey => "status poll".to_owned(),
         PeerMessage::Surveyed(report) => format!("has {} replicas, leads {}", report.replicas, report.leads.len()),
         PeerMessage::Roster(roster) => format!("roster {} of {:?}", roster.version, roster.nodes.keys()),
         PeerMessage::Change { shard, configuration, change } => {
@@ -88,7 +91,7 @@ fn peer(message: &PeerMessage) -> String {
         }
         PeerMessage::Origin { founding, certain, .. } => {
             format!(
-                "began with {} shards, {} voters, {:?}, certain: {certain}",
+                "founded with {} shards, {} voters, {:?}, certain: {certain}",
                 founding.shards, founding.voters, founding.nodes
             )
         }
@@ -140,7 +143,7 @@ fn paxos(message: &Message) -> String {
     }
 }
 
-/// What a client asks.
+/// Formats a request.
 pub fn request(request: &Request) -> String {
     match &request.body {
         RequestBody::Directory(ask) => format!("directory: {ask:?}"),
@@ -166,7 +169,7 @@ pub fn request(request: &Request) -> String {
     }
 }
 
-/// What a client hears.
+/// Formats an answer.
 pub fn answer(answer: &Answer) -> String {
     match &answer.body {
         AnswerBody::Directory(answer) => format!("directory: {answer:?}"),

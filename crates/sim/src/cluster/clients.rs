@@ -1,4 +1,4 @@
-//! The clients' side of a cluster: connections, what players do, what they hear.
+//! Drives the simulated clients: issues their operations, carries requests and answers, and reports the results to the oracle.
 
 use super::{Cluster, Event};
 use crate::clock::{MS, SECOND};
@@ -16,18 +16,18 @@ use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Query, Refusal, Request, RequestBody, Welcome};
 use world::{Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
 
-/// How often a player looks at several fields at once, per million.
+/// The probability that a player also reads several fields at once.
 const BATCH_READ_PPM: u32 = 60_000;
-/// Such a look covers two fields, and a random number below this more.
+/// A batched read covers two fields, plus a random number below this.
 const MAX_EXTRA_READS: usize = 6;
 
 impl Cluster {
-    /// Has player `player` begin something; `None` if it cannot just now.
+    /// Starts an operation. `None` if the client cannot accept one now.
     pub fn begin(&mut self, player: PlayerNo, operation: Operation) -> Option<OpId> {
         self.start_op(player, operation, None)
     }
 
-    /// Has a player begin several things at the same moment.
+    /// Starts several operations at the same instant.
     pub fn begin_all(&mut self, player: PlayerNo, operations: impl IntoIterator<Item = Operation>) -> Vec<OpId> {
         let ops = operations.into_iter().filter_map(|operation| self.enqueue_op(player, operation, None)).collect();
         self.flush(player);
@@ -50,7 +50,7 @@ impl Cluster {
         Some(op)
     }
 
-    /// Begins something without sending anything yet: everything begun before the next flush is ready at the same moment.
+    /// Starts an operation without sending it, so that everything up to the next flush can be batched.
     pub(super) fn enqueue_op(
         &mut self,
         number: PlayerNo,
@@ -66,7 +66,7 @@ impl Cluster {
         Some(op)
     }
 
-    /// Has a player look at a handful of fields of one shard at once.
+    /// Reads several fields of one shard at once.
     fn read_batch(&mut self, number: PlayerNo) {
         let pools = self.random.index(self.pools.len());
         let level = *self.random.pick(&[Level::Strong, Level::Strong, Level::Eventual, Level::Session]);
@@ -87,18 +87,18 @@ impl Cluster {
         let player = &mut self.players[number];
         let operation = player.next_operation(&mut self.random, &self.pools, &self.hot, number, count);
         self.enqueue_op(number, operation, None);
-        // The questions of the player's watch go out too, even if this could not begin.
+        // Flushes the watch's queries too, even if the operation could not start.
         self.flush(number);
         if self.random.chance(BATCH_READ_PPM) {
             self.read_batch(number);
         }
-        // Players that were kept from playing hurry towards the end.
+        // Players speed up after `act_until` if faults kept them below `min_commands`.
         let every = if self.now >= self.plan.act_until { self.plan.act_every / 8 } else { self.plan.act_every };
         let pause = every / 2 + self.random.below(every);
         self.queue.schedule(self.now.plus(pause), Event::Act(number));
     }
 
-    /// Whether players still do things.
+    /// Whether the workload is still running.
     pub(super) fn is_playing(&self) -> bool {
         self.now < self.plan.act_until || self.stats.commands < self.plan.min_commands
     }
@@ -109,7 +109,7 @@ impl Cluster {
         }
     }
 
-    /// Sends what a client wants sent, takes its results, and sets its timer.
+    /// Sends a client's pending requests, collects its results, and sets its timer.
     fn flush(&mut self, number: PlayerNo) {
         let mut outgoing: BTreeMap<NodeId, Vec<Request>> = BTreeMap::new();
         loop {
@@ -119,7 +119,7 @@ impl Cluster {
                 self.on_completed(number, op, pending, result);
                 on_completed = true;
             }
-            // A client that hears an answer may have something more to ask.
+            // A result may have triggered further requests.
             if !on_completed {
                 break;
             }
@@ -131,7 +131,7 @@ impl Cluster {
             self.plan.sabotage.alter_requests(&mut requests);
             self.send_requests(number, node, requests);
         }
-        if let Some(at) = self.players[number].plan_wake(self.now) {
+        if let Some(at) = self.players[number].schedule_wake(self.now) {
             self.queue.schedule(at, Event::Wake(number));
         }
     }
@@ -141,7 +141,7 @@ impl Cluster {
         let Some(pending) = pending else {
             return self.oracle.report(time, "clients", format!("{op:?} of client {number} has a second outcome"));
         };
-        self.trace.note(time, || format!("p{number}         {:?} came out: {result:?}", pending.operation));
+        self.trace.note(time, || format!("p{number}         {:?} completed: {result:?}", pending.operation));
         self.health_check.on_completed(number, op, pending.number, result.is_ok());
         match &result {
             Ok(Success::Command { outcome, receipt }) => {
@@ -159,7 +159,7 @@ impl Cluster {
                 self.stats.done += 1;
                 self.stats.trades += u64::from(matches!(pending.operation, Operation::Trade(TradeAction::Accept(..))));
                 if let Operation::Trade(TradeAction::Offer(_, (Some(field), _), _)) = pending.operation {
-                    self.players[number].hear_offered(&mut self.random, field);
+                    self.players[number].on_offer_made(&mut self.random, field);
                 }
             }
             Ok(success) => {
@@ -169,7 +169,6 @@ impl Cluster {
             Err(failure) => {
                 self.on_failure(number, &pending, failure);
                 if let Some(shard) = pending.probed_shard {
-                    // The observer begins another one at its next check.
                     self.recovery.failed(shard);
                 }
             }
@@ -219,7 +218,7 @@ impl Cluster {
         }
     }
 
-    /// Has a player draw its conclusions from an outcome.
+    /// Passes an outcome to the player's workload, and to the liveness probe that issued the command, if any.
     fn learn(&mut self, number: PlayerNo, pending: &Pending, outcome: &Outcome) {
         let player = &mut self.players[number];
         player.learn(outcome);
@@ -266,15 +265,15 @@ impl Cluster {
             self.oracle.on_read_receipt(self.now, number, &pending.invocation, level, receipt);
         }
         if let Success::Trades { trades, .. } = success {
-            self.players[number].hear_offers(trades);
+            self.players[number].on_offers(trades);
         }
         if let Success::Field { field, .. } = success {
-            // (What nobody else competes for stays with its owner.)
+            // Uncontended fields are never bought: the ownership check expects them to keep their owner.
             if self.hot.contains(&field.field) {
-                self.players[number].see(field);
+                self.players[number].on_field_read(field);
             }
             self.oracle.on_field_read(self.now, &pending.invocation, field);
-            // Whatever the level: it must be the field as the log left it at the receipt's slot.
+            // At every consistency level, the field must match the log at the receipt's slot.
             let rect = Rect::new(field.field, 1, 1).expect("one field");
             let owned = if field.owner.is_some() { std::slice::from_ref(field) } else { &[] };
             self.oracle.on_view(self.now, rect, ViewKind::View, owned, receipts);
@@ -329,7 +328,7 @@ impl Cluster {
         let Some(conn) = self.players[number].conn(node) else { return };
         let delivery = self.interceptor.on_requests(number, node, &requests);
         let [first, again] = self.network.delays(&mut self.random, delivery, home, node);
-        // The protocol below delivers once; only the meddler can repeat what a client asked.
+        // The transport delivers at most once; only the interceptor duplicates requests.
         if let (Some(again), Delivery::Duplicate(_)) = (again, delivery) {
             self.queue.schedule(self.now.plus(again), Event::Requests(number, node, conn, requests.clone()));
         }
@@ -349,7 +348,7 @@ impl Cluster {
         }
     }
 
-    /// Something was lost on a connection. Connections deliver everything or break, so this one will break sooner or later.
+    /// Schedules the break of a connection that lost a message: streams either deliver everything or fail.
     fn lose_connection(&mut self, number: PlayerNo, node: NodeId, conn: ConnId) {
         if self.players[number].note_loss(conn) {
             let at = self.now.plus(100 * MS + self.random.below(2 * SECOND));
@@ -376,12 +375,12 @@ impl Cluster {
             }
             self.trace.note(self.now, || format!("{node} -> p{number}   {}", trace::answer(answer)));
         }
-        self.players[number].hear(self.now, node, answers);
+        self.players[number].handle_answers(self.now, node, answers);
         self.flush(number);
     }
 }
 
-/// An intent as the histories of the fields that it is about record it.
+/// The entries that an operation adds to the per-field histories.
 fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)> {
     match operation {
         Operation::Command(command) => FieldOp::of(player, &command).into_iter().collect(),

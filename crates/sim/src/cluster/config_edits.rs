@@ -1,5 +1,5 @@
-//! People edit a node's file while the node is off: they leave nodes out, or divide the land differently. None of that
-//! may decide which node votes where.
+//! Edits a stopped node's config file: drops a node, or changes the seed or the number of shards or voters. No such edit may change which
+//! node votes in which shard.
 
 use super::Cluster;
 use crate::network::index;
@@ -10,8 +10,7 @@ use placement::Founding;
 use world::WorldSeed;
 
 impl Cluster {
-    /// Edits the file of a machine that is off; `dice` says how. (Not where the first release may run: it believes
-    /// whatever a file says.)
+    /// Edits a stopped node's config file as `roll` selects. Does nothing while the first release may run, which trusts any file.
     pub fn edit(&mut self, node: NodeId, roll: u64) {
         let machine = &self.machines[index(node)];
         if machine.host().is_some() || !self.all_track_boots() {
@@ -25,8 +24,7 @@ impl Cluster {
             3 => file.seed = WorldSeed(file.seed.0 + 1),
             _ => {
                 let others: Vec<NodeId> = file.nodes.iter().copied().filter(|other| *other != node).collect();
-                // (A node with an empty disk that is told of no other node begins a cluster of its own, and nothing can
-                // correct it.)
+                // Keep at least one peer: a node with an empty disk and no peers would found its own cluster, beyond correction.
                 if others.len() > 1 {
                     let gone = others[usize::try_from(roll / 5).unwrap_or(0) % others.len()];
                     file.nodes.retain(|other| *other != gone);
@@ -34,34 +32,36 @@ impl Cluster {
             }
         }
         self.trace.note(self.now, || {
-            format!("{node}         is told {} shards, {} voters, {:?}", file.shards, file.voters, file.nodes)
+            format!(
+                "{node}         has its config edited to {} shards, {} voters, {:?}",
+                file.shards, file.voters, file.nodes
+            )
         });
         self.machines[index(node)].edit(file);
         self.stats.edits += 1;
     }
 
-    /// How the cluster began, according to the node of a machine that starts: from its disk, or else from its file. A
-    /// file that cannot be right is refused, and then corrected.
+    /// The founding layout that `node` boots with: from its disk, or else from its config file.
     pub(super) fn founding(&mut self, node: NodeId) -> Founding {
-        let right = self.plan.founding();
+        let correct = self.plan.founding();
         let machine = &mut self.machines[index(node)];
         if self.plan.sabotage == Sabotage::TrustedConfigFiles {
             return machine.file().clone();
         }
-        let (founding, refused) = machine.read_file(right);
+        let (founding, refused) = machine.read_file(correct);
         self.stats.refused_files += u64::from(refused);
         founding
     }
 
-    /// Keeps how the cluster began, now that it is certain. A node that had it otherwise restarts; returns whether it does.
+    /// Stores the confirmed founding layout. Restarts the node if it booted with another one, and returns whether it did.
     pub(super) fn keep_founding(&mut self, node: NodeId, founding: Founding) -> bool {
-        let otherwise = self.machines[index(node)].keep_founding(founding);
-        if otherwise {
+        let differs = self.machines[index(node)].keep_founding(founding);
+        if differs {
             self.stats.corrected_foundings += 1;
-            self.trace.note(self.now, || format!("{node}         has heard how the cluster began, and starts anew"));
+            self.trace.note(self.now, || format!("{node}         restarts with the founding layout of its peers"));
             self.kill(node);
             self.start(node);
         }
-        otherwise
+        differs
     }
 }

@@ -1,4 +1,4 @@
-//! The connections between clients and nodes.
+//! The table of open connections between clients and nodes.
 
 use crate::oracle::PlayerNo;
 use paxos::NodeId;
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 /// All connections that have not broken yet.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
-    /// How many there have ever been.
+    /// How many connections were ever opened.
     opened: u64,
     all: BTreeMap<ConnId, Connection>,
 }
@@ -30,7 +30,7 @@ impl Connections {
         conn
     }
 
-    /// Whose connection this is, unless it has broken.
+    /// The connection's client, unless the connection has broken.
     pub fn player(&self, conn: ConnId) -> Option<PlayerNo> {
         self.all.get(&conn).map(|connection| connection.player)
     }
@@ -40,7 +40,7 @@ impl Connections {
         self.all.get(&conn).is_some_and(|connection| !connection.ended)
     }
 
-    /// The process of `node` has ended: returns the connections that it had, with their clients.
+    /// Marks the connections of a process that has ended, and returns them with their clients.
     pub fn end(&mut self, node: NodeId) -> Vec<(ConnId, PlayerNo)> {
         let of_process = self.all.iter_mut().filter(|(_, connection)| connection.node == node && !connection.ended);
         let end = |(conn, connection): (&ConnId, &mut Connection)| {
@@ -50,7 +50,7 @@ impl Connections {
         of_process.map(end).collect()
     }
 
-    /// A connection breaks.
+    /// Removes a broken connection.
     pub fn close(&mut self, conn: ConnId) {
         self.all.remove(&conn);
     }

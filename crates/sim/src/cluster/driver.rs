@@ -1,4 +1,4 @@
-//! The machines' side of a cluster: what reaches a machine, and its turns.
+//! The simulator's driver for `host`: delivers frames, requests and disk completions to a node, and carries out its turns.
 
 use super::{Cluster, Event, Packet};
 use crate::clock::{MS, SECOND};
@@ -15,9 +15,9 @@ use placement::Membership;
 use wire::peer::{Frame, PeerMessage};
 use wire::{AnswerBody, Refusal};
 
-/// How long the log waits before it tries a full disk again.
+/// How long a log job waits before it retries a full disk.
 const LOG_RETRY_INTERVAL: u64 = 200 * MS;
-/// How long the pages wait.
+/// How long a page job waits before it retries a full disk.
 const PAGES_RETRY_INTERVAL: u64 = SECOND;
 
 impl Cluster {
@@ -37,7 +37,7 @@ impl Cluster {
                     return;
                 }
             }
-            // The process at the other end has ended, and the next one knows nothing of the connection.
+            // The connection belonged to an earlier process.
             Event::Requests(_, _, conn, _) if !self.connections.is_served(conn) => return,
             Event::Requests(player, _, conn, requests) => {
                 host.count_demand(self.players[player].home(), &requests);
@@ -87,7 +87,7 @@ impl Cluster {
         self.wake_machine(node);
     }
 
-    /// Hands a frame to a node that runs. Returns whether it was taken.
+    /// Delivers a frame to a running node. Returns whether the node accepted it.
     fn deliver(&mut self, from: NodeId, to: NodeId, sent_over: u64, packet: Packet) -> bool {
         let mut frame = match packet {
             Packet::Values(frame) => frame,
@@ -109,7 +109,7 @@ impl Cluster {
             return false;
         }
         if let Some(message) = releases::unreadable_message(reads, &frame) {
-            let what = format!("{from} told {to} what its program does not read: {message:?}");
+            let what = format!("{from} sent {to} a message that its release cannot read: {message:?}");
             self.oracle.report(self.now, "feature levels", what);
             return false;
         }
@@ -162,7 +162,7 @@ impl Cluster {
                 self.stats.checkpoints += 1;
                 self.stats.splits += u64::from(begins);
                 self.trace.note(self.now, || {
-                    format!("{node}         s{shard} is split at {slot}, s{child} begins: {begins}")
+                    format!("{node}         s{shard} is split at {slot}, s{child} is new: {begins}")
                 });
                 host.handle_checkpointed(shard, slot);
                 machine.split(child, slot, begins);
@@ -170,7 +170,7 @@ impl Cluster {
             Ok(Completion::Merged(shard, slot, child)) => {
                 self.stats.checkpoints += 1;
                 self.stats.merged += 1;
-                self.trace.note(self.now, || format!("{node}         s{child} ends, s{shard} has it at {slot}"));
+                self.trace.note(self.now, || format!("{node}         s{child} is merged into s{shard} at {slot}"));
                 host.handle_checkpointed(shard, slot);
                 host.handle_merged(child);
             }
@@ -215,13 +215,13 @@ impl Cluster {
         }
     }
 
-    /// Something has come for this machine: plans a turn for it soon.
+    /// Runs or schedules a turn for a node that has received input.
     pub(super) fn wake_machine(&mut self, node: NodeId) {
         if self.plan.turn_delay == 0 {
             return self.turn(node);
         }
         let machine = &mut self.machines[index(node)];
-        if machine.plan_turn() {
+        if machine.schedule_turn() {
             let at = self.now.plus(self.random.between(1, self.plan.turn_delay));
             self.queue.schedule(at, Event::Turn(node, machine.generation()));
         }
@@ -233,7 +233,7 @@ impl Cluster {
         self.carry_out(node, turn);
         let machine = &mut self.machines[index(node)];
         self.stats.truncated_turns += u64::from(machine.host().is_some_and(Host::is_cut_short));
-        if let Some(at) = machine.plan_tick(self.now) {
+        if let Some(at) = machine.schedule_tick(self.now) {
             self.queue.schedule(at, Event::Tick(node, machine.generation()));
         }
     }
@@ -310,7 +310,7 @@ impl Cluster {
             self.oracle.report(
                 time,
                 "same state",
-                format!("{node} holds something else than {other} after slot {slot} of shard {shard}"),
+                format!("{node} differs from {other} after slot {slot} of shard {shard}"),
             );
         }
         if let Some(lives) = turn.lives {
@@ -328,7 +328,7 @@ impl Cluster {
             let at = machine.disk_mut().checkpoint(time, &mut self.random, shard, cut);
             self.queue.schedule(at, Event::PageDone(node, generation));
         }
-        // The observer must see what was applied before it hears what was answered.
+        // The oracle must see the applied slots before the answers that depend on them.
         self.observe(node);
         let machine = &mut self.machines[index(node)];
         let now = machine.now(self.now);
@@ -352,7 +352,7 @@ impl Cluster {
                         Refusal::DiskFull => self.stats.disk_full += 1,
                         Refusal::Expired { .. } => self.stats.expired += 1,
                         Refusal::Forgotten => self.stats.forgotten += 1,
-                        // These concern gateways, or clusters whose shards split.
+                        // Not counted.
                         Refusal::Moved { .. } | Refusal::NotAllowed { .. } | Refusal::Invalid { .. } => {}
                     }
                 }
@@ -367,7 +367,7 @@ impl Cluster {
         }
     }
 
-    /// Notes which nodes the directory has removed, as far as this machine knows.
+    /// Retires the machines that the directory on `node` lists as removed.
     fn notice_removals(&mut self, node: NodeId) {
         let home = self.directory_shard();
         let Some(replica) = self.machines[index(node)].replica(home) else { return };
@@ -375,14 +375,14 @@ impl Cluster {
         let removed = self.member_machines().map(Machine::id).filter(|node| directory.was_removed(*node));
         for node in removed.collect::<Vec<_>>() {
             self.stats.removed += 1;
-            self.trace.note(self.now, || format!("{node}         belongs to the cluster no more"));
+            self.trace.note(self.now, || format!("{node}         was removed from the directory"));
             self.machines[index(node)].retire();
             self.operator.forget(node);
             self.wake_operator();
         }
     }
 
-    /// Shows the observer what has changed at a machine.
+    /// Reports a node's leases, applied slots and elections to the oracle and the counters.
     fn observe(&mut self, node: NodeId) {
         let at = index(node);
         self.oracle.check_leases(self.now, &self.machines, at);
@@ -406,13 +406,13 @@ impl Cluster {
         }
     }
 
-    /// Numbers the connections between two nodes: a new one begins whenever either node starts.
+    /// The number of the current connection between two nodes. It changes whenever either node restarts.
     fn connection(&self, one: NodeId, other: NodeId) -> u64 {
         self.machines[index(one)].generation() + self.machines[index(other)].generation()
     }
 
     fn send(&mut self, from: NodeId, to: NodeId, mut frame: Frame) {
-        // A stray has no machine.
+        // The receiver is an intruder, which has no machine.
         if index(to) >= self.machines.len() {
             return;
         }

@@ -1,7 +1,8 @@
-//! Once faults have stood still, a node reports a shard as served exactly if a client beside it succeeds in claiming a field there.
+//! Checks health reports while faults are frozen: a node must report a shard as served exactly if a client beside it can claim a field
+//! there.
 //!
-//! The cluster goes on by itself meanwhile: the operator repairs, a disk turns out to be full. So only reports that stay the same from
-//! before the first claim until after the last one are judged.
+//! The cluster still changes meanwhile (the operator repairs, a disk turns out to be full), so only reports that stay constant from before
+//! the first claim until after the last are checked.
 
 use super::{Cluster, Event};
 use crate::clock::{MS, SECOND, Time};
@@ -13,39 +14,39 @@ use client_proto::OpId;
 use wire::RequestNo;
 use world::{CharacterId, Command, FeatureLevel, FieldId};
 
-/// Stalls end, and suspicions settle, within this time after the last fault.
+/// Disk stalls end and failure detectors settle within this time after the last fault.
 const SETTLING_TIME: u64 = 5 * SECOND;
-/// Claims are begun within this time after the last fault. Later the reports have time to follow what the claims have caused.
+/// When claims are started, relative to the last fault. The remaining time lets the reports reflect what the claims caused.
 const CLAIM_WINDOW: std::ops::Range<u64> = 6 * SECOND..9 * SECOND;
 const SAMPLE_INTERVAL: u64 = 100 * MS;
 
-/// See the module.
+/// The probes of the current freeze.
 #[derive(Debug, Default)]
 pub(super) struct HealthCheck {
     since: Time,
     probes: Vec<Probe>,
 }
 
-/// What one client and the node beside it find of one field's shard.
+/// One client's claims of one field, and what its home node reports of that field's shard.
 #[derive(Debug)]
 struct Probe {
     player: PlayerNo,
     field: FieldId,
     /// Whether the shard was ever reported as served, and whether as unserved. Without a report both are set.
     reported: (bool, bool),
-    under_way: Option<OpId>,
-    /// The numbers of the claims that the client has given up.
+    in_flight: Option<OpId>,
+    /// The request numbers of the claims that failed at the client.
     timed_out: Vec<RequestNo>,
     attempts: u32,
     succeeded: bool,
 }
 
 impl HealthCheck {
-    /// An operation of `player` has ended, and was decided or not.
+    /// Records the result of an operation, if it was a probe's claim.
     pub fn on_completed(&mut self, player: PlayerNo, op: OpId, request: Option<RequestNo>, decided: bool) {
-        if let Some(probe) = self.probes.iter_mut().find(|probe| probe.player == player && probe.under_way == Some(op))
+        if let Some(probe) = self.probes.iter_mut().find(|probe| probe.player == player && probe.in_flight == Some(op))
         {
-            probe.under_way = None;
+            probe.in_flight = None;
             probe.succeeded |= decided;
             probe.timed_out.extend(request.filter(|_| !decided));
         }
@@ -53,7 +54,7 @@ impl HealthCheck {
 }
 
 impl Cluster {
-    /// The faults that are in effect stay for [`FREEZE_DURATION`].
+    /// Starts the health check. The current faults must stay in effect for [`FREEZE_DURATION`].
     pub fn freeze_faults(&mut self) {
         self.network.clear_faults();
         let fields = self.pools.iter().filter_map(Player::health_field);
@@ -62,7 +63,7 @@ impl Cluster {
             player,
             field,
             reported: (false, false),
-            under_way: None,
+            in_flight: None,
             timed_out: Vec::new(),
             attempts: 0,
             succeeded: false,
@@ -78,10 +79,10 @@ impl Cluster {
         for probe in &mut probes {
             let report = self.report_on(probe);
             probe.reported = (probe.reported.0 || report != Some(false), probe.reported.1 || report != Some(true));
-            if CLAIM_WINDOW.contains(&passed) && !probe.succeeded && probe.under_way.is_none() {
+            if CLAIM_WINDOW.contains(&passed) && !probe.succeeded && probe.in_flight.is_none() {
                 let claim = Command::Claim { field: probe.field, character: CharacterId(0) };
-                probe.under_way = self.start_op(probe.player, Operation::Command(claim), None);
-                probe.attempts += u32::from(probe.under_way.is_some());
+                probe.in_flight = self.start_op(probe.player, Operation::Command(claim), None);
+                probe.attempts += u32::from(probe.in_flight.is_some());
             }
         }
         if passed + SAMPLE_INTERVAL < FREEZE_DURATION {
@@ -89,7 +90,7 @@ impl Cluster {
             return self.queue.schedule(self.now.plus(SAMPLE_INTERVAL), Event::SampleHealth);
         }
         for Probe { player, field, reported: (served, unserved), timed_out, attempts, succeeded, .. } in probes {
-            // A claim that is decided after its client's time-out shows neither: the shard is slow.
+            // A claim decided after its client timed out is inconclusive: the shard is only slow.
             let is_slow = !succeeded && timed_out.iter().any(|request| self.oracle.is_answered(player, *request));
             if served == unserved || attempts == 0 || is_slow {
                 continue;
@@ -106,8 +107,8 @@ impl Cluster {
         }
     }
 
-    /// Whether the node beside the probe's client reports the shard as served. `None` if it cannot say: it is off, has yet to hear of a
-    /// split, or its cluster has programs that do not report.
+    /// Whether the client's home node reports the shard as served. `None` if the node is down or has not learned of a split, or if some
+    /// node runs a release without health reports.
     fn report_on(&self, probe: &Probe) -> Option<bool> {
         let machine = self.machine(self.players[probe.player].home());
         let all_report = self.member_machines().all(|machine| machine.levels().reads() >= FeatureLevel::THIRD);

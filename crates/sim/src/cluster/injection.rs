@@ -1,4 +1,4 @@
-//! Faults strike the cluster, and operators ask it for changes.
+//! Applies each [`Fault`] to the cluster, and sends operators' admin requests.
 
 use super::Cluster;
 use crate::fault::Fault;
@@ -34,7 +34,7 @@ impl Cluster {
             Fault::EditConfig(node, roll) => self.edit(*node, *roll),
             Fault::CopyDisk(node) => self.copy_disk(*node),
             Fault::RollBack(node) => {
-                // Only if that loses nothing that no other disk holds.
+                // Only if the other disks hold everything that would be lost.
                 if self.can_lose_disk(*node) && !self.operator_needs(*node) && !self.may_become_voter(*node) {
                     self.roll_back(&[*node]);
                 }
@@ -64,18 +64,18 @@ impl Cluster {
         shards[usize::try_from(nth).unwrap_or(0) % shards.len()].shard
     }
 
-    /// Cuts the network like this, and in no other way.
+    /// Replaces the current partition, if any, with this one.
     pub fn partition(&mut self, partition: &Partition) {
         self.stats.partitions += 1;
         self.network.partition(partition);
     }
 
-    /// Makes the network whole again.
+    /// Removes the partition.
     pub fn heal(&mut self) {
         self.network.heal();
     }
 
-    /// Has the leader of `shard` hand it over to `to`. Returns whether the hand-over has begun.
+    /// Asks the leader of `shard` to transfer leadership to `to`. Returns whether the transfer has begun.
     pub fn transfer(&mut self, shard: ShardId, to: NodeId) -> bool {
         let Some(leader) = self.leader(shard).filter(|&leader| leader != to) else { return false };
         let machine = &mut self.machines[index(leader)];
@@ -87,16 +87,16 @@ impl Cluster {
         invocation
     }
 
-    /// Asks the leader of `shard` for one more step of a change of members, drawn by `dice`.
+    /// Asks the leader of `shard` for a random configuration change, selected by `roll`.
     fn change_members(&mut self, shard: ShardId, roll: u64) {
-        // Two operators would get in each other's way, and together could ask for changes that no quorum survives.
+        // Combined with the operator's repairs, the change could leave the shard without a quorum.
         if self.is_being_repaired(shard) {
             return;
         }
         let Some(leader) = self.leader(shard) else { return };
         let Some(configuration) = self.oracle.configuration(shard) else { return };
         let voters = configuration.quorum.voters().to_vec();
-        // (A shard that was split off since a disk was lost is on nobody's list of repairs yet.)
+        // A shard that was split off after a disk was lost is not on the operator's list yet.
         if voters.iter().any(|voter| !self.machines[index(*voter)].is_intact_member(&configuration)) {
             return;
         }
@@ -117,7 +117,7 @@ impl Cluster {
         self.ask_for(leader, shard, change);
     }
 
-    /// Gives the directory an order, drawn by `dice`.
+    /// Sends the directory a random order, selected by `roll`.
     fn order(&mut self, roll: u64) {
         let node = NodeId(1 + u32::try_from(roll / 8 % u64::from(self.plan.nodes)).unwrap_or(0));
         let ask = match roll % 8 {
@@ -143,7 +143,7 @@ impl Cluster {
         self.ask_directory(ask);
     }
 
-    /// Merges the last shard that was split off, or splits one, drawn by `dice`.
+    /// An order to split or merge the shard that `roll` selects.
     fn split_or_merge(&self, roll: u64) -> DirectoryAsk {
         let shard = self.nth_shard(roll / 8);
         match self.map.whole(shard).filter(|_| !roll.is_multiple_of(3)) {
@@ -152,7 +152,7 @@ impl Cluster {
         }
     }
 
-    /// Has an operator ask the directory for something. Returns whether there is a node to ask.
+    /// Sends a request to the controller. Returns false if there is no controller.
     pub fn ask_directory(&mut self, ask: DirectoryAsk) -> bool {
         let Some(leader) = self.controller() else { return false };
         self.stats.orders += 1;
@@ -160,13 +160,13 @@ impl Cluster {
         true
     }
 
-    /// Has an operator ask `node` for a change.
+    /// Asks `node` for a configuration change.
     pub fn ask_for(&mut self, node: NodeId, shard: ShardId, change: Change) {
         self.stats.changes += 1;
         self.ask(node, RequestBody::Change { shard, change });
     }
 
-    /// Has an operator ask `node` for something. Nobody waits for the answer.
+    /// Sends an admin request to `node`, and ignores the answer.
     fn ask(&mut self, node: NodeId, body: RequestBody) {
         let machine = &mut self.machines[index(node)];
         let now = machine.now(self.now);

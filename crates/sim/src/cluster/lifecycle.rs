@@ -1,4 +1,4 @@
-//! Machines are switched on, lose power, are paused; their disks fail.
+//! Boots, crashes and pauses machines, and injects disk faults.
 
 use super::{Cluster, Event};
 use crate::clock::{MS, SECOND};
@@ -9,7 +9,7 @@ use crate::plan::Tuning;
 use paxos::NodeId;
 
 impl Cluster {
-    /// Switches a machine on. Its node refuses to run on a disk that is damaged.
+    /// Boots a machine. Its node refuses to start on a damaged disk.
     pub fn start(&mut self, node: NodeId) {
         let time = self.now;
         let machine = &self.machines[index(node)];
@@ -18,7 +18,11 @@ impl Cluster {
         }
         let founding = self.founding(node);
         let Ok(map) = founding.map() else {
-            return self.oracle.report(time, "layout", format!("{node} cannot start: {founding:?} makes no layout"));
+            return self.oracle.report(
+                time,
+                "layout",
+                format!("{node} cannot start: {founding:?} is not a valid layout"),
+            );
         };
         let machine = &mut self.machines[index(node)];
         let found = machine.boot(founding, map);
@@ -55,7 +59,7 @@ impl Cluster {
         self.wake_machine(node);
     }
 
-    /// Counts what a node has found on its disk.
+    /// Counts what a node recovered from its disk.
     fn count_start(&mut self, node: NodeId, BootState { shards, left, .. }: &BootState) {
         let machine = &self.machines[index(node)];
         self.stats.from_checkpoint += u64::from(shards.iter().any(|shard| shard.stored.is_some()));
@@ -74,9 +78,9 @@ impl Cluster {
         }
     }
 
-    /// A store is out of use: the node ends, and writes nothing more.
+    /// Stops a node whose log or page store has failed.
     pub(super) fn store_failed(&mut self, node: NodeId, error: &DiskError) {
-        if !error.is_planned() {
+        if !error.is_injected() {
             return self.oracle.report(self.now, "storage", format!("{node}: {error}"));
         }
         self.trace.note(self.now, || format!("{node}         ends: {error}"));
@@ -90,7 +94,7 @@ impl Cluster {
         self.kill(node);
     }
 
-    /// Ends a machine's process, and loses all or some of what was not synced.
+    /// Kills a node's process. Unsynced writes may be lost.
     pub(super) fn kill(&mut self, node: NodeId) {
         match self.machines[index(node)].kill(&mut self.random, self.plan.sabotage) {
             Ok(loss) => {
@@ -110,19 +114,19 @@ impl Cluster {
         }
     }
 
-    /// Pauses a machine, which does not notice.
+    /// Suspends a node's process.
     pub fn pause(&mut self, node: NodeId) {
         self.stats.pauses += u64::from(self.machines[index(node)].pause());
     }
 
-    /// Lets a paused machine go on.
+    /// Resumes a paused process.
     pub fn resume(&mut self, node: NodeId) {
         for event in self.machines[index(node)].resume() {
             self.queue.schedule(self.now, event);
         }
     }
 
-    /// Has a machine's disk do nothing for this many microseconds.
+    /// Stalls a machine's disk for `micros`.
     pub fn stall(&mut self, node: NodeId, micros: u64) {
         self.stats.stalls += 1;
         self.machines[index(node)].disk_mut().stall(self.now.plus(micros));
@@ -134,28 +138,28 @@ impl Cluster {
         self.machines[index(node)].disk_mut().fill();
     }
 
-    /// Gives a machine's disk space again, and lets its node go on.
+    /// Frees space on a machine's disk, and wakes its node.
     pub fn clear_space(&mut self, node: NodeId) {
         if self.machines[index(node)].clear_space(self.now) {
             self.wake_machine(node);
         }
     }
 
-    /// Tells a node that its disk is full, once one of its writes has met that, now or in an earlier life.
+    /// Tells a node that its disk is full, at boot or when a disk job completes.
     pub(super) fn notice_full_disk(&mut self, node: NodeId) {
         self.stats.full_notices += u64::from(self.machines[index(node)].notice_full_disk(self.now));
     }
 
-    /// Has a machine's next sync fail, which ends its node.
+    /// Makes a machine's next sync fail, which stops its node.
     pub fn fail_sync(&mut self, node: NodeId) {
         self.machines[index(node)].disk_mut().fail_sync();
     }
 
-    /// Flips a bit on a machine's disk, if that loses nothing that no other disk holds. Returns whether it did. (Not if
-    /// the operator, who cannot know of the damage, is about to make the node a voter in place of one whose disk was
-    /// lost: that would be two.)
+    /// Flips a bit on a machine's disk, if the cluster can afford to lose that disk. Returns whether it did.
+    ///
+    /// The damage is silent, so the node must not be about to become a voter in place of another lost disk.
     pub fn corrupt(&mut self, node: NodeId) -> bool {
-        // (The directory, which cannot know either, may be about to take the vote of a node that was drained.)
+        // During a drain the controller may remove another voter, unaware of the damage.
         let are_all_open = self.nodes_in_service().len() == self.member_machines().count();
         if !self.can_lose_disk(node) || self.operator_needs(node) || self.is_any_small() || !are_all_open {
             return false;
@@ -166,8 +170,7 @@ impl Cluster {
         true
     }
 
-    /// Replaces a machine's disk with an empty one, if that loses nothing that no other disk holds. The machine stays
-    /// off. Returns whether the disk was replaced.
+    /// Stops a node and replaces its disk with an empty one, if the cluster can afford to lose that disk. Returns whether it did.
     pub fn wipe(&mut self, node: NodeId) -> bool {
         if !self.can_lose_disk(node) {
             return false;
@@ -181,7 +184,7 @@ impl Cluster {
         true
     }
 
-    /// Makes all disks work well again. Those that are known to be broken are replaced.
+    /// Clears all disk faults, and has the operator replace the damaged disks.
     pub(super) fn repair_disks(&mut self) {
         for node in self.plan.node_ids() {
             let machine = &self.machines[index(node)];

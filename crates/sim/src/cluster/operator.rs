@@ -1,5 +1,5 @@
-//! The simulated operator: replaces broken disks, and brings their nodes back as members, one step after the other, as
-//! `admin replica add`, `promote`, `remove` and `replace` do.
+//! The simulated operator: replaces lost disks and restores their nodes' membership step by step, as `admin replica add`, `promote`,
+//! `remove` and `replace` do. Also decides which disk losses the cluster can afford.
 
 use super::{Cluster, Event};
 use crate::clock::MS;
@@ -14,8 +14,7 @@ use wire::{Change, DirectoryAsk};
 /// How the loss of a member's disk is repaired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Repair {
-    /// The node is added again, in some shards in place of its old self, in others after its removal; it votes again if
-    /// it did before.
+    /// The node is added again (in even-numbered shards after being removed), and promoted if it was a voter.
     Readd { votes: bool },
     /// This other node takes its place.
     ReplaceWith(NodeId),
@@ -25,7 +24,7 @@ enum Repair {
 #[derive(Debug, Default)]
 pub(super) struct Operator {
     repairs: BTreeMap<(ShardId, NodeId), Repair>,
-    /// Whether the next round is planned.
+    /// Whether the next round is scheduled.
     scheduled: bool,
 }
 
@@ -38,7 +37,7 @@ impl Operator {
         })
     }
 
-    /// `node` was removed from the cluster: nobody brings it back, and it takes nobody's place.
+    /// Cancels the repairs that involve `node`, which was removed from the cluster.
     pub fn forget(&mut self, node: NodeId) {
         self.repairs.retain(|&(_, lost), _| lost != node);
         for repair in self.repairs.values_mut().filter(|repair| **repair == Repair::ReplaceWith(node)) {
@@ -48,15 +47,15 @@ impl Operator {
 }
 
 impl Cluster {
-    /// What the operator has still to do, if there is anything.
+    /// Describes the first unfinished repair, if any.
     pub fn pending_repair(&self) -> Option<String> {
         let (&(shard, node), repair) = self.operator.repairs.first_key_value()?;
-        Some(format!("the operator still makes up for {node} in shard {shard}: {repair:?}"))
+        Some(format!("the operator is still repairing {node} in shard {shard}: {repair:?}"))
     }
 
-    /// Whether, without the disk of `node`, everything chosen would still be known and every shard could go on.
+    /// Whether every chosen slot and every shard's quorum would survive the loss of `node`'s disk.
     pub fn can_lose_disk(&self, node: NodeId) -> bool {
-        // The operator does not know yet of a damaged disk elsewhere: its node may become a voter that counts for nothing.
+        // Another disk has undetected damage: its node may become a voter whose votes are worthless.
         if self.member_machines().any(|machine| machine.id() != node && !machine.is_intact()) {
             return false;
         }
@@ -64,16 +63,16 @@ impl Cluster {
             let shard = info.shard;
             let Some(configuration) = self.oracle.configuration(shard) else { return false };
             let (applied, since) = (self.oracle.applied(shard), self.oracle.configured(shard));
-            // A stop that may be chosen already changes which voters count; so does one that is about to be written.
+            // A configuration change in flight may already be chosen, which changes the voters that count.
             let settled = !self.member_machines().any(|machine| {
-                let stops = |replica: &paxos::Replica| replica.is_leader() && !replica.accepts_proposals();
+                let is_reconfiguring = |replica: &paxos::Replica| replica.is_leader() && !replica.accepts_proposals();
                 machine.disk().model().has_reconfiguration_after(shard, applied)
-                    || self.paxos(machine.id(), shard).is_some_and(stops)
+                    || self.paxos(machine.id(), shard).is_some_and(is_reconfiguring)
             });
             let others =
                 |voter: &NodeId| *voter != node && self.machines[index(*voter)].is_intact_member(&configuration);
-            // If no other voter knows that the stop is chosen, the voters before it are the ones that count.
-            let told = configuration
+            // Unless another voter knows that the last configuration change is chosen, the previous voters still count.
+            let is_known = configuration
                 .quorum
                 .voters()
                 .iter()
@@ -82,18 +81,18 @@ impl Cluster {
             let remains =
                 |voter| others(&voter) && self.machines[index(voter)].disk().model().is_durable_through(shard, since);
             settled
-                && told
+                && is_known
                 && configuration.quorum.accept_quorum_where(remains)
                 && configuration.quorum.prepare_quorum_where(remains)
         })
     }
 
-    /// Whether the operator, who cannot know that its disk forgets, is about to make `node` a voter.
+    /// Whether the operator is about to make `node` a voter.
     pub(super) fn operator_needs(&self, node: NodeId) -> bool {
         self.operator.will_have_vote(node)
     }
 
-    /// Whether the directory may make `node` one of a shard's two voters before it notices that the node is gone.
+    /// Whether the controller may make `node` one of a shard's two voters before it detects that the node is gone.
     pub(super) fn may_become_voter(&self, node: NodeId) -> bool {
         let is_heard = || self.member_machines().filter_map(Machine::host).any(|host| host.heard().contains(&node));
         (self.machines[index(node)].host().is_some() || is_heard()) && self.is_any_small()
@@ -104,12 +103,12 @@ impl Cluster {
         self.oracle.configuration(shard).is_some_and(|now| now.quorum.voters().len() < 3)
     }
 
-    /// Whether the directory could give a vote that counts to a node whose disk is damaged without anybody knowing.
+    /// Whether any shard needs all its voters, so that the controller may add a voter at any time.
     pub(super) fn is_any_small(&self) -> bool {
         self.map.shards().iter().any(|info| self.is_small(info.shard))
     }
 
-    /// The nodes that an operator would give a replica: those that nobody has drained or removed.
+    /// The nodes that may receive replicas: neither drained nor removed.
     pub(super) fn nodes_in_service(&self) -> Vec<NodeId> {
         let home = self.directory_shard();
         let directories =
@@ -121,13 +120,13 @@ impl Cluster {
         self.member_machines().map(Machine::id).filter(|node| !is_closed(node)).collect()
     }
 
-    /// Whether the operator is changing the members of `shard` just now.
+    /// Whether a disk is lost or the operator is reconfiguring `shard`.
     pub(super) fn is_being_repaired(&self, shard: ShardId) -> bool {
         self.member_machines().any(|machine| !machine.is_intact())
             || self.operator.repairs.keys().any(|(of, _)| *of == shard)
     }
 
-    /// Has the operator come soon, since there is something to do.
+    /// Schedules the operator's next round, unless one is scheduled.
     pub(super) fn wake_operator(&mut self) {
         if !self.operator.scheduled {
             self.operator.scheduled = true;
@@ -136,7 +135,7 @@ impl Cluster {
         }
     }
 
-    /// Puts `node`, whose disk was replaced, on the operator's list for every shard in which it was a member.
+    /// Adds a repair for every shard of `node`, whose disk was replaced.
     pub(super) fn schedule_repairs(&mut self, node: NodeId) {
         for info in self.map.shards().to_vec() {
             let Some(configuration) = self.oracle.configuration(info.shard).filter(|c| c.contains(node)) else {
@@ -155,13 +154,13 @@ impl Cluster {
         self.wake_operator();
     }
 
-    /// The operator's round: the next step for everything on the list.
+    /// Runs one round: the next step of every repair.
     pub(super) fn operate(&mut self) {
         self.operator.scheduled = false;
         for node in self.plan.node_ids() {
             let machine = &self.machines[index(node)];
             if machine.is_retired() {
-                // It was off when the others were told, and would wait for them for ever.
+                // The node missed its removal, and would wait for its former peers for ever.
                 if machine.host().is_some() {
                     self.kill(node);
                 }
@@ -193,10 +192,10 @@ impl Cluster {
         }
     }
 
-    /// Has nodes give up disks that were set back. A node does so by itself only if the members that its disk knows are
-    /// enough without it. If there are other members by now, the operator has to say so.
+    /// Discards rolled-back disks. A node does so by itself only if the members that its old disk lists form a quorum without it; if the
+    /// membership has changed since, the operator must step in.
     fn discard_rolled_back_disks(&mut self) {
-        // (Not at once: other nodes that hold everything may come back.)
+        // Wait for the repair phase: until then, peers that hold everything may be down.
         if self.repaired_at().is_none() {
             return;
         }
@@ -212,7 +211,7 @@ impl Cluster {
         }
     }
 
-    /// Takes all nodes back into service at the end. (The directory would take away again what the operator adds to a drained node.)
+    /// Undrains all nodes in the repair phase. Otherwise the controller would remove the replicas that the operator adds to a drained node.
     fn undrain_all(&mut self) {
         let replica = self.controller_replica().filter(|_| self.repaired_at().is_some());
         let nodes = replica.into_iter().flat_map(|replica| replica.state().directory().nodes());
@@ -223,7 +222,7 @@ impl Cluster {
         }
     }
 
-    /// A node may have been added with the incarnation of a disk that was replaced before the node was heard again.
+    /// Adds repairs for members that were added with the incarnation of a disk that had already been replaced.
     fn repair_stale_incarnations(&mut self) {
         for info in self.map.shards() {
             let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
@@ -236,7 +235,7 @@ impl Cluster {
         }
     }
 
-    /// The change to ask for next; `None` when all is done.
+    /// The next configuration change of a repair; `None` if the repair is complete.
     fn next_step(&self, shard: ShardId, node: NodeId, repair: Repair) -> Option<Change> {
         let configuration = self.oracle.configuration(shard)?;
         let named =
@@ -262,7 +261,7 @@ impl Cluster {
     }
 }
 
-/// Whether the machine's node says that its disk was set back.
+/// Whether the node has detected that its disk was rolled back.
 fn reports_rollback(machine: &Machine) -> bool {
     let doubt = machine.host().and_then(host::Host::doubt);
     machine.is_awake() && matches!(doubt, Some(host::Doubt::SetBack { .. }))

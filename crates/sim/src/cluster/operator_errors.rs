@@ -1,5 +1,5 @@
-//! Operators' mistakes that concern the whole cluster. None of them may found a second world, change the policy, disturb a node that
-//! serves, or leave the cluster without nodes.
+//! Injects cluster-wide operator errors: empty data directories, a divergent policy, intruding nodes and racing orders. None may found a
+//! second world, change the policy, disturb a serving node or drain every node.
 
 use super::{Cluster, Event};
 use crate::disk::Disk;
@@ -13,7 +13,7 @@ use wire::peer::{Frame, PeerMessage};
 use wire::{DirectoryAsk, FileDigests, Introduction, Roster};
 use world::FeatureLevel;
 
-/// What is set aside while all nodes run with empty data directories.
+/// The original machines, kept while all nodes run on empty data directories.
 #[derive(Debug)]
 pub(super) struct Unmounted {
     machines: Vec<Machine>,
@@ -22,7 +22,8 @@ pub(super) struct Unmounted {
 }
 
 impl Cluster {
-    /// Restarts all nodes with empty data directories. Returns whether it did: only nodes that have left their mark can notice.
+    /// Restarts all nodes on empty data directories. Does so only if every node has written the mark that lets it detect this, and returns
+    /// whether it did.
     pub fn unmount(&mut self) -> bool {
         if self.unmounted.is_some() || !self.member_machines().all(Machine::is_marked) {
             return false;
@@ -51,7 +52,7 @@ impl Cluster {
         }
     }
 
-    /// Keeps a fault for later if the machines run without their disks; returns whether it does. The end of the faults mounts them.
+    /// Defers a fault while the disks are unmounted, and returns whether it did. The end of the fault phase mounts them.
     pub(super) fn defer(&mut self, fault: &Fault) -> bool {
         match (&mut self.unmounted, fault) {
             (None, _) | (_, Fault::Mount | Fault::Unmount) => return false,
@@ -65,7 +66,7 @@ impl Cluster {
         for node in self.plan.node_ids() {
             self.crash(node);
         }
-        // The observer follows one set of disks, so nothing that the other set has sent may arrive.
+        // The oracle tracks one set of disks, so frames sent from the other set must not arrive.
         self.queue.retain(|event| !matches!(event, Event::Frame(..)));
     }
 
@@ -75,7 +76,7 @@ impl Cluster {
         }
     }
 
-    /// Has the file of `node`, which is off, ask for a single replica of each shard, or undoes that. One file at most is like that.
+    /// Toggles whether a stopped node's world file asks for a single replica per shard. At most one file diverges at a time.
     pub fn edit_policy(&mut self, node: NodeId) {
         let is_divergent = self.machine(node).has_divergent_policy();
         let is_only = self.machines.iter().all(|machine| machine.id() == node || !machine.has_divergent_policy());
@@ -85,9 +86,9 @@ impl Cluster {
         }
     }
 
-    /// Has the directory drain every node, with orders that are all validated before the first is applied.
+    /// Orders every node drained at once, so that all orders are validated before the first is applied.
     pub fn drain_all(&mut self) {
-        // The leader guards orders once it has applied level 3, which can be later than its followers.
+        // The leader guards against racing orders once it has applied feature level 3, which can be later than its followers.
         if self.controller_replica().is_some_and(|replica| replica.state().level() >= FeatureLevel::THIRD) {
             self.stats.races += 1;
             for node in self.plan.node_ids() {
@@ -102,7 +103,7 @@ impl Cluster {
         replicas.any(|replica| replica.state().level() >= FeatureLevel::THIRD)
     }
 
-    /// Checks the directory that `node` has just changed.
+    /// Checks that the directory on `node` has neither adopted the divergent policy nor drained every node.
     pub(super) fn check_directory(&mut self, node: NodeId) {
         let home = self.directory_shard();
         let Some(replica) = self.machines[index(node)].replica(home) else { return };
@@ -116,13 +117,16 @@ impl Cluster {
         }
     }
 
-    /// An intruder calls every node that has the means to tell it from a member, and says what would do most harm. It is a twin of
-    /// `absent`, that node of another world, or a stray, by `dice`. (While a node is connected, the transport refuses its twins.)
+    /// Connects an intruder to every node that knows the world's id, sends the most harmful messages possible, and checks that it is
+    /// refused.
+    ///
+    /// `roll` selects the intruder: a node with the id of `absent` and another key, the same node of another world, or an unknown node.
+    /// `absent` must be down, because the transport already refuses the duplicate of a connected node.
     pub fn intrude(&mut self, absent: NodeId, roll: u64) {
         if self.machine(absent).host().is_some() {
             return;
         }
-        let stray = NodeId(self.plan.nodes + 1);
+        let unknown = NodeId(self.plan.nodes + 1);
         for node in self.plan.node_ids() {
             let machine = &mut self.machines[index(node)];
             let (now, record) = (machine.now(self.now), machine.roster().record.clone());
@@ -132,10 +136,10 @@ impl Cluster {
             let (from, key, world) = match roll % 3 {
                 0 if record.keys.contains_key(&absent) => (absent, KeyId(roll), world),
                 1 => (absent, key_of(absent), WorldId(!world.0)),
-                _ => (stray, key_of(stray), world),
+                _ => (unknown, key_of(unknown), world),
             };
             let files = FileDigests { rules: 0, policies: 0, replace_after_s: 0 };
-            let said = Introduction {
+            let introduction = Introduction {
                 world: Some(world),
                 founded: false,
                 emptied: false,
@@ -145,7 +149,7 @@ impl Cluster {
                 asks: true,
             };
             let messages = vec![
-                PeerMessage::Introduction(Box::new(said)),
+                PeerMessage::Introduction(Box::new(introduction)),
                 PeerMessage::Remembered { lives, sure: true },
                 PeerMessage::Started(later),
                 PeerMessage::Roster(Box::new(Roster {

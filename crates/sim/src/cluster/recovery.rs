@@ -1,4 +1,5 @@
-//! The end of a run: everything is mended, all must be well within a bound, and the observer compares what is left.
+//! The final phase of a run: repairs all faults, checks that the cluster recovers within a time limit, and collects the final state for the
+//! oracle.
 
 use super::{Cluster, Event};
 use crate::clock::{Clock, MS, SECOND, Time};
@@ -12,51 +13,51 @@ use std::collections::BTreeSet;
 use world::land::{PageKey, Readiness};
 use world::{CharacterId, ChunkId, Command, Land};
 
-/// How often the observer checks whether all is well.
+/// How often recovery is checked.
 const CHECK_INTERVAL: u64 = 250 * MS;
 
-/// How far the end of a run has come.
+/// The progress of the final phase.
 #[derive(Debug)]
 pub(super) struct Recovery {
-    /// Since when everything has been mended.
+    /// When all faults were repaired.
     repaired_at: Option<Time>,
-    /// For each shard, whether it has taken a claim since then.
+    /// One probe for each founding shard.
     probes: Vec<LivenessProbe>,
     complete: bool,
 }
 
-/// Attempts to claim a fresh field of a shard, to show that the shard is alive.
+/// Claims of fresh fields, repeated until one succeeds and shows that the shard is live.
 #[derive(Clone, Copy, Debug, Default)]
 struct LivenessProbe {
     attempts: usize,
-    under_way: bool,
+    in_flight: bool,
     passed: bool,
 }
 
 impl Recovery {
-    /// The end has not begun.
+    /// The state before the repair.
     pub fn new(shards: usize) -> Self {
         Self { repaired_at: None, probes: vec![LivenessProbe::default(); shards], complete: false }
     }
 
-    /// Whether the observer has found everything to be well after the calm.
+    /// Whether the cluster has recovered.
     pub fn is_complete(&self) -> bool {
         self.complete
     }
 
-    /// The shard with this index has taken a claim.
+    /// Records that the probe of this shard has succeeded.
     pub fn passed(&mut self, shard: usize) {
         self.probes[shard].passed = true;
     }
 
-    /// Nothing came of a claim. The observer begins another one at its next check.
+    /// Records that a probe's claim has failed. The next check starts another.
     pub fn failed(&mut self, shard: usize) {
-        self.probes[shard].under_way = false;
+        self.probes[shard].in_flight = false;
     }
 }
 
 impl Cluster {
-    /// Mends everything. Patience begins to run once the disks have finished what they had under way.
+    /// Repairs all faults. The recovery time-out starts once the disks have finished their queued jobs.
     pub fn repair_all(&mut self) {
         self.network.heal();
         self.network.clear_faults();
@@ -70,7 +71,6 @@ impl Cluster {
                 self.start(node);
             }
         }
-        // A slow disk still needs time for what it had begun.
         let busy = self.machines.iter().map(|machine| machine.disk().busy_until());
         self.recovery.repaired_at = Some(busy.fold(self.now, Time::max));
         self.wake_operator();
@@ -80,12 +80,12 @@ impl Cluster {
         self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
     }
 
-    /// Since when everything has been mended.
+    /// When all faults were repaired, if they were.
     pub fn repaired_at(&self) -> Option<Time> {
         self.recovery.repaired_at
     }
 
-    /// Claims a fresh field of a shard, to show that the shard is alive.
+    /// Claims a fresh field of a shard, to show that the shard is live.
     fn start_probe(&mut self, shard: usize) {
         let number = shard % self.players.len();
         let attempt = self.recovery.probes[shard].attempts;
@@ -93,7 +93,7 @@ impl Cluster {
         let claim = Command::Claim { field, character: CharacterId(0) };
         if self.start_op(number, Operation::Command(claim), Some(shard)).is_some() {
             let probe = &mut self.recovery.probes[shard];
-            (probe.attempts, probe.under_way) = (attempt + 1, true);
+            (probe.attempts, probe.in_flight) = (attempt + 1, true);
         }
     }
 
@@ -111,20 +111,20 @@ impl Cluster {
             && let Some(what) = recovery_blocker
         {
             let patience = self.plan.recovery_timeout / SECOND;
-            return self.oracle.report(self.now, "liveness", format!("{patience} s after the calm {what}"));
+            return self.oracle.report(self.now, "liveness", format!("{patience} s after the repair, {what}"));
         }
-        // A change that was asked for before the calm may have been made since, with the incarnation of a disk that is lost.
+        // A configuration change requested before the repair may since have added the incarnation of a lost disk.
         self.wake_operator();
         for shard in 0..self.recovery.probes.len() {
             let probe = self.recovery.probes[shard];
-            if !probe.under_way && !probe.passed {
+            if !probe.in_flight && !probe.passed {
                 self.start_probe(shard);
             }
         }
         self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
     }
 
-    /// What is still not as it should be after everything was mended.
+    /// Describes the first condition of recovery that does not hold yet, if any.
     pub fn recovery_blocker(&self) -> Option<String> {
         if let Some(what) = self.pending_repair() {
             return Some(what);
@@ -163,7 +163,7 @@ impl Cluster {
                     return Some(format!("{node} still waits for the report of {errand:?} in shard {}", info.shard));
                 }
                 if !land.is_none_or(Land::is_settled) {
-                    return Some(format!("{node} has a trade that is not settled in shard {}", info.shard));
+                    return Some(format!("{node} has an unresolved trade in shard {}", info.shard));
                 }
                 if let Some(payment) = land.and_then(|land| land.payments().next()) {
                     return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
@@ -183,7 +183,7 @@ impl Cluster {
         }
         self.machines.iter().find_map(|machine| {
             let shard = machine.host()?.restless()?;
-            Some(format!("{} still repeats something of shard {shard}, of which nobody wants anything", machine.id()))
+            Some(format!("{} still retransmits messages of the idle shard {shard}", machine.id()))
         })
     }
 
@@ -192,7 +192,7 @@ impl Cluster {
         Some(self.controller_replica()?.state().directory().rules()?.version)
     }
 
-    /// Has the observer compare what is left, now that all is quiet.
+    /// Passes the land of every replica to the oracle's final check.
     pub(super) fn check_final_state(&mut self) {
         let chunks = self.oracle.touched_chunks();
         let mut lands = Lands::new();

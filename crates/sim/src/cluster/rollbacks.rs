@@ -1,4 +1,4 @@
-//! Copies of disks, made while a machine was off and put back later: everything the disk has promised since is forgotten.
+//! Copies a stopped node's disk and restores the copy later, so that the node forgets everything it has promised in between.
 
 use super::Cluster;
 use crate::machine::Machine;
@@ -9,8 +9,8 @@ use paxos::NodeId;
 use world::FeatureLevel;
 
 impl Cluster {
-    /// Copies the disk of a machine that is off. (The first release does not remember starts: if it may have run since,
-    /// nothing shows that a disk was set back.)
+    /// Copies a stopped node's disk. Does nothing while the first release may run: it does not record boots, so a rollback would be
+    /// undetectable.
     pub fn copy_disk(&mut self, node: NodeId) {
         if self.all_track_boots() {
             self.machines[index(node)].copy_disk();
@@ -23,7 +23,7 @@ impl Cluster {
         matches!(self.plan.releases, Releases::Newest | Releases::Held) || self.machines.iter().all(levelled)
     }
 
-    /// Replaces what these machines' disks hold now with the copies of them, as far as there are any.
+    /// Crashes these nodes and restores the copies of their disks, where there are any.
     pub fn roll_back(&mut self, nodes: &[NodeId]) {
         let mut any = false;
         for &node in nodes {
@@ -39,16 +39,16 @@ impl Cluster {
         }
     }
 
-    /// Discards all copies. With a disk goes what it remembered of the other nodes' starts, and it may have been the
-    /// only one that could tell that a copy is old.
+    /// Discards all copies. A lost disk takes its record of the peers' boots with it, and may have been the only one that could expose a
+    /// copy as stale.
     pub(super) fn discard_copies(&mut self) {
         self.machines.iter_mut().for_each(Machine::discard_copy);
     }
 
-    /// A node has found out that its disk was set back: restarts it with an empty one.
+    /// Replaces a rolled-back disk with an empty one, and restarts its node.
     pub(super) fn discard_disk(&mut self, node: NodeId) {
         self.stats.discarded_disks += 1;
-        self.trace.note(self.now, || format!("{node}         gives up its disk"));
+        self.trace.note(self.now, || format!("{node}         discards its rolled-back disk"));
         self.kill(node);
         self.machines[index(node)].replace_disk();
         self.schedule_repairs(node);

@@ -1,4 +1,4 @@
-//! Machines are upgraded and downgraded while everything else goes on, and an operator raises the cluster's level.
+//! Rolling upgrades and downgrades: chooses the release that each node boots, and forwards orders to raise the feature level.
 
 use super::Cluster;
 use crate::machine::{Machine, key_of};
@@ -11,11 +11,13 @@ use wire::{Request, RequestBody, UpgradeOrder};
 use world::FeatureLevel;
 
 impl Cluster {
-    /// Chooses a program for the next start of `node`, by the highest feature level that it reads.
+    /// Chooses the release that `node` boots next, identified by the highest feature level it reads.
     pub(super) fn choose_release(&mut self, node: NodeId) -> FeatureLevel {
-        let (releases, calm) = (self.plan.releases, self.repaired_at().is_some());
-        let is_old =
-            matches!(releases, Releases::Mixed(_)) && !calm && self.unmounted.is_none() && self.random.chance(400_000);
+        let (releases, is_repaired) = (self.plan.releases, self.repaired_at().is_some());
+        let is_old = matches!(releases, Releases::Mixed(_))
+            && !is_repaired
+            && self.unmounted.is_none()
+            && self.random.chance(400_000);
         let old = is_old.then(|| *self.random.pick(&[FeatureLevel::FIRST, FeatureLevel::LEVELLED]));
         let reads = old.filter(|old| self.may_run(node, *old)).unwrap_or(FeatureLevel::NEWEST);
         let reads = if releases == Releases::First { FeatureLevel::FIRST } else { reads };
@@ -25,7 +27,7 @@ impl Cluster {
         reads
     }
 
-    /// A program cannot open data of a later level than it `reads`, nor is it let in where the other nodes have such data.
+    /// Whether `node` may boot a release that reads up to `reads`: it must be able to open its data, and on a new disk its peers' data too.
     fn may_run(&self, node: NodeId, reads: FeatureLevel) -> bool {
         let is_readable = |machine: &Machine| machine.levels().data() <= reads;
         let machine = &self.machines[index(node)];
@@ -34,7 +36,7 @@ impl Cluster {
             && (machine.has_first_disk() || self.machines.iter().all(is_readable))
     }
 
-    /// Connects `node`, which has just been started, with the others. Each connection shows what the two programs read.
+    /// Connects a node that has just booted to its peers. Each side learns the other's feature level.
     pub(super) fn introduce(&mut self, node: NodeId) {
         let speaks = |machine: &Machine| machine.levels().reads();
         let newcomer = &self.machines[index(node)];
@@ -53,14 +55,14 @@ impl Cluster {
         }
     }
 
-    /// Notes what the disk of `node` remembers from now on.
+    /// Stores the feature-level state of `node`.
     pub(super) fn keep_levels(&mut self, node: NodeId, kept: Kept) {
         self.stats.raised += u64::from(self.machines[index(node)].keep_levels(kept));
         self.trace.note(self.now, || format!("{node}         has data of level {}", kept.data));
         self.wake_machine(node);
     }
 
-    /// Has an operator ask `node` to raise the cluster's level, or to hold it.
+    /// Asks `node` to raise or hold the cluster's feature level.
     pub(super) fn order_upgrade(&mut self, node: NodeId, order: UpgradeOrder) {
         let machine = &mut self.machines[index(node)];
         let now = machine.now(self.now);

@@ -1,5 +1,4 @@
-//! Players who view land and watch it change, as the SDK's watch does: one question after the other to each shard, each
-//! naming the slot up to which everything was seen.
+//! Drives clients that watch an area as the SDK does: one long poll at a time to each shard, naming the last slot seen.
 
 use super::Cluster;
 use crate::oracle::{PlayerNo, ViewKind};
@@ -11,11 +10,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::Level;
 use world::{FieldId, Rect};
 
-/// How wide and how high watched land is: it lies in several chunks, and each of those may be in another shard.
+/// The width and height of a watched area. It spans several chunks, and so possibly several shards.
 const SIZE: (u32, u32) = (60, 24);
-/// How often a watcher moves to other land when it could, per million.
+/// The probability that a watcher moves to another area when it acts.
 const MOVE_PPM: u32 = 30_000;
-/// How often it also views the land that it watches, per million.
+/// The probability that a watcher also reads a view of its area when it acts.
 const VIEW_PPM: u32 = 400_000;
 
 /// What one player watches.
@@ -23,14 +22,14 @@ const VIEW_PPM: u32 = 400_000;
 pub(super) struct Watch {
     rect: Rect,
     level: Level,
-    /// What was seen of each shard that has a part of the land; empty before the watch has begun.
+    /// The last slot seen of each shard in the area; empty until the first answer.
     seen: BTreeMap<ShardId, Slot>,
-    /// Shards with a question under way; `None`: the first question.
+    /// The shards with a query in flight; `None` stands for the initial query.
     in_flight: BTreeSet<Option<ShardId>>,
 }
 
 impl Cluster {
-    /// Has a player whose turn has come look after its watch, if it is a watcher.
+    /// Starts, moves or polls a player's watch, if the player is a watcher.
     pub(super) fn update_watch(&mut self, number: PlayerNo) {
         if number >= self.plan.watchers {
             return;
@@ -49,7 +48,7 @@ impl Cluster {
         self.poll_watch(number);
     }
 
-    /// Asks all questions that are not under way, with the next flush.
+    /// Enqueues the watch's queries that are not in flight.
     fn poll_watch(&mut self, number: PlayerNo) {
         let Some(watch) = &self.watches[number] else { return };
         let level = watch.level;
@@ -61,7 +60,7 @@ impl Cluster {
         }
     }
 
-    /// Notes that a question was answered, or will not be.
+    /// Handles the result of a view or watch query; `answer` is `None` if it failed.
     pub(super) fn on_watch_result(&mut self, number: PlayerNo, read: Read, answer: Option<&Success>) {
         let (rect, shard, seen) = match read {
             Read::View(rect) => {
@@ -83,7 +82,7 @@ impl Cluster {
         let Some(Success::View { fields, receipts }) = answer else { return };
         self.stats.watched += 1;
         self.stats.changes_watched += if seen.is_some() { fields.len() as u64 } else { 0 };
-        // What one shard had may belong to another by now, which shows everything.
+        // After a merge the parent answers for the child shard, with a full view.
         let has_ended = shard.is_some_and(|shard| !receipts.iter().any(|receipt| receipt.shard == shard));
         self.oracle.on_view(self.now, rect, ViewKind::Watch(seen.filter(|_| !has_ended)), &fields.unpack(), receipts);
         if let Some(watch) = self.watches[number].as_mut().filter(|_| still) {

@@ -15,11 +15,11 @@ use world::land::PageKey;
 /// The effect of a power failure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct CrashLoss {
-    /// How many records had been handed in and were not yet durable.
+    /// How many records were submitted but not yet durable.
     pub unsynced: usize,
     /// How many of those records reached the disk all the same: always the first ones.
     pub survived: usize,
-    /// Whether a frame reached the disk only in part; it is cut off when the log is opened.
+    /// Whether a frame was written only in part. Recovery truncates it.
     pub torn_frame: bool,
 }
 
@@ -36,7 +36,7 @@ impl Disk {
         let survived = survivors.len();
         self.append(survivors)?;
         self.log.crash(survived);
-        // A commit is all or nothing, but its report may be lost either way.
+        // A commit is atomic, and may have completed without being reported.
         let may_end = !self.failing && self.has_room() && self.page_jobs.front().is_some_and(PageJob::is_write);
         if may_end && random.chance(500_000) {
             self.finish_page()?;
@@ -44,7 +44,7 @@ impl Disk {
         self.page_jobs.clear();
         self.pages.restart();
         (self.failing, self.refused) = (false, false);
-        // No process waits for the dead machine's jobs any more.
+        // The queued jobs died with the process.
         (self.sync_ends, self.next_sync_ends, self.pages_free_at) = (Time(0), None, Time(0));
         if sabotage == Sabotage::Amnesia {
             (self.log, self.pages, self.model) = (MemoryLog::new(), MemoryPages::new(), DiskModel::default());
@@ -76,8 +76,8 @@ impl Disk {
         (survivors, torn)
     }
 
-    /// Flips a bit in something that the disk had confirmed, and that a later write knew to be there. Returns a
-    /// description of what was hit, if the disk holds any such thing.
+    /// Flips a bit in data that is durable and covered by a later write, so that it cannot pass for a torn tail. Returns a description of
+    /// the data, or `None` if there is none.
     pub fn corrupt(&mut self, random: &mut Random) -> Option<String> {
         if random.chance(700_000) {
             let held: Vec<(ShardId, Slot)> = self.model.durable().collect();
@@ -92,7 +92,7 @@ impl Disk {
         self.pages.flip(shard, key).then(|| format!("a page of shard {shard} in the checkpoints"))
     }
 
-    /// What a node finds on the disk when it starts.
+    /// Recovers the node's shards at boot.
     pub fn recover(&mut self, map: &ShardMap, me: paxos::NodeId) -> Result<Vec<RecoveredShard>, DiskError> {
         let memberships: BTreeMap<ShardId, Membership> = self.pages.memberships()?.into_iter().collect();
         let applied: BTreeMap<ShardId, Slot> = self.pages.shards()?.into_iter().collect();

@@ -1,15 +1,15 @@
-//! The observer's own account of what one incarnation of a disk holds. It is kept beside the stores, because the
-//! checkers must not rely on what they check.
+//! The oracle's model of what one disk incarnation holds. It is independent of `storage`, because a check must not rely on the code under
+//! test.
 
 use paxos::{Record, Slot, Value};
 use placement::ShardId;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64;
 
-/// Where a shard's values are, with their hashes.
+/// One shard's log values, with their hashes.
 #[derive(Clone, Debug, Default)]
 struct ShardModel {
-    /// The values that were handed in.
+    /// The submitted values, durable or not.
     written: BTreeMap<Slot, (u64, Value)>,
     /// The values that are durable in the log.
     durable: BTreeMap<Slot, (u64, Value)>,
@@ -26,7 +26,7 @@ pub struct DiskModel {
 }
 
 impl DiskModel {
-    /// Notes that these records were handed in.
+    /// Records that these records were submitted.
     pub fn submit(&mut self, records: &[(ShardId, Record)]) {
         for (shard, record) in records {
             if let Some((slot, hash, value)) = value_of(record) {
@@ -35,7 +35,7 @@ impl DiskModel {
         }
     }
 
-    /// Notes that these records are durable.
+    /// Records that these records are durable.
     pub fn persist(&mut self, records: &[(ShardId, Record)]) {
         for (shard, record) in records {
             if *record == Record::Retire {
@@ -49,7 +49,7 @@ impl DiskModel {
         }
     }
 
-    /// Notes that a checkpoint of this node's own up to `slot` is durable.
+    /// Records that the node's own checkpoint at `slot` is durable.
     pub fn checkpoint(&mut self, shard: ShardId, slot: Slot) {
         self.install(shard, slot);
         let model = self.shards.entry(shard).or_default();
@@ -58,7 +58,7 @@ impl DiskModel {
         model.written = model.written.split_off(&slot);
     }
 
-    /// Notes that another node's checkpoint up to `slot` is durable.
+    /// Records that a snapshot at `slot` is durable.
     pub fn install(&mut self, shard: ShardId, slot: Slot) {
         let model = self.shards.entry(shard).or_default();
         model.checkpointed = slot;
@@ -70,14 +70,14 @@ impl DiskModel {
         self.shards.remove(&shard);
     }
 
-    /// Forgets the records that were handed in and are not durable.
+    /// Drops the records that were submitted but are not durable.
     pub fn lose_unsynced(&mut self) {
         for ShardModel { written, durable, .. } in self.shards.values_mut() {
             written.clone_from(durable);
         }
     }
 
-    /// The value that was handed in for `slot`, and its hash.
+    /// The value that was submitted for `slot`, and its hash.
     pub fn written(&self, shard: ShardId, slot: Slot) -> Option<&(u64, Value)> {
         self.shards.get(&shard)?.written.get(&slot)
     }
@@ -101,7 +101,7 @@ impl DiskModel {
         slot <= self.shards.get(&shard).map_or(Slot::ZERO, |model| model.known)
     }
 
-    /// Whether a stop was handed in for a slot after `slot`.
+    /// Whether a configuration change was submitted for a slot after `slot`.
     pub fn has_reconfiguration_after(&self, shard: ShardId, slot: Slot) -> bool {
         let Some(model) = self.shards.get(&shard) else { return false };
         model.written.range(slot.next()..).any(|(_, (_, value))| matches!(value, Value::Stop(_)))
@@ -113,7 +113,7 @@ impl DiskModel {
     }
 }
 
-/// The slot up to which a record says that everything is chosen. (A learned slot is handed in after everything before it.)
+/// The slot up to which a record proves everything chosen. A learned slot is submitted after all its predecessors.
 fn known_by(record: &Record) -> Slot {
     match record {
         Record::Promise { .. } | Record::Retire => Slot::ZERO,
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn a_record_counts_once_it_is_durable_and_a_power_failure_takes_back_the_others() {
+    fn only_durable_records_survive_a_power_failure() {
         let mut model = DiskModel::default();
         let (first, again, second) = (accept(1, 1, "a"), accept(1, 2, "b"), accept(2, 2, "c"));
         model.submit(std::slice::from_ref(&first));
@@ -160,11 +160,7 @@ mod tests {
         assert!(model.holds(SHARD, Slot(1), a) && !model.holds(SHARD, Slot(1), b));
         assert!(model.is_durable_through(SHARD, Slot(1)) && !model.is_durable_through(SHARD, Slot(2)));
         model.lose_unsynced();
-        assert_eq!(
-            model.written(SHARD, Slot(1)).map(|(hash, _)| *hash),
-            Some(a),
-            "what was there before is there again"
-        );
+        assert_eq!(model.written(SHARD, Slot(1)).map(|(hash, _)| *hash), Some(a), "the overwritten value is back");
         assert_eq!(model.written(SHARD, Slot(2)), None);
     }
 

@@ -11,10 +11,10 @@ use wire::peer::PartOf;
 use world::ChunkId;
 use world::land::PageKey;
 
-/// The size of a part of a checkpoint for another node: small, so that even a small world's checkpoint takes several parts.
+/// The size of a snapshot part: small, so that even the test world's snapshots have several parts.
 const PART_BYTES: usize = 700;
 
-/// A job for the pages.
+/// A job for the page store.
 #[derive(Clone, Debug)]
 pub(super) enum PageJob {
     Checkpoint(ShardId, Cut),
@@ -32,7 +32,7 @@ impl PageJob {
 }
 
 impl Disk {
-    /// Does the pages' next job.
+    /// Completes the next page job.
     pub fn finish_page(&mut self) -> Result<Completion, DiskError> {
         if self.full && !self.failing && !self.refused && self.page_jobs.front().is_some_and(PageJob::is_write) {
             self.refuse_page()?;
@@ -51,7 +51,7 @@ impl Disk {
         self.perform(job)
     }
 
-    /// Whether `job` can be done while writes wait for space. As in the node, chunks wait for a failed install of their shard.
+    /// Whether `job` may overtake writes that wait for space. As in the node, chunk loads wait for a failed install of their shard.
     fn may_pass(&self, job: &PageJob) -> bool {
         match (job, self.page_jobs.front()) {
             (PageJob::Load(shard, _), Some(PageJob::Stage(part))) => !part.last || part.shard != *shard,
@@ -59,7 +59,7 @@ impl Disk {
         }
     }
 
-    /// The first job of the pages finds the disk full, and will be repeated. Every second such write is durable all the same.
+    /// Fails the first page job for lack of space; it stays queued for a retry. Every second such write becomes durable nevertheless.
     fn refuse_page(&mut self) -> Result<(), DiskError> {
         (self.refused, self.refusals) = (true, self.refusals + 1);
         let Some(job) = self.page_jobs.front().filter(|_| self.refusals % 2 == 1).cloned() else { return Ok(()) };
@@ -76,7 +76,7 @@ impl Disk {
             job => self.perform(job).map(drop),
         };
         self.pages.set_failing_durably(false);
-        // The power may fail before the retry, so the observer must know now of a checkpoint that was installed or split off.
+        // The power may fail before the retry, so the model must already include a checkpoint that was installed or split off.
         for (shard, base) in self.pages.bases()? {
             if base > Slot::ZERO && !bases.contains(&(shard, base)) {
                 self.model.install(shard, base);
@@ -167,7 +167,7 @@ impl Disk {
         }))
     }
 
-    /// The page of a chunk, read at once: for the observer.
+    /// Reads a chunk's page immediately, for the oracle.
     pub fn page(&self, shard: ShardId, chunk: ChunkId) -> Result<Option<Bytes>, DiskError> {
         Ok(self.pages.page(shard, &PageKey::Chunk(chunk).to_bytes())?)
     }
@@ -186,7 +186,7 @@ mod tests {
         disk.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         (disk.full, disk.reserve) = (true, 0);
         assert!(matches!(disk.finish_page(), Ok(Completion::Full)));
-        assert_eq!(disk.pages.shards().expect("sound"), [(shard, slot)]);
+        assert_eq!(disk.pages.shards().expect("no error"), [(shard, slot)]);
         disk.clear_space();
         assert!(matches!(disk.finish_page(), Ok(Completion::Checkpointed(ShardId(1), Slot(7)))));
         assert!(matches!(disk.finish_page(), Ok(Completion::Nothing)));

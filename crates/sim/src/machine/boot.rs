@@ -1,4 +1,4 @@
-//! A node's start: what it finds on its disk and in its file, and what it is told about itself.
+//! Boots a node: reads its config file, recovers its disk, and builds its `Host`.
 
 use super::{Machine, Metadata, Process, key_of};
 use crate::clock::Time;
@@ -14,14 +14,14 @@ use std::collections::BTreeMap;
 use wire::{NodeFigures, NodeReport};
 use world::FeatureLevel;
 
-/// What a node finds when it starts.
+/// What a node recovers at boot.
 #[derive(Debug)]
 pub struct BootState {
-    /// How the cluster began.
+    /// The founding layout.
     pub founding: Founding,
-    /// The shard map that it began with.
+    /// The founding shard map.
     pub map: ShardMap,
-    /// The same with the shards that were split off since, as far as the disk knows.
+    /// The founding map plus the splits that the disk has recorded.
     pub known: ShardMap,
     /// What the disk holds of each shard.
     pub shards: Vec<RecoveredShard>,
@@ -30,8 +30,8 @@ pub struct BootState {
 }
 
 impl Machine {
-    /// How the cluster began, according to the disk, or else according to the file. A file that cannot be right is refused,
-    /// and then corrected to say what is `right`; this also returns whether that happened.
+    /// Returns the founding layout (from the disk, or else from the config file), and whether the file was refused. A refused file is
+    /// replaced with `correct`, as an operator would.
     pub fn read_file(&mut self, correct: Founding) -> (Founding, bool) {
         let is_founded = self.metadata.met.contains_key(&self.id);
         let known = self.founding.clone().or_else(|| is_founded.then(|| correct.clone()));
@@ -45,7 +45,7 @@ impl Machine {
         (known.unwrap_or_else(|| self.file.clone()), refused)
     }
 
-    /// Switches the machine on, and reads what the disk holds. Its node refuses to run if that is damaged.
+    /// Counts a boot and recovers the disk. Fails if the disk is damaged.
     pub fn boot(&mut self, founding: Founding, map: ShardMap) -> Result<BootState, DiskError> {
         self.nodes = founding.members(self.file.nodes.iter().copied());
         self.nodes.retain(|node| !self.metadata.roster.removed.contains(node));
@@ -62,12 +62,12 @@ impl Machine {
         }
     }
 
-    /// The number of the node's start with this disk.
+    /// The number of boots with this disk.
     pub fn boots(&self) -> u64 {
         self.metadata.boot
     }
 
-    /// Runs the node, with a program that reads up to the feature level `reads`.
+    /// Starts the node's process, with a release that reads up to feature level `reads`.
     pub fn run(
         &mut self,
         time: Time,
@@ -123,14 +123,13 @@ impl Machine {
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
         let host = Host::new(config, shards, self.now(time))?;
         let leads = BTreeMap::new();
-        self.process = Some(Process { host, held: None, turn_planned: false, tick_at: Some(time), applied, leads });
+        self.process = Some(Process { host, held: None, turn_scheduled: false, tick_at: Some(time), applied, leads });
         Ok(())
     }
 }
 
 impl Metadata {
-    /// Notes the start of a program that reads up to `reads`; returns what it finds of earlier starts. (The first release
-    /// knows nothing of them.)
+    /// Records a boot, and returns the recorded boots. The first release records none.
     fn remember(&mut self, start: Start, reads: FeatureLevel) -> Memories {
         if reads < FeatureLevel::LEVELLED {
             return Memories::default();

@@ -10,12 +10,12 @@ use placement::ShardId;
 use wire::Roster;
 
 impl Machine {
-    /// The disk as it is.
+    /// The current disk.
     pub fn disk(&self) -> &Disk {
         &self.disk
     }
 
-    /// The disk, for jobs, and for faults that damage nothing.
+    /// The current disk, for jobs and for faults that corrupt nothing.
     pub fn disk_mut(&mut self) -> &mut Disk {
         &mut self.disk
     }
@@ -25,17 +25,17 @@ impl Machine {
         self.incarnation
     }
 
-    /// The node's program, and the feature level of its data.
+    /// The node's release, and the feature level of its data.
     pub fn levels(&self) -> &LevelState {
         &self.metadata.levels
     }
 
-    /// The slot of `shard` up to which this node has installed another node's checkpoint.
+    /// The slot of the last snapshot installed in `shard`.
     pub fn installed_through(&self, shard: ShardId) -> Slot {
         self.metadata.installed.get(&shard).copied().unwrap_or_default()
     }
 
-    /// Gives the disk space again. Returns whether the node was told so, because it knew that its disk was full.
+    /// Frees space on the disk. Returns whether the node had considered its disk full, and was notified.
     pub fn clear_space(&mut self, time: Time) -> bool {
         self.disk.clear_space();
         let now = self.now(time);
@@ -52,19 +52,19 @@ impl Machine {
         true
     }
 
-    /// Flips a bit on the disk. Returns a description of what was hit, if the disk holds anything that counts.
+    /// Flips a bit on the disk, as [`Disk::corrupt`] does.
     pub fn corrupt(&mut self, random: &mut Random) -> Option<String> {
         let what = self.disk.corrupt(random)?;
         self.damaged = true;
         Some(what)
     }
 
-    /// Notes that the disk was found to hold something other than it once confirmed.
+    /// Records that the node has found its disk corrupt.
     pub fn mark_damaged(&mut self) {
         self.damaged = true;
     }
 
-    /// Whether the disk is to be replaced, because it holds something other than it once confirmed.
+    /// Whether the disk is corrupt and must be replaced.
     pub fn is_damaged(&self) -> bool {
         self.damaged
     }
@@ -83,7 +83,7 @@ impl Machine {
         self.metadata = Metadata::default();
     }
 
-    /// Copies the disk, if the machine is off and the disk is sound.
+    /// Copies the disk, if the machine is off and the disk is intact.
     pub fn copy_disk(&mut self) {
         if self.process.is_none() && self.is_intact() {
             self.copy = Some(DiskImage { disk: self.disk.copy(), metadata: self.metadata.clone() });
@@ -95,39 +95,38 @@ impl Machine {
         self.copy = None;
     }
 
-    /// Replaces what the disk holds with the copy of it; `shows` is whether the files show that they are copies. Returns
-    /// whether there was a copy.
-    pub fn roll_back(&mut self, shows: bool) -> bool {
+    /// Restores the copy of the disk, and returns whether there was one. `detectable` says whether the files reveal that they are copies.
+    pub fn roll_back(&mut self, detectable: bool) -> bool {
         let Some(DiskImage { disk, metadata }) = self.copy.take() else { return false };
         self.before_rollback = Some(self.disk.restore(disk));
         self.metadata = metadata;
-        self.metadata.memories.copied = shows;
+        self.metadata.memories.copied = detectable;
         true
     }
 
-    /// The other nodes know of nothing newer than what the disk holds.
+    /// Accepts a restored disk as current, because no peer knows of a later boot.
     pub fn trust_disk(&mut self) {
         (self.metadata.memories.copied, self.before_rollback) = (false, None);
     }
 
-    /// What the observer knows of the disk that `configuration` means by this node, be it the present disk or an earlier one.
+    /// The model of the disk incarnation that `configuration` names for this node, current or former.
     pub fn model(&self, configuration: &Configuration) -> Option<&DiskModel> {
         let counted = incarnation_in(configuration, self.id);
         let own = self.before_rollback.as_ref().unwrap_or(self.disk.model());
         if counted == self.incarnation { Some(own) } else { self.former_disks.get(&counted) }
     }
 
-    /// Whether the machine has the disk that `configuration` means, and the disk is sound.
+    /// Whether the machine has the disk incarnation that `configuration` names, and the disk is intact.
     pub fn is_intact_member(&self, configuration: &Configuration) -> bool {
         self.is_intact() && incarnation_in(configuration, self.id) == self.incarnation
     }
 
-    /// Whether the disk holds everything that it once confirmed.
+    /// Whether the disk is neither corrupt nor rolled back.
     pub fn is_intact(&self) -> bool {
         !self.damaged && self.before_rollback.is_none()
     }
 
-    /// Whether the disk was set back, and no node has said yet whether anything was forgotten.
+    /// Whether the disk was rolled back, and is not yet trusted or discarded.
     pub fn is_rolled_back(&self) -> bool {
         self.before_rollback.is_some()
     }
@@ -143,8 +142,7 @@ impl Machine {
     }
 }
 
-/// The incarnation of a node's disk that counts. (If a configuration does not name it, it is the first one: all members
-/// met before any disk was replaced.)
+/// The disk incarnation of `node` in `configuration`. An unnamed one is the first, because all members met before any disk was replaced.
 fn incarnation_in(configuration: &Configuration, node: NodeId) -> Incarnation {
     configuration.incarnations.get(&node).copied().unwrap_or_else(|| first_incarnation(node))
 }

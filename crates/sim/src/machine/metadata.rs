@@ -10,7 +10,7 @@ use wire::Roster;
 use world::FeatureLevel;
 
 impl Machine {
-    /// Keeps which incarnation of another node's disk the node has met.
+    /// Stores the disk incarnation of a peer.
     pub fn meet(&mut self, other: NodeId, incarnation: Incarnation) {
         self.metadata.met.insert(other, incarnation);
         if let Some(host) = self.host_mut() {
@@ -18,7 +18,7 @@ impl Machine {
         }
     }
 
-    /// Keeps what the node remembers of the others' starts.
+    /// Stores the recorded boots of the peers.
     pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
         self.metadata.memories.lives = lives;
         if let Some(host) = self.host_mut() {
@@ -26,7 +26,7 @@ impl Machine {
         }
     }
 
-    /// Keeps the level of the disk's data. Returns whether the data was raised to it.
+    /// Stores the feature-level state. Returns whether the data's level was raised.
     pub fn keep_levels(&mut self, kept: Kept) -> bool {
         let raised = self.metadata.levels.keep(kept);
         if let Some(host) = self.host_mut() {
@@ -35,17 +35,17 @@ impl Machine {
         raised
     }
 
-    /// Keeps who belongs to the cluster. Returns whether the node was removed, and so must end.
+    /// Stores the roster. Returns whether the node was removed, and so must stop.
     pub fn keep_roster(&mut self, roster: Roster) -> bool {
         if roster.record.world.is_some() {
             self.leave_mark(roster.record.world);
         }
-        // (Disks do not keep the rules.)
+        // The real node does not store the rules with the roster either.
         self.metadata.roster = Roster { rules: None, ..roster };
         self.host().is_some_and(Host::is_removed)
     }
 
-    /// Keeps how the cluster began, now that it is certain. Returns whether the node had it otherwise, and must restart.
+    /// Stores the confirmed founding layout. Returns whether the node booted with another one, and so must restart.
     pub fn keep_founding(&mut self, founding: Founding) -> bool {
         let differs = self.host().is_some_and(|host| *host.founding() != founding);
         self.leave_mark(None);
@@ -53,7 +53,7 @@ impl Machine {
         differs
     }
 
-    /// Earlier releases know nothing of marks.
+    /// Writes the mark outside the data directory, if the running release supports marks.
     pub(super) fn leave_mark(&mut self, world: Option<WorldId>) {
         if self.levels().reads() >= FeatureLevel::THIRD {
             let (_, known) = self.mark.get_or_insert((self.incarnation, None));
@@ -61,7 +61,7 @@ impl Machine {
         }
     }
 
-    /// Tells the node that another node's checkpoint is in place, or was refused as too old.
+    /// Tells the node that a snapshot was installed, or refused as too old.
     pub fn installed(&mut self, shard: ShardId, stored: Option<&Stored>) -> Result<(), RestoreError> {
         if let Some(stored) = stored {
             self.metadata.installed.insert(shard, stored.slot);
@@ -73,7 +73,7 @@ impl Machine {
         Ok(())
     }
 
-    /// Tells the node that a shard that was split off begins on its disk with everything up to `slot`, or that it was known.
+    /// Tells the node that a split at `slot` is durable. `begins` is false if the disk already had the child shard.
     pub fn split(&mut self, child: ShardId, slot: Slot, begins: bool) {
         if begins {
             self.metadata.installed.insert(child, slot);
@@ -83,7 +83,7 @@ impl Machine {
         }
     }
 
-    /// Tells the node that the disk holds which shards it has joined or left.
+    /// Tells the node that its joins and departures are durable.
     pub fn moved(&mut self, moves: &[(ShardId, Membership)]) {
         let Some(process) = &mut self.process else { return };
         process.host.handle_moved(moves);

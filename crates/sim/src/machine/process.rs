@@ -15,7 +15,7 @@ use world::FeatureLevel;
 /// What has changed in a node's replicas.
 #[derive(Debug, Default)]
 pub struct ReplicaChanges {
-    /// The shards in which slots were applied: after this one, up to that one.
+    /// Each shard that has applied slots, with its previous and its current applied slot.
     pub applied: Vec<(ShardId, Slot, Slot)>,
     /// The shards that the node leads under a new ballot.
     pub elected: Vec<(ShardId, Ballot)>,
@@ -32,7 +32,7 @@ impl Machine {
         self.host()?.replica(shard)
     }
 
-    /// The node, while it runs, to be handed something.
+    /// The node, while it runs, even if it is paused.
     pub fn host_mut(&mut self) -> Option<&mut Host> {
         self.process.as_mut().map(|process| &mut process.host)
     }
@@ -42,12 +42,12 @@ impl Machine {
         self.process.as_ref().is_some_and(|process| process.held.is_none())
     }
 
-    /// The node, while it runs and is not paused, to be asked for something.
+    /// The node, while it runs and is not paused.
     pub fn awake(&mut self) -> Option<&mut Host> {
         self.process.as_mut().filter(|process| process.held.is_none()).map(|process| &mut process.host)
     }
 
-    /// Greets a client, if the node lets clients in.
+    /// The welcome for a client, if the node accepts clients.
     pub fn welcome(&self, time: Time) -> Option<Welcome> {
         let now = self.now(time);
         let host = self.host().filter(|host| self.is_awake() && host.may_welcome(now.mono))?;
@@ -63,33 +63,33 @@ impl Machine {
         was_awake
     }
 
-    /// Lets a paused process go on; returns the events that have arrived meanwhile.
+    /// Resumes a paused process, and returns the events that were held for it.
     pub fn resume(&mut self) -> Vec<Event> {
         self.process.as_mut().and_then(|process| process.held.take()).unwrap_or_default()
     }
 
-    /// Gives `event` back, unless the process is paused: then the event waits until the process goes on.
+    /// Holds `event` until the process resumes, or returns it if the process is not paused.
     pub fn hold_if_paused(&mut self, event: Event) -> Option<Event> {
         let Some(held) = self.process.as_mut().and_then(|process| process.held.as_mut()) else { return Some(event) };
         held.push(event);
         None
     }
 
-    /// Notes that a turn is planned. False if one is planned already, or the process has ended and has no more turns.
-    pub fn plan_turn(&mut self) -> bool {
-        self.process.as_mut().is_some_and(|process| !std::mem::replace(&mut process.turn_planned, true))
+    /// Marks a turn as scheduled. Returns false if one already is, or the process has ended.
+    pub fn schedule_turn(&mut self) -> bool {
+        self.process.as_mut().is_some_and(|process| !std::mem::replace(&mut process.turn_scheduled, true))
     }
 
-    /// Has the node finish its turn.
+    /// Finishes the node's turn.
     pub fn finish_turn(&mut self, time: Time) -> Option<Turn> {
         let now = self.now(time);
         let process = self.process.as_mut()?;
-        process.turn_planned = false;
+        process.turn_scheduled = false;
         Some(process.host.finish_turn(now))
     }
 
-    /// When the node wants its next tick; `None` if it is planned for then already.
-    pub fn plan_tick(&mut self, time: Time) -> Option<Time> {
+    /// When to schedule the node's next tick; `None` if it is already scheduled for that time.
+    pub fn schedule_tick(&mut self, time: Time) -> Option<Time> {
         let process = self.process.as_mut()?;
         let at = self.clock.when(process.host.next_tick()).max(time.plus(1));
         (process.tick_at.replace(at) != Some(at)).then_some(at)
@@ -105,7 +105,7 @@ impl Machine {
         true
     }
 
-    /// What has changed in the replicas since this was last asked.
+    /// What has changed in the replicas since the last call.
     pub fn take_changes(&mut self) -> ReplicaChanges {
         let mut changes = ReplicaChanges::default();
         let Some(Process { host, applied, leads, .. }) = &mut self.process else { return changes };
@@ -129,7 +129,7 @@ impl Machine {
         self.process.iter().flat_map(|process| process.leads.keys().copied())
     }
 
-    /// Ends the process. The disk loses all or some of what was not synced.
+    /// Kills the process. Unsynced writes may be lost.
     pub fn kill(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<CrashLoss, DiskError> {
         self.process = None;
         self.disk.crash(random, sabotage)

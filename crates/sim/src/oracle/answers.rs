@@ -40,9 +40,9 @@ impl Oracle {
             | AnswerBody::ReadLevels(..) => return,
         };
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);
-        // (A replica may leave in the very turn in which it answered.)
+        // A replica may leave the shard in the turn in which it answered.
         let here = receipt.node == machine.id() && applied.is_none_or(|applied| receipt.slot <= applied);
-        // What a player has paid for was decided by another shard, perhaps on another machine.
+        // A paid command is decided by another shard, possibly on another machine.
         let paid = |outcome: &Outcome| match outcome {
             Outcome::Done { deed, .. } => matches!(deed, Deed::Bought(_) | Deed::Built),
             Outcome::Rejected(_) => true,
@@ -54,8 +54,7 @@ impl Oracle {
         if !sound {
             self.report(time, "receipts", format!("{} sends {receipt:?} but has applied {applied:?}", machine.id()));
         }
-        // A strong read shows what was acknowledged before it was asked: its client checks that. The bound of any other
-        // read holds as of this moment, by this machine's own clock.
+        // Strong reads are checked at the client, against their start. Any other read's bound holds as of now, by this node's clock.
         if let (AnswerBody::Read { .. }, Some(bound)) = (&answer.body, receipt.bound_ms)
             && receipt.level != Level::Strong
         {
@@ -67,7 +66,7 @@ impl Oracle {
         }
     }
 
-    /// The answer with `receipt` must hold everything acknowledged before `since`.
+    /// Checks that the answer with `receipt` reflects everything acknowledged before `since`.
     fn check_freshness(&mut self, time: Time, receipt: &Receipt, since: Time) {
         self.stats.receipts += 1;
         if let Err(unsound) = self.acknowledged.check(receipt.shard, receipt.slot, at(since)) {
@@ -75,14 +74,14 @@ impl Oracle {
         }
     }
 
-    /// Notes that a client begins something; `ops` say what it does to which fields, if their histories record it.
+    /// Records the start of an operation. `ops` are its entries in the per-field histories.
     pub fn begin(&mut self, time: Time, player: PlayerNo, ops: Vec<(FieldId, FieldOp)>) -> Invocation {
         let reached = self.sessions.begin(player as u64);
         let begin = |(field, op)| self.histories.begin(time, player as u64, field, op);
         Invocation { at: time, reached, entries: ops.into_iter().map(begin).collect() }
     }
 
-    /// Notes what came of a client's command.
+    /// Records the outcome of a client's command.
     pub fn on_write(
         &mut self,
         time: Time,
@@ -101,21 +100,21 @@ impl Oracle {
         }
     }
 
-    /// Notes that a client's read shows a field.
+    /// Records the result of a client's read of a field.
     pub fn on_field_read(&mut self, time: Time, invocation: &Invocation, view: &FieldView) {
         for &entry in &invocation.entries {
             self.histories.answer(time, entry, FieldRet::from(view));
         }
     }
 
-    /// Notes that nothing came of what a client had begun.
+    /// Records that an operation certainly had no effect.
     pub fn on_not_applied(&mut self, invocation: &Invocation) {
         for &entry in &invocation.entries {
             self.histories.withdraw(entry);
         }
     }
 
-    /// Notes a command whose client never heard its outcome.
+    /// Records a command whose outcome its client never learned.
     pub fn on_unknown_outcome(
         &mut self,
         invocation: &Invocation,
@@ -129,7 +128,7 @@ impl Oracle {
         self.harvests.unknown += u128::from(matches!(operation, Operation::Command(Command::Harvest { .. })));
     }
 
-    /// Notes that a player was told that a field is its own now, for which no other player competes.
+    /// Records an acknowledged claim of an uncontended field.
     pub fn on_claim(&mut self, time: Time, field: FieldId, owner: PlayerName) {
         if let Err(error) = self.ownership.acknowledged(field, owner) {
             self.report(time, "one owner", error);
@@ -156,7 +155,7 @@ impl Oracle {
         if asked == Level::Strong {
             self.check_freshness(time, receipt, invocation.at);
         }
-        // Other reads need not show what the session has seen, but what they do show counts for the reads that follow.
+        // Bounded and eventual reads may lag behind the session, but what they return counts for later reads.
         self.stats.reads += 1;
         let bound =
             if matches!(asked, Level::Strong | Level::Session) { &invocation.reached } else { &Reached::default() };
@@ -165,12 +164,13 @@ impl Oracle {
         }
     }
 
-    /// Notes that a client hears the answer to a command. Returns whether it had heard one before.
+    /// Checks that a client gets the same outcome for every attempt of a command. Returns whether this one is a repeat.
     pub fn on_outcome(&mut self, time: Time, player: PlayerNo, number: RequestNo, outcome: &Outcome) -> bool {
         match self.answers.get(&(player, number)) {
             Some(first) if first == outcome => true,
             Some(first) => {
-                let what = format!("client {player} heard {first:?} and then {outcome:?} for its request {}", number.0);
+                let what =
+                    format!("client {player} received {first:?} and then {outcome:?} for its request {}", number.0);
                 self.report(time, "exactly once", what);
                 true
             }
@@ -184,7 +184,7 @@ impl Oracle {
         }
     }
 
-    /// Notes that a client hears that this command has expired.
+    /// Records that a client was told that its command has expired.
     pub fn on_expired(&mut self, player: PlayerNo, number: RequestNo) {
         self.expired.insert((player, number));
     }

@@ -1,10 +1,10 @@
-//! What every player must have, by the outcomes that the log has decided. What the wallets hold was found in another way.
+//! Each player's expected balance, computed from the decided outcomes independently of the wallets.
 
 use std::collections::BTreeMap;
 use world::land::Due;
 use world::{Acorns, Deed, Goods, Land, Outcome, PlayerName, Run, Trade};
 
-/// The acorns of all players. Some may have spent what is yet to be noted that they got.
+/// Balances are signed, because a debit may be replayed before the credit that funded it.
 #[derive(Debug, Default)]
 pub(super) struct Balances {
     acorns: BTreeMap<PlayerName, i128>,
@@ -19,7 +19,7 @@ impl Balances {
         *self.acorns.entry(player).or_default() -= i128::from(amount.0);
     }
 
-    /// Notes what came of a command. A new player gets `grant`.
+    /// Records the outcome of a command. A new player gets `grant`.
     pub fn decided(&mut self, player: PlayerName, outcome: &Outcome, grant: Acorns) {
         match outcome {
             Outcome::Registered { new: true, .. } => self.add(player, grant),
@@ -42,9 +42,9 @@ impl Balances {
         }
     }
 
-    /// Notes what was done for a player who pays for it.
+    /// Records the cost of an errand that has run.
     pub fn ran(&mut self, run: &Run) {
-        // (What was run before changes nothing.)
+        // A repeated errand changes nothing.
         if run.changes.is_empty() || run.report.spent == Acorns::ZERO {
             return;
         }
@@ -54,7 +54,7 @@ impl Balances {
         }
     }
 
-    /// Notes a trade that takes place.
+    /// Records a committed trade.
     pub fn traded(&mut self, Trade { offer, .. }: &Trade) {
         let sides: [(&Goods, PlayerName, PlayerName); 2] =
             [(&offer.gives, offer.id.by, offer.with), (&offer.wants, offer.with, offer.id.by)];
@@ -64,7 +64,7 @@ impl Balances {
         }
     }
 
-    /// A player who has more or less than that on these `lands`, which together are the world.
+    /// Describes a player whose balance differs from the expected one. `lands` must cover the whole world.
     pub fn compare(&self, lands: &[&Land]) -> Option<String> {
         self.acorns.iter().find_map(|(player, expected)| {
             let dues: Vec<Due> = lands.iter().flat_map(|land| land.dues(player)).collect();

@@ -1,4 +1,5 @@
-//! At the end of a run, when all is quiet: what is left must be the same everywhere, and what players were told.
+//! The checks at the end of a run: replicas have converged, acorns are conserved, histories are linearizable, and clients' answers match
+//! the log.
 
 use super::{Oracle, PlayerNo};
 use crate::clock::Time;
@@ -10,7 +11,7 @@ use wire::ClientId;
 use world::land::audit;
 use world::{ChunkId, FieldId, FieldView, Land};
 
-/// The most that one harvest brings in, in this world.
+/// The maximum yield of one harvest in the test world.
 const BEST_HARVEST: u128 = 32;
 
 /// The land of every replica, with all touched chunks in memory.
@@ -58,7 +59,7 @@ impl Oracle {
         self.check_answers(time, client_of);
     }
 
-    /// Every replica must have the same land, and what was acknowledged on it.
+    /// Checks that all replicas hold the same land, including every acknowledged claim.
     fn compare(&mut self, time: Time, nodes: u32, lands: &Lands) {
         let touched: Vec<FieldId> = self.histories.fields().collect();
         for replicas in lands.values() {
@@ -84,7 +85,7 @@ impl Oracle {
                     self.report(time, "same state", what);
                 }
             }
-            // The last word on every field is one more strong read of it.
+            // The final state counts as one more strong read of the field.
             let read = self.histories.begin(time, u64::MAX, field, FieldOp::Read);
             self.histories.answer(time, read, FieldRet::from(&views[0].1));
         }
@@ -99,13 +100,13 @@ impl Oracle {
         }
     }
 
-    /// What clients heard must be what the log says.
+    /// Checks that the answers that clients received match the log.
     fn check_answers(&mut self, time: Time, client_of: impl Fn(PlayerNo) -> ClientId) {
-        let differs = self.answers.iter().find_map(|(&(player, number), heard)| {
+        let differs = self.answers.iter().find_map(|(&(player, number), received)| {
             let decided = self.decided.get(&(client_of(player), number)).map(|(_, outcome)| outcome);
-            (decided != Some(heard)).then(|| {
+            (decided != Some(received)).then(|| {
                 format!(
-                    "client {player} heard {heard:?} for its request {}, but by the log it is {decided:?}",
+                    "client {player} received {received:?} for its request {}, but by the log it is {decided:?}",
                     number.0
                 )
             })
@@ -118,7 +119,11 @@ impl Oracle {
             self.report(time, "exactly once", what);
         }
         if let Some(shown) = self.unchecked_views.pop() {
-            self.report(time, "watches", format!("what was shown is in nobody's log: {shown:?}"));
+            self.report(
+                time,
+                "watches",
+                format!("a view was answered at a slot that no replica has applied: {shown:?}"),
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! What players did to each field and what they heard, which must have an order.
+//! The history of operations on each field, for the linearizability check.
 
 use super::at;
 use crate::clock::Time;
@@ -18,7 +18,7 @@ pub(super) struct Entry {
 #[derive(Debug, Default)]
 pub(super) struct Histories {
     fields: BTreeMap<FieldId, History<FieldOp, FieldRet>>,
-    /// The commands whose clients never heard an outcome.
+    /// The commands whose outcome their clients never learned.
     open: Vec<(ClientId, RequestNo, Entry)>,
 }
 
@@ -28,20 +28,19 @@ impl Histories {
         self.fields.keys().copied()
     }
 
-    /// Notes that a client begins an operation.
+    /// Records the invocation of an operation.
     pub fn begin(&mut self, time: Time, client: u64, field: FieldId, op: FieldOp) -> Entry {
         Entry { field, id: self.fields.entry(field).or_default().invoke(client, op, at(time)) }
     }
 
-    /// Notes what came of an operation.
+    /// Records the response to an operation.
     pub fn answer(&mut self, time: Time, Entry { field, id }: Entry, ret: FieldRet) {
         if let Some(history) = self.fields.get_mut(&field) {
             history.answer(id, ret, at(time));
         }
     }
 
-    /// Notes the outcome of a command. (A trade may be rejected because of another of its fields: that says nothing of
-    /// this one.)
+    /// Records the outcome of a command. A trade's rejection because of another field says nothing about this one.
     pub fn record_outcome(&mut self, time: Time, entry: Entry, outcome: &Outcome) {
         let of_another = matches!(
             outcome,
@@ -51,20 +50,20 @@ impl Histories {
         self.answer(time, entry, ret);
     }
 
-    /// Notes that an operation did not take place.
+    /// Removes an operation that had no effect.
     pub fn withdraw(&mut self, Entry { field, id }: Entry) {
         if let Some(history) = self.fields.get_mut(&field) {
             history.withdraw(id);
         }
     }
 
-    /// Notes a command whose client never heard its outcome.
+    /// Records a command whose outcome its client never learned.
     pub fn leave_open(&mut self, client: ClientId, number: RequestNo, entry: Entry) {
         self.open.push((client, number, entry));
     }
 
-    /// Completes the histories with what clients never heard but the log says: what came of a command and when, or that
-    /// no log holds it. (The search for an order takes time exponential in what is left open.)
+    /// Completes or removes the open operations according to the log, because the search for a linearization is exponential in their
+    /// number.
     pub fn resolve_open(&mut self, decided: &BTreeMap<(ClientId, RequestNo), (Time, Outcome)>) {
         for (client, number, entry) in std::mem::take(&mut self.open) {
             match decided.get(&(client, number)) {
@@ -74,7 +73,7 @@ impl Histories {
         }
     }
 
-    /// A field whose history has no order, if there is one.
+    /// Describes a field whose history is not linearizable, if any.
     pub fn find_violation(&self) -> Option<String> {
         self.fields.iter().find_map(|(field, history)| {
             let violation = checker::check(&FieldModel, history).err()?;

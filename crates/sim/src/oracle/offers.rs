@@ -1,4 +1,4 @@
-//! What was offered and what was paid for, by the log.
+//! Checks that fields change hands only at the version at which they were offered or purchased.
 
 use checker::{ChangedGoods, Offers, goods};
 use shard::Item;
@@ -7,11 +7,11 @@ use std::collections::BTreeMap;
 use world::errand::Chore;
 use world::{Bargain, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
 
-/// What an item means for goods.
+/// A log item's role in an offer or purchase.
 pub(super) enum OfferEvent {
     /// This player makes an offer.
     Made(PlayerName),
-    /// The other player hears of an offer.
+    /// An offer reaches the other player's shard.
     Delivered(Box<Offer>),
     /// A purchase reaches its field.
     Purchased(Purchase),
@@ -48,13 +48,13 @@ impl OfferEvent {
 /// The offers and purchases of a run.
 #[derive(Debug, Default)]
 pub(super) struct OfferLog {
-    /// The level of the log in which each offer was made: only from level 3 on is anything promised.
+    /// The log's feature level when each offer was made. The guarantee holds only from level 3 on.
     levels: BTreeMap<TradeId, FeatureLevel>,
     offers: Offers,
 }
 
 impl OfferLog {
-    /// Notes a batch that began at `level` and has led to `state`, and checks its purchases.
+    /// Records a batch that began at `level` and led to `state`, and checks its purchases.
     pub fn applied(
         &mut self,
         (level, state): (FeatureLevel, &State),
@@ -75,7 +75,7 @@ impl OfferLog {
             };
             let done = if let Some(Outcome::Done { field, .. }) = outcome { Some(field) } else { None };
             for (field, _) in effected.changes() {
-                // A hand-over has no view of its own, and the land already shows the end of the batch.
+                // A transfer's outcome has no field view, so the land at the end of the batch stands in.
                 self.offers.changed(done.cloned().unwrap_or_else(|| land.field(field)));
             }
             match (event, done) {

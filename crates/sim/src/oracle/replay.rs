@@ -14,8 +14,8 @@ use wire::{ClientId, RequestNo};
 use world::{Acorns, Asker, FieldId, Outcome, PlayerName, TradeState};
 
 impl Oracle {
-    /// Notes that a replica of `machines[at]` has applied `shard` from after `before` up to `now_applied`. Returns how
-    /// many of these slots no replica had applied before.
+    /// Checks the slots of `shard` after `before` up to `now_applied`, which `machines[at]` has applied. Returns how many of them no
+    /// replica had applied before.
     pub fn on_applied(
         &mut self,
         time: Time,
@@ -31,11 +31,12 @@ impl Oracle {
             let what = format!("{}'s applied slot of s{shard} fell from {before} to {now_applied}", machine.id());
             self.report(time, "agreement", what);
         }
-        // Slots that came with another node's checkpoint were never written to this disk one by one.
+        // Slots that arrived in a snapshot were never in this disk's log.
         let before = before.max(machine.installed_through(shard).min(now_applied));
         for slot in (before.0 + 1..=now_applied.0).map(Slot) {
             let Some(&(hash, ref value)) = machine.disk().model().written(shard, slot) else {
-                let what = format!("{} applied slot {slot} of shard {shard}, which it never wrote down", machine.id());
+                let what =
+                    format!("{} applied slot {slot} of shard {shard}, which it never wrote to its log", machine.id());
                 self.report(time, "durability", what);
                 return new;
             };
@@ -72,7 +73,7 @@ impl Oracle {
         new
     }
 
-    /// Applies a slot that no replica had applied before to the observer's own state.
+    /// Applies a newly chosen slot to the oracle's copy of the shard.
     fn replay(&mut self, time: Time, machines: &[Machine], shard: ShardId, slot: Slot, value: &Value) {
         let bytes = match value {
             Value::Noop => return,
@@ -91,30 +92,30 @@ impl Oracle {
         self.stats.raised_logs += batch.items.iter().filter(|item| matches!(item, Item::Raise(_))).count() as u64;
         let commands: Vec<_> = batch.items.iter().map(client_command).collect();
         if let Some(&Item::Absorb(child, at)) = batch.items.iter().find(|item| matches!(item, Item::Absorb(..))) {
-            // Whoever was the first to see that it had frozen may have ended it in the same turn.
+            // The first replica to apply the child's freeze may have merged it away in the same turn, unobserved.
             self.catch_up(time, machines, child, at);
         }
-        let promised = batch.items.iter().flat_map(trades::prepared_fields).collect();
-        let steps = batch.items.iter().map(OfferEvent::of).collect();
+        let prepared = batch.items.iter().flat_map(trades::prepared_fields).collect();
+        let offer_events = batch.items.iter().map(OfferEvent::of).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
         let effects = shadow.apply(slot, batch);
-        let mut goods = self.offers.applied((level, shadow), steps, &effects);
+        let mut goods = self.offers.applied((level, shadow), offer_events, &effects);
         if let Some(land) = shadow.land() {
             for (field, _) in effects.iter().flat_map(Effected::changes) {
                 self.watches.changed(shard, slot, land.field(field));
             }
-            self.trades.record_prepared((shard, slot), promised, land);
+            self.trades.record_prepared((shard, slot), prepared, land);
         }
         let grant = shadow.land().map_or(Acorns::ZERO, |land| land.rules().starting_acorns);
         let due = shadow.take_due();
         for (command, effected) in commands.into_iter().zip(effects) {
             match (command, effected) {
-                // The report of the errand will tell.
+                // The errand's report will carry the outcome.
                 (_, Effected::Outcome(Outcome::UnderWay(_), _)) => {}
                 (Some((client, number, player)), Effected::Outcome(outcome, _)) => {
                     self.balances.decided(player, &outcome, grant);
-                    self.note_outcome(time, (client, number), outcome);
+                    self.record_outcome(time, (client, number), outcome);
                 }
                 (None, Effected::Ran(Some(run))) => self.balances.ran(&run),
                 (None, Effected::Concluded(Some(concluded))) => {
@@ -126,9 +127,9 @@ impl Oracle {
                             goods = goods.and(self.offers.traded(trade.offer.id, &fields));
                             self.balances.traded(trade);
                         }
-                        // (Of an errand that followed by itself, nobody waits to hear.)
+                        // A follow-up errand has no waiting client.
                         if asker != Asker::default() {
-                            self.note_outcome(time, (ClientId(client), RequestNo(number)), outcome);
+                            self.record_outcome(time, (ClientId(client), RequestNo(number)), outcome);
                         }
                     }
                 }
@@ -152,7 +153,7 @@ impl Oracle {
         }
     }
 
-    /// Splits, freezes or merges the observer's own state of `shard`.
+    /// Splits, freezes or merges the oracle's copy of `shard`.
     fn split_or_merge(&mut self, shard: ShardId, slot: Slot, due: Due) {
         match due {
             Due::Freeze => self.shadow(shard).freeze(slot),
@@ -165,8 +166,8 @@ impl Oracle {
                 self.applied.insert(child, slot);
                 self.configured.insert(child, slot);
                 self.shadows.insert(child, state.into_state());
-                let goes = |field: FieldId| bucket_of(field) >= first;
-                self.watches.split(shard, child, slot, goes);
+                let moves_to_child = |field: FieldId| bucket_of(field) >= first;
+                self.watches.split(shard, child, slot, moves_to_child);
                 self.record_bucket_range(child, slot);
             }
             Due::Absorb(child) => {
@@ -180,8 +181,8 @@ impl Oracle {
         self.record_bucket_range(shard, slot);
     }
 
-    /// A command was decided. It may be chosen again, but then it is repeated, and has no outcome of its own.
-    fn note_outcome(&mut self, time: Time, command: (ClientId, RequestNo), outcome: Outcome) {
+    /// Records a command's outcome, and checks that it is the only one. A command that is chosen again must count as a repeat.
+    fn record_outcome(&mut self, time: Time, command: (ClientId, RequestNo), outcome: Outcome) {
         if let Some((first, before)) = self.decided.get(&command) {
             let what = format!("{command:?} was carried out twice: {before:?} at {first}, then {outcome:?}");
             return self.report(time, "exactly once", what);
@@ -198,11 +199,11 @@ impl Oracle {
         self.bucket_ranges.entry(shard).or_default().extend(buckets.map(|buckets| (slot, buckets)));
     }
 
-    /// Decides what `shard` has chosen up to `slot` and nobody was seen to apply.
+    /// Replays the slots of `shard` up to `slot` that no replica was seen to apply.
     fn catch_up(&mut self, time: Time, machines: &[Machine], shard: ShardId, slot: Slot) {
         for next in (self.applied(shard).0 + 1..=slot.0).map(Slot) {
             let written = machines.iter().filter_map(|machine| machine.disk().model().written(shard, next));
-            // (Another value may have been proposed there. The one that was chosen is at a majority.)
+            // Several values may have been proposed for the slot; the chosen one is on the most disks.
             let mut hashes: Vec<(u64, Value)> = written.cloned().collect();
             hashes.sort_by_key(|(hash, _)| *hash);
             let most = hashes.chunk_by(|a, b| a.0 == b.0).max_by_key(|same| same.len());
@@ -212,14 +213,14 @@ impl Oracle {
         }
     }
 
-    /// What any replica has applied is chosen, so a quorum must hold it where a power failure cannot take it.
+    /// Checks that an applied slot is durable on a quorum.
     fn check_durable(&mut self, time: Time, machines: &[Machine], shard: ShardId, slot: Slot, hash: u64) {
         let Some(configuration) = self.configuration(shard) else { return };
-        // Replicas know of stops before they apply them, and a former member may have left with what it held.
+        // Replicas learn of configuration changes before they apply them, and a former member may have left with its log.
         let replicas = machines.iter().filter_map(|machine| machine.replica(shard));
         let later = replicas.map(|replica| replica.paxos().configuration()).filter(|c| c.number > configuration.number);
         let holds = |configuration: &Configuration, node: NodeId| {
-            // A disk that was replaced since has done its part.
+            // A disk that has since been replaced still counts.
             machines[index(node)].model(configuration).is_some_and(|model| model.holds(shard, slot, hash))
         };
         let durable =
@@ -235,8 +236,8 @@ impl Oracle {
         }
     }
 
-    /// Nothing of a level may be chosen while a program that does not read it could start somewhere. (Disks that were
-    /// emptied or set back do not count: they do not vote, and a node that comes back on one is told of the level before it is let in.)
+    /// Checks that no item is chosen while some node could still boot a release that cannot read it. Wiped and rolled-back disks are
+    /// exempt: they do not vote, and their nodes learn the level before they are admitted.
     fn check_levels(&mut self, time: Time, machines: &[Machine], shard: ShardId, batch: &Batch) {
         let newest = batch.items.iter().map(Item::since).max().unwrap_or_default();
         let matters =

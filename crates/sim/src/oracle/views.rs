@@ -1,4 +1,4 @@
-//! What players were shown of the land, checked against the log as soon as the log is known that far.
+//! Checks the answers to views and watches against the log, once the oracle has replayed their slots.
 
 use super::Oracle;
 use crate::clock::Time;
@@ -7,16 +7,16 @@ use placement::ShardId;
 use wire::Receipt;
 use world::{FieldView, Rect};
 
-/// How land is looked at.
+/// What a query of an area asks for.
 #[derive(Clone, Copy, Debug)]
 pub enum ViewKind {
-    /// What is owned there now.
+    /// The owned fields.
     View,
-    /// What has changed after a slot, or ever.
+    /// The changes after a slot, or since the beginning.
     Watch(Option<Slot>),
 }
 
-/// What a player was shown of one shard.
+/// One shard's part of an answer.
 #[derive(Debug)]
 pub(super) struct ObservedView {
     shard: ShardId,
@@ -27,7 +27,7 @@ pub(super) struct ObservedView {
 }
 
 impl Oracle {
-    /// Notes what a player who watches or views `rect` was shown.
+    /// Records the answer to a view or watch of `rect`.
     pub fn on_view(&mut self, time: Time, rect: Rect, kind: ViewKind, fields: &[FieldView], receipts: &[Receipt]) {
         for receipt in receipts {
             let here = |view: &&FieldView| self.held(receipt.shard, receipt.slot, view.field);
@@ -37,7 +37,7 @@ impl Oracle {
         self.check_views(time);
     }
 
-    /// Checks what was shown of the land against the log, as far as the log is known.
+    /// Checks the recorded answers whose slots have been replayed.
     pub(super) fn check_views(&mut self, time: Time) {
         let known = |view: &mut ObservedView| self.applied.get(&view.shard).copied().unwrap_or_default() >= view.slot;
         let view: Vec<ObservedView> = self.unchecked_views.extract_if(.., known).collect();

@@ -10,23 +10,23 @@ use world::{
     Trade, TradeState, Verb,
 };
 
-/// The first of the fields that are reserved for the test of liveness.
+/// Fields from this index on are reserved for liveness and health probes.
 const FIRST_RESERVED_FIELD: usize = 150;
-/// How many fields are reserved.
+/// How many fields are reserved for liveness probes.
 const LIVENESS_FIELDS: usize = 40;
 
 impl Player {
-    /// The field whose claim shows that a shard is alive.
+    /// The field that this attempt of a liveness probe claims.
     pub fn liveness_field(pools: &FieldPool, attempt: usize) -> Option<FieldId> {
         pools.field(FIRST_RESERVED_FIELD + attempt % LIVENESS_FIELDS)
     }
 
-    /// A field that players claim only to see whether its shard decides.
+    /// The field that health probes claim.
     pub fn health_field(pools: &FieldPool) -> Option<FieldId> {
         pools.field(FIRST_RESERVED_FIELD + LIVENESS_FIELDS)
     }
 
-    /// Decides what to do next. `hot` are the fields that all players fight for; this is player `me` of `players`.
+    /// Draws the next operation of player `me` of `players`. `hot` are the fields that all players contend for.
     pub fn next_operation(
         &mut self,
         random: &mut Random,
@@ -75,7 +75,7 @@ impl Player {
         }
     }
 
-    /// Looks for offers, deals with one, or makes one.
+    /// Accepts or declines a known offer, reads the offers, or makes one.
     fn trade(&mut self, random: &mut Random, hot: &[FieldId], (me, players): (usize, usize)) -> Operation {
         if let Some(trade) = self.offers.pop() {
             let (id, with) = (trade.offer.id, trade.offer.with);
@@ -90,7 +90,7 @@ impl Player {
         if random.chance(500_000) {
             return Operation::Read(Read::Trades(self.name), Level::Strong, None);
         }
-        // (What nobody else competes for stays with its owner.)
+        // Uncontended fields are never traded: the ownership check expects them to keep their owner.
         let own: Vec<FieldId> = self.mine.iter().filter(|field| hot.contains(field)).copied().collect();
         let own = if own.is_empty() { hot } else { &own };
         let mut side = |from: &[FieldId], chance| (random.chance(chance).then(|| *random.pick(from)), random.below(20));
@@ -100,16 +100,16 @@ impl Player {
         Operation::Trade(TradeAction::Offer(with, gives, wants))
     }
 
-    /// Hears of offers that stand. It takes an offer of its own back only if it has many.
-    pub fn hear_offers(&mut self, trades: &[Trade]) {
+    /// Remembers the open offers. The player withdraws its own only if it has more than three.
+    pub fn on_offers(&mut self, trades: &[Trade]) {
         let open = trades.iter().filter(|trade| trade.state == TradeState::Open);
         let (to_me, own): (Vec<Trade>, Vec<Trade>) = open.cloned().partition(|trade| trade.offer.with == self.name);
         self.offers = to_me;
         self.offers.extend(own.into_iter().skip(3));
     }
 
-    /// Hears that its offer stands. After one in three, it changes the field that it gives: for the worse or for the better.
-    pub fn hear_offered(&mut self, random: &mut Random, field: FieldId) {
+    /// After one offer in three, plans commands that change the offered field, which must invalidate the offer.
+    pub fn on_offer_made(&mut self, random: &mut Random, field: FieldId) {
         let verbs: &[Verb] = match random.below(9) {
             0 => &[Verb::Claim, Verb::Abandon],
             1 => &[Verb::Harvest, Verb::Plant],
@@ -119,14 +119,14 @@ impl Player {
         self.tampering = verbs.iter().map(|verb| command(*verb, field, random)).collect();
     }
 
-    /// Sees a field, which it may buy later if it is for sale.
-    pub fn see(&mut self, view: &FieldView) {
+    /// Remembers a field that is for sale.
+    pub fn on_field_read(&mut self, view: &FieldView) {
         if let Some(price) = view.price.filter(|_| view.owner != Some(self.name)) {
             self.for_sale = Some(Purchase::new(view.field, price, view.version));
         }
     }
 
-    /// Draws its conclusions from the outcome of a command.
+    /// Updates the player's beliefs from the outcome of a command.
     pub fn learn(&mut self, outcome: &Outcome) {
         match outcome {
             Outcome::Registered { .. } => self.registered = true,
@@ -150,7 +150,7 @@ impl Player {
     }
 }
 
-/// Any command of this kind. (A new verb must also be chosen above: a test sees to that.)
+/// A random command with this verb. A test checks that the workload draws every verb.
 fn command(verb: Verb, field: FieldId, random: &mut Random) -> Command {
     match verb {
         Verb::Claim => Command::Claim { field, character: CharacterId(0) },
@@ -171,12 +171,12 @@ mod tests {
     use client_proto::Options;
 
     #[test]
-    fn players_do_everything_that_can_be_done_with_a_field() {
+    fn the_workload_issues_every_verb() {
         let mut random = Random::new(7);
         let mut player = Player::new(0, 3, Clock::default(), Options::default(), &mut random);
         let (pools, hot) = ([FieldPool::default()], ["1,2".parse().unwrap()]);
-        let mut thinks = || player.next_operation(&mut random, &pools, &hot, 0, 1);
-        let done: Vec<Verb> = std::iter::repeat_with(&mut thinks)
+        let mut next = || player.next_operation(&mut random, &pools, &hot, 0, 1);
+        let done: Vec<Verb> = std::iter::repeat_with(&mut next)
             .take(2_000)
             .filter_map(|operation| if let Operation::Command(command) = operation { command.verb() } else { None })
             .collect();

@@ -159,12 +159,12 @@ fn five_nodes_a_snapshot_whose_giver_is_out_of_reach_for_long_goes_on_where_it_w
             PeerMessage::Pull { after, .. } => Some(after.clone()),
             _ => None,
         };
-        seen.lock().expect("sound").extend(frame.messages.iter().filter_map(after));
+        seen.lock().expect("no error").extend(frame.messages.iter().filter_map(after));
         Delivery::Normal
     });
     let installed = cluster.stats().installed;
     assert!(cluster.run_until(20 * SECOND, |cluster| cluster.stats().installed > installed));
-    let asked = asked.lock().expect("sound").clone();
+    let asked = asked.lock().expect("no error").clone();
     assert!(!asked.is_empty() && asked.iter().all(Option::is_some), "{asked:?}");
     recover_and_check(&mut cluster);
 }
@@ -222,7 +222,7 @@ fn five_nodes_a_snapshot_comes_no_faster_than_it_may() {
             for message in &frame.messages {
                 if let PeerMessage::Part(part) = message {
                     let size: usize = part.pages.iter().map(|(key, page)| key.len() + page.len()).sum();
-                    *seen.lock().expect("sound") += if part.last { 0 } else { size };
+                    *seen.lock().expect("no error") += if part.last { 0 } else { size };
                 }
             }
             Delivery::Normal
@@ -232,7 +232,7 @@ fn five_nodes_a_snapshot_comes_no_faster_than_it_may() {
         assert!(cluster.run_until(60 * SECOND, |cluster| cluster.stats().installed > installed));
         let micros = cluster.now().0 - begin.0;
         recover_and_check(&mut cluster);
-        let bytes = *bytes.lock().expect("sound");
+        let bytes = *bytes.lock().expect("no error");
         (bytes as u64, micros)
     };
     let (bytes, slowly) = time(200);

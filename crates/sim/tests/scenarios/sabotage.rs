@@ -33,7 +33,7 @@ fn bounce(plan: &mut Plan) {
     let nodes = u64::from(plan.nodes);
     let mut script = Vec::new();
     for nth in 0..40 {
-        let node = NodeId(u32::try_from(nth % nodes).expect("few") + 1);
+        let node = NodeId(u32::try_from(nth % nodes).expect("there are few players") + 1);
         let at = Time(2 * SECOND + nth * 450 * MS);
         script.extend([(at, Fault::Crash(node)), (at.plus(100 * MS), Fault::Start(node))]);
     }
