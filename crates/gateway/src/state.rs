@@ -9,12 +9,13 @@ use crate::live::Hub;
 use crate::meters::Meters;
 use crate::protocol::problem::Problem;
 use crate::server::http::Peer;
-use client::{Client, Shards};
+use client::Client;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, Semaphore, watch};
 use wire::Level;
+use world::PlayerName;
 
 /// The cluster's state is fetched no more often than this, however many callers ask for it.
 const REPORT_EVERY: Duration = Duration::from_millis(500);
@@ -70,6 +71,11 @@ impl App {
         self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
     }
 
+    /// Charges `player` for `count` commands.
+    pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
+        self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
+    }
+
     /// A number that no other viewer has had.
     pub fn next_viewer(&self) -> u64 {
         self.viewers.fetch_add(1, Ordering::Relaxed)
@@ -85,9 +91,7 @@ impl App {
             return Ok(known.clone());
         }
         let (nodes, shards) = tokio::join!(client.nodes(), client.shards());
-        let nodes = nodes.map_err(|error| Problem::of(&error))?;
-        let shards: Shards = shards.map_err(|error| Problem::of(&error))?;
-        let cluster = Arc::new(json::Cluster::new(&nodes, &shards));
+        let cluster = Arc::new(json::Cluster::new(&nodes?, &shards?));
         *report = Some((Instant::now(), cluster.clone()));
         Ok(cluster)
     }

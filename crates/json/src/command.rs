@@ -3,11 +3,15 @@
 //! [`Verb`] lists the commands about a field. This module defines the argument that goes with each verb, for HTTP and
 //! its description, the WebSocket, TypeScript and the command line alike.
 
+use crate::{Field, Problem, Receipt, words};
 use serde::Deserialize;
+use serde::Serialize;
 use ts_rs::TS;
+use utoipa::ToSchema;
 use utoipa::openapi::schema::{
     AdditionalProperties, KnownFormat, Object, ObjectBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
+use world::Deed;
 use world::rules::NoSuchEntry;
 use world::{Acorns, CharacterId, Command, FieldId, Purchase, RuleBook, Verb};
 
@@ -102,6 +106,22 @@ impl Words {
     }
 }
 
+/// The command without what [`Words::command`] has added from the rule book, so that a retry still matches after the rules have changed.
+pub fn as_said(command: Command) -> Command {
+    match command {
+        Command::BuildFor { field, building, at_most: _ } => Command::Build { field, building },
+        Command::Register
+        | Command::Claim { .. }
+        | Command::Plant { .. }
+        | Command::Tend { .. }
+        | Command::Harvest { .. }
+        | Command::Build { .. }
+        | Command::Offer { .. }
+        | Command::Abandon { .. }
+        | Command::Buy { .. } => command,
+    }
+}
+
 impl Argument {
     /// The argument that goes with `verb`, if there is one.
     pub fn of(verb: Verb) -> Option<Self> {
@@ -151,6 +171,11 @@ impl Argument {
     pub fn schema(self) -> Object {
         let text = || ObjectBuilder::new().schema_type(Type::String).min_length(Some(1));
         let optional = |kind| SchemaType::Array(vec![kind, Type::Null]);
+        let acorns = |kind: SchemaType| {
+            let integer =
+                ObjectBuilder::new().schema_type(kind).format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)));
+            integer.minimum(Some(0)).maximum(Some(9_007_199_254_740_991_u64)).examples([25])
+        };
         let (about, property) = match self {
             Self::Character => {
                 let character = ObjectBuilder::new().schema_type(optional(Type::String)).examples(["mammoth"]);
@@ -161,24 +186,13 @@ impl Argument {
             Self::Building => {
                 ("What to build.", text().description(Some("A building of the rule book.")).examples(["igloo"]))
             }
-            Self::Price => {
-                let acorns = ObjectBuilder::new()
-                    .schema_type(optional(Type::Integer))
-                    .format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
-                    .minimum(Some(0))
-                    .maximum(Some(9_007_199_254_740_991_u64))
-                    .examples([25]);
-                ("The price.", acorns.description(Some("In acorns; `null` if the field is not for sale.")))
-            }
+            Self::Price => (
+                "The price.",
+                acorns(optional(Type::Integer)).description(Some("In acorns; `null` if the field is not for sale.")),
+            ),
             Self::AtMost => {
-                let acorns = ObjectBuilder::new()
-                    .schema_type(Type::Integer)
-                    .format(Some(SchemaFormat::KnownFormat(KnownFormat::Int64)))
-                    .minimum(Some(0))
-                    .maximum(Some(9_007_199_254_740_991_u64))
-                    .examples([25]);
                 let about = "In acorns. If the owner has raised the price beyond that, nothing is bought.";
-                ("The most that the field may cost.", acorns.description(Some(about)))
+                ("The most that the field may cost.", acorns(Type::Integer.into()).description(Some(about)))
             }
         };
         let body = ObjectBuilder::new().description(Some(about)).property(self.name(), property);
@@ -192,6 +206,68 @@ impl Argument {
             Self::Character | Self::Price => false,
             Self::Crop | Self::Building | Self::AtMost => true,
         }
+    }
+}
+
+/// The answer to `claim` and the other commands.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Done {
+    #[ts(type = "Did")]
+    #[schema(schema_with = words::done)]
+    outcome: &'static str,
+    field: Field,
+    /// The acorns that a harvest has sent on their way.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "number")]
+    acorns: Option<u64>,
+    /// What the field has cost.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "number")]
+    price: Option<u64>,
+    receipt: Receipt,
+}
+
+impl Done {
+    /// What was done.
+    pub fn new(done: &client::Done, rules: &RuleBook) -> Self {
+        let (acorns, price) = match done.deed {
+            Deed::Harvested(acorns) => (Some(acorns.0), None),
+            Deed::Bought(price) => (None, Some(price.0)),
+            Deed::Claimed | Deed::Planted | Deed::Tended | Deed::Built | Deed::Offered | Deed::Abandoned => {
+                (None, None)
+            }
+        };
+        let (field, receipt) = (Field::new(&done.field, rules), (&done.receipt).into());
+        Self { outcome: done.deed.word(), field, acorns, price, receipt }
+    }
+}
+
+/// The answer to a command about many fields.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+pub struct Each {
+    #[schema(schema_with = words::ok)]
+    outcome: &'static str,
+    /// For each field what a command about it alone would have been answered.
+    #[schema(value_type = Vec<Object>)]
+    outcomes: Vec<Came>,
+}
+
+/// What came of a command on one of many fields.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[serde(untagged)]
+enum Came {
+    Done(Box<Done>),
+    Refused(Problem),
+}
+
+impl Each {
+    /// In their order.
+    pub fn new(outcomes: &[Result<client::Done, client::Error>], rules: &RuleBook) -> Self {
+        let came = |outcome: &Result<client::Done, client::Error>| match outcome {
+            Ok(done) => Came::Done(Box::new(Done::new(done, rules))),
+            Err(error) => Came::Refused(Problem::of(error, rules)),
+        };
+        Self { outcome: "ok", outcomes: outcomes.iter().map(came).collect() }
     }
 }
 

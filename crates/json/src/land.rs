@@ -1,11 +1,11 @@
 //! Fields, and the commands that change them.
 
-use crate::{Problem, Receipt, building_name, character_name, crop_name, words};
+use crate::{Receipt, building_name, character_name, crop_name, words};
 use client::ViewRead;
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::{Deed, FieldView, Rect, RuleBook};
+use world::{FieldView, Rect, RuleBook};
 
 /// A field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -52,66 +52,6 @@ impl Field {
             price: view.price.map(|price| price.0),
             version: view.version,
         }
-    }
-}
-
-/// The answer to `claim` and the other commands.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-pub struct Done {
-    #[ts(type = "Did")]
-    #[schema(schema_with = words::done)]
-    outcome: &'static str,
-    field: Field,
-    /// The acorns that a harvest has sent on their way.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional, type = "number")]
-    acorns: Option<u64>,
-    /// What the field has cost.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional, type = "number")]
-    price: Option<u64>,
-    receipt: Receipt,
-}
-
-impl Done {
-    /// What was done.
-    pub fn new(done: &client::Done, rules: &RuleBook) -> Self {
-        let (acorns, price) = match done.deed {
-            Deed::Harvested(acorns) => (Some(acorns.0), None),
-            Deed::Bought(price) => (None, Some(price.0)),
-            _ => (None, None),
-        };
-        let (field, receipt) = (Field::new(&done.field, rules), (&done.receipt).into());
-        Self { outcome: done.deed.word(), field, acorns, price, receipt }
-    }
-}
-
-/// The answer to a command about many fields.
-#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
-pub struct Each {
-    #[schema(schema_with = words::ok)]
-    outcome: &'static str,
-    /// For each field what a command about it alone would have been answered.
-    #[schema(value_type = Vec<Object>)]
-    outcomes: Vec<Came>,
-}
-
-/// What came of a command on one of many fields.
-#[derive(Clone, Debug, PartialEq, Serialize)]
-#[serde(untagged)]
-enum Came {
-    Done(Box<Done>),
-    Refused(Problem),
-}
-
-impl Each {
-    /// In their order.
-    pub fn new(outcomes: &[Result<client::Done, client::Error>], rules: &RuleBook) -> Self {
-        let came = |outcome: &Result<client::Done, client::Error>| match outcome {
-            Ok(done) => Came::Done(Box::new(Done::new(done, rules))),
-            Err(error) => Came::Refused(Problem::of(error, rules)),
-        };
-        Self { outcome: "ok", outcomes: outcomes.iter().map(came).collect() }
     }
 }
 

@@ -22,9 +22,9 @@ mod trade;
 mod words;
 
 pub use cluster::{Cluster, Figures, Node, Shard};
-pub use command::{Argument, Misworded, Words};
+pub use command::{Argument, Done, Each, Misworded, Words, as_said};
 pub use jobs::{Job, Jobs, PlanAnswer, WhyAnswer};
-pub use land::{Changed, Crop, Done, Each, Field, FieldAnswer, ViewAnswer};
+pub use land::{Changed, Crop, Field, FieldAnswer, ViewAnswer};
 pub use player::{EstateAnswer, PlayerAnswer, Registered};
 pub use receipt::Receipt;
 pub use refusal::{Problem, Rejected, place};

@@ -257,7 +257,7 @@ impl Rejected {
     fn about(self, rejection: &Rejection, book: &RuleBook) -> Self {
         match *rejection {
             Rejection::AlreadyOwned { owner, .. } => Self { owner: Some(Owner(Some(owner.to_string()))), ..self },
-            Rejection::NotOwner { owner, .. } => {
+            Rejection::NotOwner { owner, .. } | Rejection::NotForSale { owner, .. } => {
                 Self { owner: Some(Owner(owner.map(|owner| owner.to_string()))), ..self }
             }
             Rejection::NotClaimable { terrain, .. } | Rejection::WrongTerrain { terrain, .. } => {
@@ -273,9 +273,7 @@ impl Rejected {
                 Self { kind: Some(kind.to_string()), id: Some(id), rules: Some(rules), ..self }
             }
             Rejection::PriceTooHigh { price, max } => Self { price: Some(price.0), max: Some(max.0), ..self },
-            Rejection::NotForSale { owner, .. } => {
-                Self { owner: Some(Owner(owner.map(|owner| owner.to_string()))), ..self }
-            }
+
             Rejection::CostsMore { price, .. } => Self { price: Some(price.0), ..self },
             Rejection::TooFewAcorns { player, has, needs } => {
                 Self { acorns: Some(has.0), price: Some(needs.0), ..self.of_player(player.as_str()) }

@@ -31,7 +31,7 @@ pub fn new(text: &str) -> Result<PlayerName, Problem> {
     if name.starts_with(STANDS_IN) || RESERVED.contains(&name.to_lowercase().as_str()) {
         return Err(refused("it means something else"));
     }
-    PlayerName::new(&name).map_err(|error| Problem::bad_request(error.to_string()))
+    PlayerName::new(&name).map_err(Problem::bad_request)
 }
 
 /// The stand-in of all names that look like this one.

@@ -1,6 +1,6 @@
 //! Authentication: bearer tokens, and the tokens that new players get.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
 use axum::http::{HeaderMap, header};
 use std::fmt::Display;
@@ -49,9 +49,10 @@ impl Access {
     pub fn player(&self, token: &str) -> Result<PlayerName, Problem> {
         match self.subject(token)? {
             Subject::Player(name) => Ok(name),
-            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => {
-                Err(Problem::not_allowed("this is not a player's token: `POST /v1/players` gives a new player one"))
-            }
+            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => Err(Problem::new(
+                Kind::NotAllowed,
+                "this is not a player's token: `POST /v1/players` gives a new player one",
+            )),
         }
     }
 
@@ -69,7 +70,8 @@ impl Access {
 
     /// The player that gives a command; the request must have that player's token.
     pub fn commander(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
-        self.player(bearer(headers)?.ok_or_else(Problem::no_token)?)
+        let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
+        self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?)
     }
 
     /// The code that a player writes down in order to play on another device.
@@ -91,9 +93,10 @@ impl Access {
 
 /// The token is not valid, for this reason. Players help themselves.
 fn wrong(error: impl Display) -> Problem {
-    Problem::bad_token(format!(
-        "{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"
-    ))
+    Problem::new(
+        Kind::BadToken,
+        format!("{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"),
+    )
 }
 
 /// The bearer token of a request, if there is one.
@@ -101,7 +104,7 @@ fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
     let token = value.to_str().ok().and_then(|value| value.split_once(' '));
     let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-    let (_, token) = token.ok_or_else(|| Problem::bad_token("`Authorization` must be `Bearer TOKEN`"))?;
+    let (_, token) = token.ok_or_else(|| Problem::new(Kind::BadToken, "`Authorization` must be `Bearer TOKEN`"))?;
     Ok(Some(token.trim()))
 }
 

@@ -1,8 +1,7 @@
 //! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
 
 use super::idempotency::{all_as_said, keyed};
-use crate::protocol::problem::Problem;
-use axum::http::StatusCode;
+use crate::protocol::problem::{Kind, Problem};
 use client::{Answered, Client, Error, Given};
 use json::{Misworded, Words};
 use wire::RequestNo;
@@ -11,15 +10,19 @@ use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
 /// The most fields that one request may name.
 pub const MANY: usize = 256;
 
+/// Checks the number of fields in one request.
+pub fn check_field_count(count: usize) -> Result<(), Problem> {
+    if (1..=MANY).contains(&count) {
+        return Ok(());
+    }
+    Err(Problem::bad_request(format!("`fields` has {count} fields: 1 to {MANY} are allowed")))
+}
+
 /// The command that a client means by these words.
 pub fn command(verb: Verb, field: FieldId, words: &Words, rules: &RuleBook) -> Result<Command, Problem> {
     words.command(verb, field, rules).map_err(|error| match error {
-        Misworded::NoSuchEntry(error) => {
-            Problem::new(StatusCode::BAD_REQUEST, "unknown-entry", "The rule book has no such entry")
-                .detail(error.to_string())
-                .with("known", error.known.into())
-        }
-        Misworded::Missing(_) => Problem::bad_request(error.to_string()),
+        Misworded::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
+        Misworded::Missing(_) => Problem::bad_request(error),
     })
 }
 

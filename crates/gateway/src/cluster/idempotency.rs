@@ -1,7 +1,8 @@
 //! The commands that clients give over HTTP and the WebSocket, and the client that a command's number belongs to.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use client::{Done, Error, Given};
+use json::as_said;
 use serde::Serialize;
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -34,7 +35,8 @@ impl Keys {
     pub fn note(&self, player: PlayerName, key: &str, command: &impl Serialize) -> Result<(), Problem> {
         let name = identity(&[b"name", player.as_str().as_bytes(), key.as_bytes()]);
         let meant = keyed(player, key, command).1.client;
-        self.note_all(&[(name, meant)]).map_err(|_| Problem::key_reused())
+        let hint = "use a new key for each command, and the same key only to repeat that command";
+        self.note_all(&[(name, meant)]).map_err(|_| Problem::new(Kind::KeyReused, hint))
     }
 
     /// Notes that `client` gives these commands under these numbers. Fails, and notes none of them, if one of the numbers came with another
@@ -44,7 +46,7 @@ impl Keys {
             (numbered(client, *number), identity(&[b"command", &codec::encode(&as_said(*command))]))
         };
         let notes: Vec<_> = commands.iter().map(note).collect();
-        self.note_all(&notes).map_err(|nth| Problem::number_reused(commands[nth].0))
+        self.note_all(&notes).map_err(|nth| number_reused(commands[nth].0))
     }
 
     /// Forgets a number that came with another command elsewhere: that command may be repeated here.
@@ -72,18 +74,15 @@ impl Keys {
     }
 }
 
+/// A WebSocket client has used one request number for two different commands.
+pub fn number_reused(RequestNo(number): RequestNo) -> Problem {
+    let hint = "draw a `client` at random for each program, and count on with each command";
+    Problem::new(Kind::KeyReused, format!("number {number} of this `client` is another command's: {hint}"))
+}
+
 /// The name of a client's number among the notes.
 fn numbered(client: ClientId, number: RequestNo) -> ClientId {
     identity(&[b"number", &client.0.to_le_bytes(), &number.0.to_le_bytes()])
-}
-
-/// The command without what the rule book has added to the client's words: the same words are a repetition also after the rules have
-/// changed.
-pub fn as_said(command: Command) -> Command {
-    match command {
-        Command::BuildFor { field, building, at_most: _ } => Command::Build { field, building },
-        said => said,
-    }
 }
 
 /// The same for many commands.

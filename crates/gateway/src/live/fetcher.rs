@@ -47,37 +47,53 @@ pub struct Sources {
 }
 
 impl Sources {
-    /// Reads a chunk. If `look` is set, it first subscribes to changes there.
+    /// Reads all fields of a chunk.
     pub fn whole(&self, question: Question, level: Level, look: bool) {
-        let key = question.key;
-        let Some(chunk) = key.block.as_chunk() else { return };
-        let this = self.clone();
-        tokio::spawn(async move {
-            if look {
-                this.look(key.block).await;
-            }
-            let read = match this.link.client().await {
-                Some(client) => client.touched(rect(chunk), ReadOptions::at(level)).await.and_then(one),
-                None => Err(Error::Closed),
-            };
-            this.tell(Heard::Whole(question, read)).await;
-        });
+        let Some(chunk) = question.key.block.as_chunk() else { return };
+        let read = move |client: Client| async move {
+            client.touched(rect(chunk), ReadOptions::at(level)).await.and_then(one)
+        };
+        self.spawn(question.key, look, read, move |result| Heard::Whole(question, result));
     }
 
     /// Reads the changes in a chunk since `viewer` last saw it.
     pub fn since(&self, viewer: ViewerId, question: Question, shard: ShardId, seen: Slot, look: bool) {
         let key = question.key;
         let Some(chunk) = key.block.as_chunk() else { return };
+        let read = move |client: Client| async move {
+            client.changes(shard, rect(chunk), seen, false, key.options()).await.and_then(one)
+        };
+        self.spawn(key, look, read, move |result| Heard::Since(viewer, question, result));
+    }
+
+    /// Counts the owners in each cell of a block.
+    pub fn count(&self, question: Question, look: bool) {
+        let key = question.key;
+        let read = move |client: Client| async move { client.census(key.block, key.options()).await };
+        self.spawn(key, look, read, move |result| Heard::Counted(question, result));
+    }
+
+    /// Runs `read` in a task of its own. With `subscribe`, the task first subscribes to the block, so that no later change is missed.
+    fn spawn<T: Send, F: Future<Output = Result<T, Error>> + Send>(
+        &self,
+        key: Key,
+        look: bool,
+        read: impl FnOnce(Client) -> F + Send + 'static,
+        wrap: impl FnOnce(Result<T, Error>) -> Heard + Send + 'static,
+    ) {
         let this = self.clone();
         tokio::spawn(async move {
             if look {
-                this.look(key.block).await;
+                let (done, subscribed) = oneshot::channel();
+                if this.sights.send(TapRequest::Subscribe { block: key.block, done }).await.is_ok() {
+                    let _ = subscribed.await;
+                }
             }
-            let read = match this.link.client().await {
-                Some(client) => client.changes(shard, rect(chunk), seen, false, key.options()).await.and_then(one),
+            let result = match this.link.client().await {
+                Some(client) => read(client).await,
                 None => Err(Error::Closed),
             };
-            this.tell(Heard::Since(viewer, question, read)).await;
+            this.tell(wrap(result)).await;
         });
     }
 
@@ -107,22 +123,6 @@ impl Sources {
         }
     }
 
-    /// Counts the owners in a block. If `look` is set, it first subscribes to changes of owners there.
-    pub fn count(&self, question: Question, look: bool) {
-        let key = question.key;
-        let this = self.clone();
-        tokio::spawn(async move {
-            if look {
-                this.look(key.block).await;
-            }
-            let read = match this.link.client().await {
-                Some(client) => client.census(key.block, key.options()).await,
-                None => Err(Error::Closed),
-            };
-            this.tell(Heard::Counted(question, read)).await;
-        });
-    }
-
     /// How fresh each of this node's replicas is; empty if the node does not answer.
     pub async fn fresh(&self) -> Vec<Receipt> {
         let (answer, receipts) = oneshot::channel();
@@ -136,13 +136,6 @@ impl Sources {
     pub async fn look_away(&self, block: Block) {
         // A node that has ended reports nothing anyway.
         let _ = self.sights.send(TapRequest::Unsubscribe(block)).await;
-    }
-
-    async fn look(&self, block: Block) {
-        let (done, looks) = oneshot::channel();
-        if self.sights.send(TapRequest::Subscribe { block, done }).await.is_ok() {
-            let _ = looks.await;
-        }
     }
 
     async fn tell(&self, heard: Heard) {

@@ -1,48 +1,85 @@
-//! Problem details (RFC 9457): how the gateway reports that something went wrong.
-//!
-//! `{"type": "urn:icefarm:problem:KIND", "title": ..., "status": ..., "detail": ...}`, and members that only some kinds have. The `type`
-//! is stable: programs may compare it. Over the WebSocket the same objects travel as MessagePack.
-//!
-//! | kind | status | when |
-//! |---|---|---|
-//! | `no-such-path` | 404 | there is nothing at this path |
-//! | `no-such-player` | 404 | no player of that name has entered the world |
-//! | `method-not-allowed` | 405 | the path exists, but not for this method (`Allow` lists those that it takes) |
-//! | `bad-request` | 400 | a path, query, header, body or message is malformed |
-//! | `unknown-entry` | 400 | the rule book does not have this character, crop or building; `known` lists those it has |
-//! | `other-protocol` | 400 | a WebSocket client speaks another version of the protocol |
-//! | `late` | 408 | a WebSocket client did not say hello in time, or was silent for too long |
-//! | `no-token`, `bad-token` | 401 | a command needs a valid token of the player |
-//! | `not-allowed` | 403 | this token does not allow the request |
-//! | `operators-only` | 401 | only operators may see this; `detail` says how they sign in |
-//! | `wrong-recovery-code` | 403 | the recovery code is not that player's |
-//! | `too-large` | 413 | a body is above [`MAX_BODY_BYTES`](crate::server::http::MAX_BODY_BYTES), or a view has too many cells |
-//! | `key-reused` | 422 | the `Idempotency-Key`, or a WebSocket client's `number`, was used with another command before |
-//! | `too-many-requests` | 429 | the caller asks too often; `retry_after_ms` says when to come back |
-//! | `unavailable` | 503 | the cluster could not answer; `applied` says whether a command may have taken effect |
-//! | `starting` | 503 | this node has not found its cluster yet |
-//! | `stopping` | 503 | this node is about to end: continue with another |
-//! | `unknown-query` | 400 | `/metrics` was asked with a query other than `?per=shard` |
-//! | `no-figures` | 503 | the node is stopping, or too many callers ask for its metrics at a time |
-//! | `not-ready` | 503 | `/readyz` while something is missing; `missing` lists it |
-//! | `timed-out` | 503 | there was no answer within [`Timeouts::answer`](crate::Times) |
+//! The gateway's error type, and its rendering as problem details (RFC 9457): JSON over HTTP, MessagePack over the WebSocket.
 
-use axum::{
-    http::{HeaderValue, StatusCode, header},
-    response::{IntoResponse, Response},
-};
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::{IntoResponse, Response};
 use client::Error;
 use serde::Serialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
+use std::fmt::Display;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use wire::RequestNo;
 
-/// A problem to be reported.
+/// The `type` of a problem.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Kind {
+    NoSuchPath,
+    NoSuchPlayer,
+    MethodNotAllowed,
+    /// A path, query, header, body or message is malformed.
+    BadRequest,
+    /// The member `known` lists the characters, crops or buildings that exist.
+    UnknownEntry,
+    UnknownQuery,
+    OtherProtocol,
+    /// A WebSocket client sent no `hello` in time, or was idle for too long.
+    Late,
+    NoToken,
+    BadToken,
+    OperatorsOnly,
+    NotAllowed,
+    WrongRecoveryCode,
+    TooLarge,
+    KeyReused,
+    TooManyRequests,
+    Unavailable,
+    Starting,
+    Stopping,
+    NoMetrics,
+    /// The member `missing` lists what `/readyz` waits for.
+    NotReady,
+    TimedOut,
+}
+
+impl Kind {
+    /// The HTTP status, the name in `urn:icefarm:problem:NAME`, and the title. Clients compare the name, so it never changes.
+    fn describe(self) -> (u16, &'static str, &'static str) {
+        match self {
+            Self::NoSuchPath => (404, "no-such-path", "There is nothing at this path"),
+            Self::NoSuchPlayer => (404, "no-such-player", "No player of that name has entered the world"),
+            Self::MethodNotAllowed => (405, "method-not-allowed", "This path does not support this method"),
+            Self::BadRequest => (400, "bad-request", "This request cannot be understood"),
+            Self::UnknownEntry => (400, "unknown-entry", "The rule book has no such entry"),
+            Self::UnknownQuery => (400, "unknown-query", "This path does not take this query"),
+            Self::OtherProtocol => (400, "other-protocol", "This client speaks another protocol"),
+            Self::Late => (408, "late", "Nothing was received in time"),
+            Self::NoToken => (401, "no-token", "This request needs a player's token"),
+            Self::BadToken => (401, "bad-token", "This token is not valid here"),
+            Self::OperatorsOnly => (401, "operators-only", "This is for the cluster's operators"),
+            Self::NotAllowed => (403, "not-allowed", "This token does not allow that"),
+            Self::WrongRecoveryCode => (403, "wrong-recovery-code", "This is not the player's recovery code"),
+            Self::TooLarge => (413, "too-large", "This request asks for too much at once"),
+            Self::KeyReused => (422, "key-reused", "This key or number was used with another command"),
+            Self::TooManyRequests => (429, "too-many-requests", "Too many requests"),
+            Self::Unavailable => (503, "unavailable", "The cluster could not answer"),
+            Self::Starting => (503, "starting", "This node is starting"),
+            Self::Stopping => (503, "stopping", "This node is stopping"),
+            Self::NoMetrics => (503, "no-figures", "The node does not tell its figures now"),
+            Self::NotReady => (503, "not-ready", "This node does not serve claims yet"),
+            Self::TimedOut => (503, "timed-out", "No answer in time"),
+        }
+    }
+}
+
+/// Why a request failed. See [`Details`] for the fields.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Problem {
-    status: StatusCode,
-    members: Map<String, Value>,
+    kind: Kind,
+    detail: Option<String>,
+    applied: Option<&'static str>,
+    reason: Option<&'static str>,
+    retry_after_ms: Option<u64>,
+    /// An extension member, which only HTTP responses carry.
+    extension: Option<Box<(&'static str, Value)>>,
 }
 
 /// The members that every problem has; some kinds have more.
@@ -83,174 +120,106 @@ impl Details {
 }
 
 impl Problem {
-    /// A problem of `kind`, which is part of the `type` (lower case and hyphens). The `title` is the same for all problems of a kind.
-    pub fn new(status: StatusCode, kind: &'static str, title: &'static str) -> Self {
-        let members = Map::from_iter([
-            ("type".to_owned(), json!(format!("urn:icefarm:problem:{kind}"))),
-            ("title".to_owned(), json!(title)),
-            ("status".to_owned(), json!(status.as_u16())),
-        ]);
-        Self { status, members }
+    /// `detail` says what went wrong this time, and what to do.
+    pub fn new(kind: Kind, detail: impl Display) -> Self {
+        Self { detail: Some(detail.to_string()), ..kind.into() }
     }
 
-    /// The request is malformed.
-    pub fn bad_request(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::BAD_REQUEST, "bad-request", "This request cannot be understood").detail(detail)
+    pub fn bad_request(detail: impl Display) -> Self {
+        Self::new(Kind::BadRequest, detail)
     }
 
-    /// The client speaks another version of the protocol.
-    pub fn other_protocol(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::BAD_REQUEST, "other-protocol", "This client speaks another protocol").detail(detail)
-    }
-
-    /// The client was silent for too long.
-    pub fn late(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::REQUEST_TIMEOUT, "late", "Nothing was received in time").detail(detail)
-    }
-
-    /// There was no answer in time.
     pub fn timed_out() -> Self {
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, "timed-out", "No answer in time")
-            .detail("the request may still take effect")
-            .with("applied", "unknown".into())
+        Self { applied: Some("unknown"), ..Self::new(Kind::TimedOut, "the request may still take effect") }
     }
 
-    /// The request has no token, but needs one.
-    pub fn no_token() -> Self {
-        Self::new(StatusCode::UNAUTHORIZED, "no-token", "This request needs a player's token")
-            .detail("send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token")
-    }
-
-    /// The request's token is not valid.
-    pub fn bad_token(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::UNAUTHORIZED, "bad-token", "This token is not valid here").detail(detail)
-    }
-
-    /// The request's token does not allow it.
-    pub fn not_allowed(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::FORBIDDEN, "not-allowed", "This token does not allow that").detail(detail)
-    }
-
-    /// The same key was used for two different commands.
-    pub fn key_reused() -> Self {
-        Self::reused().detail("use a new key for each command, and the same key only to repeat that command")
-    }
-
-    /// A WebSocket's client has used the same number for two different commands.
-    pub fn number_reused(RequestNo(number): RequestNo) -> Self {
-        Self::reused().detail(format!(
-            "number {number} of this `client` is another command's: draw a `client` at random for each program, and count on with each command"
-        ))
-    }
-
-    fn reused() -> Self {
-        let title = "This key or number was used with another command";
-        Self::new(StatusCode::UNPROCESSABLE_ENTITY, "key-reused", title)
-    }
-
-    /// The request asks for too much at once.
-    pub fn too_large(detail: impl Into<String>) -> Self {
-        Self::new(StatusCode::PAYLOAD_TOO_LARGE, "too-large", "This request asks for too much at once").detail(detail)
-    }
-
-    /// The caller asks too often.
     pub fn too_many(who: &str, retry_after_ms: u64) -> Self {
-        Self::new(StatusCode::TOO_MANY_REQUESTS, "too-many-requests", "Too many requests")
-            .detail(format!("{who} sends more requests than this node allows: try again in {retry_after_ms} ms"))
-            .with("retry_after_ms", retry_after_ms.into())
+        let detail = format!("{who} sends more requests than this node allows: try again in {retry_after_ms} ms");
+        Self { retry_after_ms: Some(retry_after_ms), ..Self::new(Kind::TooManyRequests, detail) }
     }
 
-    /// The node has not found its cluster yet.
     pub fn starting() -> Self {
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, "starting", "This node is starting")
-            .detail("it has not found its cluster yet: try again in a moment, or use another node")
-            .with("applied", "no".into())
-            .with("retry_after_ms", 500.into())
+        let detail = "it has not found its cluster yet: try again in a moment, or use another node";
+        Self { applied: Some("no"), retry_after_ms: Some(500), ..Self::new(Kind::Starting, detail) }
     }
 
-    /// The node is about to end.
     pub fn stopping() -> Self {
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, "stopping", "This node is stopping")
-            .detail("continue with another node")
+        Self::new(Kind::Stopping, "continue with another node")
     }
 
-    /// The node has as many open at a time as it may.
-    pub fn full(detail: impl Into<String>) -> Self {
-        Self::unavailable().detail(detail).with("applied", "no".into()).with("retry_after_ms", 1_000.into())
+    /// The node has reached its limit of connections or watched blocks.
+    pub fn at_capacity(detail: impl Display) -> Self {
+        Self { applied: Some("no"), retry_after_ms: Some(1_000), ..Self::new(Kind::Unavailable, detail) }
     }
 
-    /// The problem for an SDK error. A rejection by the rules is not a problem, and is handled before.
-    pub fn of(error: &Error) -> Self {
-        match error {
-            Error::Unavailable { applied, reason, missing, retry_after_ms } => Self::unavailable()
-                .detail(error.to_string())
-                .with("applied", applied.word().into())
-                .with("reason", reason.word().into())
-                .with("missing", missing.iter().map(ToString::to_string).collect::<Vec<_>>().into())
-                .with("retry_after_ms", (*retry_after_ms).into()),
-            Error::NotAllowed { reason } => Self::not_allowed(reason),
-            Error::Invalid { reason } => Self::bad_request(reason),
-            Error::Rejected(rejection, _) => Self::bad_request(rejection.to_string()),
-            Error::Closed => Self::stopping().with("applied", "unknown".into()),
+    /// The cluster's answer does not match the request.
+    pub fn unexpected_answer() -> Self {
+        Self { applied: Some("unknown"), ..Self::new(Kind::Unavailable, "it answered something else: this is a bug") }
+    }
+
+    /// Sets the extension member.
+    #[must_use]
+    pub fn with(self, member: &'static str, value: Value) -> Self {
+        Self { extension: Some(Box::new((member, value))), ..self }
+    }
+
+    pub fn status(&self) -> StatusCode {
+        StatusCode::from_u16(self.kind.describe().0).expect("every kind has a valid status")
+    }
+
+    pub fn details(&self) -> Details {
+        let (status, name, title) = self.kind.describe();
+        Details {
+            kind: format!("urn:icefarm:problem:{name}"),
+            title: title.to_owned(),
+            status,
+            detail: self.detail.clone(),
+            applied: self.applied.map(str::to_owned),
+            reason: self.reason.map(str::to_owned),
+            retry_after_ms: self.retry_after_ms,
         }
     }
+}
 
-    /// The cluster answered another question than was asked.
-    pub fn nonsense() -> Self {
-        Self::unavailable().detail("it answered something else: this is a bug").with("applied", "unknown".into())
+impl From<Kind> for Problem {
+    fn from(kind: Kind) -> Self {
+        Self { kind, detail: None, applied: None, reason: None, retry_after_ms: None, extension: None }
     }
+}
 
-    fn unavailable() -> Self {
-        Self::new(StatusCode::SERVICE_UNAVAILABLE, "unavailable", "The cluster could not answer")
-    }
-
-    /// Adds what is special about this problem, and what to do.
-    #[must_use]
-    pub fn detail(self, detail: impl Into<String>) -> Self {
-        self.with("detail", Value::String(detail.into()))
-    }
-
-    /// Adds a member that only this kind has.
-    #[must_use]
-    pub fn with(mut self, member: &'static str, value: Value) -> Self {
-        self.members.insert(member.to_owned(), value);
-        self
-    }
-
-    /// The HTTP status.
-    #[cfg(test)]
-    pub fn status(&self) -> StatusCode {
-        self.status
-    }
-
-    /// The details, for the WebSocket.
-    pub fn details(&self) -> Details {
-        let text = |member: &str| self.members.get(member).and_then(Value::as_str).map(str::to_owned);
-        Details {
-            kind: text("type").unwrap_or_default(),
-            title: text("title").unwrap_or_default(),
-            status: self.status.as_u16(),
-            detail: text("detail"),
-            applied: text("applied"),
-            reason: text("reason"),
-            retry_after_ms: self.members.get("retry_after_ms").and_then(Value::as_u64),
+/// Routes that expect a rejection by the game's rules answer it with 409 before it gets here.
+impl From<Error> for Problem {
+    fn from(error: Error) -> Self {
+        match &error {
+            Error::Unavailable { applied, reason, missing, retry_after_ms } => Self {
+                applied: Some(applied.word()),
+                reason: Some(reason.word()),
+                retry_after_ms: Some(*retry_after_ms),
+                ..Self::new(Kind::Unavailable, &error)
+                    .with("missing", missing.iter().map(ToString::to_string).collect())
+            },
+            Error::NotAllowed { reason } => Self::new(Kind::NotAllowed, reason),
+            Error::Invalid { reason } => Self::bad_request(reason),
+            Error::Rejected(rejection, _) => Self::bad_request(rejection),
+            Error::Closed => Self { applied: Some("unknown"), ..Self::stopping() },
         }
     }
 }
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let retry = self.members.get("retry_after_ms").and_then(Value::as_u64);
-        let body = Value::Object(self.members).to_string();
-        let kind = [(header::CONTENT_TYPE, "application/problem+json"), (header::CACHE_CONTROL, "no-store")];
-        let mut response = (self.status, kind, body).into_response();
-        let headers = response.headers_mut();
-        if let Some(retry) = retry {
-            // (The header takes whole seconds; rounding up makes sure that the client does not come back too early.)
-            headers.insert(header::RETRY_AFTER, HeaderValue::from(retry.div_ceil(1_000).max(1)));
+        let (status, mut body) = (self.status(), json!(self.details()));
+        if let Some((member, value)) = self.extension.map(|extension| *extension) {
+            body[member] = value;
         }
-        if self.status == StatusCode::UNAUTHORIZED {
-            headers.insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
+        let headers = [(header::CONTENT_TYPE, "application/problem+json"), (header::CACHE_CONTROL, "no-store")];
+        let mut response = (status, headers, body.to_string()).into_response();
+        if let Some(ms) = self.retry_after_ms {
+            // The header takes whole seconds. Round up, so that the client does not retry too early.
+            response.headers_mut().insert(header::RETRY_AFTER, HeaderValue::from(ms.div_ceil(1_000).max(1)));
+        }
+        if status == StatusCode::UNAUTHORIZED {
+            response.headers_mut().insert(header::WWW_AUTHENTICATE, HeaderValue::from_static("Bearer"));
         }
         response
     }

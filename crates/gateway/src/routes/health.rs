@@ -1,11 +1,11 @@
 //! Liveness and readiness: whether the process is alive, and whether it serves.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::routes::operator_auth::Stranger;
 use axum::{
     Extension, Router,
     extract::State,
-    http::{StatusCode, header},
+    http::header,
     response::{IntoResponse, Response},
     routing::get,
 };
@@ -54,7 +54,6 @@ async fn readyz(State(readiness): State<Arc<dyn Readiness>>, stranger: Option<Ex
         None => json!({ "what": m.what, "detail": m.detail }),
     };
     let list: Vec<_> = missing.iter().map(told).collect();
-    let problem = Problem::new(StatusCode::SERVICE_UNAVAILABLE, "not-ready", "This node does not serve claims yet")
-        .with("missing", list.into());
+    let problem = Problem::from(Kind::NotReady).with("missing", list.into());
     ([NO_STORE], problem).into_response()
 }

@@ -1,10 +1,10 @@
 //! The node's metrics, for Prometheus.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use axum::{
     Router,
     extract::{RawQuery, State},
-    http::{StatusCode, header},
+    http::header,
     response::{IntoResponse, Response},
     routing::get,
 };
@@ -31,15 +31,12 @@ async fn metrics(State(figures): State<Arc<dyn MetricsSource>>, RawQuery(query):
         "" => false,
         "per=shard" => true,
         other => {
-            return Problem::new(StatusCode::BAD_REQUEST, "unknown-query", "This path does not take this query")
-                .detail(format!("`?{other}`: only `?per=shard` means something here"))
+            return Problem::new(Kind::UnknownQuery, format!("`?{other}`: only `?per=shard` means something here"))
                 .into_response();
         }
     };
     match figures.render(per_shard).await {
         Some(text) => ([FORMAT, (header::CACHE_CONTROL, "no-store")], text).into_response(),
-        None => Problem::new(StatusCode::SERVICE_UNAVAILABLE, "no-figures", "The node does not tell its figures now")
-            .detail("it is stopping, or too many ask at a time".to_owned())
-            .into_response(),
+        None => Problem::new(Kind::NoMetrics, "it is stopping, or too many ask at a time").into_response(),
     }
 }

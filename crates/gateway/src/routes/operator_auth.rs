@@ -1,10 +1,10 @@
 //! What only operators may see, if the node is set up so: addresses, paths and processes.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::state::App;
 use auth::Subject;
 use axum::extract::{Request, State};
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::HeaderMap;
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client::Client;
@@ -45,12 +45,9 @@ fn sign_in(app: &App, headers: &HeaderMap) -> Result<(), Problem> {
     match app.access.subject_of(headers)? {
         Some(Subject::LocalOperator | Subject::Observer) => Ok(()),
         Some(Subject::Player(_) | Subject::Gateway(_)) => {
-            Err(Problem::not_allowed(format!("this is for the cluster's operators: {HOW}")))
+            Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {HOW}")))
         }
-        None => {
-            let title = "This is for the cluster's operators";
-            Err(Problem::new(StatusCode::UNAUTHORIZED, "operators-only", title).detail(HOW))
-        }
+        None => Err(Problem::new(Kind::OperatorsOnly, HOW)),
     }
 }
 
@@ -58,11 +55,10 @@ fn sign_in(app: &App, headers: &HeaderMap) -> Result<(), Problem> {
 pub async fn client(app: &App, headers: &HeaderMap) -> Result<Client, Problem> {
     match app.access.signed(headers)? {
         Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,
-        Some(_) => Err(Problem::not_allowed(format!("only an operator may change this: {ORDERING}"))),
-        None => {
-            let title = "This is for the cluster's operators";
-            Err(Problem::new(StatusCode::UNAUTHORIZED, "operators-only", title).detail(ORDERING))
+        Some((Subject::Observer | Subject::Player(_) | Subject::Gateway(_), _)) => {
+            Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {ORDERING}")))
         }
+        None => Err(Problem::new(Kind::OperatorsOnly, ORDERING)),
     }
 }
 

@@ -2,7 +2,7 @@
 
 use crate::cluster::peer_gateways::Others;
 use crate::protocol::messages::OtherNode;
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use axum::Router;
 use axum::extract::Path;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
@@ -84,7 +84,7 @@ fn missing(name: &str) -> Response {
     } else {
         format!("the web page has no {name}")
     };
-    Problem::new(StatusCode::NOT_FOUND, "no-such-path", "There is nothing at this path").detail(detail).into_response()
+    Problem::new(Kind::NoSuchPath, detail).into_response()
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The server: accepting connections, routing, bounds on everything, and an orderly end.
 
 use crate::config::Timeouts;
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::server::connection_limits::{Admitted, Places};
 use axum::{
     Extension, Router,
@@ -144,7 +144,7 @@ pub fn full() -> Router {
 }
 
 async fn no_room() -> Problem {
-    Problem::full("this node has as many HTTP connections as it may: try again in a moment, or use another node")
+    Problem::at_capacity("this node has as many HTTP connections as it may: try again in a moment, or use another node")
 }
 
 /// Bounds the size of bodies, the time to answer, and how long a connection keeps its place.
@@ -176,13 +176,14 @@ fn with_peer(routes: &Router, from: SocketAddr) -> Routes {
 }
 
 async fn no_such_path(uri: Uri) -> Problem {
-    Problem::new(StatusCode::NOT_FOUND, "no-such-path", "There is nothing at this path")
-        .detail(format!("nothing at {}: /openapi.json lists all paths", uri.path()))
+    Problem::new(Kind::NoSuchPath, format!("nothing at {}: /openapi.json lists all paths", uri.path()))
 }
 
 async fn method_not_allowed(method: Method, uri: Uri) -> Problem {
-    Problem::new(StatusCode::METHOD_NOT_ALLOWED, "method-not-allowed", "This path does not support this method")
-        .detail(format!("{} does not support {method}: the Allow header lists what it supports", uri.path()))
+    Problem::new(
+        Kind::MethodNotAllowed,
+        format!("{} does not support {method}: the Allow header lists what it supports", uri.path()),
+    )
 }
 
 async fn within(time: Duration, request: Request, next: Next) -> Response {

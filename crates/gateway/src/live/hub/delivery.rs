@@ -61,19 +61,18 @@ impl HubState {
         sure: Sure,
         blocks: Vec<(Block, Option<Have>)>,
     ) -> Result<(), LookError> {
-        let at = |sure| if let Sure::At(level) = sure { Some(level) } else { None };
         let Some(viewer) = self.viewers.get(&id) else { return Ok(()) };
-        let same = at(viewer.sure) == at(sure);
+        let same = viewer.sure.level() == sure.level();
         let is_new = |block: &Block| !same || !viewer.view.contains_key(block);
         let new = blocks.iter().filter(|(block, _)| is_new(block)).count();
         let cost = u32::try_from(1 + blocks.len() / 16 + new).unwrap_or(u32::MAX);
         viewer.looks.take(cost).map_err(|retry_after_ms| LookError::TooFast { retry_after_ms })?;
-        let keys = blocks.iter().map(|(block, _)| Key { block: *block, at: at(sure) });
+        let keys = blocks.iter().map(|(block, _)| Key { block: *block, at: sure.level() });
         self.make_room(keys.collect()).await?;
 
         let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
         let before = std::mem::take(&mut viewer.view);
-        let old = at(viewer.sure);
+        let old = viewer.sure.level();
         viewer.sure = sure;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
@@ -82,7 +81,7 @@ impl HubState {
         }
         let mut resumed = Vec::new();
         for (block, have) in blocks {
-            let key = Key { block, at: at(sure) };
+            let key = Key { block, at: sure.level() };
             let seen = before.get(&block).copied().filter(|_| same).flatten();
             let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
             scene.viewers.insert(id);

@@ -75,6 +75,12 @@ pub enum Sure {
     At(Level),
 }
 
+impl Sure {
+    fn level(self) -> Option<Level> {
+        if let Self::At(level) = self { Some(level) } else { None }
+    }
+}
+
 /// Why a view is refused. The viewer keeps the view that it had.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum LookError {
@@ -182,8 +188,7 @@ struct Viewer {
 
 impl Viewer {
     fn key(&self, block: Block) -> Key {
-        let at = if let Sure::At(level) = self.sure { Some(level) } else { None };
-        Key { block, at }
+        Key { block, at: self.sure.level() }
     }
 
     fn sees(&self, key: Key) -> bool {

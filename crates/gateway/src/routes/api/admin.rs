@@ -122,10 +122,10 @@ const CHANGED: Ordered = Ordered { outcome: "changed" };
     )
 )]
 pub async fn list(State(app): State<Arc<App>>) -> Result<Response, Problem> {
-    match ask(&app.client()?, DirectoryAsk::Jobs).await? {
-        DirectoryAnswer::Jobs(jobs) => Ok(fresh(StatusCode::OK, &json::Jobs::from(&jobs[..]))),
-        _ => Err(Problem::nonsense()),
-    }
+    let DirectoryAnswer::Jobs(jobs) = app.client()?.directory(DirectoryAsk::Jobs).await? else {
+        return Err(Problem::unexpected_answer());
+    };
+    Ok(fresh(StatusCode::OK, &json::Jobs::from(&jobs[..])))
 }
 
 /// Begin a job. The cluster carries it out by itself.
@@ -207,10 +207,10 @@ pub async fn undrain(State(app): State<Arc<App>>, headers: HeaderMap, Name(node)
     )
 )]
 pub async fn plan(State(app): State<Arc<App>>) -> Result<Response, Problem> {
-    match ask(&app.client()?, DirectoryAsk::Plan).await? {
-        DirectoryAnswer::Plan(plan) => Ok(fresh(StatusCode::OK, &json::PlanAnswer::from(&plan))),
-        _ => Err(Problem::nonsense()),
-    }
+    let DirectoryAnswer::Plan(plan) = app.client()?.directory(DirectoryAsk::Plan).await? else {
+        return Err(Problem::unexpected_answer());
+    };
+    Ok(fresh(StatusCode::OK, &json::PlanAnswer::from(&plan)))
 }
 
 /// Why a shard is where it is.
@@ -226,10 +226,10 @@ pub async fn plan(State(app): State<Arc<App>>) -> Result<Response, Problem> {
 )]
 pub async fn why(State(app): State<Arc<App>>, Name(shard): Name) -> Result<Response, Problem> {
     let shard = ShardId(number("shard", &shard)?);
-    match ask(&app.client()?, DirectoryAsk::Why(shard)).await? {
-        DirectoryAnswer::Why(why) => Ok(fresh(StatusCode::OK, &json::WhyAnswer::new(shard, &why))),
-        _ => Err(Problem::nonsense()),
-    }
+    let DirectoryAnswer::Why(why) = app.client()?.directory(DirectoryAsk::Why(shard)).await? else {
+        return Err(Problem::unexpected_answer());
+    };
+    Ok(fresh(StatusCode::OK, &json::WhyAnswer::new(shard, &why)))
 }
 
 /// Let another voter lead a shard.
@@ -254,7 +254,7 @@ pub async fn lead(
     let operator = operator_auth::client(&app, &headers).await?;
     let changed = operator.change(shard, Change::Lead(node)).await;
     operator.close().await;
-    changed.map_err(|error| Problem::of(&error))?;
+    changed?;
     Ok(fresh(StatusCode::OK, &CHANGED))
 }
 
@@ -280,25 +280,24 @@ pub async fn place(
     order(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
 }
 
-pub(super) async fn ask(client: &Client, ask: DirectoryAsk) -> Result<DirectoryAnswer, Problem> {
-    client.directory(ask).await.map_err(|error| Problem::of(&error))
-}
-
 /// Begins a job, and looks at it.
 async fn report_of(operator: &Client, order: DirectoryAsk) -> Result<json::Job, Problem> {
-    let DirectoryAnswer::Done(Some(job)) = ask(operator, order).await? else {
-        return Err(Problem::nonsense());
+    let DirectoryAnswer::Done(Some(job)) = operator.directory(order).await? else {
+        return Err(Problem::unexpected_answer());
     };
-    let DirectoryAnswer::Jobs(jobs) = ask(operator, DirectoryAsk::Jobs).await? else { return Err(Problem::nonsense()) };
-    jobs.iter().find(|report| report.id == job).map(json::Job::from).ok_or_else(Problem::nonsense)
+    let DirectoryAnswer::Jobs(jobs) = operator.directory(DirectoryAsk::Jobs).await? else {
+        return Err(Problem::unexpected_answer());
+    };
+    jobs.iter().find(|report| report.id == job).map(json::Job::from).ok_or_else(Problem::unexpected_answer)
 }
 
 /// Gives an order that is carried out at once.
 async fn order(app: &App, headers: &HeaderMap, order: DirectoryAsk) -> Result<Response, Problem> {
     let operator = operator_auth::client(app, headers).await?;
-    let done = ask(&operator, order).await;
+    let done = operator.directory(order).await;
     operator.close().await;
-    done.map(|_| fresh(StatusCode::OK, &CHANGED))
+    done?;
+    Ok(fresh(StatusCode::OK, &CHANGED))
 }
 
 fn number<T: FromStr>(what: &str, text: &str) -> Result<T, Problem> {
@@ -320,8 +319,8 @@ fn named<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T
     )
 )]
 pub async fn regions(State(app): State<Arc<App>>) -> Result<Response, Problem> {
-    match ask(&app.client()?, DirectoryAsk::Regions).await? {
-        DirectoryAnswer::Regions(regions) => Ok(fresh(StatusCode::OK, &json::Regions::from(&regions[..]))),
-        _ => Err(Problem::nonsense()),
-    }
+    let DirectoryAnswer::Regions(regions) = app.client()?.directory(DirectoryAsk::Regions).await? else {
+        return Err(Problem::unexpected_answer());
+    };
+    Ok(fresh(StatusCode::OK, &json::Regions::from(&regions[..])))
 }

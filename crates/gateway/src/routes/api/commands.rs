@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
-use client::{Answered, Error, Given};
+use client::{Answered, Given};
 use json::{Argument, Words};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -73,18 +73,15 @@ async fn give(
     let words = words(verb, body, verb == Verb::Buy)?;
     let command = commands::command(verb, field, &words, &rules)?;
     let purchase = words.purchase(command);
-    app.limits.commands(player, 1).inspect_err(|_| app.meters.limited.increment(1))?;
+    app.charge_commands(player, 1)?;
     let Answered { result, receipts } = if let Some(purchase) = purchase {
         commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase)?).await
     } else {
-        commands::give(&client, player, command, numbered(&app, player, key, &idempotency::as_said(command))?).await
+        commands::give(&client, player, command, numbered(&app, player, key, &json::as_said(command))?).await
     };
     let response = match result {
         Ok(done) => fresh(StatusCode::OK, &json::Done::new(&done, &rules)),
-        Err(error @ Error::Rejected(..)) => {
-            fresh(StatusCode::CONFLICT, &json::Problem::of_command(&error, purchase, &rules))
-        }
-        Err(error) => refused(&error, &rules),
+        Err(error) => refused(error, |error| json::Problem::of_command(error, purchase, &rules)),
     };
     Ok(seen.tell(response, &receipts))
 }
@@ -129,12 +126,11 @@ async fn give_each(
     let words = words(verb, body, false)?;
     let commands = fields.into_iter().map(|field| commands::command(verb, field, &words, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
-    app.limits.commands(player, commands.len()).inspect_err(|_| app.meters.limited.increment(1))?;
+    app.charge_commands(player, commands.len())?;
     if let Some(key) = &key {
         app.keys.note(player, key, &idempotency::all_as_said(&commands))?;
     }
-    let answers = commands::give_each(&client, player, commands, key.as_deref()).await;
-    let answers = answers.map_err(|error| Problem::of(&error))?.into_iter();
+    let answers = commands::give_each(&client, player, commands, key.as_deref()).await?.into_iter();
     let (outcomes, receipts): (Vec<_>, Vec<_>) = answers.map(|answer| (answer.result, answer.receipts)).unzip();
     Ok(seen.tell(fresh(StatusCode::OK, &json::Each::new(&outcomes, &rules)), &receipts.concat()))
 }
@@ -146,10 +142,7 @@ fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
     let missing = || Problem::bad_request("the body: `fields` lists the fields, like [[30980, 8190], [30981, 8190]]");
     let named = named.filter(Value::is_array).ok_or_else(missing)?;
     let places: Vec<json::Place> = serde_json::from_value(named).map_err(|error| misread(&error))?;
-    if places.is_empty() || places.len() > commands::MANY {
-        let most = commands::MANY;
-        return Err(Problem::bad_request(format!("`fields` has {} fields: 1 to {most} are allowed", places.len())));
-    }
+    commands::check_field_count(places.len())?;
     Ok(places.into_iter().map(|place| place.0).collect())
 }
 

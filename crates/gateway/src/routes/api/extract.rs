@@ -1,6 +1,6 @@
 //! Extracts and checks what a request contains; mistakes are reported as problems.
 
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use axum::body::Bytes;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::StatusCode;
@@ -21,7 +21,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Field {
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let path = Path::<(String, String)>::from_request_parts(parts, state).await;
-        let Path((x, y)) = path.map_err(|error| Problem::bad_request(error.to_string()))?;
+        let Path((x, y)) = path.map_err(Problem::bad_request)?;
         field(&x, &y).map(Self)
     }
 }
@@ -33,7 +33,7 @@ pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
             let most = GRID - 1;
             Problem::bad_request(format!("'{text}' is not a field: x and y are whole numbers from 0 to {most}"))
         }
-        error => Problem::bad_request(error.to_string()),
+        error => Problem::bad_request(error),
     })
 }
 
@@ -46,7 +46,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Name {
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let path = Path::<String>::from_request_parts(parts, state).await;
-        path.map(|Path(name)| Self(name)).map_err(|error| Problem::bad_request(error.to_string()))
+        path.map(|Path(name)| Self(name)).map_err(Problem::bad_request)
     }
 }
 
@@ -76,9 +76,10 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
 
     async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
         let bytes = Bytes::from_request(request, state).await.map_err(|error| match error.status() {
-            StatusCode::PAYLOAD_TOO_LARGE => {
-                Problem::too_large(format!("a body has at most {} bytes", crate::server::http::MAX_BODY_BYTES))
-            }
+            StatusCode::PAYLOAD_TOO_LARGE => Problem::new(
+                Kind::TooLarge,
+                format!("a body has at most {} bytes", crate::server::http::MAX_BODY_BYTES),
+            ),
             _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
         })?;
         let text = match bytes.strip_prefix(MARK).unwrap_or(&bytes).trim_ascii() {

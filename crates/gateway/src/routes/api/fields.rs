@@ -33,8 +33,7 @@ pub async fn field(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let asked = client::Read::Field(field);
-    let read = seen.read(&client, asked, read.level()?, |options| client.field(field, options)).await;
-    let read = read.map_err(|error| Problem::of(&error))?;
+    let read = seen.read(&client, asked, read.level()?, |options| client.field(field, options)).await?;
     let answer = fresh(StatusCode::OK, &json::FieldAnswer::new(&read, &client.rules()));
     Ok(seen.tell(answer, &[read.receipt]))
 }

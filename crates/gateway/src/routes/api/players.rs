@@ -5,14 +5,14 @@ use super::responses::{Usual, fresh, refused};
 use super::session::Seen;
 use crate::access::player_names;
 use crate::cluster::idempotency;
-use crate::protocol::problem::{Details, Problem};
+use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::Peer;
 use crate::state::App;
 use auth::Subject;
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use client::{Client, Error, Given, Registered};
 use serde::Deserialize;
 use std::sync::Arc;
@@ -92,7 +92,7 @@ pub async fn enter(
         Ok(entered) => {
             Ok(fresh(StatusCode::CONFLICT, &json::Problem::name_taken(name.as_str(), Some(&entered.receipt))))
         }
-        Err(error) => Ok(refused(&error, &client.rules())),
+        Err(error) => Ok(refused(error, |error| json::Problem::of(error, &client.rules()))),
     }
 }
 
@@ -120,16 +120,15 @@ async fn proven(
         } else {
             "nobody has this name here: enter without a recovery code"
         };
-        let title = "This is not the player's recovery code";
-        return Err(Problem::new(StatusCode::FORBIDDEN, "wrong-recovery-code", title).detail(hint));
+        return Err(Problem::new(Kind::WrongRecoveryCode, hint));
     }
     match subject {
         Some(Subject::Player(player)) => Ok(names.contains(&player).then_some(player)),
         Some(Subject::LocalOperator) => first_player(client, &names).await,
         Some(Subject::Observer | Subject::Gateway(_)) if !names.is_empty() => {
-            Err(Problem::not_allowed("this is neither a player's token nor an operator's"))
+            Err(Problem::new(Kind::NotAllowed, "this is neither a player's token nor an operator's"))
         }
-        _ => Ok(None),
+        Some(Subject::Observer | Subject::Gateway(_)) | None => Ok(None),
     }
 }
 
@@ -164,15 +163,13 @@ async fn is_somebodys(client: &Client, name: PlayerName) -> Result<bool, Problem
     // If the name's own shard cannot answer, the player could not enter, and the stand-in must not either.
     let is_known = is_player(client, name).await?;
     let (stand_in, (number, given)) = reservation(name);
-    let reserved = async { client.player(stand_in.as_str())?.register_given(number, given).await };
-    let reserved = reserved.await.map_err(|error| Problem::of(&error))?;
+    let reserved = client.player(stand_in.as_str())?.register_given(number, given).await?;
     // (Whether the caller is the player who has this very name is for the player's shard to say.)
     Ok(!reserved.new && !is_known)
 }
 
 async fn is_player(client: &Client, name: PlayerName) -> Result<bool, Problem> {
-    let found = async { client.player(name.as_str())?.wallet(client::ReadOptions::strong()).await };
-    Ok(found.await.map_err(|error| Problem::of(&error))?.0.is_some())
+    Ok(client.player(name.as_str())?.wallet(client::ReadOptions::strong()).await?.0.is_some())
 }
 
 /// The stand-in of a new name, and the number under which it is registered. It is the same for all who ask for this name: if the
@@ -204,8 +201,7 @@ pub async fn player(
     let client = app.patient_client(options.level)?;
     app.charge(peer, EVERY_SHARD)?;
     let asked = client::Read::Player(named(&name)?);
-    let read = seen.read(&client, asked, options, |options| client.player_summary(&name, options)).await;
-    let read = read.map_err(|error| Problem::of(&error))?;
+    let read = seen.read(&client, asked, options, |options| client.player_summary(&name, options)).await?;
     match json::PlayerAnswer::new(&read) {
         Some(answer) => Ok(seen.tell(fresh(StatusCode::OK, &answer), &read.receipts)),
         None => Err(no_such_player(&name)),
@@ -240,18 +236,16 @@ pub async fn land(
             let answer = fresh(StatusCode::OK, &json::EstateAnswer::new(&read, after, CHUNKS));
             Ok(seen.tell(answer, &read.receipts))
         }
-        Err(error @ Error::Rejected(..)) => Ok(refused(&error, &client.rules())),
-        Err(error) => Ok(Problem::of(&error).into_response()),
+        Err(error) => Ok(refused(error, |error| json::Problem::of(error, &client.rules()))),
     }
 }
 
 fn named(name: &str) -> Result<PlayerName, Problem> {
-    PlayerName::new(name).map_err(|error| Problem::of(&error.into()))
+    PlayerName::new(name).map_err(|error| Error::from(error).into())
 }
 
 fn no_such_player(name: &str) -> Problem {
-    Problem::new(StatusCode::NOT_FOUND, "no-such-player", "No player of that name has entered the world")
-        .detail(format!("there is no player called '{name}': `POST /v1/players` creates one"))
+    Problem::new(Kind::NoSuchPlayer, format!("there is no player called '{name}': `POST /v1/players` creates one"))
 }
 
 #[cfg(test)]

@@ -7,7 +7,6 @@ use axum::response::{IntoResponse, Response};
 use client::Error;
 use serde::Serialize;
 use utoipa::IntoResponses;
-use world::RuleBook;
 
 /// How any request may be refused.
 #[derive(IntoResponses)]
@@ -86,10 +85,11 @@ pub fn fresh(status: StatusCode, object: &impl Serialize) -> Response {
     (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
 }
 
-/// A rejection by the rules is an answer, of another status; anything else is a problem.
-pub fn refused(error: &Error, rules: &RuleBook) -> Response {
-    match error {
-        Error::Rejected(..) => fresh(StatusCode::CONFLICT, &json::Problem::of(error, rules)),
-        _ => Problem::of(error).into_response(),
+/// The response to a failed command: 409 with the `refusal` if the game's rules rejected it, and otherwise problem details.
+pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> json::Problem) -> Response {
+    if let Error::Rejected(..) = error {
+        fresh(StatusCode::CONFLICT, &refusal(&error))
+    } else {
+        Problem::from(error).into_response()
     }
 }

@@ -1,14 +1,14 @@
 //! Trades between players: offering, accepting, declining, and the player's own.
 
 use super::extract::{Body, Key, Name};
-use super::responses::{ForPlayers, Usual, fresh};
+use super::responses::{ForPlayers, Usual, fresh, refused};
 use super::session::Seen;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Details, Problem};
 use crate::state::App;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use client::Error;
 use serde::Deserialize;
 use std::sync::Arc;
@@ -134,13 +134,12 @@ pub async fn decline(
 pub async fn list(State(app): State<Arc<App>>, headers: HeaderMap, seen: Seen) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = app.access.commander(&headers)?;
-    let found = client.player(player.as_str()).map_err(|error| Problem::of(&error))?.trades().await;
-    let (trades, receipt) = found.map_err(|error| Problem::of(&error))?;
+    let (trades, receipt) = client.player(player.as_str())?.trades().await?;
     Ok(seen.tell(fresh(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
 }
 
 fn named(trade: &str) -> Result<world::TradeId, Problem> {
-    trade.parse().map_err(|error: world::trade::NotATrade| Problem::bad_request(error.to_string()))
+    trade.parse().map_err(|error: world::trade::NotATrade| Problem::bad_request(error))
 }
 
 async fn bargain(
@@ -156,12 +155,12 @@ async fn bargain(
         let refusal = json::Problem::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
         return Ok(fresh(StatusCode::CONFLICT, &refusal));
     }
-    app.limits.commands(player, COST).inspect_err(|_| app.meters.limited.increment(1))?;
+    app.charge_commands(player, COST)?;
     if let Some(key) = key {
         app.keys.note(player, key, &wanted)?;
     }
     let numbered = key.map(|key| idempotency::keyed(player, key, &wanted));
-    let who = client.player(player.as_str()).map_err(|error| Problem::of(&error))?;
+    let who = client.player(player.as_str())?;
     match who.bargain(wanted.clone(), numbered).await {
         Ok(traded) => {
             let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
@@ -169,10 +168,7 @@ async fn bargain(
         }
         Err(error) => {
             let receipt = if let Error::Rejected(_, receipt) = &error { Some(*receipt) } else { None };
-            let response = match error {
-                Error::Rejected(..) => fresh(StatusCode::CONFLICT, &json::Problem::of_trade(&error, &client.rules())),
-                _ => Problem::of(&error).into_response(),
-            };
+            let response = refused(error, |error| json::Problem::of_trade(error, &client.rules()));
             Ok(seen.tell(response, receipt.as_slice()))
         }
     }

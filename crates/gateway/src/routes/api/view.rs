@@ -3,7 +3,7 @@
 use super::extract::{Asked, field, level};
 use super::responses::{Usual, fresh};
 use super::session::Seen;
-use crate::protocol::problem::{Details, Problem};
+use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::Peer;
 use crate::state::App;
 use axum::Extension;
@@ -62,13 +62,12 @@ pub async fn view(
     let View { x, y, w, h, read } = asked;
     let (w, h) = (side("w", w.as_deref(), 64)?, side("h", h.as_deref(), 32)?);
     let rect = Rect::new(field(&x, &y)?, w, h).map_err(|error| match error {
-        GridError::Size { w: 1.., h: 1.., .. } => Problem::too_large(error.to_string()),
-        _ => Problem::bad_request(error.to_string()),
+        GridError::Size { w: 1.., h: 1.., .. } => Problem::new(Kind::TooLarge, error),
+        _ => Problem::bad_request(error),
     })?;
     let options = level(read.as_deref())?;
     app.charge(peer, rect.w() * rect.h() / FIELDS_A_REQUEST)?;
-    let read = seen.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await;
-    let read = read.map_err(|error| Problem::of(&error))?;
+    let read = seen.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await?;
     let answer = fresh(StatusCode::OK, &json::ViewAnswer::new(rect, &read, &client.rules()));
     Ok(seen.tell(answer, &read.receipts))
 }

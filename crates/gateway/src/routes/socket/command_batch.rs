@@ -2,7 +2,6 @@
 
 use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
-use crate::protocol::problem::Problem;
 use crate::state::App;
 use client::{Client, Error, Given};
 use std::sync::Arc;
@@ -86,7 +85,7 @@ impl Giving {
         let answer = match given.result {
             result if idempotency::is_to_another(&meant, &result) => {
                 self.app.numbers.forget_number(self.client, number);
-                let problem = Problem::number_reused(number).details();
+                let problem = idempotency::number_reused(number).details();
                 if self.is_alone {
                     FromGateway::Problem { id: Some(id), problem }
                 } else {

@@ -12,7 +12,7 @@ mod viewport;
 
 pub use crate::cluster::commands::MANY as MAX_EACH;
 use crate::protocol::messages::MAX_MESSAGE;
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::state::App;
 use axum::Router;
 use axum::extract::State;
@@ -43,13 +43,16 @@ async fn open(
     let upgrade =
         upgrade.map_err(|error| Problem::bad_request(format!("this is a WebSocket: {}", error.body_text())))?;
     if !is_welcome(&app, &headers) {
-        return Err(Problem::not_allowed("pages of this origin may not connect: see `allow_origins` in node.toml"));
+        return Err(Problem::new(
+            Kind::NotAllowed,
+            "pages of this origin may not connect: see `allow_origins` in node.toml",
+        ));
     }
     if *app.stopping.borrow() {
         return Err(Problem::stopping());
     }
     let Ok(place) = app.sockets.clone().try_acquire_owned() else {
-        return Err(Problem::full("this node has as many WebSockets as it may: use another node"));
+        return Err(Problem::at_capacity("this node has as many WebSockets as it may: use another node"));
     };
     let upgrade = upgrade
         .max_message_size(MAX_MESSAGE)

@@ -12,7 +12,7 @@ use crate::live::{LookError, Mailbox, ViewerId, message, new_rules};
 use crate::protocol::messages::{
     Command, Each, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, Outcome, PROTOCOL, ReadField, ToGateway, Welcome,
 };
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::told_to_stop;
 use crate::state::App;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
@@ -26,7 +26,6 @@ use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use wire::{ClientId, Level, Receipt, RequestNo};
-use world::command::NotAVerb;
 use world::{FieldId, PlayerName};
 
 /// A connection without a hello after this long is closed.
@@ -57,7 +56,11 @@ impl End {
     }
 
     fn refused(problem: Problem) -> Self {
-        Self { code: close_code::POLICY, problem: Some(problem) }
+        Self::with(close_code::POLICY, problem)
+    }
+
+    fn with(code: u16, problem: Problem) -> Self {
+        Self { code, problem: Some(problem) }
     }
 }
 
@@ -91,9 +94,8 @@ async fn part(socket: &mut WebSocket, end: End) {
 struct Session {
     app: Arc<App>,
     client: Client,
-    player: Option<PlayerName>,
-    /// The client id under which its commands are numbered.
-    identity: Option<ClientId>,
+    /// The player, and the client id under which its commands are numbered. `None` without a token.
+    player: Option<(PlayerName, ClientId)>,
     seen: Vec<(u32, u64)>,
     /// The same: what the client had seen when it came.
     brought: Arc<wire::Session>,
@@ -106,17 +108,17 @@ struct Session {
 async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
     let first = timeout(HELLO_WITHIN, next(socket)).await.map_err(|_| {
         let late = format!("no `hello` arrived within {} s", HELLO_WITHIN.as_secs());
-        End::refused(Problem::late(late))
+        End::refused(Problem::new(Kind::Late, late))
     })??;
     let hello = match understood(&first) {
         Ok(ToGateway::Hello(hello)) => hello,
         Ok(_) => return Err(End::refused(Problem::bad_request("the first message must be `hello`"))),
-        Err(problem) => return Err(End { code: close_code::PROTOCOL, problem: Some(problem) }),
+        Err(problem) => return Err(End::with(close_code::PROTOCOL, problem)),
     };
     let Hello { protocol, client: instance, token, mut seen } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
-        return Err(End::refused(Problem::other_protocol(other)));
+        return Err(End::refused(Problem::new(Kind::OtherProtocol, other)));
     }
     let fits = (16..=64).contains(&instance.len())
         && instance.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
@@ -125,7 +127,7 @@ async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
         return Err(End::refused(Problem::bad_request(what)));
     }
     let player = token.as_deref().map(|token| app.access.player(token)).transpose().map_err(End::refused)?;
-    let client = app.client().map_err(|problem| End { code: close_code::AGAIN, problem: Some(problem) })?;
+    let client = app.client().map_err(|problem| End::with(close_code::AGAIN, problem))?;
     let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
@@ -140,7 +142,7 @@ async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
         nodes: app.others.now(),
     };
     send(socket, encoded(&FromGateway::Welcome(Box::new(welcome)))).await?;
-    let identity = player.map(|player| idempotency::instance(player, &instance));
+    let player = player.map(|player| (player, idempotency::instance(player, &instance)));
     let rules = rules.version;
     let mut brought = wire::Session::default();
     seen.truncate(MAX_SEEN);
@@ -148,7 +150,7 @@ async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
         brought.saw(ShardId(*shard), Slot(*slot));
     }
     let brought = Arc::new(brought);
-    Ok(Session { app: app.clone(), client, player, identity, seen, brought, rules, mailbox: Arc::default() })
+    Ok(Session { app: app.clone(), client, player, seen, brought, rules, mailbox: Arc::default() })
 }
 
 impl Session {
@@ -178,7 +180,7 @@ impl Session {
                         Ok(Err(end)) => return end,
                         Err(_) => {
                             let silent = format!("silent for {} s: clients must ping", HEARD_WITHIN.as_secs());
-                            return End::refused(Problem::late(silent));
+                            return End::refused(Problem::new(Kind::Late, silent));
                         }
                     };
                     let heard = match understood(&told) {
@@ -186,7 +188,7 @@ impl Session {
                         Err(problem) => {
                             mistakes += 1;
                             if mistakes >= MISTAKES {
-                                return End { code: close_code::PROTOCOL, problem: Some(problem) };
+                                return End::with(close_code::PROTOCOL, problem);
                             }
                             Some(FromGateway::Problem { id: label(&told), problem: problem.details() })
                         }
@@ -205,7 +207,7 @@ impl Session {
                 }
                 post = self.mailbox.take() => {
                     let Some(post) = post else {
-                        return End { code: close_code::AWAY, problem: Some(Problem::stopping()) };
+                        return End::with(close_code::AWAY, Problem::stopping());
                     };
                     let (mut frames, rules) = (post.frames, self.client.rules());
                     if rules.version != version {
@@ -222,7 +224,7 @@ impl Session {
                     sent
                 }
                 () = told_to_stop(&mut stopping) => {
-                    return End { code: close_code::AWAY, problem: Some(Problem::stopping()) };
+                    return End::with(close_code::AWAY, Problem::stopping());
                 }
             };
             if let Err(end) = done {
@@ -262,22 +264,12 @@ impl Session {
                     self.app.meters.limited.increment(1);
                     Problem::too_many("this viewer", retry_after_ms)
                 }
-                LookError::TooMuch => Problem::full(error.to_string()),
+                LookError::TooMuch => Problem::at_capacity(error),
             })
         };
         match seen.await {
             Ok(blocks) => FromGateway::Looking { id: look.id, blocks },
             Err(problem) => FromGateway::Problem { id: Some(look.id), problem: problem.details() },
-        }
-    }
-
-    /// The player, and the client that numbers its commands.
-    fn giver(&self) -> Result<(PlayerName, ClientId), Problem> {
-        match (self.player, self.identity) {
-            (Some(player), Some(client)) => Ok((player, client)),
-            _ => {
-                Err(Problem::no_token().detail("send a token with `hello`: `POST /v1/players` gives a new player one"))
-            }
         }
     }
 
@@ -295,16 +287,14 @@ impl Session {
 
     /// Gives the same command for every field that it names; all are admitted, or none.
     fn each(&self, each: &Each, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
-        let (player, client) = self.giver()?;
+        let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
+        let (player, client) = self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))?;
         let Each { id, number, floor, .. } = *each;
         if number == 0 || floor == 0 || floor > number {
             let numbers = format!("number {number} and floor {floor}: 1 <= floor <= number");
             return Err(Problem::bad_request(numbers));
         }
-        if each.fields.is_empty() || each.fields.len() > commands::MANY {
-            let (named, most) = (each.fields.len(), commands::MANY);
-            return Err(Problem::bad_request(format!("`fields` has {named} fields: 1 to {most} are allowed")));
-        }
+        commands::check_field_count(each.fields.len())?;
         // Fields that shared the last number would get each other's answers.
         if number.checked_add(each.fields.len() as u64 - 1).is_none() {
             return Err(Problem::bad_request(format!(
@@ -312,10 +302,10 @@ impl Session {
                 u64::MAX
             )));
         }
-        let verb = each.r#do.parse().map_err(|error: NotAVerb| Problem::bad_request(error.to_string()))?;
+        let verb = each.r#do.parse().map_err(Problem::bad_request)?;
         let rules = self.client.rules();
         let meant = |&(x, y): &(u32, u32)| {
-            let field = FieldId::new(x, y).map_err(|error| Problem::bad_request(error.to_string()))?;
+            let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
             commands::command(verb, field, &each.words, &rules)
         };
         let all = each.fields.iter().map(meant).collect::<Result<Vec<_>, _>>()?;
@@ -324,7 +314,7 @@ impl Session {
         if purchase.is_some() && all.len() > 1 {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
-        self.app.limits.commands(player, all.len()).inspect_err(|_| self.app.meters.limited.increment(1))?;
+        self.app.charge_commands(player, all.len())?;
         self.app.numbers.note_numbers(client, &all)?;
         begin(under_way, all.len())?;
         let giving = Giving {
@@ -343,14 +333,8 @@ impl Session {
     }
 
     fn field(&self, asked: &ReadField, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
-        let field = FieldId::new(asked.x, asked.y).map_err(|error| Problem::bad_request(error.to_string()))?;
-        let options = match asked.read.as_deref() {
-            None => ReadOptions::usual(),
-            Some(read) => {
-                let level = read.parse::<Level>();
-                ReadOptions::at(level.map_err(|error| Problem::bad_request(format!("read '{read}': {error}")))?)
-            }
-        };
+        let field = FieldId::new(asked.x, asked.y).map_err(Problem::bad_request)?;
+        let options = viewport::level(asked.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
         begin(under_way, 1)?;
         let (sdk, answers, id, brought) = (self.client.clone(), answers.clone(), asked.id, self.brought.clone());
         tokio::spawn(async move {
@@ -396,7 +380,7 @@ async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, End> {
             Some(Ok(Message::Binary(bytes))) => return Ok(bytes.into()),
             Some(Ok(Message::Text(_))) => {
                 let text = Problem::bad_request("messages are binary: MessagePack, not text");
-                return Err(End { code: close_code::UNSUPPORTED, problem: Some(text) });
+                return Err(End::with(close_code::UNSUPPORTED, text));
             }
             // (The library answers pings itself.)
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
@@ -404,8 +388,8 @@ async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, End> {
             Some(Err(error)) => {
                 let too_large = error.to_string().contains("too long");
                 if too_large {
-                    let large = Problem::too_large(format!("a message has at most {MAX_MESSAGE} bytes"));
-                    return Err(End { code: close_code::SIZE, problem: Some(large) });
+                    let large = Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes"));
+                    return Err(End::with(close_code::SIZE, large));
                 }
                 return Err(End::gone());
             }

@@ -2,7 +2,7 @@
 
 use crate::live::Sure;
 use crate::protocol::messages::{Have, Look};
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use wire::Level;
 use world::{Block, Zoom, grid::CHUNK};
 
@@ -13,7 +13,7 @@ pub const MAX_BLOCKS: u32 = 128;
 
 /// The blocks that a client wants to see, each with the state that the client holds of it.
 pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
-    let zoom = Zoom::try_from(look.level).map_err(|error| Problem::bad_request(error.to_string()))?;
+    let zoom = Zoom::try_from(look.level).map_err(Problem::bad_request)?;
     let &Look { x, y, w, h, .. } = look;
     let cells = zoom.cells();
     if x >= cells || y >= cells {
@@ -28,7 +28,7 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
     }
     if w > MAX_SIDE || h > MAX_SIDE {
         let most = format!("a view of {w}x{h} cells is refused: at most {MAX_SIDE} a side; look from a coarser level");
-        return Err(Problem::too_large(most));
+        return Err(Problem::new(Kind::TooLarge, most));
     }
     let range = |from: u32, count: u32| from / CHUNK..=(from + count - 1).min(cells - 1) / CHUNK;
     let (columns, rows) = (range(x, w), range(y, h));
@@ -36,7 +36,7 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
     if count > MAX_BLOCKS {
         let most =
             format!("a view that touches {count} blocks is refused: at most {MAX_BLOCKS}; look from a coarser level");
-        return Err(Problem::too_large(most));
+        return Err(Problem::new(Kind::TooLarge, most));
     }
     let block = |bx, by| Block::new(zoom, bx, by).expect("cut at the world's edge just now");
     let have = |bx, by| look.have.iter().find(|have| (have.0, have.1) == (bx, by)).copied();
@@ -48,13 +48,16 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
 
 /// The consistency that a client wants.
 pub fn sure(read: Option<&str>) -> Result<Sure, Problem> {
-    let Some(read) = read else { return Ok(Sure::Session) };
-    let level = read.parse::<Level>().map_err(|error| Problem::bad_request(format!("read '{read}': {error}")))?;
-    Ok(match level {
-        Level::Session => Sure::Session,
-        Level::Eventual => Sure::Eventual,
-        Level::Strong | Level::Bounded(_) => Sure::At(level),
+    Ok(match level(read)? {
+        None | Some(Level::Session) => Sure::Session,
+        Some(Level::Eventual) => Sure::Eventual,
+        Some(level @ (Level::Strong | Level::Bounded(_))) => Sure::At(level),
     })
+}
+
+/// Parses the `read` of a message.
+pub fn level(read: Option<&str>) -> Result<Option<Level>, Problem> {
+    read.map(|read| read.parse().map_err(|error| Problem::bad_request(format!("read '{read}': {error}")))).transpose()
 }
 
 #[cfg(test)]
