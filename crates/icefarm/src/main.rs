@@ -81,7 +81,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         }
         Verb::Man { folder } => std::fs::create_dir_all(&folder)
             .and_then(|()| write_manual(&cli::command(), &folder))
-            .map_err(|error| Failure::new(Exit::Machine, format!("cannot write to {}: {error}", folder.display()))),
+            .map_err(|error| Failure::machine(format!("cannot write to {}: {error}", folder.display()))),
     }
 }
 

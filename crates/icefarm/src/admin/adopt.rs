@@ -2,7 +2,7 @@
 
 use super::verify_data;
 use crate::args::Globals;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::stdout;
 use serde_json::{Value, json};
 use std::path::Path;
@@ -12,7 +12,7 @@ use storage::DataDir;
 pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let mut rows: Vec<Value> = Vec::new();
     for data in verify_data::data_dirs(path)? {
-        let identity = DataDir::adopt(&data).map_err(|error| Failure::new(Exit::Machine, error.to_string()))?;
+        let identity = DataDir::adopt(&data).map_err(Failure::machine)?;
         if !globals.json {
             stdout::text(&format!("{}: {} goes on from here\n", data.display(), identity.node))?;
         }

@@ -50,10 +50,10 @@ pub async fn report(session: &Session<'_>) -> Option<PolicyReport> {
 }
 
 async fn ask_report(session: &Session<'_>, doing: &str) -> Result<PolicyReport, Failure> {
-    match ask(session, doing, DirectoryAsk::Policy).await? {
-        DirectoryAnswer::Policy(report) => Ok(*report),
-        _ => Err(nonsense(doing)),
-    }
+    let DirectoryAnswer::Policy(report) = ask(session, doing, DirectoryAsk::Policy).await? else {
+        return Err(nonsense(doing));
+    };
+    Ok(*report)
 }
 
 /// Prints the policy in force, as a file that `apply` takes.
@@ -78,7 +78,7 @@ pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
 pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
     let name = file.display().to_string();
     let doing = format!("admin policy apply {name}");
-    let text = read_text(file).map_err(|error| Failure::new(Exit::Usage, format!("{name}: {error}")))?;
+    let text = read_text(file).map_err(|error| Failure::usage(format!("{name}: {error}")))?;
     let now = ask_report(session, &doing).await?;
     let next = parse(session, &name, &text, now.shards)?;
     let changes = differences(&now, &next);
@@ -104,12 +104,11 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
 
 /// Reads a world file, or a file that has only a policy.
 fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<ClusterPolicy, Failure> {
-    let usage = |error: String| Failure::new(Exit::Usage, error);
     let is_world = text.parse::<toml::Table>().is_ok_and(|table| table.contains_key("seed"));
     let policy = if is_world {
-        let world = World::parse(name, text).map_err(|error| usage(error.to_string()))?;
+        let world = World::parse(name, text).map_err(Failure::usage)?;
         if world.seed != session.client.seed() {
-            return Err(usage(format!("{name}: this is another world, since its seed or landscape differs")));
+            return Err(Failure::usage(format!("{name}: this is another world, since its seed or landscape differs")));
         }
         if !session.client.rules().differences(&world.rules).is_empty() {
             stdout::aside(format_args!(
@@ -120,10 +119,10 @@ fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<C
     } else {
         ClusterPolicy::parse(name, text, shards)
     };
-    let policy = policy.map_err(|error| usage(error.to_string()))?;
+    let policy = policy.map_err(Failure::usage)?;
     let entries = policy.book.as_ref().map_or(0, |book| book.reads.len() + book.policies.len());
     if entries > MAX_ENTRIES {
-        return Err(usage(format!("{name}: {entries} entries, and at most {MAX_ENTRIES} can be applied"))
+        return Err(Failure::usage(format!("{name}: {entries} entries, and at most {MAX_ENTRIES} can be applied"))
             .hint("let one entry cover a range of shards"));
     }
     Ok(policy)

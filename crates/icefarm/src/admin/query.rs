@@ -3,8 +3,7 @@
 use crate::output::failure::{Exit, Failure};
 use crate::session::Session;
 use client::Shards;
-use client::{Error, NodeStatus};
-use json::Problem;
+use client::{Error, NodeStatus, Reason};
 use paxos::NodeId;
 use std::time::Duration;
 use wire::{DirectoryAnswer, DirectoryAsk};
@@ -17,7 +16,7 @@ pub async fn ask(session: &Session<'_>, doing: &str, ask: DirectoryAsk) -> Resul
     session.client.directory(ask).await.map_err(|error| match &error {
         // The reason says what is in the way, and nothing of it is about the game.
         Error::Invalid { reason } => Failure::new(Exit::Rejected, format!("{doing}: {reason}")),
-        _ => session.explain(doing, None, &error),
+        _ => session.explain(doing, &error),
     })
 }
 
@@ -26,16 +25,15 @@ pub fn nonsense(doing: &str) -> Failure {
 }
 
 pub async fn ask_nodes(session: &Session<'_>, doing: &str) -> Result<Vec<NodeStatus>, Failure> {
-    session.client.nodes().await.map_err(|error| session.explain(doing, None, &error))
+    session.client.nodes().await.map_err(|error| session.explain(doing, &error))
 }
 
 pub async fn ask_shards(session: &Session<'_>, doing: &str) -> Result<Shards, Failure> {
-    let shards = session.client.shards().await.map_err(|error| session.explain(doing, None, &error))?;
+    let shards = session.client.shards().await.map_err(|error| session.explain(doing, &error))?;
     if shards.shards.is_empty() {
         let missing: Vec<NodeId> = shards.missing.keys().copied().collect();
-        return Err(Failure::new(Exit::Unavailable, format!("{doing}: no node answers"))
-            .hint("start the nodes, or name another cluster with --cluster")
-            .with_problem(Problem::unavailable("no", "not_connected", &missing, 1_000)));
+        return Err(Failure::unavailable(format!("{doing}: no node answers"), Reason::NotConnected, &missing)
+            .hint("start the nodes, or name another cluster with --cluster"));
     }
     Ok(shards)
 }

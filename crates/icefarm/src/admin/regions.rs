@@ -1,7 +1,7 @@
 //! `admin regions` and `admin move-home`: where a cluster's nodes stand, how far that is apart, and where shards are led from.
 
 use super::query::{ask, nonsense};
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
 use ::json::Regions;
@@ -10,10 +10,10 @@ use serde_json::json;
 use wire::{DirectoryAnswer, DirectoryAsk, RegionReport};
 
 async fn all(session: &Session<'_>, doing: &str) -> Result<Vec<RegionReport>, Failure> {
-    match ask(session, doing, DirectoryAsk::Regions).await? {
-        DirectoryAnswer::Regions(regions) => Ok(regions),
-        _ => Err(nonsense(doing)),
-    }
+    let DirectoryAnswer::Regions(regions) = ask(session, doing, DirectoryAsk::Regions).await? else {
+        return Err(nonsense(doing));
+    };
+    Ok(regions)
 }
 
 /// Lists the regions, with the milliseconds between them.
@@ -55,9 +55,7 @@ pub async fn move_home(session: &Session<'_>, shard: ShardId, region: &str) -> R
     let Some(node) = regions.iter().find(|report| report.region == region).and_then(|report| report.nodes.first())
     else {
         let known = text::list(regions.iter().map(|report| &report.region));
-        return Err(
-            Failure::new(Exit::Usage, format!("there is no region {region}")).hint(format!("name one of {known}"))
-        );
+        return Err(Failure::usage(format!("there is no region {region}")).hint(format!("name one of {known}")));
     };
     ask(session, &doing, DirectoryAsk::Home(shard, *node)).await?;
     if session.globals.json {

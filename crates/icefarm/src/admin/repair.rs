@@ -5,14 +5,13 @@
 //! shard by shard, so the repair can be interrupted at any moment and repeated.
 
 use super::node_health;
-use super::query::LOOK_EVERY;
+use super::query::{LOOK_EVERY, ask_nodes};
 use super::replica::change;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
 use crate::session::errors::starting;
-use client::{NodeState, NodeStatus, ShardStatus};
-use json::Problem;
+use client::{NodeState, NodeStatus, Reason, ShardStatus};
 use paxos::NodeId;
 use placement::ShardId;
 use serde_json::{Value, json};
@@ -33,7 +32,7 @@ pub async fn run(session: &Session<'_>, node: NodeId, dry_run: bool) -> Result<(
     if !dry_run {
         for (done, task) in tasks.iter().enumerate() {
             for &step in &task.steps {
-                let doing = format!("[{}/{}] {}", done + 1, tasks.len(), describe(step, task.shard));
+                let doing = format!("[{}/{}] shard {}: {}", done + 1, tasks.len(), task.shard, word(&step));
                 change(session, &doing, task.shard, step).await.map_err(|failure| {
                     failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
                 })?;
@@ -72,17 +71,20 @@ async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure
     let doing = format!("repairing {node}");
     let begin = Instant::now();
     loop {
-        let nodes = session.client.nodes().await.map_err(|error| session.explain(&doing, None, &error))?;
+        let nodes = ask_nodes(session, &doing).await?;
         let Some(status) = nodes.iter().find(|status| status.entry.id == node) else {
-            return Err(Failure::new(Exit::Usage, format!("{doing}: there is no such node"))
-                .hint("`icefarm admin nodes` lists them"));
+            return Err(
+                Failure::usage(format!("{doing}: there is no such node")).hint("`icefarm admin nodes` lists them")
+            );
         };
         let obstacle = if let Some(why) = unheard(&status.state, node, &nodes) {
-            Failure::new(Exit::Unavailable, format!("{doing}: {why}"))
-                .hint(what_to_do(&status.state, node, &session.globals.cluster))
-                .with_problem(Problem::unavailable("no", "not_connected", &[node], 1_000))
+            Failure::unavailable(format!("{doing}: {why}"), Reason::NotConnected, &[node]).hint(what_to_do(
+                &status.state,
+                node,
+                &session.globals.cluster,
+            ))
         } else {
-            let shards = session.client.shards().await.map_err(|error| session.explain(&doing, None, &error))?;
+            let shards = session.client.shards().await.map_err(|error| session.explain(&doing, &error))?;
             match shards.shards.iter().find_map(|status| unknown(&doing, status)) {
                 Some(obstacle) => obstacle,
                 None => return Ok(left(node, &shards.shards)),
@@ -125,24 +127,17 @@ fn unknown(doing: &str, status: &ShardStatus) -> Option<Failure> {
             "{doing}: shard {} cannot be repaired, since {lost} have lost their disks and the others are no majority",
             status.shard
         );
-        let problem = Problem::unavailable("no", "no_leader", &[], 1_000);
-        return Some(Failure::new(Exit::Unavailable, what).hint(node_health::BEYOND_REPAIR).with_problem(problem));
+        return Some(Failure::unavailable(what, Reason::NoLeader, &[]).hint(node_health::BEYOND_REPAIR));
     }
     let Some(leader) = status.leader else {
         return Some(
-            Failure::new(Exit::Unavailable, format!("{doing}: shard {} has no leader", status.shard))
-                .hint("a majority of its voters must be up: see `icefarm admin status`")
-                .with_problem(Problem::unavailable("no", "no_leader", &[], 1_000)),
+            Failure::unavailable(format!("{doing}: shard {} has no leader", status.shard), Reason::NoLeader, &[])
+                .hint("a majority of its voters must be up: see `icefarm admin status`"),
         );
     };
     (!status.replicas.contains_key(&leader)).then(|| {
         let what = format!("{doing}: the leader of shard {} did not say who its members are", status.shard);
-        Failure::new(Exit::Unavailable, what).hint("try again").with_problem(Problem::unavailable(
-            "no",
-            "not_connected",
-            &[],
-            1_000,
-        ))
+        Failure::unavailable(what, Reason::NotConnected, &[]).hint("try again")
     })
 }
 
@@ -175,10 +170,6 @@ fn word(step: &Change) -> &'static str {
         Change::Replace { .. } => "replace",
         Change::Lead(_) => "lead",
     }
-}
-
-fn describe(step: Change, shard: ShardId) -> String {
-    format!("shard {shard}: {}", word(&step))
 }
 
 #[cfg(test)]

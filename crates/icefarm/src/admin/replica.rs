@@ -99,7 +99,7 @@ pub async fn transfer(session: &Session<'_>, shard: ShardId, node: NodeId) -> Re
     change(session, &doing, shard, Change::Lead(node)).await?;
     let begin = Instant::now();
     loop {
-        let shards = session.client.shards().await.map_err(|error| session.explain(&doing, None, &error))?;
+        let shards = session.client.shards().await.map_err(|error| session.explain(&doing, &error))?;
         if shards.shards.iter().any(|status| status.shard == shard && status.leader == Some(node)) {
             return done(session, shard, &format!("{node} leads shard {shard}"));
         }
@@ -116,8 +116,7 @@ pub async fn transfer(session: &Session<'_>, shard: ShardId, node: NodeId) -> Re
 }
 
 async fn is_member(session: &Session<'_>, shard: ShardId, node: NodeId) -> Result<bool, Failure> {
-    let shards =
-        session.client.shards().await.map_err(|error| session.explain("asking for the shards", None, &error))?;
+    let shards = session.client.shards().await.map_err(|error| session.explain("asking for the shards", &error))?;
     let status = shards.shards.iter().find(|status| status.shard == shard);
     Ok(status.is_some_and(|status| status.voters.contains(&node) || status.standbys.contains(&node)))
 }
@@ -152,7 +151,7 @@ pub async fn change(session: &Session<'_>, doing: &str, shard: ShardId, change: 
             }
             Err(error) => {
                 clear(least < u64::MAX);
-                let mut failure = session.explain(doing, None, &error);
+                let mut failure = session.explain(doing, &error);
                 if matches!(error, Error::Invalid { .. }) && is_unknown(session, change).await {
                     failure.message.push_str(". But `icefarm admin nodes` lists no such node");
                 }

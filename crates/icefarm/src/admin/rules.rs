@@ -35,22 +35,24 @@ pub enum RulesVerb {
 /// Shows what a map file's rules change, and puts them into force in every shard.
 pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
     let doing = format!("admin rules apply {}", file.display());
-    let usage = |error: String| Failure::new(Exit::Usage, error);
-    let unread = |error: String| usage(format!("{}: {error}", file.display()));
+    let unread = |error: String| Failure::usage(format!("{}: {error}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| unread(error.to_string()))?;
     let text = world::text::decode(bytes).map_err(|error| unread(error.to_string()))?;
-    let next = World::parse(&file.display().to_string(), &text).map_err(|error| usage(error.to_string()))?;
+    let next = World::parse(&file.display().to_string(), &text).map_err(Failure::usage)?;
     if next.seed != session.client.seed() {
-        return Err(usage(format!("{}: this is another world, since its seed or landscape differs", file.display()))
-            .hint("rules can change while a world runs, its terrain cannot"));
+        return Err(Failure::usage(format!(
+            "{}: this is another world, since its seed or landscape differs",
+            file.display()
+        ))
+        .hint("rules can change while a world runs, its terrain cannot"));
     }
     policy::warn_if_different(session, &file.display().to_string(), &text).await;
     let now = session.latest_rules().await;
     let changes = now.differences(&next.rules);
     if !changes.is_empty() {
-        now.check_successor(&next.rules).map_err(|error| usage(format!("{}: {error}", file.display())))?;
+        now.check_successor(&next.rules).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         world::rules::version::check(Some(now.version), next.rules.version)
-            .map_err(|error| usage(format!("{}: {error}", file.display())))?;
+            .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         diff::show(session, &changes)?;
     }
     let version = next.rules.version;

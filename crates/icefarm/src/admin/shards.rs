@@ -1,11 +1,10 @@
 //! `icefarm admin shards` and `admin shard`: each shard's leader, members and progress.
 
 use super::query::ask_shards;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
-use client::{ShardStatus, Shards};
-use json::Problem;
+use client::{Reason, ShardStatus, Shards};
 use paxos::NodeId;
 use placement::ShardId;
 use serde_json::{Value, json};
@@ -27,13 +26,14 @@ pub async fn show(session: &Session<'_>, id: ShardId) -> Result<(), Failure> {
     let Some(status) = shards.shards.iter().find(|status| status.shard == id) else {
         if shards.unseen() > 0 {
             let silent: Vec<NodeId> = shards.missing.keys().copied().collect();
-            return Err(Failure::new(Exit::Unavailable, format!("no node that answers has a shard {id}"))
-                .hint("`icefarm admin status` says which nodes are down")
-                .with_problem(Problem::unavailable("no", "not_connected", &silent, 1_000)));
+            return Err(Failure::unavailable(
+                format!("no node that answers has a shard {id}"),
+                Reason::NotConnected,
+                &silent,
+            )
+            .hint("`icefarm admin status` says which nodes are down"));
         }
-        return Err(
-            Failure::new(Exit::Usage, format!("there is no shard {id}")).hint("`icefarm admin shards` lists them")
-        );
+        return Err(Failure::usage(format!("there is no shard {id}")).hint("`icefarm admin shards` lists them"));
     };
     if session.globals.json {
         let replicas: BTreeMap<String, Value> = status.replicas.iter().map(replica_row).collect();

@@ -1,8 +1,9 @@
 //! `icefarm admin top`: how busy the nodes are, updated regularly.
 
 use super::query::{ask_nodes, ask_shards};
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
+use crate::runtime;
 use crate::session::Session;
 use client::{NodeState, NodeStatus, Shards};
 use paxos::NodeId;
@@ -10,7 +11,7 @@ use serde_json::{Value, json};
 use std::collections::BTreeMap;
 use std::io::IsTerminal;
 use std::time::{Duration, Instant};
-use tokio::signal::unix::{SignalKind, signal};
+use tokio::signal::unix::SignalKind;
 use wire::{NodeFigures, NodeReport};
 
 /// To the upper left corner; what is below goes once the new picture stands.
@@ -76,8 +77,7 @@ pub async fn run(session: &Session<'_>, every: Duration, rounds: Option<u32>) ->
         tokio::time::sleep(every).await;
         Look::take(session).await
     };
-    let mut interrupt = signal(SignalKind::interrupt())
-        .map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")))?;
+    let mut interrupt = runtime::signal(SignalKind::interrupt())?;
     let mut round = 0;
     while rounds.is_none_or(|rounds| round < rounds) {
         round += 1;

@@ -1,11 +1,11 @@
 //! `icefarm admin upgrade`: shows the cluster's feature level, raises it, or holds it.
 
 use super::query::LOOK_EVERY;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
-use json::Problem;
+use client::Reason;
 use paxos::NodeId;
 use serde_json::{Value, json};
 use wire::{NodeLevel, UpgradeOrder, UpgradeReport};
@@ -53,7 +53,7 @@ pub async fn run(session: &Session<'_>, verb: UpgradeVerb) -> Result<(), Failure
 }
 
 async fn ask(session: &Session<'_>, doing: &str, order: UpgradeOrder) -> Result<UpgradeReport, Failure> {
-    session.client.upgrade(order).await.map_err(|error| session.explain(doing, None, &error))
+    session.client.upgrade(order).await.map_err(|error| session.explain(doing, &error))
 }
 
 /// Raises the cluster, and waits until it is there. Interrupted, the cluster goes on by itself.
@@ -103,8 +103,7 @@ fn is_done(report: &UpgradeReport, target: FeatureLevel) -> bool {
 fn in_the_way(report: &UpgradeReport) -> Option<Failure> {
     let silent: Vec<NodeId> = report.nodes.iter().filter(|node| !node.heard).map(|node| node.node).collect();
     let refused = |message: String, hint: String, nodes: &[NodeId]| {
-        let problem = Problem::unavailable("no", "not_connected", nodes, 1_000);
-        Some(Failure::new(Exit::Unavailable, message).hint(hint).with_problem(problem))
+        Some(Failure::unavailable(message, Reason::NotConnected, nodes).hint(hint))
     };
     if !silent.is_empty() {
         let message = format!("admin upgrade finalize: {} cannot be reached", text::list(&silent));

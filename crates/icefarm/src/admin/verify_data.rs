@@ -1,7 +1,7 @@
 //! `icefarm admin verify`: checks whether the data of stopped nodes is still on their disks as it was written.
 
 use crate::args::Globals;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use json::Problem;
 use node::NodeError;
@@ -49,7 +49,7 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
         } else {
             "a node whose disk is damaged gets everything back from the others: docs/runbook.md, \"A damaged disk\""
         };
-        return Err(Failure::new(Exit::Machine, message.clone())
+        return Err(Failure::machine(message.clone())
             .hint(hint)
             .with_problem(Problem::Damaged { message, nodes: rows }));
     }
@@ -90,7 +90,7 @@ pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
         found.push(path.to_owned());
     }
     if found.is_empty() {
-        return Err(Failure::new(Exit::Usage, format!("there is no node's data in {}", path.display()))
+        return Err(Failure::usage(format!("there is no node's data in {}", path.display()))
             .hint("name a node's data directory, its home, or the --data of `icefarm up`"));
     }
     Ok(found)

@@ -1,11 +1,10 @@
 //! `icefarm admin verify --cluster`: do all replicas of each shard hold the same data? The cluster keeps running, so the comparison uses
 //! what the replicas held after the same slot.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
-use client::{Client, Error, ReadOptions};
-use json::Problem;
+use client::{Client, Error, ReadOptions, Reason};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use serde_json::{Value, json};
@@ -50,12 +49,12 @@ pub async fn run(session: &Session<'_>) -> Result<(), Failure> {
     let begin = Instant::now();
     let (mut compared, mut silent, mut behind) = (BTreeMap::new(), Vec::new(), Vec::new());
     while begin.elapsed() < session.globals.timeout {
-        let answers = session.client.checksums().await.map_err(|error| session.explain(DOING, None, &error))?;
+        let answers = session.client.checksums().await.map_err(|error| session.explain(DOING, &error))?;
         let (said, failed): (Vec<_>, Vec<_>) = answers.into_iter().partition(|(_, answer)| answer.is_ok());
         if let Some((node, Err(error @ Error::Invalid { .. }))) =
             failed.iter().find(|(_, answer)| matches!(answer, Err(Error::Invalid { .. })))
         {
-            return Err(session.explain(&format!("{DOING}: {node}"), None, error));
+            return Err(session.explain(&format!("{DOING}: {node}"), error));
         }
         silent = failed.into_iter().map(|(node, _)| node).collect();
         let said: BTreeMap<_, _> = said.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))).collect();
@@ -196,7 +195,7 @@ fn report(
     let silent: Vec<String> = silent.iter().map(ToString::to_string).collect();
     if !differing.is_empty() {
         let lines: Vec<String> = differing.iter().map(line).collect();
-        let failure = Failure::new(Exit::Machine, lines.join("\n")).hint(
+        let failure = Failure::machine(lines.join("\n")).hint(
             "stop the node whose replica is wrong, and empty its disk: docs/runbook.md, \"Replicas that differ\"",
         );
         if !session.globals.json {
@@ -211,9 +210,7 @@ fn report(
             "{looked_at} agree; in {} more, some replica is too far behind to be compared",
             text::count(behind.len() as u64, "shard")
         );
-        return Err(Failure::new(Exit::Unavailable, message)
-            .hint("try again, with a longer --timeout")
-            .with_problem(Problem::unavailable("no", "behind", &[], 1_000)));
+        return Err(Failure::unavailable(message, Reason::Behind, &[]).hint("try again, with a longer --timeout"));
     }
     let alone = compared.values().filter(|found| found.sums.len() < 2).count();
     if alone > 0 && !silent.is_empty() {
@@ -222,9 +219,7 @@ fn report(
             text::count(alone as u64, "shard"),
             text::list(&silent)
         );
-        return Err(Failure::new(Exit::Unavailable, message)
-            .hint("then try again")
-            .with_problem(Problem::unavailable("no", "not_connected", missing, 1_000)));
+        return Err(Failure::unavailable(message, Reason::NotConnected, missing).hint("then try again"));
     }
     if session.globals.json {
         return stdout::json(

@@ -158,7 +158,7 @@ fn decides(quorum: &QuorumSystem) -> Option<String> {
             let several = several.map(|(node, weight)| format!("{node} has {weight}"));
             Some(format!(": {threshold} votes decide, and {}", text::list(several)))
         }
-        _ => None,
+        QuorumSpec::Majority { .. } | QuorumSpec::Regional { .. } => None,
     }
 }
 

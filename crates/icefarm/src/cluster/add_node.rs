@@ -3,7 +3,7 @@
 use super::files::{Site, folders, founded, was_removed, write};
 use super::init::{Keys, make_home, parse_site, profile_nodes};
 use super::wan;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use auth::TokenKey;
 use client::{NodeEntry, Profile};
@@ -36,7 +36,7 @@ pub struct AddNodeArgs {
 pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let dir = &args.dir;
     if founded(dir)?.is_none() {
-        return Err(Failure::new(Exit::Usage, format!("{} holds no cluster", dir.display()))
+        return Err(Failure::usage(format!("{} holds no cluster", dir.display()))
             .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
     }
     let site = parse_site(&args.node)?;
@@ -44,8 +44,8 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let (last, model) = homes(dir)?;
     let counted = fs::read_to_string(&counter).ok().and_then(|text| text.trim().parse::<u32>().ok());
     let id = NodeId(counted.map_or(last.0, |counted| counted.max(last.0)) + 1);
-    let mut file: NodeFile = toml::from_str(&model.1)
-        .map_err(|error| Failure::new(Exit::Machine, format!("{}: {error}", model.0.display())))?;
+    let mut file: NodeFile =
+        toml::from_str(&model.1).map_err(|error| Failure::machine(format!("{}: {error}", model.0.display())))?;
     let site = Site { region: args.region.clone().unwrap_or(site.region), ..site };
     let homes = own_rows(dir)?;
     let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
@@ -54,7 +54,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let learned = profile.as_ref().map_or(&[][..], |profile| &profile.nodes);
     let others = others(&file.nodes, homes, learned);
     if let Some(lost) = args.replaces.filter(|lost| !others.contains_key(lost)) {
-        return Err(Failure::new(Exit::Usage, format!("--replaces {lost}: {} knows no such node", dir.display())));
+        return Err(Failure::usage(format!("--replaces {lost}: {} knows no such node", dir.display())));
     }
     // The address of a node whose folder was deleted may be taken without the flag.
     let displaced: Vec<NodeId> =
@@ -136,10 +136,11 @@ fn check_region(others: &[NodeRow], site: &Site, is_named: bool) -> Result<(), F
         return Ok(());
     }
     let regions: Vec<&str> = regions.into_iter().collect();
-    Err(Failure::new(
-        Exit::Usage,
-        format!("say in which region {} is: the other nodes are in {}", site.quic, text::list(&regions)),
-    )
+    Err(Failure::usage(format!(
+        "say in which region {} is: the other nodes are in {}",
+        site.quic,
+        text::list(&regions)
+    ))
     .hint("add `--region NAME`"))
 }
 
@@ -148,7 +149,7 @@ fn check_free<'a>(homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>, site: 
     for (node, own) in homes {
         let taken = [(&own.quic, &site.quic), (&own.http, &site.http)].into_iter().find(|(own, new)| own == new);
         if let Some((taken, _)) = taken {
-            return Err(Failure::new(Exit::Usage, format!("{taken} is the address of {node}")).hint(format!(
+            return Err(Failure::usage(format!("{taken} is the address of {node}")).hint(format!(
                 "name another port; if {node} is lost for good, or was removed from the cluster, add `--replaces {node}`"
             )));
         }
@@ -163,7 +164,7 @@ fn homes(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
         let path = dir.join(node.to_string()).join("node.toml");
         Some((path.clone(), read_text(&path).ok()?))
     });
-    let missing = || Failure::new(Exit::Machine, format!("{} has no node's folder left to copy from", dir.display()));
+    let missing = || Failure::machine(format!("{} has no node's folder left to copy from", dir.display()));
     Ok((*nodes.last().ok_or_else(missing)?, configured.ok_or_else(missing)?))
 }
 

@@ -5,7 +5,6 @@
 
 use client::{Client, Error, Player, ReadOptions, Traded};
 use std::collections::BTreeMap;
-use std::future::Future;
 use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::time::Duration;
@@ -42,7 +41,7 @@ const PRICE: (u64, u64) = (5, 45);
 const REST: Duration = Duration::from_secs(2);
 
 /// Lets `count` bots play until `stop` is done.
-pub async fn run(client: Client, count: usize, stop: impl Future<Output = ()>) {
+pub async fn run(client: Client, count: usize) {
     let mut bots = JoinSet::new();
     for number in 0..count {
         let name = format!("bot-{}", number + 1);
@@ -54,10 +53,7 @@ pub async fn run(client: Client, count: usize, stop: impl Future<Output = ()>) {
             Err(error) => tracing::warn!(name, %error, "this bot cannot play"),
         }
     }
-    tokio::select! {
-        () = stop => {}
-        () = async { while bots.join_next().await.is_some() {} } => {}
-    }
+    while bots.join_next().await.is_some() {}
 }
 
 struct Bot {
@@ -135,7 +131,7 @@ impl Bot {
                 }
                 Err(Error::Rejected(rejection, _)) => self.learn(command, rejection),
                 Err(Error::Closed) => return,
-                Err(_) => sleep(REST).await,
+                Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => sleep(REST).await,
             }
         }
     }

@@ -10,7 +10,7 @@
 //! | `LOCK` | held by the `icefarm up` that runs the cluster |
 //! | `nI/` | node I: `node.toml`, `keys/`, `data/`, `logs/`, `pid` |
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use client::NodeEntry;
 use client::Profile;
 use node::NodeFile;
@@ -59,7 +59,7 @@ pub fn founded(dir: &Path) -> Result<Option<Founded>, Failure> {
     match fs::read_to_string(&path) {
         Ok(text) => toml::from_str(&text)
             .map(Some)
-            .map_err(|error| Failure::new(Exit::Machine, format!("{} is damaged: {error}", path.display()))),
+            .map_err(|error| Failure::machine(format!("{} is damaged: {error}", path.display()))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
         Err(error) => Err(Failure::cannot("read", &path, &error)),
     }
@@ -100,8 +100,8 @@ pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
             continue;
         }
         let text = read_text(&path).map_err(|error| Failure::cannot("read", &path, &error))?;
-        let mut file: NodeFile = toml::from_str(&text)
-            .map_err(|error| Failure::new(Exit::Machine, format!("{}: {error}", path.display())))?;
+        let mut file: NodeFile =
+            toml::from_str(&text).map_err(|error| Failure::machine(format!("{}: {error}", path.display())))?;
         // Users may have edited the file, and a file that is already right is not put at risk.
         let mut changed = false;
         for row in &mut file.nodes {
@@ -116,7 +116,7 @@ pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
         }
     }
     let path = dir.join("client.toml");
-    let mut profile = Profile::load(&path).map_err(|error| Failure::new(Exit::Machine, error.to_string()))?;
+    let mut profile = Profile::load(&path).map_err(Failure::machine)?;
     let mut changed = false;
     for node in &mut profile.nodes {
         if let Some(addr) = addr_of(node.id).map(|addr| addr.to_string()).filter(|addr| *addr != node.http) {

@@ -3,7 +3,7 @@
 use super::files::{Founded, Site, founded, write};
 use super::wan;
 use super::wan::RegionsText;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::stdout;
 use auth::{Subject, Token, TokenKey};
 use client::NodeEntry;
@@ -22,7 +22,7 @@ use world::Millis;
 use world::rules::World;
 
 /// The world that is used unless another one is named.
-pub const DEFAULT_WORLD: &str = include_str!("../../../../maps/worlds/ice-age.toml");
+const DEFAULT_WORLD: &str = include_str!("../../../../maps/worlds/ice-age.toml");
 
 /// `icefarm cluster init`.
 #[derive(Clone, Debug, clap::Args)]
@@ -74,17 +74,14 @@ pub struct WorldText {
 pub fn read_world(file: Option<&Path>) -> Result<WorldText, Failure> {
     let (file, text) = match file {
         Some(path) => {
-            let text = read_text(path).map_err(|error| {
-                Failure::new(Exit::Usage, format!("cannot read the world file {}: {error}", path.display()))
-            })?;
+            let text = read_text(path)
+                .map_err(|error| Failure::usage(format!("cannot read the world file {}: {error}", path.display())))?;
             (path.display().to_string(), text)
         }
         None => ("the default world".to_owned(), DEFAULT_WORLD.to_owned()),
     };
-    let world = World::parse(&file, &text).map_err(|error| {
-        Failure::new(Exit::Usage, error.to_string())
-            .hint("correct the file, or leave --world out for the default world")
-    })?;
+    let world = World::parse(&file, &text)
+        .map_err(|error| Failure::usage(error).hint("correct the file, or leave --world out for the default world"))?;
     Ok(WorldText { file, text, world })
 }
 
@@ -100,13 +97,11 @@ fn layout(plan: &Plan, ids: &[NodeId]) -> Layout {
 /// Makes a cluster's files in `dir`, which must be empty or not there.
 pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
     world::rules::version::check(None, plan.world.world.rules.version)
-        .map_err(|error| Failure::new(Exit::Usage, format!("{}: {error}", plan.world.file)))?;
+        .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
     let ids: Vec<NodeId> = (1..).map(NodeId).take(plan.sites.len()).collect();
     // Report impossible settings before anything is written.
-    let impossible = |error: String| Failure::new(Exit::Usage, error);
-    ShardMap::initial(plan.shards, &ids, plan.voters).map_err(|error| impossible(error.to_string()))?;
-    let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards)
-        .map_err(|error| impossible(error.to_string()))?;
+    ShardMap::initial(plan.shards, &ids, plan.voters).map_err(Failure::usage)?;
+    let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards).map_err(Failure::usage)?;
     let mut regions: BTreeMap<&str, usize> = BTreeMap::new();
     for site in &plan.sites {
         *regions.entry(&site.region).or_default() += 1;
@@ -131,7 +126,7 @@ pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
         } else {
             "is not empty, and does not hold a cluster"
         };
-        return Err(Failure::new(Exit::Machine, format!("{} {holds}", dir.display())).hint("name another directory"));
+        return Err(Failure::machine(format!("{} {holds}", dir.display())).hint("name another directory"));
     }
     let cluster = draw_cluster_id().map_err(|error| Failure::broken("draw random bits", error))?;
     let ca_dir = dir.join("ca");
@@ -226,7 +221,7 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
     // (The HTTP port may yet change where a node is started.)
     let mut taken = BTreeSet::new();
     if let Some(site) = sites.iter().find(|site| !taken.insert(site.quic.to_string())) {
-        return Err(Failure::new(Exit::Usage, format!("--node: two nodes have the address {}", site.quic))
+        return Err(Failure::usage(format!("--node: two nodes have the address {}", site.quic))
             .hint("nodes on the same machine need ports of their own"));
     }
     let world = read_world(args.world.as_deref())?;
@@ -247,7 +242,7 @@ pub fn run(args: &InitArgs) -> Result<(), Failure> {
 
 pub fn parse_site(text: &str) -> Result<Site, Failure> {
     let wrong = |what: &str| {
-        Failure::new(Exit::Usage, format!("--node {text}: {what}")).hint(
+        Failure::usage(format!("--node {text}: {what}")).hint(
             "write HOST:QUIC-PORT,HTTP-PORT[,REGION], for example 10.0.0.1:4400,8080 or n1.farm.example:4400,8080,VA",
         )
     };

@@ -12,7 +12,7 @@ use std::io::{IsTerminal, Read, Write};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
-use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::signal::unix::SignalKind;
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing_appender::rolling::{RollingFileAppender, Rotation};
@@ -139,7 +139,7 @@ fn follow_files(
     config: &NodeConfig,
     level: Level,
 ) -> Result<watch::Receiver<node::ReloadableSettings>, Failure> {
-    let mut told = listen(SignalKind::hangup())?;
+    let mut told = runtime::signal(SignalKind::hangup())?;
     let (live, follower) = watch::channel(config.public.live.clone());
     let speaks_https = config.public.live.certificate.is_some();
     let path = path.to_owned();
@@ -164,10 +164,6 @@ fn follow_files(
     Ok(follower)
 }
 
-fn listen(kind: SignalKind) -> Result<Signal, Failure> {
-    signal(kind).map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")))
-}
-
 fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry>, Failure> {
     let (filter, handle) = reload::Layer::new(args.log);
     let (registry, lines) = (tracing_subscriber::registry().with(filter), fmt::layer().with_target(false));
@@ -175,7 +171,7 @@ fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry
         registry.with(lines.with_ansi(std::io::stderr().is_terminal()).with_writer(std::io::stderr)).init();
         return Ok(handle);
     };
-    let unusable = |error: String| Failure::new(Exit::Machine, format!("cannot log to {}: {error}", dir.display()));
+    let unusable = |error: String| Failure::machine(format!("cannot log to {}: {error}", dir.display()));
     fs::create_dir_all(dir).map_err(|error| unusable(error.to_string()))?;
     let files = RollingFileAppender::builder()
         .rotation(Rotation::DAILY)
@@ -190,7 +186,8 @@ fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry
 
 /// Done when the process is told to stop.
 fn stop_signal(until_stdin_closes: bool) -> Result<impl Future<Output = ()>, Failure> {
-    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let (mut terminate, mut interrupt) =
+        (runtime::signal(SignalKind::terminate())?, runtime::signal(SignalKind::interrupt())?);
     let (closed, stdin_closed) = tokio::sync::oneshot::channel();
     if until_stdin_closes {
         std::thread::spawn(move || {

@@ -1,6 +1,6 @@
 //! Free ports of this machine, for the nodes of a local cluster.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::ops::Range;
@@ -29,7 +29,7 @@ pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Fai
         .map(|index| {
             let port = u16::try_from(index).ok().and_then(|index| base.port().checked_add(index));
             port.map(|port| SocketAddr::new(base.ip(), port)).ok_or_else(|| {
-                Failure::new(Exit::Usage, format!("--http {base}: there are fewer than {count} ports from there up"))
+                Failure::usage(format!("--http {base}: there are fewer than {count} ports from there up"))
             })
         })
         .collect()

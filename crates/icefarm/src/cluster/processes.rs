@@ -1,6 +1,6 @@
 //! Node processes on this machine: starts, watches and stops them.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
@@ -30,7 +30,7 @@ impl NodeProcess {
         let stderr_path = logs.join("stderr.log");
         let stderr = File::create(&stderr_path).map_err(|error| Failure::cannot("create", &stderr_path, &error))?;
         let program = std::env::current_exe()
-            .map_err(|error| Failure::new(Exit::Machine, format!("cannot find this program's own file: {error}")))?;
+            .map_err(|error| Failure::machine(format!("cannot find this program's own file: {error}")))?;
         let mut child = Command::new(&program)
             .arg("node")
             .arg("--config")
@@ -71,12 +71,6 @@ impl NodeProcess {
 
     /// Whether [`NodeProcess::poll_ended`] has said that it has ended.
     pub fn has_reported_end(&self) -> bool {
-        self.ended
-    }
-
-    /// Whether it has ended.
-    pub fn has_ended(&mut self) -> bool {
-        self.poll_ended();
         self.ended
     }
 

@@ -35,7 +35,7 @@ impl Door {
     /// Of the node that is configured so.
     pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
         let tls = config.public.live.certificate.as_ref().map(|files| {
-            let expected = files.own().map_err(|error| Failure::new(Exit::Machine, error.to_string()))?;
+            let expected = files.own().map_err(Failure::machine)?;
             let provider = Arc::new(ring::default_provider());
             let only = Arc::new(Only { expected, provider: provider.clone() });
             let config = ClientConfig::builder_with_provider(provider)

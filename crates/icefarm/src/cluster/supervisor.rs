@@ -6,12 +6,12 @@ use super::public_address::Door;
 use super::{bots, files, processes};
 use crate::output::failure::{Exit, Failure};
 use crate::output::stdout;
+use crate::runtime::StopSignals;
 use client::{Client, Profile};
 use node::NodeConfig;
 use paxos::NodeId;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::{Instant, interval};
 
 /// Between two looks at the nodes.
@@ -39,7 +39,7 @@ fn homes(data: &Path, founded: &Founded) -> Result<Vec<String>, Failure> {
     let (here, gone): (Vec<NodeId>, Vec<NodeId>) =
         nodes.into_iter().partition(|node| data.join(node.to_string()).join("node.toml").is_file());
     if here.is_empty() {
-        return Err(Failure::new(Exit::Machine, format!("{} has no node's folder left", data.display())));
+        return Err(Failure::machine(format!("{} has no node's folder left", data.display())));
     }
     for node in gone {
         let folder = if data.join(node.to_string()).is_dir() { "no finished folder" } else { "no folder" };
@@ -52,21 +52,12 @@ fn homes(data: &Path, founded: &Founded) -> Result<Vec<String>, Failure> {
 pub struct Cluster {
     data: PathBuf,
     nodes: Vec<NodeProcess>,
-    terminate: Signal,
-    interrupt: Signal,
+    stop: StopSignals,
 }
 
 impl Cluster {
     pub async fn run(data: &Path, founded: &Founded, bots: usize) -> Result<(), Failure> {
-        let listen = |kind| {
-            signal(kind).map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")))
-        };
-        let mut cluster = Self {
-            data: data.to_owned(),
-            nodes: Vec::new(),
-            terminate: listen(SignalKind::terminate())?,
-            interrupt: listen(SignalKind::interrupt())?,
-        };
+        let mut cluster = Self { data: data.to_owned(), nodes: Vec::new(), stop: StopSignals::install()? };
         let result = cluster.serve(founded, bots).await;
         cluster.stop().await;
         result
@@ -85,7 +76,7 @@ impl Cluster {
         let first = self.nodes.iter().position(|node| !node.has_reported_end());
         self.nodes.retain(|node| !node.has_reported_end());
         let Some(first) = first.map(|first| doors[first].url()) else {
-            return Err(Failure::new(Exit::Machine, "all nodes were removed from the cluster"));
+            return Err(Failure::machine("all nodes were removed from the cluster"));
         };
         let profile = self.data.join("client.toml");
         stdout::text(&format!("{}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
@@ -105,8 +96,7 @@ impl Cluster {
         loop {
             tokio::select! {
                 _ = look.tick() => {}
-                _ = self.terminate.recv() => return Ok(false),
-                _ = self.interrupt.recv() => return Ok(false),
+                () = self.stop.recv() => return Ok(false),
             }
             for node in &mut self.nodes {
                 if let Some(status) = node.poll_ended() {
@@ -167,7 +157,7 @@ impl Cluster {
     fn configs(&self) -> Result<Vec<NodeConfig>, Failure> {
         let load = |node: &NodeProcess| {
             let config = NodeConfig::load(&self.data.join(node.name()).join("node.toml"));
-            config.map_err(|error| Failure::new(Exit::Machine, error.to_string()))
+            config.map_err(Failure::machine)
         };
         self.nodes.iter().map(load).collect()
     }
@@ -201,7 +191,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             .await
             .map_err(|error| Failure::new(Exit::Unavailable, format!("the bots cannot connect: {error}")))?;
         stdout::text(&format!("{count} bots roam and farm\n"))?;
-        Ok(Some(tokio::spawn(bots::run(client, count, std::future::pending()))))
+        Ok(Some(tokio::spawn(bots::run(client, count))))
     }
 
     /// Tells of nodes that end, until told to stop. Where all have ended and nobody starts one, there is nothing left to watch.
@@ -211,8 +201,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         loop {
             tokio::select! {
                 _ = look.tick() => {}
-                _ = self.terminate.recv() => return Ok(()),
-                _ = self.interrupt.recv() => return Ok(()),
+                () = self.stop.recv() => return Ok(()),
             }
             let runs = |node: &NodeProcess| {
                 !node.has_reported_end() || processes::running(&self.data.join(node.name())).is_some()
@@ -220,7 +209,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             if self.nodes.iter().any(runs) {
                 lively = Instant::now();
             } else if lively.elapsed() >= DESERTED {
-                return Err(Failure::new(Exit::Machine, "all nodes have ended, and none was started again")
+                return Err(Failure::machine("all nodes have ended, and none was started again")
                     .hint("the lines above say why; `icefarm up` continues with the same data"));
             }
             for node in &mut self.nodes {
@@ -252,20 +241,13 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         }
         let deadline = Instant::now() + STOP;
         let mut look = interval(LOOK);
-        let mut left = vec![true; self.nodes.len()];
-        loop {
+        while self.any_alive(&others) && Instant::now() < deadline {
             look.tick().await;
-            for (node, left) in self.nodes.iter_mut().zip(&mut left) {
-                *left = *left && !node.has_ended();
-            }
-            if !left.contains(&true) && !others.iter().any(|&pid| processes::is_there(pid)) {
-                return;
-            }
-            if Instant::now() >= deadline {
-                break;
-            }
         }
-        for (node, _) in self.nodes.iter_mut().zip(&left).filter(|(_, left)| **left) {
+        if !self.any_alive(&others) {
+            return;
+        }
+        for node in self.nodes.iter_mut().filter(|node| !node.has_reported_end()) {
             stdout::aside(format_args!(
                 "node {} did not stop and was killed (nothing acknowledged is lost)",
                 node.name()
@@ -277,11 +259,16 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         }
         // The processes take a moment to end, and only then is their data free.
         let deadline = Instant::now() + GONE;
-        while Instant::now() < deadline
-            && (self.nodes.iter_mut().any(|node| !node.has_ended())
-                || others.iter().any(|&pid| processes::is_there(pid)))
-        {
+        while self.any_alive(&others) && Instant::now() < deadline {
             look.tick().await;
         }
+    }
+
+    /// Reaps all child processes that have exited. Returns whether any child, or any of the processes `others`, is still alive.
+    fn any_alive(&mut self, others: &[u32]) -> bool {
+        for node in &mut self.nodes {
+            node.poll_ended();
+        }
+        self.nodes.iter().any(|node| !node.has_reported_end()) || others.iter().any(|&pid| processes::is_there(pid))
     }
 }

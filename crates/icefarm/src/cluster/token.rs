@@ -2,13 +2,12 @@
 
 use super::init::now;
 use crate::args::Globals;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::stdout;
 use auth::{Subject, Token, TokenKey};
 use client::Profile;
 use serde_json::json;
 use std::path::PathBuf;
-use std::time::Duration;
 use world::{Millis, PlayerName};
 
 /// The longest life of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
@@ -29,14 +28,14 @@ pub struct TokenArgs {
 
 /// Prints a token, and nothing else: it may go straight into a file.
 pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
-    let profile = Profile::load(&globals.cluster).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let profile = Profile::load(&globals.cluster).map_err(Failure::usage)?;
     let path: PathBuf = profile.ca.with_file_name("token.key");
     let key = TokenKey::load(&path).map_err(|error| {
-        Failure::new(Exit::Machine, error.to_string())
+        Failure::machine(error)
             .hint("tokens are made where the cluster was founded, with its `ca` directory: name the profile there with --cluster")
     })?;
     let issued = now();
-    let lasts = args.days.map(|days| u64::from(days) * u64::try_from(DAY.as_millis()).unwrap_or(u64::MAX));
+    let lasts = args.days.map(|days| u64::from(days) * 86_400_000);
     let token = key.issue(&Token {
         cluster: profile.cluster,
         subject: match args.player {
@@ -55,5 +54,3 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
         stdout::text(&format!("{text}\n"))
     }
 }
-
-const DAY: Duration = Duration::from_hours(24);

@@ -5,7 +5,7 @@ use super::init::Plan;
 use super::supervisor::Cluster;
 use super::{files, init, ports, processes, wan};
 use crate::args::parse_listen;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::stdout;
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
@@ -61,7 +61,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let mut known = files::founded(&args.data)?;
     if let Some(node) = known.as_ref().and_then(|_| files::elsewhere(&args.data)) {
         let (id, data) = (node.id, args.data.display());
-        return Err(Failure::new(Exit::Machine, format!("{id} of {data} runs on another machine, {}", node.quic))
+        return Err(Failure::machine(format!("{id} of {data} runs on another machine, {}", node.quic))
             .hint(format!("start each node on its own machine: icefarm node --config {id}/node.toml")));
     }
     let mut held = match &known {
@@ -70,10 +70,10 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     };
     if args.fresh && held.is_some() {
         if let Some((name, pid)) = still_running(&args.data) {
-            return Err(Failure::new(
-                Exit::Machine,
-                format!("--fresh: node {name} of {} is still running (process {pid})", args.data.display()),
-            )
+            return Err(Failure::machine(format!(
+                "--fresh: node {name} of {} is still running (process {pid})",
+                args.data.display()
+            ))
             .hint(format!("stop it first: kill {pid}")));
         }
         fs::remove_dir_all(&args.data).map_err(|error| Failure::cannot("delete", &args.data, &error))?;
@@ -119,10 +119,11 @@ fn hold(data: &Path) -> Result<File, Failure> {
         Err(TryLockError::WouldBlock) => {
             let mut holder = String::new();
             let _ = file.read_to_string(&mut holder);
-            Err(Failure::new(
-                Exit::Machine,
-                format!("{} is in use by another `icefarm up` (process {})", data.display(), holder.trim()),
-            )
+            Err(Failure::machine(format!(
+                "{} is in use by another `icefarm up` (process {})",
+                data.display(),
+                holder.trim()
+            ))
             .hint("stop that one first, or name another --data directory"))
         }
         Err(TryLockError::Error(error)) => Err(Failure::cannot("lock", &path, &error)),
@@ -140,11 +141,8 @@ fn still_running(data: &Path) -> Option<(NodeId, u32)> {
 /// Asking for another cluster than the data's is a mistake, not a wish to change it.
 fn check_same(args: &UpArgs, founded: &Founded, world: &init::WorldText) -> Result<(), Failure> {
     let differs = |what: &str, asked: String, has: String| {
-        Err(Failure::new(
-            Exit::Usage,
-            format!("{what} {asked}: the cluster in {} was founded with {has}", args.data.display()),
-        )
-        .hint(format!("leave {what} out to continue with it, or add --fresh to delete it and start over")))
+        Err(Failure::usage(format!("{what} {asked}: the cluster in {} was founded with {has}", args.data.display()))
+            .hint(format!("leave {what} out to continue with it, or add --fresh to delete it and start over")))
     };
     if let Some(nodes) = args.nodes.filter(|&nodes| nodes != founded.nodes) {
         return differs("--nodes", nodes.to_string(), founded.nodes.to_string());
@@ -179,7 +177,7 @@ fn found(args: &UpArgs, world: init::WorldText) -> Result<Founded, Failure> {
     let each = u32::try_from(names.len()).unwrap_or(u32::MAX);
     let nodes = args.nodes.unwrap_or(if regions.is_some() { each } else { 3 });
     if nodes == 0 {
-        return Err(Failure::new(Exit::Usage, "--nodes 0: a cluster has at least one node"));
+        return Err(Failure::usage("--nodes 0: a cluster has at least one node"));
     }
     let count = nodes as usize;
     let quic = ports::free_udp_ports(count)?;

@@ -80,11 +80,10 @@ pub struct RegionsText {
 
 /// Reads and checks a region file.
 pub fn read_regions(path: &Path) -> Result<RegionsText, Failure> {
-    let text = node::config::read_text(path).map_err(|error| {
-        Failure::new(Exit::Usage, format!("cannot read the region file {}: {error}", path.display()))
-    })?;
+    let text = node::config::read_text(path)
+        .map_err(|error| Failure::usage(format!("cannot read the region file {}: {error}", path.display())))?;
     let regions = Regions::parse(&path.display().to_string(), &text);
-    Ok(RegionsText { regions: regions.map_err(|error| Failure::new(Exit::Usage, error.to_string()))?, text })
+    Ok(RegionsText { regions: regions.map_err(Failure::usage)?, text })
 }
 
 /// Puts the network between these nodes into the cluster's folder.
@@ -107,12 +106,12 @@ pub fn add(dir: &Path, site: &Site) -> Result<(), Failure> {
     let mut file = wan.file().clone();
     place(&mut file, site)?;
     // (With a region that the network does not have, no node could read the file any more.)
-    let changed = Wan::new(wan.regions().clone(), file).map_err(|error| Failure::new(Exit::Usage, error))?;
+    let changed = Wan::new(wan.regions().clone(), file).map_err(Failure::usage)?;
     save(&path, changed.file())
 }
 
 fn place(file: &mut WanFile, site: &Site) -> Result<(), Failure> {
-    let region = site.region.parse().map_err(|error| Failure::new(Exit::Usage, format!("{error}")))?;
+    let region = site.region.parse().map_err(Failure::usage)?;
     file.nodes.insert(site.quic.listen(), region);
     Ok(())
 }
@@ -124,7 +123,7 @@ pub fn is_same(dir: &Path, regions: &RegionsText) -> bool {
 
 fn load(path: &Path) -> Result<Wan, Failure> {
     far::read(path).map_err(|error| {
-        let failure = Failure::new(Exit::Usage, error.to_string());
+        let failure = Failure::usage(error);
         if path.exists() {
             failure
         } else {
@@ -166,11 +165,11 @@ pub fn run(globals: &Globals, verb: WanVerb) -> Result<(), Failure> {
         }
         WanVerb::Heal { one: None, .. } => file.troubles.clear(),
         WanVerb::Heal { one: Some(one), other } => {
-            wan.regions().check(&one).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+            wan.regions().check(&one).map_err(Failure::usage)?;
             file.troubles.retain(|trouble| !concerns(trouble, &one, other.as_ref()));
         }
     }
-    let changed = Wan::new(wan.regions().clone(), file).map_err(|error| Failure::new(Exit::Usage, error))?;
+    let changed = Wan::new(wan.regions().clone(), file).map_err(Failure::usage)?;
     save(&path, changed.file())?;
     show(globals, &changed)
 }

@@ -1,6 +1,8 @@
 //! How the program ends: with a status that scripts rely on, a sentence for people, and what to do next.
 
+use client::Reason;
 use json::Problem;
+use paxos::NodeId;
 use std::path::Path;
 use std::process::ExitCode;
 use std::{fmt, io};
@@ -51,6 +53,21 @@ impl Failure {
     /// With this status and sentence.
     pub fn new(status: Exit, message: impl Into<String>) -> Self {
         Self { status, message: message.into(), hint: None, problem: None, told: false }
+    }
+
+    /// A mistake in the arguments, or in a file that they name.
+    pub fn usage(message: impl fmt::Display) -> Self {
+        Self::new(Exit::Usage, message.to_string())
+    }
+
+    /// A fault of this machine.
+    pub fn machine(message: impl fmt::Display) -> Self {
+        Self::new(Exit::Machine, message.to_string())
+    }
+
+    /// The cluster is unavailable for `reason`, because of the nodes `missing`. Nothing was applied.
+    pub fn unavailable(message: String, reason: Reason, missing: &[NodeId]) -> Self {
+        Self::new(Exit::Unavailable, message).with_problem(Problem::unavailable("no", reason.word(), missing, 1_000))
     }
 
     /// This machine cannot do something with a file.
@@ -138,7 +155,7 @@ mod tests {
 
     #[test]
     fn people_read_what_happened_and_then_what_to_do() {
-        let failure = Failure::new(Exit::Usage, "there is no crop called 'oats'").hint("see `icefarm rules`");
+        let failure = Failure::usage("there is no crop called 'oats'").hint("see `icefarm rules`");
         assert_eq!(failure.for_people(), "icefarm: there is no crop called 'oats'\n  see `icefarm rules`");
     }
 }

@@ -165,12 +165,9 @@ fn legend(
     let mut signs: BTreeMap<char, (Style, String)> = BTreeMap::new();
     for view in &own {
         let (sign, style) = owned_sign(scene, view, neighbours);
-        let crop = view.crop.and_then(|crop| Some((crop, scene.rules.crop(crop.crop)?)));
-        let meaning = match (crop, view.character.and_then(|id| scene.rules.character(id))) {
-            (Some((_, entry)), _) => format!("your {}", entry.name),
-            (None, Some(entry)) => format!("your {}", entry.name),
-            (None, None) => "yours".to_owned(),
-        };
+        let crop = view.crop.and_then(|crop| scene.rules.crop(crop.crop)).map(|entry| &entry.name);
+        let character = view.character.and_then(|id| scene.rules.character(id)).map(|entry| &entry.name);
+        let meaning = crop.or(character).map_or_else(|| "yours".to_owned(), |name| format!("your {name}"));
         signs.entry(sign).or_insert((style, meaning));
     }
     for (sign, (style, meaning)) in &signs {

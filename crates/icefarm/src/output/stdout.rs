@@ -1,7 +1,7 @@
 //! Output to stdout and stderr. A reader that closes the pipe (`| head`) has what it wants. Every other error is reported, because a script
 //! must not mistake half an answer for a whole one.
 
-use super::failure::{Exit, Failure};
+use super::failure::Failure;
 use serde::Serialize;
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
@@ -40,7 +40,7 @@ fn write_to(out: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
 fn written(result: io::Result<()>) -> Result<bool, Failure> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
-            Err(Failure::new(Exit::Machine, format!("cannot write to stdout: {error}"))
+            Err(Failure::machine(format!("cannot write to stdout: {error}"))
                 .hint("what was asked for has been done; only the answer is lost"))
         }
         Err(_) => Ok(false),

@@ -168,15 +168,15 @@ pub async fn run(session: &Session<'_>, typed: &Typed) -> Result<(), Failure> {
             words.at_most = Some(prices.get(&field).copied().unwrap_or(0));
         }
         let command = words.command(verb, field, &rules);
-        command.map_err(|error| Failure::new(Exit::Usage, error.to_string()))
+        command.map_err(Failure::usage)
     };
     let doing = format!("{verb} {field}");
     let name = session.who()?;
     if session.globals.from.is_some() || session.globals.read.is_some() {
-        return Err(Failure::new(Exit::Usage, format!("{doing}: --from and --read only work with reads"))
+        return Err(Failure::usage(format!("{doing}: --from and --read only work with reads"))
             .hint("leave them out: commands always go to the leader of the field's shard"));
     }
-    let explain = |error: &Error| session.explain(&doing, None, error);
+    let explain = |error: &Error| session.explain(&doing, error);
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     // A new player enters the world with the first command. The two requests are sent together, unless the command needs the wallet.
     let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
@@ -238,7 +238,7 @@ async fn enter_and<T>(player: &Player, does: impl Future<Output = T>) -> T {
 /// The field, or those of the rectangle that begins with it.
 fn named(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, Failure> {
     let Some((w, h)) = size else { return Ok(vec![corner]) };
-    let usage = |why: String| Failure::new(Exit::Usage, format!("--size {w}x{h}: {why}"));
+    let usage = |why: String| Failure::usage(format!("--size {w}x{h}: {why}"));
     if !(1..=MANY as u64).contains(&(u64::from(w) * u64::from(h))) {
         return Err(usage(format!("name 1 to {MANY} fields")));
     }
@@ -249,7 +249,7 @@ fn named(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, Fail
 /// What came of the same command on many fields. It has failed if nothing was done.
 fn tell_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
     let explain = |(field, outcome): (&FieldId, &Result<Done, Error>)| {
-        outcome.as_ref().err().map(|error| session.explain(&field.to_string(), None, error))
+        outcome.as_ref().err().map(|error| session.explain(&field.to_string(), error))
     };
     let mut failures = fields.iter().zip(outcomes).filter_map(explain);
     let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
@@ -306,9 +306,9 @@ async fn prices_now(
     size: Option<(u32, u32)>,
 ) -> Result<BTreeMap<FieldId, u64>, Failure> {
     let (w, h) = size.unwrap_or((1, 1));
-    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
     let read = session.client.view(rect, ReadOptions::strong()).await;
-    let read = read.map_err(|error| session.explain(&format!("buy {corner}"), None, &error))?;
+    let read = read.map_err(|error| session.explain(&format!("buy {corner}"), &error))?;
     Ok(read.fields.iter().filter_map(|view| Some((view.field, view.price?.0))).collect())
 }
 

@@ -1,6 +1,6 @@
 //! The commands with which players look at the world.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{map, stdout, text};
 use crate::session::{Session, errors};
 use json::{building_name, character_name, crop_name};
@@ -10,7 +10,7 @@ use world::{Acorns, FieldId, FieldView, Millis, PlayerName, Rect, RuleBook};
 pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure> {
     let options = session.read_options();
     let read = session.client.field(field, options).await;
-    let read = read.map_err(|error| session.explain(&format!("field {field}"), options.level, &error))?;
+    let read = read.map_err(|error| session.explain_read(&format!("field {field}"), &error))?;
     if session.globals.json {
         return stdout::json(&json::FieldAnswer::new(&read, &session.rules()));
     }
@@ -54,10 +54,10 @@ fn worth(receipt: &wire::Receipt) -> String {
 }
 
 pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
-    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
+    let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
     let options = session.read_options();
     let read = session.client.view(rect, options).await;
-    let read = read.map_err(|error| session.explain(&format!("view {corner}"), options.level, &error))?;
+    let read = read.map_err(|error| session.explain_read(&format!("view {corner}"), &error))?;
     if session.globals.json {
         return stdout::json(&json::ViewAnswer::new(rect, &read, &session.rules()));
     }
@@ -85,7 +85,7 @@ pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(
     };
     let options = session.read_options();
     let read = session.client.player_summary(name.as_str(), options).await;
-    let read = read.map_err(|error| session.explain(&format!("player {name}"), options.level, &error))?;
+    let read = read.map_err(|error| session.explain_read(&format!("player {name}"), &error))?;
     let Some(answer) = json::PlayerAnswer::new(&read) else {
         return Err(errors::no_such_player(name.as_str(), read.receipts.first()));
     };

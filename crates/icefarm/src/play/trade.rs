@@ -151,7 +151,7 @@ async fn check_owned(session: &Session<'_>, name: PlayerName, doing: &str, gives
 
 /// Why a trade did not come about. Scripts hear also which of its fields is in the way.
 fn refused(session: &Session<'_>, doing: &str, error: &Error) -> Failure {
-    session.explain(doing, None, error).with_problem(json::Problem::of_trade(error, &session.client.rules()))
+    session.explain(doing, error).with_problem(json::Problem::of_trade(error, &session.client.rules()))
 }
 
 /// What a player gives and gets.
@@ -172,7 +172,7 @@ fn listed(goods: &Goods) -> String {
 
 async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let name = session.who()?;
-    let explain = |error: &Error| session.explain("trade list", None, error);
+    let explain = |error: &Error| session.explain("trade list", error);
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     let (trades, receipt) = player.trades().await.map_err(|error| explain(&error))?;
     if session.globals.json {

@@ -1,23 +1,21 @@
 //! `icefarm watch`: shows the land, and then a line for each change until it is interrupted.
 
 use super::show;
-use crate::output::failure::{Exit, Failure};
+use crate::output::failure::Failure;
 use crate::output::{stdout, text};
+use crate::runtime::StopSignals;
 use crate::session::Session;
 use client::{Error, Event};
 use json::{building_name, character_name, crop_name};
 use std::collections::{BTreeMap, BTreeSet};
-use tokio::signal::unix::{SignalKind, signal};
 use world::{FieldId, FieldView, Millis, Rect, RuleBook};
 
 /// Watches until somebody has had enough: Ctrl-C, SIGTERM, or nobody reads any more.
 pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
-    let rect = Rect::new(corner, w, h).map_err(|error| Failure::new(Exit::Usage, error.to_string()))?;
-    let listen =
-        |kind| signal(kind).map_err(|error| Failure::new(Exit::Machine, format!("cannot listen for signals: {error}")));
-    let (mut terminate, mut interrupt) = (listen(SignalKind::terminate())?, listen(SignalKind::interrupt())?);
+    let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
+    let mut stop = StopSignals::install()?;
     let options = session.read_options();
-    let explain = |error: &Error| session.explain(&format!("watch {corner}"), options.level, error);
+    let explain = |error: &Error| session.explain_read(&format!("watch {corner}"), error);
     let (view, mut watch) = session.client.watch(rect, options).await.map_err(|error| explain(&error))?;
     let json = session.globals.json;
     let listened = if json {
@@ -33,8 +31,7 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     loop {
         let event = tokio::select! {
             event = watch.next() => event.map_err(|error| explain(&error))?,
-            _ = terminate.recv() => return Ok(()),
-            _ = interrupt.recv() => return Ok(()),
+            () = stop.recv() => return Ok(()),
         };
         let heard_from = match &event {
             Event::Changed { receipt, .. } | Event::Still { receipt } => Some(receipt.shard),

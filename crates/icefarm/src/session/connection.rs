@@ -41,8 +41,9 @@ pub fn with_session(
     }
     if let Some(node) = globals.from.filter(|node| profile.node(*node).is_none()) {
         let known = text::list(profile.nodes.iter().map(|entry| entry.id));
-        return Err(Failure::new(Exit::Usage, format!("--from {node}: the profile has no such node"))
-            .hint(format!("name one of {known}")));
+        return Err(
+            Failure::usage(format!("--from {node}: the profile has no such node")).hint(format!("name one of {known}"))
+        );
     }
     runtime::block_on(async {
         let (player, cluster) = (globals.player.or(profile.player), profile.cluster);
@@ -78,7 +79,7 @@ pub fn with_session(
 /// A place in a region of the cluster, which must have distances that are emulated.
 fn far(globals: &Globals, region: &str) -> Result<Far, Failure> {
     let usage = |error: String| {
-        Failure::new(Exit::Usage, format!("--region {region}: {error}"))
+        Failure::usage(format!("--region {region}: {error}"))
             .hint("only a cluster of `icefarm up --regions FILE` has distances that are emulated")
     };
     Far::new(&wan::file_of(&globals.cluster), region).map_err(|error| usage(error.to_string()))
@@ -98,7 +99,7 @@ async fn resume(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), 
         return Ok(());
     }
     let unusable = |why: String| {
-        Failure::new(Exit::Usage, format!("{}: {why}", path.display())).hint("remove the file to begin a new session")
+        Failure::usage(format!("{}: {why}", path.display())).hint("remove the file to begin a new session")
     };
     let mut lines = text.lines();
     let token =
@@ -116,13 +117,13 @@ async fn remember(client: &Client, path: &Path, cluster: ClusterId) -> Result<()
 }
 
 fn session_trouble(doing: &str, path: &Path, error: &std::io::Error) -> Failure {
-    Failure::new(Exit::Machine, format!("cannot {doing} the session {}: {error}", path.display()))
+    Failure::machine(format!("cannot {doing} the session {}: {error}", path.display()))
         .hint("name another file with --session")
 }
 
 fn load_profile(path: &Path) -> Result<Profile, Failure> {
     Profile::load(path).map_err(|error| {
-        let failure = Failure::new(Exit::Usage, error.to_string());
+        let failure = Failure::usage(error);
         if path.exists() {
             failure
         } else {
@@ -151,8 +152,17 @@ impl Session<'_> {
         ReadOptions { level: self.globals.read.or(session), from: self.globals.from }
     }
 
-    /// Puts an error into words.
-    pub fn explain(&self, doing: &str, level: Option<Level>, error: &Error) -> Failure {
+    /// Turns the error of an operation into a failure. `doing` names the operation, like `claim 5,6`.
+    pub fn explain(&self, doing: &str, error: &Error) -> Failure {
+        self.explain_at(doing, None, error)
+    }
+
+    /// Like [`Session::explain`], for a read with [`Session::read_options`].
+    pub fn explain_read(&self, doing: &str, error: &Error) -> Failure {
+        self.explain_at(doing, self.read_options().level, error)
+    }
+
+    fn explain_at(&self, doing: &str, level: Option<Level>, error: &Error) -> Failure {
         let (now, player, rules) = (self.client.time(), self.player, self.rules());
         errors::failure(error, Context { doing, rules: &rules, now, level, player, cluster: &self.globals.cluster })
     }
@@ -164,6 +174,6 @@ impl Session<'_> {
 }
 
 fn nobody_plays() -> Failure {
-    Failure::new(Exit::Usage, "nobody is playing: the profile names no player")
+    Failure::usage("nobody is playing: the profile names no player")
         .hint("say who plays with --as NAME; a new name is registered on first use")
 }

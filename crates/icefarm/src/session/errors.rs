@@ -8,7 +8,6 @@ use json::{Problem, building_name, crop_name};
 use paxos::NodeId;
 use std::path::Path;
 use wire::Level;
-use world::command::EntryKind;
 use world::{Millis, PlayerName, Rejection, RuleBook, TradeState};
 
 /// What is needed to put an error into words.
@@ -32,28 +31,26 @@ pub struct Context<'a> {
 pub fn failure(error: &Error, context: Context<'_>) -> Failure {
     let doing = context.doing;
     match error {
-        Error::Rejected(rejection, receipt) => rejected(rejection, receipt, context),
-        Error::Unavailable { applied, reason, missing, retry_after_ms } => {
-            let problem = Problem::unavailable(applied.word(), reason.word(), missing, *retry_after_ms);
-            let (message, hint) = unavailable(error, *applied, *reason, missing, context);
-            Failure::new(Exit::Unavailable, message).hint(hint).with_problem(problem)
+        Error::Rejected(rejection, _) => {
+            let (message, hint) = explain(rejection, context);
+            let mut failure = Failure::new(Exit::Rejected, format!("{doing}: {message}"));
+            failure.hint = hint;
+            failure.with_problem(Problem::of(error, context.rules))
+        }
+        Error::Unavailable { applied, reason, missing, .. } => {
+            Failure::new(Exit::Unavailable, format!("{doing}: {error}"))
+                .hint(unavailable_hint(*applied, *reason, missing, context))
+                .with_problem(Problem::of(error, context.rules))
         }
         Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, format!("{doing}: {error}"))
             .hint("ask the cluster's operator for a profile whose token allows it"),
-        Error::Invalid { .. } => Failure::new(Exit::Usage, format!("{doing}: {error}")),
+        Error::Invalid { .. } => Failure::usage(format!("{doing}: {error}")),
         Error::Closed => Failure::new(Exit::Bug, format!("{doing}: {error}")),
     }
 }
 
-fn unavailable(
-    error: &Error,
-    applied: Applied,
-    reason: Reason,
-    missing: &[NodeId],
-    context: Context<'_>,
-) -> (String, String) {
-    let doing = context.doing;
-    let hint = match (applied, reason) {
+fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], context: Context<'_>) -> String {
+    match (applied, reason) {
         (Applied::Unknown, _) => "it may have taken effect: check with `icefarm field X,Y` before you try again".into(),
         (_, Reason::DiskFull) => format!(
             "nothing was done; free space on the disk of {} (`icefarm admin nodes` says where the data is): the cluster then continues by itself",
@@ -76,17 +73,6 @@ fn unavailable(
             text::list(missing.iter()),
             starting(context.cluster, missing[0])
         ),
-    };
-    (format!("{doing}: {error}"), hint)
-}
-
-fn rejected(rejection: &Rejection, receipt: &wire::Receipt, context: Context<'_>) -> Failure {
-    let (message, hint) = explain(rejection, context);
-    let problem = Problem::rejected(rejection, Some(receipt), context.rules);
-    let failure = Failure::new(Exit::Rejected, format!("{}: {message}", context.doing)).with_problem(problem);
-    match hint {
-        Some(hint) => failure.hint(hint),
-        None => failure,
     }
 }
 
@@ -139,9 +125,7 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
         Rejection::TradeEnded { state: TradeState::Expired, .. } => {
             (own, Some("an offer expires when its time is up, or a field in it is harvested or changes hands".into()))
         }
-        Rejection::Unknown { kind: EntryKind::Character | EntryKind::Crop | EntryKind::Building, .. } => {
-            (own, Some("the rules have changed in the meantime: try again".into()))
-        }
+        Rejection::Unknown { .. } => (own, Some("the rules have changed in the meantime: try again".into())),
         _ => (own, None),
     }
 }
@@ -194,7 +178,7 @@ pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
                 .hint(format!("is the cluster of {profile} running? {start}"))
                 .with_problem(problem)
         }
-        _ => Failure::new(Exit::Machine, error.to_string()).hint(format!("the profile in use is {profile}")),
+        _ => Failure::machine(error).hint(format!("the profile in use is {profile}")),
     }
 }
 
