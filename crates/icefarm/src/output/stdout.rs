@@ -51,6 +51,7 @@ fn written(result: io::Result<()>) -> Result<bool, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::output::failure::Exit;
     use std::fs::File;
 
     #[test]
