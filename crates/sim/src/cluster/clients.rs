@@ -281,7 +281,7 @@ impl Cluster {
         match success {
             _ if level != Level::Strong => {}
             Success::Field { field, .. } => {
-                self.oracle.on_strong_read(self.now, &pending.invocation, std::slice::from_ref(field))
+                self.oracle.on_strong_read(self.now, &pending.invocation, std::slice::from_ref(field));
             }
             Success::View { fields, .. } => self.oracle.on_strong_read(self.now, &pending.invocation, &fields.unpack()),
             _ => {}

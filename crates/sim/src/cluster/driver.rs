@@ -430,7 +430,7 @@ impl Cluster {
         match self.network.delays(&mut self.random, delivery, from, to) {
             [None, _] => self.stats.lost_frames += 1,
             [Some(delay), None] => {
-                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet))
+                self.queue.schedule(self.now.plus(delay), Event::Frame(from, to, connection, packet));
             }
             [Some(delay), Some(again)] => {
                 self.stats.duplicated += 1;

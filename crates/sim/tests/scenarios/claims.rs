@@ -1,20 +1,17 @@
-//! Players who want the same field, and players who ask twice.
+//! Concurrent claims of one field, and exactly-once handling of retried and duplicated claims.
 
 use crate::harness::*;
 use client_proto::Success;
-use sim::clock::{MS, SECOND};
-use sim::interceptor::Delivery;
-use sim::plan::Plan;
 use std::cell::Cell;
 use std::rc::Rc;
 use std::time::Duration;
-use wire::{AnswerBody, Level};
+use wire::AnswerBody;
 use world::{Outcome, Rejection};
 
 #[test]
-fn three_nodes_two_players_one_field_two_entry_nodes_at_one_moment_one_owner_and_the_loser_is_told_who() {
+fn concurrent_claims_of_one_field_have_one_winner_whom_the_loser_is_told() {
     for seed in 0..50 {
-        let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(seed, 3, 3, 1) });
+        let mut cluster = cluster_of(quiet(seed, 3, 3, 1));
         let field = field(&cluster, 0);
         // Players 1 and 2 are near n2 and n3, neither of which leads.
         let ops = [(1, claim(&mut cluster, 1, field)), (2, claim(&mut cluster, 2, field))];
@@ -34,13 +31,13 @@ fn three_nodes_two_players_one_field_two_entry_nodes_at_one_moment_one_owner_and
 }
 
 #[test]
-fn a_claim_whose_answer_is_lost_with_its_leader_is_retried_at_the_new_one_and_hears_the_first_answer_once_applied() {
+fn a_claim_retried_at_a_new_leader_gets_its_first_outcome() {
     let mut cluster = cluster(3);
     let field = field(&cluster, 0);
     cluster.interceptor().answers(|node, _, _| if node == N1 { Delivery::Drop } else { Delivery::Normal });
     let op = claim(&mut cluster, 1, field);
     let before = applied(&cluster, N1);
-    assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before), "it is applied, but nobody hears");
+    assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before), "the claim was not applied");
     cluster.crash(N1);
     let answer = result(&mut cluster, 1, op, 8);
     assert_ne!(leader(&cluster), Some(N1));
@@ -51,11 +48,11 @@ fn a_claim_whose_answer_is_lost_with_its_leader_is_retried_at_the_new_one_and_he
 }
 
 #[test]
-fn a_duplicate_of_a_claim_that_arrives_late_hears_the_first_answer_and_changes_nothing() {
+fn a_late_duplicate_of_a_claim_gets_the_first_outcome_and_changes_nothing() {
     let options = client_proto::Options { request_timeout: Duration::from_secs(9), ..Default::default() };
-    let mut cluster = cluster_of(Plan { players: 3, options, ..Plan::quiet(3, 3, 3, 1) });
+    let mut cluster = cluster_of(Plan { options, ..quiet(3, 3, 3, 1) });
     let field = field(&cluster, 0);
-    // Answers are held back so that the client's floor stays low and the leader remembers.
+    // The client sends nothing else, so its floor stays low and the leader remembers the outcome.
     let answers = Rc::new(Cell::new(0));
     let seen = Rc::clone(&answers);
     cluster.interceptor().requests(|_, _, _| Delivery::Duplicate(3 * SECOND));
@@ -68,7 +65,7 @@ fn a_duplicate_of_a_claim_that_arrives_late_hears_the_first_answer_and_changes_n
     assert_eq!(answers.get(), 1);
     cluster.run_for(4 * SECOND);
     assert_no_violation(&cluster);
-    assert_eq!(answers.get(), 2, "the duplicate is answered, and with the same words: the observer compares");
+    assert_eq!(answers.get(), 2, "the duplicate is answered too, and the oracle compares the outcomes");
     cluster.interceptor().clear();
     let op = read(&mut cluster, 2, field, Level::Strong, None);
     let read = result(&mut cluster, 2, op, 5);
@@ -79,19 +76,15 @@ fn a_duplicate_of_a_claim_that_arrives_late_hears_the_first_answer_and_changes_n
 #[test]
 fn a_leader_that_dies_between_apply_and_answer_leaves_the_claim_in_place() {
     for survivors in 0..8 {
-        let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(survivors, 3, 3, 1) });
+        let mut cluster = cluster_of(quiet(survivors, 3, 3, 1));
         let field = field(&cluster, 0);
         cluster.interceptor().answers(|_, _, _| Delivery::Delay(100 * MS));
         let op = claim(&mut cluster, 1, field);
         let before = applied(&cluster, N1);
         assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before));
-        for node in [N1, N2, N3] {
-            cluster.crash(node);
-        }
+        crash_all(&mut cluster, [N1, N2, N3]);
         cluster.interceptor().clear();
-        for node in [N1, N2, N3] {
-            cluster.start(node);
-        }
+        start_all(&mut cluster, [N1, N2, N3]);
         let answer = result(&mut cluster, 1, op, 10);
         assert!(is_claimed(&answer) && version(answer.clone()) == 1, "{answer:?}");
         recover_and_check(&mut cluster);

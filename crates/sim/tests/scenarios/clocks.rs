@@ -1,14 +1,11 @@
-//! Wall clocks that are wrong, and are corrected.
+//! Wrong wall clocks must not disturb log time.
 
 use crate::harness::*;
-use sim::clock::{MS, SECOND};
-use sim::cluster::Cluster;
 
 const MINUTE: i64 = 60_000;
 
 fn log_time(cluster: &Cluster) -> u64 {
-    let host = cluster.machine(N1).host().expect("it runs");
-    host.replica(SHARD).expect("it votes").state().log_time().0
+    replica(cluster, N1).state().log_time().0
 }
 
 fn set_all(cluster: &mut Cluster, ahead_ms: i64) {
@@ -18,7 +15,7 @@ fn set_all(cluster: &mut Cluster, ahead_ms: i64) {
 }
 
 #[test]
-fn three_nodes_all_clocks_set_by_minutes_an_hour_or_a_day_and_corrected_claims_go_on_and_log_time_runs_on() {
+fn log_time_runs_steadily_when_all_clocks_are_stepped_and_corrected() {
     for off in [5 * MINUTE, 60 * MINUTE, 24 * 60 * MINUTE] {
         for off in [off, -off] {
             let mut cluster = cluster(3);
@@ -54,17 +51,15 @@ fn three_nodes_all_clocks_set_by_minutes_an_hour_or_a_day_and_corrected_claims_g
 }
 
 #[test]
-fn three_nodes_one_clock_a_day_off_dates_nothing_whoever_leads() {
+fn a_leaders_clock_that_is_a_day_off_does_not_move_log_time() {
     for off in [24 * 60 * MINUTE, -24 * 60 * MINUTE] {
         let mut cluster = cluster(3);
-        let first = field(&cluster, 0);
-        must_claim(&mut cluster, 1, first);
+        claim_nth(&mut cluster, 1, 0);
         let begin = (cluster.now().0 / MS, log_time(&cluster));
         cluster.machine_mut(N1).set_wall_clock(off);
         for nth in 1..4 {
             cluster.run_for(5 * SECOND);
-            let next = field(&cluster, nth);
-            must_claim(&mut cluster, 1, next);
+            claim_nth(&mut cluster, 1, nth);
         }
         let (passed, ran) = (cluster.now().0 / MS - begin.0, log_time(&cluster) - begin.1);
         assert!(ran.abs_diff(passed) < 3_000, "{ran} ms in {passed}");

@@ -1,18 +1,14 @@
-//! Power that fails, at the worst moments.
+//! Power failures under load: torn log tails, and crashes around checkpoints and answers.
 
 use crate::harness::*;
-use paxos::NodeId;
-use sim::clock::{MS, SECOND, Time};
-use sim::cluster::Cluster;
+use sim::clock::Time;
 use sim::fault::Fault;
-use sim::network::Partition;
-use sim::plan::Plan;
 use sim::run::run;
 
 const ALL: [NodeId; 3] = [N1, N2, N3];
 
 /// Players who act ten times a second each, for twenty seconds, on disks that are slow to sync.
-fn storm(seed: u64, script: Vec<(Time, Fault)>) -> Plan {
+fn under_load(seed: u64, script: Vec<(Time, Fault)>) -> Plan {
     let mut plan = Plan::quiet(seed, 3, 3, 2);
     for disk in &mut plan.disks {
         (disk.sync, disk.jitter) = (4_000, 8_000);
@@ -22,15 +18,15 @@ fn storm(seed: u64, script: Vec<(Time, Fault)>) -> Plan {
     Plan { players: 6, hot_fields: 3, act_every: 100 * MS, act_until: end, min_commands: 500, script, ..plan }
 }
 
-fn must_be_well(plan: Plan, met: impl FnOnce(&sim::stats::Stats)) {
+fn assert_passes(plan: Plan, check_stats: impl FnOnce(&sim::stats::Stats)) {
     let seed = plan.seed;
     let report = run(plan, false);
     assert_eq!(report.failure, None, "seed {seed}");
-    met(&report.stats);
+    check_stats(&report.stats);
 }
 
 #[test]
-fn all_nodes_lose_power_at_once_under_load_every_acknowledged_claim_is_there_with_the_same_owner() {
+fn acknowledged_claims_survive_a_power_failure_of_all_nodes() {
     for seed in 0..12 {
         let outages = [3, 7, 11, 15].into_iter().flat_map(|second| {
             let at = Time(second * SECOND + seed * 13 * MS);
@@ -38,7 +34,7 @@ fn all_nodes_lose_power_at_once_under_load_every_acknowledged_claim_is_there_wit
         });
         let mut script: Vec<_> = outages.collect();
         script.sort_by_key(|(at, _)| *at);
-        must_be_well(storm(seed, script), |stats| {
+        assert_passes(under_load(seed, script), |stats| {
             assert_eq!(stats.crashes, 12);
             assert!(stats.done > 100, "{stats}");
         });
@@ -46,7 +42,7 @@ fn all_nodes_lose_power_at_once_under_load_every_acknowledged_claim_is_there_wit
 }
 
 #[test]
-fn tails_torn_by_power_failures_are_cut_and_nothing_acknowledged_is_lost() {
+fn tails_torn_by_power_failures_lose_nothing_acknowledged() {
     let mut torn = 0;
     for seed in 0..12 {
         let mut script = Vec::new();
@@ -54,12 +50,12 @@ fn tails_torn_by_power_failures_are_cut_and_nothing_acknowledged_is_lost() {
             let (at, node) = (Time(SECOND + nth * 600 * MS), ALL[usize::try_from((nth + seed) % 3).unwrap()]);
             script.extend([(at, Fault::Crash(node)), (at.plus(80 * MS), Fault::Start(node))]);
         }
-        let mut plan = storm(seed, script);
+        let mut plan = under_load(seed, script);
         plan.act_every = 50 * MS;
         plan.disks.iter_mut().for_each(|disk| disk.sync = 15_000);
-        must_be_well(plan, |stats| torn += stats.partly_torn);
+        assert_passes(plan, |stats| torn += stats.partly_torn);
     }
-    assert!(torn >= 5, "only {torn} tails were torn in the middle: this shows nothing");
+    assert!(torn >= 5, "only {torn} tails were torn in the middle: too few to prove anything");
 }
 
 #[test]
@@ -71,8 +67,8 @@ fn power_failures_around_checkpoints_and_log_trimming_lose_nothing() {
             let (at, node) = (Time(SECOND + nth * 700 * MS + seed * 7 * MS), ALL[usize::try_from(nth % 3).unwrap()]);
             script.extend([(at, Fault::Crash(node)), (at.plus(60 * MS), Fault::Start(node))]);
         }
-        let plan = Plan { checkpoint_bytes: 400, ..storm(seed, script) };
-        must_be_well(plan, |stats| {
+        let plan = Plan { checkpoint_bytes: 400, ..under_load(seed, script) };
+        assert_passes(plan, |stats| {
             from_checkpoint += stats.from_checkpoint;
             trimmed += stats.releases;
             loads += stats.chunk_loads;
@@ -82,10 +78,9 @@ fn power_failures_around_checkpoints_and_log_trimming_lose_nothing() {
 }
 
 #[test]
-fn a_node_whose_checkpoint_is_durable_dies_before_its_log_is_trimmed_and_comes_back_whole() {
-    // Turns begin late, so that a node can die between what its disk has done and what follows from it.
-    let mut cluster =
-        cluster_of(Plan { players: 3, checkpoint_bytes: 200, turn_delay: 5 * MS, ..Plan::quiet(5, 3, 3, 1) });
+fn a_crash_between_checkpoint_and_log_trim_loses_nothing() {
+    // Turns are delayed, so that a node can crash between a disk completion and the turn that handles it.
+    let mut cluster = cluster_of(Plan { checkpoint_bytes: 200, turn_delay: 5 * MS, ..quiet(5, 3, 3, 1) });
     let (before, released) = (cluster.stats().checkpoints, cluster.stats().releases);
     let mut nth = 0;
     loop {
@@ -100,39 +95,34 @@ fn a_node_whose_checkpoint_is_durable_dies_before_its_log_is_trimmed_and_comes_b
         assert!(nth < 50, "no checkpoint after {nth} claims");
     }
     assert_eq!(cluster.stats().releases, released, "no log has been trimmed yet");
-    for node in ALL {
-        cluster.crash(node);
-    }
-    for node in ALL {
-        cluster.start(node);
-    }
+    crash_all(&mut cluster, ALL);
+    start_all(&mut cluster, ALL);
     let whose = name(&cluster, 0);
     for claimed in 0..nth {
         let field = field(&cluster, claimed);
-        let op = read(&mut cluster, 1, field, wire::Level::Strong, None);
+        let op = read(&mut cluster, 1, field, Level::Strong, None);
         assert_eq!(owner(result(&mut cluster, 1, op, 10)), Some(whose));
     }
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn a_leader_whose_disk_stalls_gives_nobody_an_answer_that_power_can_take_back() {
+fn an_answer_from_a_leader_with_a_stalled_disk_survives_its_crash() {
     let mut cluster = cluster(3);
     cluster.stall(N1, 3 * SECOND);
     // The vote of n1 is stuck on its disk; the others' votes are enough.
-    let claimed = field(&cluster, 0);
-    must_claim(&mut cluster, 0, claimed);
+    let claimed = claim_nth(&mut cluster, 0, 0);
     cluster.crash(N1);
     let whose = name(&cluster, 0);
-    let op = read(&mut cluster, 1, claimed, wire::Level::Strong, None);
+    let op = read(&mut cluster, 1, claimed, Level::Strong, None);
     assert_eq!(owner(result(&mut cluster, 1, op, 10)), Some(whose));
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn a_claim_that_reached_no_quorum_before_the_leader_died_alone_is_decided_one_way_for_all() {
+fn a_claim_in_flight_at_an_isolated_leaders_crash_has_one_outcome() {
     for seed in 0..10 {
-        let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(seed, 3, 3, 1) });
+        let mut cluster = cluster_of(quiet(seed, 3, 3, 1));
         cluster.partition(&Partition::Sides(vec![N1]));
         let lonely = field(&cluster, 0);
         let op = claim(&mut cluster, 0, lonely);

@@ -1,13 +1,10 @@
-//! Messages that come late, or not at all.
+//! Paxos under individually delayed and dropped messages.
 
 use crate::harness::*;
 use paxos::{Message, Value};
-use sim::clock::{MS, SECOND};
-use sim::interceptor::Delivery;
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
 use std::rc::Rc;
-use wire::Level;
 
 fn carries_commands(message: &Message) -> bool {
     matches!(message, Message::Accept { values, .. } if values.iter().any(|value| matches!(value, Value::Command(_))))
@@ -16,10 +13,9 @@ fn carries_commands(message: &Message) -> bool {
 #[test]
 fn a_new_leader_answers_no_strong_read_before_an_entry_of_its_own_ballot_is_chosen() {
     let mut cluster = cluster(3);
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 0, field);
+    let field = claim_nth(&mut cluster, 0, 0);
     cluster.crash(N1);
-    // Any node that comes to lead may ask whether it leads, but not have anything chosen.
+    // A new leader can have its ballot confirmed, but cannot get a value chosen.
     cluster.interceptor().frames(|_, _, frame| {
         let accepts = paxos_of(frame).any(|message| matches!(message, Message::Accept { .. }));
         if accepts { Delivery::Drop } else { Delivery::Normal }
@@ -48,7 +44,7 @@ fn an_acknowledgement_over_a_gap_counts_for_nothing() {
     let open = Rc::clone(&passed);
     cluster.interceptor().frames(move |_, to, frame| {
         let first = paxos_of(frame).any(carries_commands) && missed.borrow_mut().insert(to);
-        // Until the test has looked, nothing is sent again either.
+        // Retransmissions are dropped too, until the assertions below have run.
         let again =
             !open.get() && paxos_of(frame).any(|m| matches!(m, Message::Accept { at, .. } if at.0 == before.0 + 1));
         if first || again { Delivery::Drop } else { Delivery::Normal }
@@ -70,7 +66,7 @@ fn an_acknowledgement_over_a_gap_counts_for_nothing() {
 }
 
 #[test]
-fn an_acknowledgement_of_an_old_ballot_that_arrives_after_a_batch_was_proposed_again_counts_for_nothing() {
+fn a_late_acknowledgement_of_an_old_ballot_is_ignored() {
     let mut cluster = cluster(3);
     let before = applied(&cluster, N1);
     let old = ballot(&cluster, N1);
@@ -91,8 +87,7 @@ fn an_acknowledgement_of_an_old_ballot_that_arrives_after_a_batch_was_proposed_a
     cluster.run_for(20 * MS);
     assert_eq!(applied(&cluster, N1), before);
     // n1 restarts and leads again, under a higher ballot; n2's promises do not reach it, and its Accepts reach no node.
-    cluster.crash(N1);
-    cluster.start(N1);
+    restart(&mut cluster, N1);
     let arrived = Rc::new(Cell::new(false));
     let seen = Rc::clone(&arrived);
     cluster.interceptor().frames(move |from, _, frame| {
@@ -120,17 +115,17 @@ fn an_acknowledgement_of_an_old_ballot_that_arrives_after_a_batch_was_proposed_a
 }
 
 /// How many confirmations were received, at all nodes together.
-fn confirmations(cluster: &sim::cluster::Cluster) -> u64 {
+fn confirmations(cluster: &Cluster) -> u64 {
     let (ballot, round) = (paxos::Ballot::ZERO, 0);
     received(cluster, Message::Confirmed { ballot, round })
 }
 
-fn acks(cluster: &sim::cluster::Cluster) -> u64 {
+fn acks(cluster: &Cluster) -> u64 {
     let (ballot, zero) = (paxos::Ballot::ZERO, paxos::Slot::ZERO);
     received(cluster, Message::Ack { ballot, through: zero, chosen: zero, safe: zero, gap: false })
 }
 
-fn received(cluster: &sim::cluster::Cluster, message: Message) -> u64 {
+fn received(cluster: &Cluster, message: Message) -> u64 {
     let message = wire::peer::PeerMessage::Paxos { shard: SHARD, configuration: 0, message };
     cluster.stats().received.0[sim::coverage::kind(&message)].iter().sum()
 }

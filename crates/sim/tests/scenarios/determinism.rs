@@ -1,4 +1,4 @@
-//! A seed determines its run.
+//! The simulator is deterministic: a seed determines its run.
 
 use sim::campaign::{Campaign, run_campaign};
 use sim::plan::Plan;
@@ -9,7 +9,7 @@ const CAMPAIGN: Campaign =
     Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, with_splits: true };
 
 #[test]
-fn the_same_seed_played_twice_goes_the_same_way() {
+fn a_seed_played_twice_has_the_same_digest() {
     // Seed 99 sends its frames as bytes; seed 999 is a large cluster.
     for seed in [1, 2, 3, 4, 5, 99, 999] {
         let (first, second) = (run(Plan::of_seed(seed), false), run(Plan::of_seed(seed), true));
@@ -29,7 +29,7 @@ fn a_campaign_has_one_digest_on_any_number_of_threads() {
 }
 
 #[test]
-fn a_campaign_with_a_time_limit_plays_consecutive_seeds_and_can_be_repeated_by_their_count() {
+fn a_time_limited_campaign_runs_consecutive_seeds_and_can_be_repeated() {
     let mut seeds = Vec::new();
     let limited = Campaign { seeds: u64::MAX, time_limit: Some(Duration::ZERO), jobs: 3, ..CAMPAIGN };
     let timed = run_campaign(&limited, |report| seeds.push(report.seed));

@@ -1,53 +1,48 @@
-//! Nodes that are drained while others fail.
+//! Drain jobs under failures of the controller and of other nodes.
 
 use crate::harness::*;
-use paxos::NodeId;
 use placement::directory::Task;
 use placement::{JobId, ShardId};
-use sim::clock::{MS, SECOND};
-use sim::cluster::Cluster;
 use wire::{Change, DirectoryAsk};
 
 const SHARDS: u32 = 8;
 
-/// How many shards `node` votes in or follows.
+/// How many shards `node` is a member of.
 fn held(cluster: &Cluster, node: NodeId) -> usize {
     let configurations = cluster.map().shards().iter().filter_map(|info| cluster.oracle().configuration(info.shard));
     configurations.filter(|configuration| configuration.contains(node)).count()
 }
 
 #[test]
-fn five_nodes_a_drain_goes_on_whichever_step_its_steward_dies_at_also_if_it_is_ordered_twice() {
+fn a_drain_survives_a_controller_crash_at_any_step_and_a_repeated_order() {
     for step in 0..12 {
         let mut cluster = managed_cluster(step, 5, SHARDS);
         let drain = DirectoryAsk::Begin(Task::Drain(N2));
         assert!(held(&cluster, N2) > 0);
         order(&mut cluster, drain.clone());
         cluster.run_for(step * 170 * MS);
-        let dies = controller(&cluster).expect("somebody looks after it");
+        let dies = cluster.controller().expect("there is a controller");
         cluster.crash(dies);
-        let next = |cluster: &Cluster| controller(cluster).is_some_and(|node| node != dies);
-        assert!(cluster.run_until(10 * SECOND, next), "step {step}: nobody takes over from {dies}");
+        let next = |cluster: &Cluster| cluster.controller().is_some_and(|node| node != dies);
+        assert!(cluster.run_until(10 * SECOND, next), "step {step}: no node takes over from {dies}");
         order(&mut cluster, drain);
         cluster.run_for(SECOND);
         cluster.start(dies);
         let done = cluster.run_until(60 * SECOND, |cluster| held(cluster, N2) == 0);
         assert!(done, "step {step}: n2 still holds {} shards", held(&cluster, N2));
-        let field = field(&cluster, 0);
-        must_claim(&mut cluster, 0, field);
+        claim_nth(&mut cluster, 0, 0);
         recover_and_check(&mut cluster);
     }
 }
 
 #[test]
-fn five_nodes_one_dies_while_another_is_drained_and_claims_go_on() {
-    for dies in [N1, N3, NodeId(4), NodeId(5)] {
+fn a_drain_and_claims_continue_when_another_node_dies() {
+    for dies in [N1, N3, N4, N5] {
         let mut cluster = managed_cluster(7, 5, SHARDS);
         order(&mut cluster, DirectoryAsk::Begin(Task::Drain(N2)));
         cluster.run_for(400 * MS);
         cluster.crash(dies);
-        let field = field(&cluster, 0);
-        must_claim(&mut cluster, 0, field);
+        claim_nth(&mut cluster, 0, 0);
         let done = cluster.run_until(60 * SECOND, |cluster| held(cluster, N2) == 0);
         assert!(done, "without {dies} n2 still holds {} shards", held(&cluster, N2));
         cluster.start(dies);
@@ -56,28 +51,27 @@ fn five_nodes_one_dies_while_another_is_drained_and_claims_go_on() {
 }
 
 #[test]
-fn five_nodes_one_that_was_away_while_its_shards_were_split_moved_and_merged_returns_and_serves_nothing() {
+fn a_node_absent_during_splits_merges_and_its_drain_drops_its_replicas() {
     let mut cluster = managed_cluster(7, 5, SHARDS);
-    let away = if controller(&cluster) == Some(N3) { N2 } else { N3 };
+    let away = if cluster.controller() == Some(N3) { N2 } else { N3 };
     let votes = |shard: &ShardId| cluster.oracle().configuration(*shard).is_some_and(|now| now.quorum.contains(away));
-    let whole = (1..=SHARDS).map(ShardId).find(votes).expect("it votes somewhere");
-    let ends = split(&mut cluster, whole);
+    let parent = (1..=SHARDS).map(ShardId).find(votes).expect("it votes somewhere");
+    let child = split(&mut cluster, parent);
     cluster.crash(away);
     cluster.run_for(2 * SECOND);
-    merge(&mut cluster, ends);
-    split(&mut cluster, whole);
+    merge(&mut cluster, child);
+    split(&mut cluster, parent);
     order(&mut cluster, DirectoryAsk::Begin(Task::Drain(away)));
     assert!(cluster.run_until(60 * SECOND, |cluster| held(cluster, away) == 0), "{away} still votes");
     cluster.start(away);
     let serves_none = |cluster: &Cluster| cluster.machine(away).host().is_some_and(|host| host.replicas().count() == 0);
-    assert!(cluster.run_until(10 * SECOND, serves_none), "{away} keeps what it no longer has a say in");
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 0, field);
+    assert!(cluster.run_until(10 * SECOND, serves_none), "{away} keeps replicas of shards that it has left");
+    claim_nth(&mut cluster, 0, 0);
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn five_nodes_a_paused_drain_wakes_up_after_others_have_moved_what_it_planned_to_move() {
+fn a_paused_drain_resumes_after_a_replica_was_moved_manually() {
     let mut cluster = managed_cluster(7, 5, SHARDS);
     order(&mut cluster, DirectoryAsk::Begin(Task::Drain(N2)));
     let invocation = held(&cluster, N2);
@@ -85,21 +79,21 @@ fn five_nodes_a_paused_drain_wakes_up_after_others_have_moved_what_it_planned_to
     order(&mut cluster, DirectoryAsk::Pause(JobId(1), true));
     cluster.run_for(2 * SECOND);
     let left = held(&cluster, N2);
-    // An operator moves one of them by hand, to a node of her own choice.
+    // An operator moves one of the remaining replicas manually.
     let moved = (1..=SHARDS).map(ShardId).find(|shard| {
         cluster.oracle().configuration(*shard).is_some_and(|configuration| configuration.quorum.contains(N2))
     });
     if let Some(shard) = moved {
-        let configuration = cluster.oracle().configuration(shard).expect("it has one");
+        let configuration = configuration(&cluster, shard);
         let new = (1..=5).map(NodeId).find(|node| !configuration.contains(*node)).expect("a shard has three voters");
         for change in [Change::Add(new), Change::Replace { old: N2, new }] {
-            let lead = cluster.leader(shard).expect("it has one");
+            let lead = cluster.leader(shard).expect("there is one");
             if lead == N2 {
                 let other = configuration.quorum.voters().iter().copied().find(|node| *node != N2).expect("three");
                 assert!(cluster.transfer(shard, other));
                 cluster.run_for(SECOND);
             }
-            let lead = cluster.leader(shard).expect("it has one");
+            let lead = cluster.leader(shard).expect("there is one");
             cluster.ask_for(lead, shard, change);
             cluster.run_for(2 * SECOND);
         }
@@ -111,29 +105,22 @@ fn five_nodes_a_paused_drain_wakes_up_after_others_have_moved_what_it_planned_to
 }
 
 #[test]
-fn seven_nodes_without_the_directorys_shard_claims_and_failover_go_on_in_the_others() {
+fn other_shards_serve_and_fail_over_while_the_directory_has_no_quorum() {
     let mut cluster = managed_cluster(7, 7, SHARDS);
-    let voters = |cluster: &Cluster, shard| {
-        cluster.oracle().configuration(shard).map_or(Vec::new(), |configuration| configuration.quorum.voters().to_vec())
-    };
-    let dead = voters(&cluster, home(&cluster))[..2].to_vec();
-    for &node in &dead {
-        cluster.crash(node);
-    }
+    let dead = voters(&cluster, cluster.directory_shard())[..2].to_vec();
+    crash_all(&mut cluster, dead.clone());
     cluster.run_for(3 * SECOND);
     assert!(!cluster.ask_directory(DirectoryAsk::Jobs), "the directory has no quorum");
-    // A shard that keeps its quorum also without one more node.
+    // A shard that can lose one more node and keep its quorum.
     let lives = |shard: &ShardId| voters(&cluster, *shard).iter().all(|node| !dead.contains(node));
     let shard = (1..=SHARDS).map(ShardId).find(lives).expect("some shard has none of them");
-    let leader = cluster.leader(shard).expect("it has one");
+    let leader = cluster.leader(shard).expect("there is one");
     cluster.crash(leader);
     let next = |cluster: &Cluster| cluster.leader(shard).is_some_and(|node| node != leader);
-    assert!(cluster.run_until(10 * SECOND, next), "nobody takes over in {shard:?}");
+    assert!(cluster.run_until(10 * SECOND, next), "no node takes over in {shard:?}");
     let pools = &cluster.pools()[shard.0 as usize - 1];
     let field = pools.field(100).expect("there are enough");
     must_claim(&mut cluster, 0, field);
-    for node in dead.into_iter().chain([leader]) {
-        cluster.start(node);
-    }
+    start_all(&mut cluster, dead.into_iter().chain([leader]));
     recover_and_check(&mut cluster);
 }

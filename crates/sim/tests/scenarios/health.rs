@@ -1,17 +1,11 @@
-//! What nodes report of the shards, while faults stand still.
+//! Health reports must match what clients experience while faults are frozen.
 
 use crate::harness::*;
-use paxos::NodeId;
-use sim::clock::SECOND;
-use sim::cluster::Cluster;
 use sim::fault::FREEZE_DURATION;
-use sim::network::Partition;
-use sim::plan::Plan;
-use sim::sabotage::Sabotage;
 
 /// Three voters and a node without a replica. The disks of both followers are full, and they have noticed it.
 fn followers_full(sabotage: Sabotage) -> Cluster {
-    let mut cluster = managed_cluster_of(Plan { players: 4, sabotage, ..Plan::quiet(7, 4, 3, 1) });
+    let mut cluster = managed_cluster_of(Plan { sabotage, ..quiet(7, 4, 3, 1) });
     let leader = leader(&cluster).expect("a leader");
     for node in (1..=3).map(NodeId).filter(|node| *node != leader) {
         cluster.fill(node);
@@ -32,9 +26,9 @@ fn the_disks_of_both_followers_are_full_and_every_node_reports_the_shard_as_unse
 }
 
 #[test]
-fn a_report_that_hides_an_outage_is_seen() {
+fn a_health_report_that_hides_an_outage_is_detected() {
     let cluster = followers_full(Sabotage::FalseHealth);
-    let violation = cluster.oracle().violation().expect("somebody objects").to_string();
+    let violation = cluster.oracle().violation().expect("the oracle reports a violation").to_string();
     assert!(violation.contains("as served: true"), "{violation}");
 }
 
@@ -49,15 +43,14 @@ fn one_node_is_down_and_every_other_reports_the_shard_as_served() {
 }
 
 #[test]
-fn a_former_voter_that_hears_only_the_new_leader_sends_its_clients_there() {
-    let mut cluster = managed_cluster_of(Plan { players: 5, ..Plan::quiet(7, 5, 3, 1) });
+fn a_former_voter_that_reaches_only_the_new_leader_redirects_its_clients() {
+    let mut cluster = managed_cluster_of(quiet(7, 5, 3, 1));
     let former = leader(&cluster).expect("a leader");
     // The clients remember it as the leader.
     for player in 0..5 {
-        let field = field(&cluster, player);
-        must_claim(&mut cluster, player, field);
+        claim_nth(&mut cluster, player, player);
     }
-    replace(&mut cluster, SHARD, former, NodeId(4));
+    replace(&mut cluster, SHARD, former, N4);
     cluster.run_for(3 * SECOND);
     cluster.partition(&Partition::Star(leader(&cluster).expect("a successor")));
     cluster.freeze_faults();

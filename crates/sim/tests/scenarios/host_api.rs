@@ -1,25 +1,21 @@
-//! What a node reports about itself, and what its driver asks of it besides turns.
+//! The parts of `Host`'s interface beside turns: late answers, status reports and clean shutdown.
 
 use crate::harness::*;
 use host::Now;
 use shard::ConnId;
-use sim::clock::{MS, SECOND};
-use sim::cluster::Cluster;
-use sim::network::Partition;
-use sim::plan::Plan;
-use wire::{AnswerBody, Level, Query, Refusal, Request, RequestBody};
+use wire::{AnswerBody, Query, Refusal, Request, RequestBody};
 
-fn now(cluster: &Cluster, node: paxos::NodeId) -> Now {
+fn now(cluster: &Cluster, node: NodeId) -> Now {
     cluster.machine(node).now(cluster.now())
 }
 
-fn survey(cluster: &Cluster, node: paxos::NodeId) -> host::Survey {
+fn survey(cluster: &Cluster, node: NodeId) -> host::Survey {
     let host = cluster.machine(node).host().expect("it runs");
     host.survey(now(cluster, node))
 }
 
-/// What `node` answers to a question that has just come, if the answer leaves this many microseconds later.
-fn answer_after(cluster: &mut Cluster, node: paxos::NodeId, level: Level, micros: u64) -> AnswerBody {
+/// The answer of `node` to a read, if the answer is sent `micros` after the turn.
+fn answer_after(cluster: &mut Cluster, node: NodeId, level: Level, micros: u64) -> AnswerBody {
     let (field, now) = (field(cluster, 0), now(cluster, node));
     let host = cluster.machine_mut(node).host_mut().expect("it runs");
     let query = Query::Field(field);
@@ -33,7 +29,7 @@ fn answer_after(cluster: &mut Cluster, node: paxos::NodeId, level: Level, micros
 }
 
 #[test]
-fn three_nodes_an_answer_that_leaves_when_it_may_be_true_no_more_is_a_refusal() {
+fn an_answer_sent_after_its_lease_or_bound_has_expired_becomes_a_refusal() {
     let mut cluster = cluster(3);
     let read = |answer: &AnswerBody| matches!(answer, AnswerBody::Read { .. });
     assert!(read(&answer_after(&mut cluster, N1, Level::Strong, 100 * MS)), "the lease still holds");
@@ -48,11 +44,10 @@ fn three_nodes_an_answer_that_leaves_when_it_may_be_true_no_more_is_a_refusal() 
 }
 
 #[test]
-fn three_nodes_a_survey_shows_who_leads_who_is_heard_and_who_lags() {
-    let mut cluster = cluster_of(Plan { players: 3, checkpoint_bytes: 100, ..Plan::quiet(7, 3, 3, 1) });
+fn the_status_shows_leaders_reachable_peers_and_lag() {
+    let mut cluster = cluster_of(Plan { checkpoint_bytes: 100, ..quiet(7, 3, 3, 1) });
     for nth in 0..6 {
-        let field = field(&cluster, nth);
-        must_claim(&mut cluster, 0, field);
+        claim_nth(&mut cluster, 0, nth);
         cluster.run_for(SECOND);
     }
     let (leader, follower) = (survey(&cluster, N1), survey(&cluster, N2));
@@ -81,8 +76,7 @@ fn three_nodes_a_survey_shows_who_leads_who_is_heard_and_who_lags() {
 
     cluster.crash(N3);
     cluster.partition(&Partition::Sides(vec![N3]));
-    let second = field(&cluster, 7);
-    must_claim(&mut cluster, 0, second);
+    claim_nth(&mut cluster, 0, 7);
     cluster.run_for(3 * SECOND);
     let leader = survey(&cluster, N1);
     let [heard, silent] = leader.peers[..] else { panic!("{:?}", leader.peers) };
@@ -93,7 +87,7 @@ fn three_nodes_a_survey_shows_who_leads_who_is_heard_and_who_lags() {
 }
 
 #[test]
-fn three_nodes_a_survey_shows_a_stalled_disk_a_full_one_and_a_clock_that_is_off() {
+fn the_status_shows_a_stalled_disk_a_full_disk_and_clock_skew() {
     let mut cluster = cluster(3);
     cluster.machine_mut(N2).set_wall_clock(60_000);
     cluster.run_for(SECOND);
@@ -107,31 +101,29 @@ fn three_nodes_a_survey_shows_a_stalled_disk_a_full_one_and_a_clock_that_is_off(
     assert!(stalled.writes > 0, "{stalled:?}");
     assert!(is_claimed(&result(&mut cluster, 0, op, 5)));
     cluster.fill(N3);
-    let more = field(&cluster, 1);
-    must_claim(&mut cluster, 0, more);
+    claim_nth(&mut cluster, 0, 1);
     cluster.run_for(SECOND);
     assert!(survey(&cluster, N3).disk_full && !survey(&cluster, N1).disk_full);
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn three_nodes_a_clean_stop_checkpoints_everything_and_then_says_so() {
-    let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(7, 3, 3, 4) });
-    let claimed = field(&cluster, 0);
-    must_claim(&mut cluster, 0, claimed);
+fn a_clean_shutdown_checkpoints_every_shard() {
+    let mut cluster = cluster_of(quiet(7, 3, 3, 4));
+    claim_nth(&mut cluster, 0, 0);
     cluster.run_for(SECOND);
     let is_checkpointing = |cluster: &Cluster| cluster.machine(N1).host().expect("it runs").is_checkpointing();
     let applied: Vec<_> = survey(&cluster, N1).shards.iter().map(|shard| shard.applied).collect();
     let whole = |cluster: &Cluster| {
         survey(cluster, N1).shards.iter().zip(&applied).all(|(shard, applied)| shard.checkpointed >= *applied)
     };
-    assert!(!whole(&cluster) && !is_checkpointing(&cluster), "nobody has asked for it");
+    assert!(!whole(&cluster) && !is_checkpointing(&cluster), "no checkpoint was requested");
     let at = now(&cluster, N1);
     let host = cluster.machine_mut(N1).host_mut().expect("it runs");
     host.step_down(at);
     host.checkpoint_all();
     assert!(host.is_checkpointing());
-    // Stepping down, n1 asks its peers, so a turn comes by itself.
+    // Stepping down sends messages, whose replies trigger the next turn.
     assert!(cluster.run_until(5 * SECOND, |cluster| !is_checkpointing(cluster)));
     assert!(whole(&cluster));
     recover_and_check(&mut cluster);

@@ -1,23 +1,20 @@
-//! Leaders that answer alone, and moments at which they must not.
+//! Leader leases and bounded reads under transfers, restarts, stalls and partitions.
 
 use crate::harness::*;
 use client_proto::Failure;
-use paxos::{Ballot, Message, NodeId};
-use sim::clock::{MS, SECOND, Time};
-use sim::cluster::Cluster;
+use paxos::{Ballot, Message};
+use sim::clock::Time;
 use sim::fault::Fault;
-use sim::interceptor::Delivery;
-use sim::network::{Partition, index};
-use sim::plan::{Plan, Tuning};
+use sim::network::index;
+use sim::plan::Tuning;
 use sim::releases::Releases;
 use sim::run::run;
 use std::cell::Cell;
 use std::rc::Rc;
-use wire::Level;
 use wire::peer::{Frame, PeerMessage};
 use world::FieldId;
 
-/// Checks what n1 answers alone against what n3 might have decided meanwhile.
+/// Races a strong read at n1 against a claim near n3. The oracle checks that the read is not stale.
 fn n1_reads_while_n3_claims(cluster: &mut Cluster, contested: FieldId) {
     let _ = read(cluster, 0, contested, Level::Strong, Some(N1));
     let _ = claim(cluster, 2, contested);
@@ -26,7 +23,7 @@ fn n1_reads_while_n3_claims(cluster: &mut Cluster, contested: FieldId) {
 }
 
 #[test]
-fn three_nodes_strong_reads_go_on_while_the_leader_hands_over_again_and_again_and_none_is_stale() {
+fn strong_reads_are_never_stale_during_repeated_leadership_transfers() {
     let (mut transfers, mut reads) = (0, 0);
     for seed in 0..10 {
         let mut plan = Plan { players: 6, hot_fields: 1, act_every: 20 * MS, ..Plan::quiet(seed, 3, 3, 1) };
@@ -41,17 +38,17 @@ fn three_nodes_strong_reads_go_on_while_the_leader_hands_over_again_and_again_an
         transfers += report.stats.transfers;
         reads += report.stats.reads;
     }
-    assert!(transfers > 100 && reads > 2_000, "{transfers} transfers, {reads} reads: this shows nothing");
+    assert!(transfers > 100 && reads > 2_000, "{transfers} transfers, {reads} reads: too few to prove anything");
 }
 
 #[test]
-fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_lease() {
+fn the_late_prepare_of_an_abandoned_transfer_breaks_no_lease() {
     const LATE: u64 = 8 * SECOND;
     for reaches_leader in [false, true] {
         let mut cluster = cluster(3);
         let (old, contested) = (ballot(&cluster, N1), field(&cluster, 0));
-        // n3 takes over, with the right to take every voter away from n1's first ballot; but its Prepare takes eight
-        // seconds, and everything else that it says about the shard is lost until then.
+        // n3 takes over, and its Prepare releases every voter from n1's first ballot. But that Prepare takes eight seconds, and all other
+        // Paxos messages of n3 are lost.
         let sent = Rc::new(Cell::new(Ballot::ZERO));
         let seen = Rc::clone(&sent);
         cluster.interceptor().frames(move |from, to, frame| {
@@ -70,13 +67,13 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
         });
         let begin = cluster.now();
         assert!(cluster.transfer(SHARD, N3));
-        // No node hears of a successor, so n1 is elected again, by n2, which supports it from now on.
+        // No node learns of a successor, so n2 re-elects n1 and grants it a lease.
         assert!(cluster.run_until(6 * SECOND, |cluster| leader(cluster) == Some(N1) && ballot(cluster, N1) > old));
         must_claim(&mut cluster, 0, contested);
         let (anew, late) = (ballot(&cluster, N1), sent.get());
         assert!(late > anew, "{late} would not be heard at all beside {anew}");
         assert!(cluster.now().since(begin) < LATE, "it may have come already");
-        // While the Prepare is on its way, and n3 fights for the field, n1 answers alone.
+        // While the Prepare is in transit and a client near n3 contends for the field, n1 serves reads under its lease.
         while cluster.now().since(begin) < LATE + SECOND {
             n1_reads_while_n3_claims(&mut cluster, contested);
         }
@@ -87,12 +84,11 @@ fn three_nodes_a_hand_over_is_given_up_half_way_and_its_late_prepare_breaks_no_l
     }
 }
 
-/// (Seed 21,213,469.) A voter that hears of a leader's restart only after it has followed that leader must not forget
-/// that it does.
+/// A voter that learns of a leader's restart only after voting for it must keep that lease grant.
 #[test]
-fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_restart_and_its_lease_is_its_own() {
-    // (Later programs elect no node before they have heard of its start.)
-    let mut cluster = cluster_of(Plan { players: 3, releases: Releases::First, ..Plan::quiet(7, 3, 3, 1) });
+fn a_voter_keeps_its_lease_grant_when_it_learns_late_of_the_leaders_restart() {
+    // Later releases vote for a node only after they have seen its boot.
+    let mut cluster = cluster_of(Plan { releases: Releases::First, ..quiet(7, 3, 3, 1) });
     let (old, contested) = (ballot(&cluster, N1), field(&cluster, 0));
     let probes =
         |frame: &Frame| frame.messages.iter().any(|m| matches!(m, PeerMessage::Probe(_) | PeerMessage::Heard(_)));
@@ -104,14 +100,13 @@ fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_res
         let lost = lost || between(N1, N3, (from, to)) && paxos_of(frame).next().is_some();
         if lost { Delivery::Drop } else { Delivery::Normal }
     });
-    cluster.crash(N1);
-    cluster.start(N1);
+    restart(&mut cluster, N1);
     assert!(cluster.run_until(5 * SECOND, |cluster| leader(cluster) == Some(N1) && ballot(cluster, N1) > old));
     must_claim(&mut cluster, 0, contested);
     let anew = ballot(&cluster, N1);
     assert_eq!(ballot(&cluster, N2), anew);
-    // n2 hears of the restart, but n1 does not hear of n2, and what n1 says about the shard reaches no node any more.
-    // The other two elect another leader.
+    // n2 learns of the restart, but n1 gets no heartbeat replies from n2, and no Paxos messages pass to or from n1. The other two elect a
+    // new leader.
     cluster.interceptor().frames(move |from, to, frame| {
         let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
         let heard = frame.messages.iter().any(|message| matches!(message, PeerMessage::Heard(_)));
@@ -119,7 +114,7 @@ fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_res
     });
     let another = |cluster: &Cluster| matches!(leader(cluster), Some(N2 | N3)) && ballot(cluster, N2) > anew;
     assert!(cluster.run_until(10 * SECOND, another), "n2 and n3 have a leader of their own");
-    // Now n1 hears n2 again, which supports n1, but not its ballot.
+    // Now n1 receives n2's lease grants again, but they are not for n1's ballot.
     cluster.interceptor().frames(move |from, to, frame| {
         let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
         if paxos { Delivery::Drop } else { Delivery::Normal }
@@ -131,11 +126,11 @@ fn three_nodes_a_leader_that_restarts_is_elected_before_a_voter_hears_of_its_res
 }
 
 #[test]
-fn three_nodes_in_a_chain_the_middle_restarts_with_its_clock_set_back_and_honours_the_support_it_forgot() {
+fn a_restarted_voter_honours_forgotten_lease_grants_despite_a_clock_step() {
     for seed in 0..20 {
-        let mut cluster = cluster_of(Plan { players: 3, ..Plan::quiet(seed, 3, 3, 1) });
+        let mut cluster = cluster_of(quiet(seed, 3, 3, 1));
         let contested = field(&cluster, 0);
-        // n1 leads by the support of n2 alone; n3 hears n2, would like to lead, and is bound by nothing.
+        // The lease of n1 rests on n2's grant alone. n3 reaches n2, wants to lead, and has granted nothing.
         cluster.partition(&Partition::Chain(vec![N1, N2, N3]));
         cluster.run_for(3 * SECOND);
         cluster.crash(N2);
@@ -149,12 +144,11 @@ fn three_nodes_in_a_chain_the_middle_restarts_with_its_clock_set_back_and_honour
 }
 
 #[test]
-fn three_nodes_one_apart_refuses_a_bounded_read_and_the_bound_of_what_it_shows_grows() {
+fn an_isolated_node_refuses_bounded_reads_and_reports_growing_staleness() {
     // n1 led, and has never heard of another leader.
     for (player, apart) in [(0, N1), (2, N3)] {
         let mut cluster = cluster(3);
-        let old = field(&cluster, 0);
-        must_claim(&mut cluster, 0, old);
+        let old = claim_nth(&mut cluster, 0, 0);
         cluster.run_for(SECOND);
         cluster.partition(&Partition::Sides(vec![apart]));
         cluster.run_for(4 * SECOND);
@@ -177,20 +171,18 @@ fn three_nodes_one_apart_refuses_a_bounded_read_and_the_bound_of_what_it_shows_g
 }
 
 #[test]
-fn three_nodes_a_leader_whose_disk_stalls_for_seconds_gives_way_and_claims_go_on() {
+fn a_leader_with_a_stalled_disk_steps_down_and_claims_continue() {
     let mut cluster = cluster(3);
     cluster.stall(N1, 6 * SECOND);
-    let first = field(&cluster, 0);
-    must_claim(&mut cluster, 0, first);
+    claim_nth(&mut cluster, 0, 0);
     let gave_way = cluster.run_until(4 * SECOND, |cluster| matches!(leader(cluster), Some(N2 | N3)));
     assert!(gave_way, "it still leads");
-    let second = field(&cluster, 1);
-    must_claim(&mut cluster, 1, second);
+    claim_nth(&mut cluster, 1, 1);
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn three_nodes_a_follower_whose_disk_stalls_for_seconds_keeps_nobody_waiting() {
+fn a_follower_with_a_stalled_disk_delays_no_claim() {
     let mut cluster = cluster(3);
     cluster.stall(N3, 6 * SECOND);
     let before = ballot(&cluster, N1);
@@ -204,14 +196,13 @@ fn three_nodes_a_follower_whose_disk_stalls_for_seconds_keeps_nobody_waiting() {
 }
 
 #[test]
-fn three_nodes_a_leader_that_supports_for_longer_than_the_others_relies_on_no_more_than_they_promise() {
+fn a_lease_lasts_no_longer_than_the_voters_grants() {
     let mut cluster = cluster(3);
     let contested = field(&cluster, 0);
-    // An operator shortens the times of one node after the other, and has not come to n1 yet.
+    // An operator is shortening the time-outs node by node, and has not reached n1 yet.
     for (node, time) in [(N1, 3 * SECOND), (N2, SECOND / 2), (N3, SECOND / 2)] {
         cluster.machine_mut(node).tune(Tuning { election_timeout: time, lease_grant: time, leases: true });
-        cluster.crash(node);
-        cluster.start(node);
+        restart(&mut cluster, node);
         cluster.run_for(5 * SECOND);
     }
     assert!(cluster.transfer(SHARD, N1) || leader(&cluster) == Some(N1));
@@ -226,13 +217,12 @@ fn three_nodes_a_leader_that_supports_for_longer_than_the_others_relies_on_no_mo
 }
 
 #[test]
-fn three_nodes_without_leases_a_bounded_read_is_proven_by_a_quorum() {
+fn without_leases_a_bounded_read_is_proven_by_a_quorum() {
     let mut cluster = cluster(3);
     let claimed = field(&cluster, 0);
     for node in [N1, N2, N3] {
         cluster.machine_mut(node).tune(Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: false });
-        cluster.crash(node);
-        cluster.start(node);
+        restart(&mut cluster, node);
         cluster.run_for(3 * SECOND);
     }
     must_claim(&mut cluster, 0, claimed);
@@ -241,7 +231,7 @@ fn three_nodes_without_leases_a_bounded_read_is_proven_by_a_quorum() {
         assert_eq!(owner(result(&mut cluster, player, op, 2)), Some(name(&cluster, 0)));
     }
     // Without a quorum to ask, nothing is proven.
-    let leader = leader(&cluster).expect("somebody leads");
+    let leader = leader(&cluster).expect("there is a leader");
     cluster.partition(&Partition::Sides(vec![leader]));
     let op = read(&mut cluster, index(leader), claimed, Level::Bounded(100), Some(leader));
     let Err(Failure::Unavailable { .. }) = result(&mut cluster, index(leader), op, 10) else {
@@ -251,19 +241,18 @@ fn three_nodes_without_leases_a_bounded_read_is_proven_by_a_quorum() {
 }
 
 #[test]
-fn five_nodes_a_member_with_a_new_disk_counts_for_leases_again_and_then_nothing_is_repeated() {
-    let mut cluster = cluster_of(Plan { players: 5, ..Plan::quiet(7, 5, 5, 1) });
-    // Its old disk has seen more starts than the new one will.
+fn a_voter_with_a_new_disk_counts_for_leases_again_and_retransmissions_stop() {
+    let mut cluster = cluster_of(quiet(7, 5, 5, 1));
+    // The old disk has a higher boot count than the new one will reach.
     for _ in 0..3 {
-        cluster.crash(N3);
-        cluster.start(N3);
+        restart(&mut cluster, N3);
         cluster.run_for(2 * SECOND);
     }
     assert!(cluster.wipe(N3));
     cluster.run_for(SECOND);
     cluster.start(N3);
     let votes = |cluster: &Cluster| {
-        let configuration = cluster.oracle().configuration(SHARD).expect("it has one");
+        let configuration = configuration(cluster, SHARD);
         configuration.quorum.voters().len() == 5
             && cluster.machines().iter().all(|machine| machine.is_intact_member(&configuration))
     };
@@ -271,14 +260,14 @@ fn five_nodes_a_member_with_a_new_disk_counts_for_leases_again_and_then_nothing_
     cluster.run_for(2 * SECOND);
     let restless =
         |cluster: &Cluster| cluster.machines().iter().find_map(|machine| machine.host().and_then(host::Host::restless));
-    assert_eq!(restless(&cluster), None, "everybody counts for everybody's leases");
+    assert_eq!(restless(&cluster), None, "a node still retransmits lease messages");
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn three_nodes_a_leader_cut_off_takes_a_voters_new_disk_for_nobody_who_has_pledged_anything() {
+fn an_isolated_leader_gets_no_lease_from_a_voters_new_disk() {
     // n1 leads, and is slow to notice that it reaches no other node.
-    let mut plan = Plan { players: 3, ..Plan::quiet(7, 3, 3, 1) };
+    let mut plan = quiet(7, 3, 3, 1);
     plan.tunings[index(N1)].election_timeout = 20 * SECOND;
     let mut cluster = cluster_of(plan);
     let contested = field(&cluster, 0);
@@ -289,7 +278,7 @@ fn three_nodes_a_leader_cut_off_takes_a_voters_new_disk_for_nobody_who_has_pledg
     cluster.partition(&Partition::Sides(vec![N1]));
     assert!(cluster.run_until(5 * SECOND, |cluster| leader(cluster) != Some(N1)), "n2 and n3 go on");
     must_claim(&mut cluster, 2, contested);
-    // n2 is the same node to n1, in its first life, and counts its epochs as it did before.
+    // To n1 the wiped n2 looks like the old one: its boot count and epochs start at the same numbers.
     assert!(cluster.wipe(N2));
     cluster.start(N2);
     cluster.heal();

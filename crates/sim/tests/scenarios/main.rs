@@ -1,4 +1,4 @@
-//! Scenarios played in the simulator: each is named by its topology, its fault and what must come of it.
+//! Scripted scenarios in the simulator. Each test injects specific faults, and the oracle checks the run as it does for random seeds.
 
 mod claims;
 mod clocks;
@@ -20,6 +20,7 @@ mod reconfiguration;
 mod replica_moves;
 mod rollbacks;
 mod sabotage;
+mod snapshots;
 mod splits;
 mod trades;
 mod upgrades;

@@ -1,28 +1,23 @@
-//! More than a cluster can do: it says so, loses nothing that it has accepted, and does not hurt clients that ask for
-//! something else.
+//! Overload and isolation: a cluster refuses excess work, loses nothing that it has accepted, and keeps serving other shards.
 
 use crate::harness::*;
 use client_proto::{Failure, OpId, Options, Read, Reason, Success};
 use placement::ShardId;
-use sim::clock::{MS, SECOND};
-use sim::cluster::Cluster;
-use sim::plan::Plan;
 use sim::player::Operation;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, atomic};
-use wire::Level;
 use wire::peer::PeerMessage;
 use world::{Command, FieldId, Rect};
 
-/// A cluster whose clients have much under way at a time, and are patient.
+/// A cluster whose clients allow many operations in flight and have a long time-out.
 fn busy_cluster(nodes: u32, shards: u32) -> Cluster {
-    let patience = std::time::Duration::from_mins(1);
-    let options = Options { max_in_flight: 1 << 16, request_timeout: patience, ..Options::default() };
-    // What is sent first arrives first, as in a stream.
-    cluster_of(Plan { players: nodes as usize, options, jitter: 1, ..Plan::quiet(7, nodes, 3, shards) })
+    let timeout = std::time::Duration::from_mins(1);
+    let options = Options { max_in_flight: 1 << 16, request_timeout: timeout, ..Options::default() };
+    // Without jitter, messages arrive in order, as on a stream.
+    cluster_of(Plan { options, jitter: 1, ..quiet(7, nodes, 3, shards) })
 }
 
-/// The slots at which this many commands of one player were done, in the order in which they were given.
+/// Submits `count` commands at once, and returns the slot of each.
 fn slots(cluster: &mut Cluster, count: usize) -> Vec<u64> {
     let ops = cluster.begin_all(0, (0..count).map(|_| Operation::Command(Command::Register)));
     let slot = |result: Result<Success, Failure>| match result {
@@ -49,7 +44,7 @@ fn results(cluster: &mut Cluster, player: usize, ops: &[OpId]) -> Vec<Result<Suc
 }
 
 #[test]
-fn three_nodes_commands_are_answered_in_the_order_of_their_arrival() {
+fn commands_are_answered_in_order_of_arrival() {
     let mut cluster = busy_cluster(3, 1);
     cluster.stall(N1, 700 * MS);
     let slots = slots(&mut cluster, 5_000);
@@ -60,7 +55,7 @@ fn three_nodes_commands_are_answered_in_the_order_of_their_arrival() {
 }
 
 #[test]
-fn three_nodes_a_leader_whose_queue_is_full_refuses_loses_nothing_and_serves_all_of_it_in_the_end() {
+fn a_leader_with_a_full_queue_refuses_commands_and_serves_their_retries() {
     let mut cluster = busy_cluster(3, 1);
     cluster.stall(N1, 700 * MS);
     slots(&mut cluster, 24_000);
@@ -71,15 +66,14 @@ fn three_nodes_a_leader_whose_queue_is_full_refuses_loses_nothing_and_serves_all
 }
 
 #[test]
-fn three_nodes_reads_beyond_what_may_wait_are_refused_and_come_again() {
+fn reads_beyond_the_queue_limit_are_refused_and_retried() {
     let mut cluster = busy_cluster(3, 1);
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 0, field);
+    claim_nth(&mut cluster, 0, 0);
     cluster.run_for(SECOND);
     // n2 hears nothing of n1 for a while, so a bound can be proven only later.
-    cluster.partition(&sim::network::Partition::Sides(vec![N2]));
+    cluster.partition(&Partition::Sides(vec![N2]));
     cluster.run_for(200 * MS);
-    // (Fields asked for at one moment would travel in one question.)
+    // Reads a wallet, because simultaneous field reads would be batched into one query.
     let ask = Operation::Read(Read::Wallet(name(&cluster, 0)), Level::Bounded(100), Some(N2));
     let ops = cluster.begin_all(1, std::iter::repeat_n(ask, 17_000));
     cluster.run_for(50 * MS);
@@ -95,18 +89,16 @@ fn three_nodes_reads_beyond_what_may_wait_are_refused_and_come_again() {
 }
 
 #[test]
-fn three_nodes_more_land_is_asked_for_than_a_turn_shows_and_all_of_it_is_shown_in_the_end() {
+fn views_beyond_a_turns_budget_are_served_in_later_turns() {
     let mut cluster = busy_cluster(3, 4);
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 0, field);
-    // Each view is one row of the map, so that it lies in a thousand chunks, and begins a little further on, so that
-    // none is ready.
+    let field = claim_nth(&mut cluster, 0, 0);
+    // Each view is one row of the map, so it spans a thousand chunks. Each starts at another column, so none can be reused.
     let ops = cluster.begin_all(
         0,
         (0..300).map(|x| {
             let corner = FieldId::new(x, field.y()).expect("on the grid");
             Operation::Read(
-                Read::View(Rect::new(corner, 65_536, 1).expect("no more than may be")),
+                Read::View(Rect::new(corner, 65_536, 1).expect("within the size limit")),
                 Level::Eventual,
                 Some(N1),
             )
@@ -122,9 +114,9 @@ fn three_nodes_more_land_is_asked_for_than_a_turn_shows_and_all_of_it_is_shown_i
 }
 
 #[test]
-fn three_nodes_a_disk_that_stalls_keeps_nobody_waiting_in_the_shards_of_others() {
+fn a_stalled_disk_does_not_delay_shards_led_by_other_nodes() {
     let mut cluster = busy_cluster(3, 8);
-    let led = |cluster: &Cluster, shard: u32| cluster.leader(ShardId(shard)).expect("somebody leads");
+    let led = |cluster: &Cluster, shard: u32| cluster.leader(ShardId(shard)).expect("there is a leader");
     let slow = led(&cluster, 1);
     let others: Vec<u32> = (1..=8).filter(|&shard| led(&cluster, shard) != slow).collect();
     assert!(others.len() >= 3, "{others:?}");
@@ -148,39 +140,37 @@ fn counted(cluster: &mut Cluster) -> Arc<AtomicU64> {
     cluster.interceptor().frames(move |_, _, frame| {
         let messages = frame.messages.iter().filter(|message| matches!(message, PeerMessage::Paxos { .. })).count();
         seen.fetch_add(messages as u64, Ordering::Relaxed);
-        sim::interceptor::Delivery::Normal
+        Delivery::Normal
     });
     count
 }
 
 #[test]
-fn three_nodes_strong_reads_under_a_lease_cost_no_message_between_replicas() {
-    for (support, least, most) in [(SECOND, 0, 0), (MS, 1_000, u64::MAX)] {
-        let mut plan = Plan { players: 3, ..Plan::quiet(7, 3, 3, 1) };
-        plan.tunings.iter_mut().for_each(|tuning| tuning.lease_grant = support);
+fn strong_reads_under_a_lease_cost_no_message_between_replicas() {
+    for (lease_grant, least, most) in [(SECOND, 0, 0), (MS, 1_000, u64::MAX)] {
+        let mut plan = quiet(7, 3, 3, 1);
+        plan.tunings.iter_mut().for_each(|tuning| tuning.lease_grant = lease_grant);
         let mut cluster = cluster_of(plan);
-        let field = field(&cluster, 0);
-        must_claim(&mut cluster, 0, field);
+        let field = claim_nth(&mut cluster, 0, 0);
         cluster.run_for(SECOND);
         let messages = counted(&mut cluster);
         for _ in 0..1_000 {
-            let op = read(&mut cluster, 0, field, Level::Strong, None);
-            assert_eq!(owner(result(&mut cluster, 0, op, 5)), Some(name(&cluster, 0)));
+            assert_owner(&mut cluster, 0, field, 0, 5);
         }
         let messages = messages.load(atomic::Ordering::Relaxed);
         assert!(
             (least..=most).contains(&messages),
-            "{messages} messages for 1,000 reads with support for {support} us"
+            "{messages} messages for 1,000 reads with lease grants of {lease_grant} us"
         );
         recover_and_check(&mut cluster);
     }
 }
 
 #[test]
-fn three_nodes_the_shards_of_a_dead_node_are_taken_over_together() {
+fn the_shards_of_a_dead_node_fail_over_in_shared_frames() {
     let frames = |shards: u32| {
         let mut cluster = busy_cluster(3, shards);
-        let dead = cluster.leader(ShardId(1)).expect("somebody leads");
+        let dead = cluster.leader(ShardId(1)).expect("there is a leader");
         let led: Vec<u32> = (1..=shards).filter(|&shard| cluster.leader(ShardId(shard)) == Some(dead)).collect();
         let before = cluster.stats().frames;
         cluster.crash(dead);

@@ -1,20 +1,14 @@
-//! Networks cut in two, in chains and in stars.
+//! Full, partial and one-way network partitions.
 
 use crate::harness::*;
 use client_proto::{Applied, Failure, Reason};
-use paxos::NodeId;
 use placement::ShardId;
-use sim::clock::SECOND;
-use sim::interceptor::Delivery;
-use sim::network::Partition;
-use sim::plan::Plan;
 use std::collections::BTreeMap;
-use wire::Level;
 
 const ELECTION_TIMEOUT: u64 = SECOND;
 
 #[test]
-fn three_nodes_one_apart_the_majority_claims_on_the_minority_refuses_strong_and_serves_eventual_then_all_agree() {
+fn in_a_partition_the_majority_serves_and_the_minority_serves_only_eventual_reads() {
     let mut cluster = cluster(3);
     let (old, new) = (field(&cluster, 0), field(&cluster, 1));
     must_claim(&mut cluster, 0, old);
@@ -40,13 +34,11 @@ fn three_nodes_one_apart_the_majority_claims_on_the_minority_refuses_strong_and_
     let unseen = read(&mut cluster, 0, new, Level::Eventual, Some(N1));
     assert_eq!(owner(result(&mut cluster, 0, unseen, 5)), None, "what the majority did cannot have come here");
     recover_and_check(&mut cluster);
-    let strong = read(&mut cluster, 0, new, Level::Strong, None);
-    let there = name(&cluster, 1);
-    assert_eq!(owner(result(&mut cluster, 0, strong, 5)), Some(there));
+    assert_owner(&mut cluster, 0, new, 1, 5);
 }
 
 #[test]
-fn five_nodes_in_a_star_the_hub_alone_reaches_a_quorum_and_leads_within_four_election_time_outs() {
+fn the_hub_of_a_star_leads_within_four_election_time_outs() {
     for hub in (1..=5).map(NodeId) {
         let mut cluster = cluster(5);
         cluster.partition(&Partition::Star(hub));
@@ -63,8 +55,8 @@ fn five_nodes_in_a_star_the_hub_alone_reaches_a_quorum_and_leads_within_four_ele
 
 /// What holds for one shard holds for all shards of a node at once.
 #[test]
-fn five_nodes_in_a_star_the_hub_leads_256_shards_within_four_election_time_outs() {
-    let mut cluster = cluster_of(Plan { players: 5, ..Plan::quiet(7, 5, 5, 256) });
+fn the_hub_of_a_star_leads_256_shards_within_four_election_time_outs() {
+    let mut cluster = cluster_of(quiet(7, 5, 5, 256));
     let shards: Vec<ShardId> = cluster.map().shards().iter().map(|info| info.shard).collect();
     assert_eq!(shards.len(), 256);
     cluster.partition(&Partition::Star(N3));
@@ -85,7 +77,7 @@ fn five_nodes_in_a_star_the_hub_leads_256_shards_within_four_election_time_outs(
 }
 
 #[test]
-fn five_nodes_in_a_star_whose_hub_has_the_shortest_log_it_leads_all_the_same_and_nothing_is_lost() {
+fn the_hub_of_a_star_leads_despite_the_shortest_log_and_loses_nothing() {
     let mut cluster = cluster(5);
     // n3 misses a few claims.
     cluster.interceptor().frames(|_, to, frame| {
@@ -99,41 +91,37 @@ fn five_nodes_in_a_star_whose_hub_has_the_shortest_log_it_leads_all_the_same_and
     cluster.partition(&Partition::Star(N3));
     cluster.interceptor().clear();
     assert!(cluster.run_until(4 * ELECTION_TIMEOUT, |cluster| leader(cluster) == Some(N3)), "n3 does not lead");
-    let whose = name(&cluster, 0);
     for field in fields {
-        let op = read(&mut cluster, 2, field, Level::Strong, None);
-        assert_eq!(owner(result(&mut cluster, 2, op, 5)), Some(whose));
+        assert_owner(&mut cluster, 2, field, 0, 5);
     }
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn three_nodes_in_a_chain_claims_go_on_and_the_leader_changes_once_at_most() {
+fn in_a_chain_claims_continue_and_the_leader_changes_at_most_once() {
     for order in [[N1, N2, N3], [N2, N1, N3], [N2, N3, N1]] {
         let mut cluster = cluster(3);
-        let before = elections(&cluster);
+        let before = cluster.elections(SHARD);
         cluster.partition(&Partition::Chain(order.to_vec()));
         // The node in the middle reaches all others, so a client near it reaches the leader wherever that is.
         let player = order[1].0 as usize - 1;
         for nth in 0..20 {
-            let field = field(&cluster, nth);
-            must_claim(&mut cluster, player, field);
+            claim_nth(&mut cluster, player, nth);
             cluster.run_for(SECOND);
         }
-        let changes = elections(&cluster) - before;
+        let changes = cluster.elections(SHARD) - before;
         assert!(changes <= 1, "{order:?}: {changes} elections in 20 s");
         recover_and_check(&mut cluster);
     }
 }
 
 #[test]
-fn three_nodes_one_follower_cut_off_for_long_returns_and_the_leader_keeps_its_ballot() {
+fn a_follower_returning_from_a_long_partition_does_not_disrupt_the_leader() {
     let mut cluster = cluster(3);
     let before = ballot(&cluster, N1);
     cluster.partition(&Partition::Sides(vec![N3]));
     cluster.run_for(12 * SECOND);
-    let claimed = field(&cluster, 0);
-    must_claim(&mut cluster, 0, claimed);
+    claim_nth(&mut cluster, 0, 0);
     cluster.heal();
     cluster.run_for(5 * SECOND);
     assert_no_violation(&cluster);
@@ -144,13 +132,12 @@ fn three_nodes_one_follower_cut_off_for_long_returns_and_the_leader_keeps_its_ba
 }
 
 #[test]
-fn three_nodes_one_hears_nobody_but_is_heard_the_leader_keeps_its_ballot() {
+fn a_follower_behind_a_one_way_partition_does_not_disrupt_the_leader() {
     let mut cluster = cluster(3);
     let before = ballot(&cluster, N1);
     cluster.partition(&Partition::OneWay(N1, N3));
     for nth in 0..5 {
-        let field = field(&cluster, nth);
-        must_claim(&mut cluster, 1, field);
+        claim_nth(&mut cluster, 1, nth);
         cluster.run_for(2 * SECOND);
     }
     assert_eq!((leader(&cluster), ballot(&cluster, N1)), (Some(N1), before));
@@ -158,7 +145,7 @@ fn three_nodes_one_hears_nobody_but_is_heard_the_leader_keeps_its_ballot() {
 }
 
 #[test]
-fn three_nodes_idle_shard_its_leader_cut_off_the_next_command_finds_another() {
+fn an_idle_shard_fails_over_when_its_leader_is_isolated() {
     let mut cluster = cluster(3);
     cluster.run_for(30 * SECOND);
     cluster.partition(&Partition::Sides(vec![N1]));
@@ -170,7 +157,7 @@ fn three_nodes_idle_shard_its_leader_cut_off_the_next_command_finds_another() {
 }
 
 #[test]
-fn three_nodes_idle_nothing_is_said_but_probes() {
+fn an_idle_cluster_sends_no_paxos_messages_and_writes_nothing() {
     let mut cluster = cluster(3);
     cluster.run_for(2 * SECOND);
     let (messages, writes) = (cluster.stats().messages, cluster.stats().writes);
@@ -179,7 +166,7 @@ fn three_nodes_idle_nothing_is_said_but_probes() {
 }
 
 #[test]
-fn three_nodes_leader_paused_while_another_is_elected_wakes_up_alone_and_answers_no_strong_read_with_what_was() {
+fn a_paused_leader_that_resumes_in_isolation_serves_no_stale_strong_read() {
     let mut cluster = cluster(3);
     let field = field(&cluster, 0);
     cluster.partition(&Partition::Sides(vec![N1]));

@@ -1,27 +1,20 @@
-//! Disks that were set back to an older copy.
+//! Disks rolled back to an older copy must be detected before their nodes vote.
 
 use crate::harness::*;
 use host::Doubt;
-use paxos::NodeId;
 use placement::directory::Task;
-use sim::clock::SECOND;
-use sim::cluster::Cluster;
-use sim::plan::Plan;
-use sim::sabotage::Sabotage;
-use wire::{Change, DirectoryAsk, Level};
+use wire::{Change, DirectoryAsk};
 use world::FieldId;
 
-/// Copies the disk of n3, which then gives a field to player 1 together with n2, while n1 is off. Then the copy is put
-/// back, and only n1 and n3 are on.
-fn without_the_one_that_knows(sabotage: Sabotage) -> (Cluster, FieldId) {
-    let mut cluster = cluster_of(Plan { players: 3, sabotage, ..Plan::quiet(7, 3, 3, 1) });
+/// Copies n3's disk. Then n2 and n3 give a field to player 1 while n1 is down. Finally n3 is rolled back, and only n1 and n3 run.
+fn rolled_back_without_witness(sabotage: Sabotage) -> (Cluster, FieldId) {
+    let mut cluster = cluster_of(Plan { sabotage, ..quiet(7, 3, 3, 1) });
     cluster.crash(N3);
     cluster.copy_disk(N3);
     cluster.start(N3);
     cluster.run_for(2 * SECOND);
     cluster.crash(N1);
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 1, field);
+    let field = claim_nth(&mut cluster, 1, 0);
     cluster.crash(N2);
     cluster.roll_back(&[N3]);
     cluster.start(N1);
@@ -31,8 +24,8 @@ fn without_the_one_that_knows(sabotage: Sabotage) -> (Cluster, FieldId) {
 }
 
 #[test]
-fn three_nodes_one_set_back_to_an_older_copy_gives_no_field_away_twice_and_comes_back_with_an_empty_disk() {
-    let (mut cluster, field) = without_the_one_that_knows(Sabotage::None);
+fn a_rolled_back_node_grants_no_field_twice_and_discards_its_disk() {
+    let (mut cluster, field) = rolled_back_without_witness(Sabotage::None);
     let doubt = cluster.machine(N3).host().and_then(host::Host::doubt);
     assert!(matches!(doubt, Some(Doubt::SetBack { by: N1, .. })), "{doubt:?}");
     let late = claim(&mut cluster, 0, field);
@@ -43,25 +36,22 @@ fn three_nodes_one_set_back_to_an_older_copy_gives_no_field_away_twice_and_comes
         cluster.run_until(10 * SECOND, |cluster| cluster.stats().discarded_disks == 1),
         "n1 and n2 go on without it"
     );
-    let op = read(&mut cluster, 0, field, Level::Strong, None);
-    assert_eq!(owner(result(&mut cluster, 0, op, 20)), Some(name(&cluster, 1)));
+    assert_owner(&mut cluster, 0, field, 1, 20);
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn four_nodes_no_voter_leaves_while_the_disk_of_another_is_in_doubt() {
+fn no_voter_is_removed_while_another_voters_disk_is_in_doubt() {
     let mut cluster = cluster_of(Plan::quiet(7, 4, 3, 1));
-    let shard = home(&cluster);
-    let voters =
-        |cluster: &Cluster| cluster.oracle().configuration(shard).expect("it has one").quorum.voters().to_vec();
-    let leader = leader(&cluster).expect("it has one");
-    let others: Vec<NodeId> = voters(&cluster).into_iter().filter(|voter| *voter != leader).collect();
-    let outsider = (1..=4).map(NodeId).find(|node| !voters(&cluster).contains(node)).expect("one of four");
+    let shard = cluster.directory_shard();
+    let leader = leader(&cluster).expect("there is one");
+    let others: Vec<NodeId> = voters(&cluster, shard).into_iter().filter(|voter| *voter != leader).collect();
+    let outsider = (1..=4).map(NodeId).find(|node| !voters(&cluster, shard).contains(node)).expect("one of four");
     cluster.crash(others[0]);
     cluster.copy_disk(others[0]);
     cluster.start(others[0]);
     cluster.run_for(2 * SECOND);
-    // It has to wait for the word of this one before it can be given up.
+    // The rolled-back node cannot decide about its disk until it has heard from this one.
     cluster.crash(outsider);
     cluster.roll_back(&[others[0]]);
     cluster.start(others[0]);
@@ -69,13 +59,13 @@ fn four_nodes_no_voter_leaves_while_the_disk_of_another_is_in_doubt() {
     assert!(cluster.machine(others[0]).host().and_then(host::Host::doubt).is_some());
     cluster.ask_for(leader, shard, Change::Remove(others[1]));
     cluster.run_for(2 * SECOND);
-    assert_eq!(voters(&cluster).len(), 3, "the leader would be alone");
+    assert_eq!(voters(&cluster, shard).len(), 3, "the leader would be alone");
     cluster.start(outsider);
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn five_nodes_one_moved_to_another_disk_hears_that_a_node_whose_word_it_waits_for_was_removed() {
+fn a_node_on_a_copied_disk_stops_waiting_for_a_peer_that_was_removed() {
     let mut cluster = managed_cluster(7, 5, 4);
     cluster.crash(N3);
     cluster.copy_disk(N3);
@@ -89,30 +79,26 @@ fn five_nodes_one_moved_to_another_disk_hears_that_a_node_whose_word_it_waits_fo
 }
 
 #[test]
-fn three_nodes_all_moved_to_other_disks_go_on_by_themselves() {
+fn a_cluster_moved_to_copies_of_its_disks_resumes_by_itself() {
     let mut cluster = cluster(3);
-    let field = field(&cluster, 0);
-    must_claim(&mut cluster, 0, field);
+    let field = claim_nth(&mut cluster, 0, 0);
     for node in [N1, N2, N3] {
         cluster.crash(node);
         cluster.copy_disk(node);
     }
     cluster.roll_back(&[N1, N2, N3]);
-    for node in [N1, N2, N3] {
-        cluster.start(node);
-    }
-    let op = read(&mut cluster, 1, field, Level::Strong, None);
-    assert_eq!(owner(result(&mut cluster, 1, op, 20)), Some(name(&cluster, 0)));
+    start_all(&mut cluster, [N1, N2, N3]);
+    assert_owner(&mut cluster, 1, field, 0, 20);
     assert_eq!((cluster.stats().trusted, cluster.stats().discarded_disks), (3, 0));
     recover_and_check(&mut cluster);
 }
 
 #[test]
-fn a_field_given_away_twice_by_a_disk_that_was_set_back_is_seen() {
-    let (mut cluster, field) = without_the_one_that_knows(Sabotage::HiddenRollbacks);
+fn a_field_granted_twice_after_a_hidden_rollback_is_detected() {
+    let (mut cluster, field) = rolled_back_without_witness(Sabotage::HiddenRollbacks);
     let late = claim(&mut cluster, 0, field);
     cluster.run_until(10 * SECOND, |cluster| cluster.result(0, late).is_some());
     cluster.start(N2);
     let seen = |cluster: &Cluster| cluster.oracle().violation().is_some();
-    assert!(cluster.run_until(20 * SECOND, seen), "nobody objects to two owners of {field}");
+    assert!(cluster.run_until(20 * SECOND, seen), "the oracle missed two owners of {field}");
 }

@@ -1,5 +1,4 @@
-//! An observer that cannot object is worthless: each of these tests breaks something that the product relies on, and
-//! the observer must see it.
+//! Tests of the oracle: each injects a deliberate bug, which some check must catch.
 
 use paxos::NodeId;
 use sim::clock::{MS, SECOND, Time};
@@ -10,7 +9,7 @@ use sim::releases::Releases;
 use sim::run::run;
 use sim::sabotage::Sabotage;
 
-/// Plays seeds until one fails, and returns the failure.
+/// Runs seeds until one fails, and returns the failure.
 fn first_failure(seeds: u64, sabotage: Sabotage, change: impl Fn(&mut Plan)) -> String {
     (1..=seeds)
         .find_map(|seed| failure(seed, sabotage, &change))
@@ -24,7 +23,7 @@ fn failure(seed: u64, sabotage: Sabotage, change: &impl Fn(&mut Plan)) -> Option
     run(plan, false).failure
 }
 
-fn is_one_of(failure: &str, properties: &[&str]) {
+fn assert_violates(failure: &str, properties: &[&str]) {
     assert!(properties.iter().any(|property| failure.starts_with(property)), "{properties:?} expected: {failure}");
 }
 
@@ -42,29 +41,28 @@ fn bounce(plan: &mut Plan) {
 }
 
 #[test]
-fn a_disk_that_forgets_in_a_crash_is_seen() {
+fn a_disk_that_forgets_in_a_crash_is_detected() {
     let unsafe_in_some_way =
         ["agreement", "durability", "one owner", "linearizability", "same state", "receipts", "an assertion"];
-    // Such a cluster often merely stands still.
+    // Many of these runs violate only liveness.
     let failures = (1..=20).filter_map(|seed| failure(seed, Sabotage::Amnesia, &bounce)).collect::<Vec<_>>();
     let is_unsafe = |failure: &String| unsafe_in_some_way.iter().any(|property| failure.starts_with(property));
     assert!(failures.iter().any(is_unsafe), "{failures:?}");
 }
 
 #[test]
-fn writes_reported_durable_too_early_are_seen() {
+fn writes_reported_durable_too_early_are_detected() {
     let failure = first_failure(5, Sabotage::EarlyDurability, |_| ());
-    is_one_of(&failure, &["durability"]);
+    assert_violates(&failure, &["durability"]);
 }
 
 #[test]
-fn votes_that_nobody_cast_are_seen() {
+fn forged_votes_are_detected() {
     let failure = first_failure(20, Sabotage::ForgedVotes, |_| ());
-    is_one_of(&failure, &["durability"]);
+    assert_violates(&failure, &["durability"]);
 }
 
-/// The leader of the only shard is cut off again and again, its clients with it, and believes that far less time has
-/// passed than the others do: it is slow to see that it is alone.
+/// Repeatedly isolates the only shard's leader with its clients. Its clock is far too slow, so it notices late.
 fn cut_slow_leader_off(plan: &mut Plan) {
     let seed = plan.seed;
     *plan = Plan { players: 6, hot_fields: 1, act_every: 60 * MS, ..Plan::quiet(seed, 3, 3, 1) };
@@ -81,7 +79,7 @@ fn cut_slow_leader_off(plan: &mut Plan) {
 }
 
 #[test]
-fn stale_strong_reads_under_a_ballot_that_nobody_confirmed_are_seen() {
+fn stale_reads_after_forged_confirmations_are_detected() {
     let failure = first_failure(40, Sabotage::ForgedConfirmations, |plan| {
         cut_slow_leader_off(plan);
         plan.sabotage = Sabotage::ForgedConfirmations;
@@ -90,74 +88,74 @@ fn stale_strong_reads_under_a_ballot_that_nobody_confirmed_are_seen() {
             tuning.lease_grant = MS;
         }
     });
-    is_one_of(&failure, &["linearizability", "receipts"]);
+    assert_violates(&failure, &["linearizability", "receipts"]);
 }
 
 #[test]
-fn a_clock_that_drifts_past_the_margin_is_seen_to_break_a_lease() {
+fn a_lease_broken_by_excessive_clock_drift_is_detected() {
     let failure = first_failure(40, Sabotage::None, cut_slow_leader_off);
-    is_one_of(&failure, &["leases", "receipts", "linearizability"]);
+    assert_violates(&failure, &["leases", "receipts", "linearizability"]);
 }
 
 #[test]
-fn payments_that_grow_on_their_way_are_seen() {
+fn inflated_payments_are_detected() {
     let failure = first_failure(20, Sabotage::InflatedPayments, |_| ());
-    is_one_of(&failure, &["conservation", "same state"]);
+    assert_violates(&failure, &["conservation", "same state"]);
 }
 
 #[test]
-fn an_answer_that_names_a_wrong_owner_is_seen() {
+fn an_answer_with_a_wrong_owner_is_detected() {
     let failure = first_failure(5, Sabotage::WrongOwners, |_| ());
-    is_one_of(&failure, &["linearizability", "exactly once"]);
+    assert_violates(&failure, &["linearizability", "exactly once"]);
 }
 
 #[test]
-fn a_repeated_answer_that_is_not_the_first_is_seen() {
+fn a_repeated_answer_that_differs_is_detected() {
     let failure = first_failure(40, Sabotage::ChangedRepeats, |_| ());
-    is_one_of(&failure, &["exactly once"]);
+    assert_violates(&failure, &["exactly once"]);
 }
 
 #[test]
-fn a_strong_answer_without_its_bound_is_seen() {
+fn a_strong_read_with_a_wrong_bound_is_detected() {
     let failure = first_failure(3, Sabotage::WrongBounds, |_| ());
-    is_one_of(&failure, &["receipts"]);
+    assert_violates(&failure, &["receipts"]);
 }
 
 #[test]
-fn a_change_that_watchers_are_not_told_of_is_seen() {
+fn a_change_missing_from_a_watch_is_detected() {
     let failure = first_failure(20, Sabotage::LostChanges, |_| ());
-    is_one_of(&failure, &["watches"]);
+    assert_violates(&failure, &["watches"]);
 }
 
 #[test]
-fn a_field_that_a_view_lacks_is_seen() {
+fn a_field_missing_from_a_view_is_detected() {
     let failure = first_failure(20, Sabotage::ShortViews, |_| ());
-    is_one_of(&failure, &["views"]);
+    assert_violates(&failure, &["views"]);
 }
 
 #[test]
-fn a_bound_that_rests_on_less_than_was_chosen_is_seen() {
+fn a_bound_based_on_a_low_commit_watermark_is_detected() {
     let failure = first_failure(20, Sabotage::LowWatermarks, |_| ());
-    is_one_of(&failure, &["receipts"]);
+    assert_violates(&failure, &["receipts"]);
 }
 
 #[test]
-fn a_session_that_is_forgotten_on_its_way_is_seen() {
+fn a_lost_session_position_is_detected() {
     let failure = first_failure(20, Sabotage::ForgottenSessions, |_| ());
-    is_one_of(&failure, &["sessions"]);
+    assert_violates(&failure, &["sessions"]);
 }
 
 #[test]
-fn a_cluster_that_stays_cut_is_seen() {
+fn a_cluster_that_stays_partitioned_fails_the_liveness_check() {
     let failure = first_failure(3, Sabotage::None, |plan| {
         plan.script.retain(|(_, fault)| *fault == Fault::RepairAll);
         plan.script.push((Time(20 * SECOND + 1), Fault::Partition(Partition::Sides(vec![NodeId(1)]))));
     });
-    is_one_of(&failure, &["liveness"]);
+    assert_violates(&failure, &["liveness"]);
 }
 
 #[test]
-fn a_cluster_that_nobody_broke_is_well_under_the_same_scripts() {
+fn the_same_scripts_pass_without_sabotage() {
     for seed in 1..=10 {
         let mut plan = Plan::of_seed(seed);
         bounce(&mut plan);
@@ -166,17 +164,17 @@ fn a_cluster_that_nobody_broke_is_well_under_the_same_scripts() {
 }
 
 #[test]
-fn a_replica_that_applies_at_another_feature_level_than_the_others_is_seen() {
+fn a_replica_that_applies_at_another_feature_level_is_detected() {
     let failure = first_failure(20, Sabotage::ForgottenLevels, |plan| {
         plan.releases = Releases::Newest;
         plan.checkpoint_bytes = 300;
         bounce(plan);
     });
-    is_one_of(&failure, &["same state"]);
+    assert_violates(&failure, &["same state"]);
 }
 
 #[test]
-fn a_trade_of_goods_that_have_changed_is_seen() {
+fn a_trade_of_changed_goods_is_detected() {
     let failure = first_failure(40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
-    is_one_of(&failure, &["goods as offered"]);
+    assert_violates(&failure, &["goods as offered"]);
 }

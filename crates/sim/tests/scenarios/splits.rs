@@ -1,33 +1,29 @@
-//! Shards that are split and merged while players play, leaders change and nodes are away.
+//! Splits and merges of shards under load, failovers and absent nodes.
 
 use crate::harness::*;
 use client_proto::{Failure, Read};
-use paxos::NodeId;
 use placement::ShardId;
 use sim::campaign::{self, Campaign, Summary};
-use sim::clock::{MS, SECOND, Time};
-use sim::cluster::Cluster;
-use sim::interceptor::Delivery;
+use sim::clock::Time;
 use sim::oracle::PlayerNo;
-use sim::plan::Plan;
 use sim::player::Operation;
 use sim::releases::Releases;
 use std::collections::BTreeMap;
+use wire::DirectoryAsk;
 use wire::peer::PeerMessage;
-use wire::{DirectoryAsk, Level};
 use world::{FeatureLevel, FieldId, Rect};
 
 #[test]
-fn clusters_of_all_kinds_split_and_merge_again_and_again_under_every_fault_and_keep_their_promises() {
+fn random_seeds_pass_with_continual_splits_and_merges() {
     const SEEDS: u64 = 100;
     let campaign = Campaign { seeds: SEEDS, time_limit: None, from: 1, jobs: 2, traced: false, with_splits: true };
     let Summary { stats, failures, .. } = campaign::run_campaign(&campaign, |_| ());
     assert_eq!(failures, BTreeMap::new());
-    assert!(stats.splits > SEEDS && stats.merged > SEEDS / 2, "{} halves, {} merged", stats.splits, stats.merged);
+    assert!(stats.splits > SEEDS && stats.merged > SEEDS / 2, "{} splits, {} merged", stats.splits, stats.merged);
 }
 
-/// Has `player` look at a field at each of `nodes`. Nobody who answers may miss the owner. Returns how many answered.
-fn see(cluster: &mut Cluster, player: PlayerNo, field: FieldId, level: Level, nodes: &[NodeId]) -> usize {
+/// Reads a field at each of `nodes`, and asserts that every answer shows player 0 as the owner. Returns how many answered.
+fn read_at(cluster: &mut Cluster, player: PlayerNo, field: FieldId, level: Level, nodes: &[NodeId]) -> usize {
     let whose = Some(name(cluster, 0));
     let mut shown = 0;
     for node in nodes {
@@ -44,7 +40,7 @@ fn see(cluster: &mut Cluster, player: PlayerNo, field: FieldId, level: Level, no
 }
 
 #[test]
-fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind_what_both_shards_have_shown() {
+fn reads_stay_fresh_when_a_leader_dies_at_any_step_of_a_merge() {
     for step in 0..12 {
         let mut cluster = managed_cluster(step, 3, 2);
         let child = split(&mut cluster, SHARD);
@@ -56,48 +52,48 @@ fn three_nodes_a_leader_dies_at_every_step_of_a_merge_and_no_reader_falls_behind
         order(&mut cluster, DirectoryAsk::Merge(SHARD, child));
         cluster.run_for(step * 15 * MS);
         let leads = if step % 2 == 0 { SHARD } else { child };
-        let dies = cluster.leader(leads).or_else(|| leader(&cluster)).expect("somebody leads");
+        let dies = cluster.leader(leads).or_else(|| leader(&cluster)).expect("there is a leader");
         cluster.crash(dies);
         let alive: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != dies).collect();
         let near =
             |cluster: &Cluster| (0..3).find(|player| cluster.players()[*player].home() != dies).expect("two of three");
         let other = near(&cluster);
-        // Land that lies in several shards, one of which is about to end.
+        // An area that spans several shards, one of which is about to be merged away.
         let corner = FieldId::new(fields[1].x() - 30, fields[1].y() - 12).expect("on the grid");
         let land = Rect::new(corner, 60, 24).expect("it is small");
         let mut shown = 0;
         for _ in 0..10 {
             let view = Operation::Read(Read::View(land), Level::Bounded(1_000), None);
-            let view = cluster.begin(other, view).expect("it has a connection");
+            let view = begin(&mut cluster, other, view);
             for field in fields {
-                shown += see(&mut cluster, other, field, Level::Bounded(1_000), &alive);
-                shown += see(&mut cluster, 0, field, Level::Session, &alive);
+                shown += read_at(&mut cluster, other, field, Level::Bounded(1_000), &alive);
+                shown += read_at(&mut cluster, 0, field, Level::Session, &alive);
             }
             let _ = result(&mut cluster, other, view, 10);
             cluster.run_for(50 * MS);
         }
-        assert!(shown > 0, "step {step}: nobody showed anything");
+        assert!(shown > 0, "step {step}: no read was answered");
         let done = cluster.run_until(30 * SECOND, |cluster| cluster.map().get(child).is_none());
-        assert!(done, "step {step}: {child:?} does not end without {dies}");
-        // Nobody still shows what the shard had when it ended.
+        assert!(done, "step {step}: {child:?} is not merged without {dies}");
+        // No node may still serve the child's last state.
         let later = field_of(&cluster, SHARD, 10);
         must_claim(&mut cluster, 0, later);
         cluster.start(dies);
         cluster.run_for(SECOND);
-        see(&mut cluster, other, later, Level::Bounded(1_000), &alive);
-        see(&mut cluster, 0, later, Level::Session, &alive);
+        read_at(&mut cluster, other, later, Level::Bounded(1_000), &alive);
+        read_at(&mut cluster, 0, later, Level::Session, &alive);
         recover_and_check(&mut cluster);
     }
 }
 
 #[test]
-fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for_the_other() {
+fn a_node_absent_during_two_merges_at_the_same_bucket_catches_up() {
     for pauses in [true, false] {
         let mut cluster = managed_cluster(7, 3, 2);
         let first = split(&mut cluster, SHARD);
         let fields: Vec<FieldId> = (0..4).map(|nth| field_of(&cluster, first, nth)).collect();
         must_claim(&mut cluster, 0, fields[0]);
-        let away = if controller(&cluster) == Some(N3) { N2 } else { N3 };
+        let away = if cluster.controller() == Some(N3) { N2 } else { N3 };
         if pauses {
             cluster.pause(away);
         } else {
@@ -118,10 +114,10 @@ fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for
             let is_ready = cluster.machine(away).host().is_some_and(host::Host::is_ready);
             ended && is_ready && applied(cluster, away) == cluster.oracle().applied(SHARD)
         };
-        assert!(cluster.run_until(20 * SECOND, knows), "{away} keeps what has ended");
+        assert!(cluster.run_until(20 * SECOND, knows), "{away} keeps a merged shard");
         assert!(cluster.run_until(10 * SECOND, |cluster| cluster.players()[0].is_connected()));
         for field in fields {
-            let shown = see(&mut cluster, 0, field, Level::Session, &[away]);
+            let shown = read_at(&mut cluster, 0, field, Level::Session, &[away]);
             if shown == 0 {
                 fail(&cluster, &format!("{away} does not show {field}"));
             }
@@ -131,7 +127,7 @@ fn three_nodes_one_that_was_away_while_a_shard_ended_twice_takes_neither_end_for
 }
 
 #[test]
-fn three_nodes_a_shard_is_split_and_merged_without_any_checkpoint_from_node_to_node() {
+fn splits_and_merges_need_no_snapshot_transfer() {
     let mut cluster = managed_cluster(7, 3, 2);
     for nth in 0..12 {
         let child = split(&mut cluster, SHARD);
@@ -146,20 +142,18 @@ fn three_nodes_a_shard_is_split_and_merged_without_any_checkpoint_from_node_to_n
 }
 
 #[test]
-fn three_nodes_two_restart_alone_after_a_shard_has_ended_and_do_not_found_it_again() {
+fn two_nodes_that_restart_alone_do_not_refound_a_merged_shard() {
     let mut cluster = managed_cluster(7, 3, 2);
     let child = split(&mut cluster, SHARD);
     let field = field_of(&cluster, child, 0);
     must_claim(&mut cluster, 0, field);
     merge(&mut cluster, child);
-    for node in [N1, N2, N3] {
-        cluster.crash(node);
-    }
+    crash_all(&mut cluster, [N1, N2, N3]);
     cluster.start(N1);
     cluster.start(N2);
     cluster.run_for(10 * SECOND);
     assert_no_violation(&cluster);
-    assert!([N1, N2].iter().all(|node| cluster.paxos(*node, child).is_none()), "they were a majority of its voters");
+    assert!([N1, N2].iter().all(|node| cluster.paxos(*node, child).is_none()), "the merged shard was refounded");
     let other = field_of(&cluster, SHARD, 10);
     must_claim(&mut cluster, 0, other);
     cluster.start(N3);
@@ -167,7 +161,7 @@ fn three_nodes_two_restart_alone_after_a_shard_has_ended_and_do_not_found_it_aga
 }
 
 #[test]
-fn three_nodes_a_voter_hears_of_a_split_only_after_the_other_two_have_used_both_halves() {
+fn a_voter_that_learns_late_of_a_split_joins_the_child_shard() {
     for late in [N1, N2, N3] {
         let mut cluster = managed_cluster(7, 3, 2);
         if leader(&cluster) == Some(late) {
@@ -186,7 +180,7 @@ fn three_nodes_a_voter_hears_of_a_split_only_after_the_other_two_have_used_both_
                 must_claim(&mut cluster, nth % 2, field);
             }
         }
-        assert!(applied(&cluster, late) < cluster.oracle().applied(SHARD), "{late} has heard everything");
+        assert!(applied(&cluster, late) < cluster.oracle().applied(SHARD), "{late} is not behind");
         cluster.interceptor().clear();
         let caught_up = |cluster: &Cluster| cluster.paxos(late, child).is_some();
         assert!(cluster.run_until(10 * SECOND, caught_up), "{late} does not vote in {child:?}");
@@ -195,7 +189,7 @@ fn three_nodes_a_voter_hears_of_a_split_only_after_the_other_two_have_used_both_
 }
 
 #[test]
-fn five_watchers_see_each_change_once_while_what_they_watch_is_split_and_merged() {
+fn watchers_see_each_change_once_across_splits_and_merges() {
     let plan = Plan {
         players: 5,
         watchers: 5,
@@ -220,22 +214,20 @@ fn five_watchers_see_each_change_once_while_what_they_watch_is_split_and_merged(
 }
 
 #[test]
-fn three_nodes_a_split_waits_until_every_node_has_the_new_program_for_good() {
-    let mut cluster = cluster_of(Plan { players: 3, releases: Releases::Mixed(3 * SECOND), ..Plan::quiet(7, 3, 3, 2) });
-    // As long as n3 has the old program, the others may return to it.
+fn a_split_waits_until_the_feature_level_is_raised() {
+    let mut cluster = cluster_of(Plan { releases: Releases::Mixed(3 * SECOND), ..quiet(7, 3, 3, 2) });
+    // As long as n3 runs the old release, the others may be downgraded.
     run_release(&mut cluster, N3, FeatureLevel::FIRST);
     for (nth, reads) in [FeatureLevel::NEWEST, FeatureLevel::FIRST, FeatureLevel::NEWEST].into_iter().enumerate() {
         for node in [N1, N2] {
             run_release(&mut cluster, node, reads);
             cluster.ask_directory(DirectoryAsk::Split(SHARD));
         }
-        let field = field(&cluster, nth);
-        must_claim(&mut cluster, nth, field);
+        claim_nth(&mut cluster, nth, nth);
     }
     assert_eq!(cluster.map().shards().len(), 2, "n3 could not have followed");
     run_release(&mut cluster, N3, FeatureLevel::NEWEST);
-    let raised = |cluster: &Cluster| cluster.machines().iter().all(|m| m.levels().data() == FeatureLevel::NEWEST);
-    assert!(cluster.run_until(20 * SECOND, raised), "all have the newest program");
+    await_newest_level(&mut cluster);
     cluster.run_for(5 * SECOND);
     let child = split(&mut cluster, SHARD);
     let field = field_of(&cluster, child, 10);

@@ -1,17 +1,12 @@
-//! Trades while their participants change leaders, or are gone for long.
+//! Atomic commit of cross-shard trades under failovers, splits, lost quorums and deadlock.
 
 use crate::harness::*;
 use client_proto::{Failure, OpId, Read, Reason, Success};
-use paxos::NodeId;
 use placement::ShardId;
-use sim::clock::{MS, SECOND};
-use sim::cluster::Cluster;
-use sim::network::Partition;
 use sim::oracle::PlayerNo;
-use sim::plan::Plan;
 use sim::player::{Operation, TradeAction};
-use sim::test_world::{FieldPool, SEED, bucket_of};
-use wire::{Change, DirectoryAsk, Level};
+use sim::test_world::{FieldPool, SEED, bucket_of, shard};
+use wire::{Change, DirectoryAsk};
 use world::{Acorns, Bucket, Command, FieldId, Outcome, Rect, Rejection, TradeId, TradeState};
 
 const SHARDS: u32 = 8;
@@ -54,8 +49,7 @@ impl Market {
     /// Each player claims one of the fields.
     fn with(mut cluster: Cluster, fields: [FieldId; 2]) -> Self {
         for (player, field) in fields.into_iter().enumerate() {
-            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
-            result(&mut cluster, player, register, 5).expect("a wallet");
+            register(&mut cluster, player);
             must_claim(&mut cluster, player, field);
         }
         Self { cluster, fields }
@@ -68,7 +62,7 @@ impl Market {
 
     fn offer_to(&mut self, from: PlayerNo, with: PlayerNo, gives: FieldId, wants: FieldId) -> TradeId {
         let offer = TradeAction::Offer(name(&self.cluster, with), (Some(gives), 0), (Some(wants), 0));
-        let op = self.cluster.begin(from, Operation::Trade(offer)).expect("it has a connection");
+        let op = begin(&mut self.cluster, from, Operation::Trade(offer));
         match result(&mut self.cluster, from, op, 20) {
             Ok(
                 Success::Command { outcome: Outcome::Trade(trade), .. }
@@ -80,13 +74,19 @@ impl Market {
 
     fn accept(&mut self, player: PlayerNo, trade: TradeId, gains: FieldId, gives: FieldId) -> OpId {
         let accept = TradeAction::Accept(trade, Some(gains), Some(gives));
-        self.cluster.begin(player, Operation::Trade(accept)).expect("it has a connection")
+        begin(&mut self.cluster, player, Operation::Trade(accept))
     }
 
-    /// How far a trade has come, as one of its players is shown; `None` if nobody can say at this moment.
+    /// Accepts an offer of the first field for the second, and asserts that the trade commits.
+    fn must_accept(&mut self, player: PlayerNo, trade: TradeId) {
+        let op = self.accept(player, trade, self.fields[0], self.fields[1]);
+        assert!(is_traded(&result(&mut self.cluster, player, op, 5)));
+    }
+
+    /// The state of a trade, as one of its players reads it; `None` if the read is unavailable.
     fn state(&mut self, player: PlayerNo, trade: TradeId, level: Level, node: Option<NodeId>) -> Option<TradeState> {
         let read = Operation::Read(Read::Trades(name(&self.cluster, player)), level, node);
-        let op = self.cluster.begin(player, read).expect("it has a connection");
+        let op = begin(&mut self.cluster, player, read);
         match result(&mut self.cluster, player, op, 20) {
             Ok(Success::Trades { trades, .. }) => {
                 Some(trades.iter().find(|known| known.offer.id == trade).expect("it is remembered").state)
@@ -106,16 +106,12 @@ impl Market {
     }
 }
 
-fn shard(nth: usize) -> ShardId {
-    ShardId(u32::try_from(nth + 1).expect("there are few"))
+fn register(cluster: &mut Cluster, player: PlayerNo) {
+    let op = begin(cluster, player, Operation::Command(Command::Register));
+    result(cluster, player, op, 5).expect("a wallet");
 }
 
-/// The shard with a player's wallet.
-fn wallet_of(cluster: &Cluster, player: PlayerNo) -> ShardId {
-    cluster.map().shard_of(Bucket::of_player(SEED, &name(cluster, player))).shard
-}
-
-/// Has `node` lead a shard.
+/// Transfers the leadership of `shard` to `node`.
 fn lead(cluster: &mut Cluster, shard: ShardId, node: NodeId) {
     let leads = |cluster: &Cluster| cluster.leader(shard) == Some(node);
     for _ in 0..20 {
@@ -134,7 +130,7 @@ fn is_traded(result: &Result<Success, Failure>) -> bool {
 }
 
 #[test]
-fn three_nodes_two_players_accept_each_others_offer_of_the_same_fields_at_once_and_at_most_one_trade_takes_place() {
+fn of_two_conflicting_trades_at_most_one_commits() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     let (to_b, to_a) = (market.offer(0, a, b), market.offer(1, b, a));
@@ -146,18 +142,17 @@ fn three_nodes_two_players_accept_each_others_offer_of_the_same_fields_at_once_a
 }
 
 #[test]
-fn five_nodes_leaders_die_at_every_moment_of_a_trade_and_it_is_whole() {
+fn a_trade_is_atomic_when_leaders_die_at_any_moment() {
     let mut market = Market::new(5);
     let [a, b] = market.fields;
     let (mut owners, mut traded) = ([0, 1], 0);
     for moment in 0..60 {
-        // (Whoever owns the first field offers it.)
+        // The owner of the first field offers it.
         let from = owners[0];
         let trade = market.offer(from, a, b);
         let op = market.accept(1 - from, trade, a, b);
         market.cluster.run_for(moment / 3 * MS / 2);
-        let place = market.fields[usize::from(moment % 2 == 0)].chunk();
-        let of_field = market.cluster.map().shard_of(Bucket::of_chunk(SEED, place)).shard;
+        let of_field = shard_of(&market.cluster, market.fields[usize::from(moment % 2 == 0)]);
         let shards = [
             vec![wallet_of(&market.cluster, 1 - from)],
             vec![of_field],
@@ -168,13 +163,9 @@ fn five_nodes_leaders_die_at_every_moment_of_a_trade_and_it_is_whole() {
             .filter_map(|shard| market.cluster.leader(*shard))
             .collect();
         leaders.dedup();
-        for leader in &leaders {
-            market.cluster.crash(*leader);
-        }
+        crash_all(&mut market.cluster, leaders.clone());
         market.cluster.run_for(3 * SECOND);
-        for leader in &leaders {
-            market.cluster.start(*leader);
-        }
+        start_all(&mut market.cluster, leaders);
         let outcome = result(&mut market.cluster, 1 - from, op, 30);
         if is_traded(&outcome) {
             let shown = market.state(1 - from, trade, Level::Strong, None);
@@ -182,7 +173,7 @@ fn five_nodes_leaders_die_at_every_moment_of_a_trade_and_it_is_whole() {
         }
         market.cluster.run_for(2 * SECOND);
         let now = market.owners();
-        assert!(now == [0, 1] || now == [1, 0], "moment {moment}: half a trade: {now:?}, and {outcome:?}");
+        assert!(now == [0, 1] || now == [1, 0], "moment {moment}: part of a trade: {now:?}, and {outcome:?}");
         assert!(!is_traded(&outcome) || now != owners, "moment {moment}: it was said to be done");
         traded += usize::from(now != owners);
         owners = now;
@@ -192,7 +183,7 @@ fn five_nodes_leaders_die_at_every_moment_of_a_trade_and_it_is_whole() {
 }
 
 #[test]
-fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_and_in_a_storm_of_claims() {
+fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     let (mut from, mut during, mut claimed) = (0, 0, 0);
@@ -201,7 +192,7 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
     for moment in 0..62 {
         let trade = market.offer(from, a, b);
         let cluster = &mut market.cluster;
-        // (That depends on when the steward looks next.)
+        // Align with the controller's next round, on which that delay depends.
         cluster.run_for(SECOND - cluster.now().0 % SECOND);
         let place = match moment / 2 % 3 {
             0 => bucket_of(a),
@@ -215,16 +206,16 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
             None => (DirectoryAsk::Split(map.shard_of(place).shard), 0),
         };
         let (shards, ordered) = (map.shards().len(), cluster.now());
-        let reshaped = |cluster: &Cluster| cluster.map().shards().len() != shards;
+        let is_resharded = |cluster: &Cluster| cluster.map().shards().len() != shards;
         order(cluster, ask);
         if takes[kind] == 0 {
-            assert!(cluster.run_until(20 * SECOND, reshaped), "nothing came of the order");
+            assert!(cluster.run_until(20 * SECOND, is_resharded), "the order had no effect");
             takes[kind] = cluster.now().since(ordered);
         } else {
             let at = ordered.plus(takes[kind] + moment / 2 * MS - 20 * MS);
             cluster.run_for(at.0.saturating_sub(cluster.now().0));
         }
-        let still = !reshaped(cluster);
+        let still = !is_resharded(cluster);
         let op = market.accept(1 - from, trade, a, b);
         let cluster = &mut market.cluster;
         let storm: Vec<OpId> = (0..5)
@@ -244,14 +235,14 @@ fn three_nodes_the_shards_of_a_trade_are_split_and_merged_at_every_moment_of_it_
         }
         from = 1 - from;
         assert_eq!(market.owners(), [from, 1 - from], "moment {moment}");
-        assert!(market.cluster.run_until(20 * SECOND, reshaped), "moment {moment}: nothing came of the order");
+        assert!(market.cluster.run_until(20 * SECOND, is_resharded), "moment {moment}: the order had no effect");
     }
     assert!(during >= 5, "only {during} trades were under way when a shard was split or merged");
     recover_and_check(&mut market.cluster);
 }
 
 #[test]
-fn five_nodes_a_leader_dies_in_the_middle_of_a_trade_and_nobody_sees_half_of_it() {
+fn no_read_sees_part_of_a_trade_after_a_participants_failover() {
     let mut market = Market::new(5);
     let [a, b] = market.fields;
     let (mut from, mut new) = (0, 0);
@@ -259,14 +250,14 @@ fn five_nodes_a_leader_dies_in_the_middle_of_a_trade_and_nobody_sees_half_of_it(
         let trade = market.offer(from, a, b);
         let op = market.accept(1 - from, trade, a, b);
         market.cluster.run_for(moment * MS / 4);
-        let place = market.cluster.map().shard_of(bucket_of(b)).shard;
-        let leader = market.cluster.leader(place).expect("it has one");
+        let place = shard_of(&market.cluster, b);
+        let leader = market.cluster.leader(place).expect("there is one");
         market.cluster.crash(leader);
-        // The next leader may be asked before it hears what came of the trade.
+        // The next leader may get the read before it learns the trade's outcome.
         let next = |cluster: &Cluster| cluster.leader(place).is_some_and(|node| node != leader);
-        assert!(market.cluster.run_until(5 * SECOND, next), "moment {moment}: nobody leads");
+        assert!(market.cluster.run_until(5 * SECOND, next), "moment {moment}: there is no leader");
         let [of_a, of_b] = market.owners();
-        assert!(of_a == from || of_b == from, "moment {moment}: {of_a} has what both had");
+        assert!(of_a == from || of_b == from, "moment {moment}: {of_a} owns both fields");
         new += usize::from(of_a != from);
         market.cluster.run_for(3 * SECOND);
         market.cluster.start(leader);
@@ -280,7 +271,7 @@ fn five_nodes_a_leader_dies_in_the_middle_of_a_trade_and_nobody_sees_half_of_it(
 }
 
 #[test]
-fn three_nodes_a_view_of_several_shards_shows_a_trade_whole() {
+fn a_view_of_several_shards_sees_a_trade_atomically() {
     let (mut market, rect) = Market::side_by_side();
     let [a, b] = market.fields;
     let (mut from, mut new) = (0, 0);
@@ -289,13 +280,13 @@ fn three_nodes_a_view_of_several_shards_shows_a_trade_whole() {
         let op = market.accept(1 - from, trade, a, b);
         market.cluster.run_for(moment % 100 * MS / 4);
         let look = Operation::Read(Read::View(rect), Level::Strong, None);
-        let look = market.cluster.begin(from, look).expect("it has a connection");
+        let look = begin(&mut market.cluster, from, look);
         let Ok(Success::View { fields, .. }) = result(&mut market.cluster, from, look, 20) else { panic!("no view") };
         let shown = fields.unpack();
         let owner = |field| shown.iter().find(|view| view.field == field).and_then(|view| view.owner);
         let players = [from, 1 - from].map(|player| Some(name(&market.cluster, player)));
         let owners = [owner(a), owner(b)];
-        assert!(owners[0] != owners[1], "moment {moment}: half a trade: {owners:?}");
+        assert!(owners[0] != owners[1], "moment {moment}: part of a trade: {owners:?}");
         new += u32::from(owners[0] == players[1]);
         assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 20)), "moment {moment}");
         from = 1 - from;
@@ -311,26 +302,20 @@ fn without_a_quorum() -> (Market, TradeId, [NodeId; 2]) {
     let [a, b] = market.fields;
     let trade = market.offer(0, a, b);
     let cluster = &mut market.cluster;
-    let quorum = |shard| cluster.oracle().configuration(shard).expect("it has one").quorum;
+    let quorum = |shard| configuration(cluster, shard).quorum;
     let alive = [wallet_of(cluster, 0), wallet_of(cluster, 1), shard_of(cluster, a)].map(quorum);
     let voters = quorum(shard_of(cluster, b)).voters().to_vec();
     let pairs = [[0, 1], [0, 2], [1, 2]].map(|pair| pair.map(|nth| voters[nth]));
     let go_on =
         |dead: &[NodeId; 2]| alive.iter().all(|quorum| quorum.accept_quorum_where(|node| !dead.contains(&node)));
     let dead = pairs.into_iter().find(go_on).expect("the others are elsewhere");
-    for node in dead {
-        cluster.crash(node);
-    }
+    crash_all(cluster, dead);
     cluster.run_for(3 * SECOND);
     (market, trade, dead)
 }
 
-fn shard_of(cluster: &Cluster, field: FieldId) -> ShardId {
-    cluster.map().shard_of(bucket_of(field)).shard
-}
-
 #[test]
-fn seven_nodes_a_participant_without_a_quorum_for_20_minutes_costs_a_trade_and_holds_up_nobody() {
+fn a_participant_without_a_quorum_aborts_the_trade_and_blocks_no_field() {
     let (mut market, trade, dead) = without_a_quorum();
     let [a, b] = market.fields;
     let op = market.accept(1, trade, a, b);
@@ -340,35 +325,33 @@ fn seven_nodes_a_participant_without_a_quorum_for_20_minutes_costs_a_trade_and_h
     market.cluster.run_for(SECOND);
     let cluster = &mut market.cluster;
     for minute in 0..20 {
-        // Everybody goes on with what was to be traded.
+        // The field is usable again, because its intent was aborted.
         let price = Command::Offer { field: a, price: Some(Acorns(minute)) };
-        let op = cluster.begin(0, Operation::Command(price)).expect("it has a connection");
+        let op = begin(cluster, 0, Operation::Command(price));
         let offered = result(cluster, 0, op, 5);
         assert!(matches!(offered, Ok(Success::Command { outcome: Outcome::Done { .. }, .. })), "{offered:?}");
         cluster.run_for(60 * SECOND);
     }
-    for node in dead {
-        cluster.start(node);
-    }
+    start_all(cluster, dead);
     cluster.run_for(10 * SECOND);
-    assert_eq!(market.owners(), [0, 1], "it was given up");
+    assert_eq!(market.owners(), [0, 1], "the trade was aborted");
     let trade = market.offer(0, a, b);
-    let op = market.accept(1, trade, a, b);
-    assert!(is_traded(&result(&mut market.cluster, 1, op, 5)), "nothing is left of the first attempt");
+    // The aborted trade has left no intent behind.
+    market.must_accept(1, trade);
     recover_and_check(&mut market.cluster);
 }
 
 #[test]
-fn seven_nodes_a_participant_without_a_quorum_holds_up_a_trade_whose_leader_has_changed_and_readers_hear_why() {
+fn a_trade_stays_in_doubt_after_a_coordinator_change_while_a_participant_has_no_quorum() {
     let (mut market, trade, dead) = without_a_quorum();
     let [a, b] = market.fields;
     let home = wallet_of(&market.cluster, 1);
     let op = market.accept(1, trade, a, b);
     let cluster = &mut market.cluster;
     cluster.run_for(SECOND);
-    // The next leader cannot know whether this one has told anybody to hand something over.
-    let leader = cluster.leader(home).expect("it has one");
-    let voters = cluster.oracle().configuration(home).expect("it has one").quorum.voters().to_vec();
+    // The next leader cannot know whether this one has already reported a commit, so it must not abort.
+    let leader = cluster.leader(home).expect("there is one");
+    let voters = voters(cluster, home);
     let next = voters.into_iter().find(|node| *node != leader && !dead.contains(node)).expect("there are three");
     cluster.ask_for(leader, home, Change::Lead(next));
     assert!(cluster.run_until(5 * SECOND, |cluster| cluster.leader(home) == Some(next)), "{next} does not lead");
@@ -380,27 +363,24 @@ fn seven_nodes_a_participant_without_a_quorum_holds_up_a_trade_whose_leader_has_
     let look = read(cluster, 0, a, Level::Session, None);
     let before = name(cluster, 0);
     assert_eq!(owner(result(cluster, 0, look, 5)), Some(before));
-    for node in dead {
-        cluster.start(node);
-    }
+    start_all(cluster, dead);
     cluster.run_for(10 * SECOND);
-    assert_eq!(market.owners(), [1, 0], "it was accepted, and nobody has refused");
+    assert_eq!(market.owners(), [1, 0], "no participant refused, so the trade commits");
     recover_and_check(&mut market.cluster);
 }
 
 #[test]
-fn three_nodes_after_a_trade_no_replica_shows_who_accepted_what_was_before() {
+fn session_reads_at_every_replica_reflect_an_accepted_trade() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     for (from, owners) in [(0, [1, 0]), (1, [0, 1])] {
         let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
-        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
+        market.must_accept(1 - from, trade);
         let mut shown = 0;
         for node in [N1, N2, N3] {
             for (field, expected) in [(a, owners[0]), (b, owners[1])] {
                 let read = Operation::Read(Read::Field(field), Level::Session, Some(node));
-                let op = market.cluster.begin(1 - from, read).expect("it has a connection");
+                let op = begin(&mut market.cluster, 1 - from, read);
                 match result(&mut market.cluster, 1 - from, op, 5) {
                     Ok(Success::Field { field, .. }) => {
                         assert_eq!(field.owner, Some(name(&market.cluster, expected)));
@@ -411,7 +391,7 @@ fn three_nodes_after_a_trade_no_replica_shows_who_accepted_what_was_before() {
                 }
             }
         }
-        assert!(shown > 0, "nobody showed anything");
+        assert!(shown > 0, "no read was answered");
         let states = [N1, N2, N3].map(|node| market.state(1 - from, trade, Level::Session, Some(node)));
         assert!(states.iter().flatten().all(|state| *state == TradeState::Done), "{states:?}");
     }
@@ -419,16 +399,15 @@ fn three_nodes_after_a_trade_no_replica_shows_who_accepted_what_was_before() {
 }
 
 #[test]
-fn three_nodes_whoever_has_accepted_a_trade_goes_on_with_the_field_at_once() {
+fn the_new_owner_can_use_a_traded_field_immediately() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     for from in [0, 1, 0, 1, 0, 1] {
         let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
-        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
+        market.must_accept(1 - from, trade);
         let asks = [(1 - from, true), (from, false)].map(|(player, is_owner)| {
             let price = Command::Offer { field: a, price: Some(Acorns(3)) };
-            (player, is_owner, market.cluster.begin(player, Operation::Command(price)).expect("it has a connection"))
+            (player, is_owner, begin(&mut market.cluster, player, Operation::Command(price)))
         });
         for (player, is_owner, op) in asks {
             let Ok(Success::Command { outcome, .. }) = result(&mut market.cluster, player, op, 5) else {
@@ -442,15 +421,14 @@ fn three_nodes_whoever_has_accepted_a_trade_goes_on_with_the_field_at_once() {
 }
 
 #[test]
-fn five_nodes_a_leader_dies_right_after_a_trade_and_the_next_trade_of_the_same_fields_waits_for_it() {
+fn a_trade_waits_for_the_previous_trades_intents_after_a_failover() {
     let mut market = Market::new(5);
     let [a, b] = market.fields;
     for from in [0, 1].repeat(10) {
         let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
-        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
-        // It cannot hand over its field before another one leads.
-        let leader = market.cluster.leader(shard_of(&market.cluster, b)).expect("it has one");
+        market.must_accept(1 - from, trade);
+        // The shard cannot resolve its intent until it has a new leader.
+        let leader = market.cluster.leader(shard_of(&market.cluster, b)).expect("there is one");
         market.cluster.crash(leader);
         let back = market.offer(1 - from, a, b);
         let op = market.accept(from, back, a, b);
@@ -459,38 +437,36 @@ fn five_nodes_a_leader_dies_right_after_a_trade_and_the_next_trade_of_the_same_f
         market.cluster.start(leader);
         market.cluster.run_for(3 * SECOND);
         let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
-        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
+        market.must_accept(1 - from, trade);
     }
     recover_and_check(&mut market.cluster);
 }
 
 #[test]
-fn three_nodes_two_trades_that_could_only_follow_each_other_both_fail_soon_also_when_their_leaders_change() {
+fn two_deadlocked_trades_both_abort_even_if_their_leaders_change() {
     for changes in [false, true] {
         let mut cluster = managed_cluster_of(Plan { players: 4, ..Plan::quiet(7, 3, 3, SHARDS) });
         for player in 0..4 {
-            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
-            result(&mut cluster, player, register, 5).expect("a wallet");
+            register(&mut cluster, player);
         }
         let homes = [0, 1, 2, 3].map(|player| wallet_of(&cluster, player));
         let other = (1..4).find(|other| homes[*other] != homes[0]).expect("there are eight shards");
         let agent = (1..4).find(|agent| *agent != other).expect("there are four players");
         let lands = (0..SHARDS as usize).filter(|nth| !homes.contains(&shard(*nth))).collect::<Vec<_>>();
-        // Who accepts sets the own field aside at once, and cannot reach the other one before the first has done the same.
+        // Each accepting player's own field is prepared at once; the partition keeps the other prepare back until the second trade has done
+        // the same.
         let sides = [(0, lands[0], N1), (other, lands[1], N2)].map(|(player, land, node)| {
             let field = cluster.pools()[land].field(100).expect("there are enough");
             must_claim(&mut cluster, player, field);
             for shard in [homes[player], shard(land)] {
                 lead(&mut cluster, shard, node);
             }
-            // The player hears who leads now: behind the cut, nobody could say.
-            let register = cluster.begin(player, Operation::Command(Command::Register)).expect("it has a connection");
-            result(&mut cluster, player, register, 5).expect("a wallet");
+            // Lets the client learn the new leader before the partition.
+            register(&mut cluster, player);
             (player, field)
         });
         let mut market = Market { cluster, fields: sides.map(|(_, field)| field) };
-        // Each of the two is promised what the other one has.
+        // Each of the two is offered the other's field.
         let trades = [(sides[0], sides[1].1), (sides[1], sides[0].1)]
             .map(|((player, has), gains)| (player, market.offer_to(agent, player, gains, has), has, gains));
         market.cluster.partition(&Partition::Star(N3));
@@ -518,7 +494,7 @@ fn three_nodes_two_trades_that_could_only_follow_each_other_both_fail_soon_also_
 }
 
 #[test]
-fn three_nodes_a_trade_takes_two_decisions_in_a_row() {
+fn a_trade_takes_two_consecutive_consensus_rounds() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     let (mut claims, mut trades) = (Vec::new(), Vec::new());
@@ -530,8 +506,7 @@ fn three_nodes_a_trade_takes_two_decisions_in_a_row() {
         let from = nth % 2;
         let trade = market.offer(from, a, b);
         let invocation = market.cluster.now();
-        let op = market.accept(1 - from, trade, a, b);
-        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
+        market.must_accept(1 - from, trade);
         trades.push(market.cluster.now().since(invocation));
     }
     let [claim, trade] = [claims, trades].map(|mut times| {
