@@ -18,7 +18,7 @@ const GROUP: usize = 4;
 
 /// Crockford's base 32: no two letters look alike, and a letter that is mistaken for a similar one still counts as the
 /// right one.
-static LETTERS: LazyLock<Encoding> = LazyLock::new(|| {
+static ALPHABET: LazyLock<Encoding> = LazyLock::new(|| {
     let mut letters = Specification::new();
     letters.symbols.push_str("0123456789ABCDEFGHJKMNPQRSTVWXYZ");
     letters.translate.from.push_str("abcdefghjkmnpqrstvwxyzoOiIlL");
@@ -30,14 +30,14 @@ static LETTERS: LazyLock<Encoding> = LazyLock::new(|| {
 impl TokenKey {
     /// A player's code, such as `3F7K-0QXN-VJ2M-9T4C`. It is a secret: anyone who has it can play as this player.
     pub fn recovery_code(&self, cluster: ClusterId, player: PlayerName) -> String {
-        let letters = LETTERS.encode(&self.secret_of(cluster, player));
+        let letters = ALPHABET.encode(&self.secret_of(cluster, player));
         letters.as_bytes().chunks(GROUP).map(String::from_utf8_lossy).collect::<Vec<_>>().join("-")
     }
 
     /// Whether this is the player's code, in whatever way it was typed.
     pub fn recovers(&self, cluster: ClusterId, player: PlayerName, code: &str) -> bool {
-        let Ok(given) = LETTERS.decode(code.trim().as_bytes()) else { return false };
-        // This comparison takes equally long however much of the code is right.
+        let Ok(given) = ALPHABET.decode(code.trim().as_bytes()) else { return false };
+        // Compares in constant time.
         let key = self.recovery_key();
         hmac::verify(&key, &self.secret_of(cluster, player), hmac::sign(&key, &given).as_ref()).is_ok()
     }

@@ -1,4 +1,4 @@
-//! Tokens, which say who a client is and are signed by the cluster's token key.
+//! Signed tokens that identify a client, and the keys that issue and verify them.
 //!
 //! A token is a signature (Ed25519, 64 bytes) followed by the MessagePack encoding of [`Token`]. The signature also
 //! covers a fixed prefix, so that it is not valid for anything else. Nothing in a token is decoded before its signature
@@ -22,7 +22,7 @@ const SIGNATURE: usize = 64;
 /// The most bytes in a token.
 const MAX_TOKEN: usize = 512;
 
-/// The subject that a token speaks for.
+/// Whom a token authenticates.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Subject {
     /// A user who can read a local cluster's files: may do everything and play as any player.
@@ -36,12 +36,12 @@ pub enum Subject {
     Gateway(NodeId),
 }
 
-/// What a token says.
+/// A token's claims.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Token {
     /// The cluster in which it is valid.
     pub cluster: ClusterId,
-    /// The subject that it speaks for.
+    /// Whom it authenticates.
     pub subject: Subject,
     /// When it was issued.
     pub issued: Millis,
@@ -49,34 +49,34 @@ pub struct Token {
     pub expires: Option<Millis>,
 }
 
-/// So many milliseconds, in the largest unit that fits.
-fn span(ms: u64) -> String {
+/// Formats milliseconds in the largest unit that fits.
+fn format_duration(ms: u64) -> String {
     let units = [(86_400_000, "day"), (3_600_000, "hour"), (60_000, "minute"), (1_000, "second")];
     let (unit, name) = units.into_iter().find(|(unit, _)| ms >= *unit).unwrap_or((1, "millisecond"));
     let count = ms / unit;
     format!("{count} {name}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Where another token comes from.
-const ANOTHER: &str = "use the player's recovery code to get another, or ask the cluster's operator";
+/// Tells the user how to get a new token.
+const REISSUE_HINT: &str = "use the player's recovery code to get another, or ask the cluster's operator";
 
 /// Why a token was not accepted.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TokenError {
     /// The token is far too short or too long.
-    #[error("this is not a valid token, since it has {0} bytes: {ANOTHER}")]
+    #[error("this is not a valid token, since it has {0} bytes: {REISSUE_HINT}")]
     Length(usize),
     /// The token was changed on its way, or signed with another key.
-    #[error("this cluster has not issued the token (was it founded anew?): {ANOTHER}")]
+    #[error("this cluster has not issued the token (was it founded anew?): {REISSUE_HINT}")]
     Signature,
     /// The signature is right, but the content cannot be read: another version made it.
-    #[error("the token is of another version ({0}): {ANOTHER}")]
+    #[error("the token is of another version ({0}): {REISSUE_HINT}")]
     Malformed(String),
     /// The token was signed with the key that may only sign players' tokens.
     #[error(
         "a gateway signed this token, but gateways may only sign players' tokens: ask the cluster's operator for one"
     )]
-    NotAPlayers,
+    NotAPlayerToken,
     /// The token is for another cluster.
     #[error("the token is for cluster {theirs}, this is cluster {ours}: use the profile of this cluster")]
     OtherCluster {
@@ -86,7 +86,7 @@ pub enum TokenError {
         ours: ClusterId,
     },
     /// The token has expired.
-    #[error("the token expired {} ago: ask for a new one", span(now.0.saturating_sub(expired.0)))]
+    #[error("the token expired {} ago: ask for a new one", format_duration(now.0.saturating_sub(expired.0)))]
     Expired {
         /// When it expired.
         expired: Millis,
@@ -213,7 +213,7 @@ impl TokenKeys {
         }
         match self.players.verify(token, now, self.cluster)?.subject {
             player @ Subject::Player(_) => Ok(player),
-            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => Err(TokenError::NotAPlayers),
+            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => Err(TokenError::NotAPlayerToken),
         }
     }
 }

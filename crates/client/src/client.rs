@@ -226,7 +226,7 @@ impl Client {
             ..ClientTuning::default()
         };
         let endpoint = match far {
-            Some(far) => ClientEndpoint::from_afar(&certificate, tuning, far),
+            Some(far) => ClientEndpoint::with_wan_emulation(&certificate, tuning, far),
             None => ClientEndpoint::with_tuning(&certificate, tuning),
         }?;
         let (mut id, home) = ([0; 16], options.requests.home);

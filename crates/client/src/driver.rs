@@ -539,7 +539,7 @@ impl Driver {
         let farewell = async {
             for sender in &senders {
                 // Every operation was answered or given up, so nothing else needs to be delivered.
-                sender.hang_up("the client has finished").await;
+                sender.close_now("the client has finished").await;
             }
             while self.links.join_next().await.is_some() {}
         };

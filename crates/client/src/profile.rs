@@ -7,7 +7,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
-use transport::{ClusterId, modes};
+use transport::{ClusterId, file_mode};
 use world::PlayerName;
 
 /// The size limit for profiles, in bytes.
@@ -178,7 +178,7 @@ impl fmt::Debug for Profile {
 fn read(path: &Path) -> Result<(String, Option<u32>), ProfileError> {
     let failed = |doing| move |source| ProfileError::Io { doing, path: path.to_owned(), source };
     let file = File::open(path).map_err(failed("open"))?;
-    let exposed = modes::exposed(&file.metadata().map_err(failed("look at"))?);
+    let exposed = file_mode::exposed(&file.metadata().map_err(failed("look at"))?);
     let mut bytes = Vec::new();
     file.take(MAX_FILE + 1).read_to_end(&mut bytes).map_err(failed("read"))?;
     if bytes.len() as u64 > MAX_FILE {
@@ -198,7 +198,7 @@ fn write_new(path: &Path, content: &[u8]) -> io::Result<()> {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
     }
-    let mut file = modes::create(path, 0o600)?;
+    let mut file = file_mode::create(path, 0o600)?;
     file.write_all(content)?;
     file.sync_all()
 }

@@ -40,7 +40,7 @@ pub enum NodeError {
     Transport(#[from] TransportError),
     /// The emulated network cannot be used.
     #[error(transparent)]
-    Wan(#[from] transport::far::WanError),
+    Wan(#[from] transport::wan_socket::WanError),
     /// The HTTP port cannot be used.
     #[error(transparent)]
     Http(#[from] BindError),

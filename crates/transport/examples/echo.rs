@@ -1,11 +1,11 @@
-//! Prints the floor: echoes per second over this transport on this machine, and their latency.
+//! Prints the echo baseline: echoes per second over this transport on this machine, and their latency.
 //!
 //! `cargo run --release -p transport --example echo [SECONDS]`
 
 use std::time::Duration;
-use transport::floor::{FloorError, MESSAGE, echo_floor};
+use transport::echo_baseline::{EchoError, MESSAGE, echo_floor};
 
-fn main() -> Result<(), FloorError> {
+fn main() -> Result<(), EchoError> {
     let seconds = std::env::args().nth(1).and_then(|text| text.parse().ok()).unwrap_or(3);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
     println!("echo of {MESSAGE} B messages over QUIC, {seconds} s each");

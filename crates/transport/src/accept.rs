@@ -1,11 +1,11 @@
-//! Incoming connections: the handshake, who is connecting, and what the other side may do.
+//! Accepts incoming connections: runs the handshake, identifies the remote side as a peer or a client, and applies admission limits.
 
 use crate::alpn::{self, Protocol};
 use crate::close::{CloseCode, Closed, close};
 use crate::connection::{Link, Session, accept};
 use crate::event::{ConnId, Event, Source};
-use crate::identity::whose;
-use crate::node::{REMOVED, Shared, TAKEN};
+use crate::identity::node_of;
+use crate::node::{REMOVED_REASON, Shared, ID_IN_USE_REASON};
 use crate::peer::run_peer;
 use crate::quic;
 use paxos::NodeId;
@@ -18,10 +18,10 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 /// Takes connections until the endpoint closes.
-pub(crate) async fn accept_forever(shared: Arc<Shared>) {
+pub(crate) async fn accept_loop(shared: Arc<Shared>) {
     while let Some(incoming) = shared.endpoint.accept().await {
         if let Ok(permit) = shared.handshakes.clone().try_acquire_owned() {
-            tokio::spawn(welcome(shared.clone(), incoming, permit));
+            tokio::spawn(serve(shared.clone(), incoming, permit));
         } else {
             shared.counters.refused.add(1);
             incoming.refuse();
@@ -29,28 +29,28 @@ pub(crate) async fn accept_forever(shared: Arc<Shared>) {
     }
 }
 
-/// Who is connecting.
-enum Guest {
+/// The authenticated kind of the remote side.
+enum Remote {
     Peer(NodeId, FeatureLevel),
     Client,
 }
 
-async fn welcome(shared: Arc<Shared>, incoming: Incoming, permit: OwnedSemaphorePermit) {
+async fn serve(shared: Arc<Shared>, incoming: Incoming, permit: OwnedSemaphorePermit) {
     let remote = incoming.remote_address();
-    let entered = timeout(shared.tuning.handshake, enter(&shared, incoming)).await;
+    let accepted = timeout(shared.tuning.handshake, handshake(&shared, incoming)).await;
     drop(permit);
-    match entered {
-        Ok(Ok((connection, guest, streams))) => {
+    match accepted {
+        Ok(Ok((connection, kind, streams))) => {
             shared.counters.handshakes.add(1);
-            match guest {
+            match kind {
                 // An error means that the event receiver has gone, so there is nothing left to report to.
-                Guest::Peer(node, reads) => drop(run_peer(&shared, node, reads, connection, streams).await),
-                Guest::Client => run_client(&shared, connection, streams).await,
+                Remote::Peer(node, reads) => drop(run_peer(&shared, node, reads, connection, streams).await),
+                Remote::Client => run_client(&shared, connection, streams).await,
             }
         }
         Ok(Err(closed)) => {
             shared.counters.handshakes_failed.add(1);
-            tracing::debug!(me = %shared.me, %remote, reason = %closed.reason, "not let in");
+            tracing::debug!(me = %shared.me, %remote, reason = %closed.reason, "connection refused");
         }
         Err(_) => {
             shared.counters.handshakes_failed.add(1);
@@ -59,14 +59,14 @@ async fn welcome(shared: Arc<Shared>, incoming: Incoming, permit: OwnedSemaphore
     }
 }
 
-async fn enter(shared: &Shared, incoming: Incoming) -> Result<(Connection, Guest, (SendStream, RecvStream)), Closed> {
+async fn handshake(shared: &Shared, incoming: Incoming) -> Result<(Connection, Remote, (SendStream, RecvStream)), Closed> {
     let connection = incoming.accept()?.await?;
-    let guest = identify(shared, &connection).await.inspect_err(|refused| {
+    let kind = identify(shared, &connection).await.inspect_err(|refused| {
         shared.counters.refused.add(1);
         close(&connection, refused.code.unwrap_or(CloseCode::NotAllowed), refused);
     })?;
-    if matches!(guest, Guest::Peer(..)) {
-        quic::widen_for_peer(&connection, &shared.tuning);
+    if matches!(kind, Remote::Peer(..)) {
+        quic::raise_peer_windows(&connection, &shared.tuning);
     }
     let streams = accept(&connection).await.inspect_err(|refused| {
         if refused.code == Some(CloseCode::BadFrame) && connection.close_reason().is_none() {
@@ -74,63 +74,63 @@ async fn enter(shared: &Shared, incoming: Incoming) -> Result<(Connection, Guest
             close(&connection, CloseCode::BadFrame, refused);
         }
     })?;
-    Ok((connection, guest, streams))
+    Ok((connection, kind, streams))
 }
 
-async fn identify(shared: &Shared, connection: &Connection) -> Result<Guest, Closed> {
+async fn identify(shared: &Shared, connection: &Connection) -> Result<Remote, Closed> {
     let refused = |code, reason| Err(Closed { code: Some(code), reason });
     match alpn::agreed(connection) {
-        Protocol::None => refused(CloseCode::Version, alpn::spoken_here()),
+        Protocol::None => refused(CloseCode::Version, alpn::no_common_version()),
         Protocol::Client => {
             if shared.clients().len() < shared.limits.clients {
-                return Ok(Guest::Client);
+                return Ok(Remote::Client);
             }
-            refused(CloseCode::Full, no_room(shared))
+            refused(CloseCode::Full, too_many_clients(shared))
         }
         Protocol::Node(reads) => {
-            if let Some(cluster) = shared.leaves_behind(reads) {
+            if let Some(cluster) = shared.rejects_level(reads) {
                 return refused(CloseCode::Version, alpn::too_old(cluster));
             }
-            let Some(cert) = quic::proven_certificate(connection) else {
+            let Some(cert) = quic::peer_certificate(connection) else {
                 return refused(CloseCode::NotAllowed, "a node must show its certificate".to_owned());
             };
-            let Some(node) = whose(&cert, shared.cluster) else {
+            let Some(node) = node_of(&cert, shared.cluster) else {
                 let reason = format!("your certificate names no node of the cluster of {}", shared.me);
                 return refused(CloseCode::NotAllowed, reason);
             };
-            // Only the cluster's authority makes such certificates, so whoever has one may be a node that is new here.
-            let Some(peer) = shared.admit(node) else { return refused(CloseCode::NotAllowed, REMOVED.to_owned()) };
+            // Only the cluster's CA issues such certificates, so an unknown node id is a node that has just joined.
+            let Some(peer) = shared.admit(node) else { return refused(CloseCode::NotAllowed, REMOVED_REASON.to_owned()) };
             if let Some(link) = peer.link()
-                && let Some(at) = runs_elsewhere(shared, &link, connection).await
+                && let Some(at) = live_duplicate(shared, &link, connection).await
             {
-                return refused(CloseCode::NotAllowed, format!("{node} is running at {at}, so {TAKEN}"));
+                return refused(CloseCode::NotAllowed, format!("{node} is running at {at}, so {ID_IN_USE_REASON}"));
             }
             // A peer with a lower id should wait to be dialled, unless that has not worked: it may have moved.
             if node > shared.me || peer.link().is_none() {
-                return Ok(Guest::Peer(node, reads));
+                return Ok(Remote::Peer(node, reads));
             }
             refused(CloseCode::NotAllowed, format!("{node} is connected to {} already", shared.me))
         }
     }
 }
 
-/// The address of `link`, if that is another one than the `new` connection's and the process there is still alive. A node that has
-/// restarted at another address leaves a connection behind too, but nothing more arrives on it.
-async fn runs_elsewhere(shared: &Shared, link: &Link, new: &Connection) -> Option<SocketAddr> {
+/// The remote address of `link`, if it differs from that of the `new` connection and a process there is still alive. A node that restarted
+/// at another address also leaves a connection behind, but that one is silent.
+async fn live_duplicate(shared: &Shared, link: &Link, new: &Connection) -> Option<SocketAddr> {
     let canonical = |addr: SocketAddr| SocketAddr::new(addr.ip().to_canonical(), addr.port());
     let (old, keep_alive) = (&link.connection, shared.tuning.keep_alive);
     let at = canonical(old.remote_address());
     if at == canonical(new.remote_address()) {
         return None;
     }
-    // First the datagrams that were on their way arrive. Then a live peer acknowledges at least one keep-alive.
+    // Let datagrams in flight arrive first. After that, a live peer acknowledges at least one keep-alive.
     timeout(keep_alive / 4, old.closed()).await.err()?;
     let received = old.stats().udp_rx.datagrams;
     timeout(keep_alive + keep_alive / 4, old.closed()).await.err()?;
     (old.stats().udp_rx.datagrams > received).then_some(at)
 }
 
-fn no_room(shared: &Shared) -> String {
+fn too_many_clients(shared: &Shared) -> String {
     format!("{} has {} clients already: try another node", shared.me, shared.limits.clients)
 }
 
@@ -145,7 +145,7 @@ async fn run_client(shared: &Shared, connection: Connection, streams: (SendStrea
         // Other clients may have connected during this one's handshake.
         if clients.len() >= limits.clients {
             shared.counters.refused.add(1);
-            link.hang_up(CloseCode::Full, &no_room(shared));
+            link.close_now(CloseCode::Full, &too_many_clients(shared));
             return;
         }
         clients.insert(conn, link.clone());

@@ -6,7 +6,7 @@ use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::str::FromStr;
 
 /// The length limit for host names.
-const LONGEST_NAME: usize = 253;
+const MAX_HOST_NAME: usize = 253;
 
 /// An address such as `10.0.0.1:4400`, `[fd00::1]:4400` or `n1.farm.example:4400`. A name is looked up each time it is
 /// needed, because it may come to mean another machine.
@@ -81,7 +81,7 @@ impl FromStr for Address {
         // Digits and dots alone are a mistyped IP address, whatever a resolver would make of them.
         let is_number = host.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         let labels = host.strip_suffix('.').unwrap_or(host);
-        if host.len() > LONGEST_NAME || is_number || !labels.split('.').all(is_label) {
+        if host.len() > MAX_HOST_NAME || is_number || !labels.split('.').all(is_label) {
             return Err(wrong());
         }
         Ok(Self::Name(host.to_owned(), port))

@@ -1,4 +1,4 @@
-//! Which protocol a connection speaks, agreed in the handshake (ALPN).
+//! Protocol version negotiation in the TLS handshake (ALPN).
 //!
 //! A node offers and accepts [`NODES`] and [`CLIENT`], whose names carry their versions. It also offers [`ANY`], which
 //! means: "if we agree on nothing else, tell me which versions you speak". A connection that ends up with `ANY` carries
@@ -43,19 +43,19 @@ pub(crate) fn agreed(connection: &quinn::Connection) -> Protocol {
 }
 
 /// The names of all protocols between nodes.
-pub(crate) fn between_nodes() -> String {
+pub(crate) fn node_protocols() -> String {
     NODES.map(|(name, _)| name).join(", ")
 }
 
-/// What a node tells another node whose program cannot read the cluster's feature level.
+/// The close reason for a peer whose program cannot read the cluster's feature level.
 pub(crate) fn too_old(cluster: FeatureLevel) -> String {
     let needs = cluster.first_version();
     format!("the cluster is at feature level {cluster}, which your program does not read: run icefarm {needs} or later")
 }
 
-/// What a node tells the other side when it speaks none of its versions.
-pub(crate) fn spoken_here() -> String {
-    format!("this node speaks {} and {CLIENT}; use a build of the same version on both sides", between_nodes())
+/// The close reason when there is no common protocol version.
+pub(crate) fn no_common_version() -> String {
+    format!("this node speaks {} and {CLIENT}; use a build of the same version on both sides", node_protocols())
 }
 
 /// The names in the form that TLS needs.

@@ -1,16 +1,17 @@
-//! A client's end of the network.
+//! The client endpoint: connects to nodes, and sends and receives frames.
 
-use crate::alert;
+use crate::tls_alert;
 use crate::alpn::{self, Protocol};
+use crate::cert_names::node_name;
 use crate::close::{CloseCode, Closed};
 use crate::config::{Limits, Tuning};
-use crate::connection::{End, FrameReader, Link, last_words, open};
-use crate::far::Far;
+use crate::connection::{End, FrameReader, Link, await_close_reason, open};
+use crate::wan_socket::Far;
 use crate::identity::ClusterCert;
 use crate::node::TransportError;
 use crate::outbox::Refused;
 use crate::quic;
-use crate::race::race;
+use crate::happy_eyeballs::race;
 use bytes::Bytes;
 use paxos::NodeId;
 use placement::ClusterId;
@@ -21,10 +22,10 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
-/// How long to wait for a goodbye to be sent. It leaves at once unless this machine is overloaded.
-const LEAVES_WITHIN: Duration = Duration::from_millis(10);
+/// How long to wait for the `CONNECTION_CLOSE` frame to be sent. It leaves at once unless this machine is overloaded.
+const CLOSE_FLUSH_TIMEOUT: Duration = Duration::from_millis(10);
 /// How often to check whether it has been sent.
-const LOOK: Duration = Duration::from_millis(1);
+const CLOSE_POLL_INTERVAL: Duration = Duration::from_millis(1);
 
 /// Settings of a client.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -127,8 +128,8 @@ impl ClientEndpoint {
         Self::offering(authority, settings, None, &[alpn::CLIENT, alpn::ANY])
     }
 
-    /// Like [`ClientEndpoint::with_tuning`], at some distance from the nodes, which is emulated.
-    pub fn from_afar(authority: &ClusterCert, settings: ClientTuning, far: Far) -> Result<Self, TransportError> {
+    /// Like [`ClientEndpoint::with_tuning`], at a site of an emulated WAN.
+    pub fn with_wan_emulation(authority: &ClusterCert, settings: ClientTuning, far: Far) -> Result<Self, TransportError> {
         Self::offering(authority, settings, Some(far), &[alpn::CLIENT, alpn::ANY])
     }
 
@@ -170,7 +171,7 @@ impl ClientEndpoint {
     }
 
     async fn try_connect(&self, addr: SocketAddr, node: NodeId) -> Result<ClientConnection, ConnectError> {
-        let name = quic::dialled_name(self.cluster, node);
+        let name = node_name(self.cluster, node);
         let refused = |closed: Closed| ConnectError::Refused { node, addr, closed };
         let connecting = self
             .endpoint
@@ -187,7 +188,7 @@ impl ClientEndpoint {
         // The writer ends with the connection, or when the last sender is gone.
         tokio::spawn(link.clone().write(send));
         Ok(ClientConnection {
-            sender: ClientSender { hold: Arc::new(Hold { link }), max_frame: request },
+            sender: ClientSender { guard: Arc::new(CloseOnDrop { link }), max_frame: request },
             receiver: ClientReceiver {
                 connection,
                 reader: FrameReader::new(receive, frame, frame),
@@ -201,11 +202,11 @@ impl ClientEndpoint {
     fn explain(&self, error: ConnectionError, addr: SocketAddr, node: NodeId) -> ConnectError {
         let closed = Closed::from(&error);
         match error {
-            ConnectionError::TransportError(failed) if alert::is_certificate(failed.code) => {
+            ConnectionError::TransportError(failed) if tls_alert::is_certificate(failed.code) => {
                 ConnectError::NotTheNode { node, cluster: self.cluster, addr, detail: failed.reason }
             }
-            ConnectionError::TransportError(failed) if alert::is_no_protocol(failed.code) => self.mismatch(addr, node),
-            ConnectionError::ConnectionClosed(close) if alert::is_no_protocol(close.error_code) => {
+            ConnectionError::TransportError(failed) if tls_alert::is_no_protocol(failed.code) => self.mismatch(addr, node),
+            ConnectionError::ConnectionClosed(close) if tls_alert::is_no_protocol(close.error_code) => {
                 self.mismatch(addr, node)
             }
             _ => ConnectError::Refused { node, addr, closed },
@@ -265,7 +266,7 @@ pub enum ClientSendError {
 /// then the connection closes.
 #[derive(Clone, Debug)]
 pub struct ClientSender {
-    hold: Arc<Hold>,
+    guard: Arc<CloseOnDrop>,
     max_frame: usize,
 }
 
@@ -273,7 +274,7 @@ impl ClientSender {
     /// Queues a frame. Never waits.
     pub fn send(&self, frame: Bytes) -> Result<(), ClientSendError> {
         let len = frame.len();
-        self.hold.link.send(frame).map_err(|refused| match refused {
+        self.guard.link.send(frame).map_err(|refused| match refused {
             Refused::Full => ClientSendError::QueueFull,
             Refused::Closed => ClientSendError::Closed,
             Refused::TooLarge => ClientSendError::TooLarge { len, max: self.max_frame },
@@ -282,36 +283,36 @@ impl ClientSender {
 
     /// Sends what is queued, then closes the connection and tells the node the reason.
     pub fn close(&self, reason: &str) {
-        self.hold.link.say_goodbye(CloseCode::Requested, reason);
+        self.guard.link.close_gracefully(CloseCode::Requested, reason);
     }
 
     /// Closes the connection at once, and returns when the reason has been sent to the node. Anything the node has not
     /// yet acknowledged may be lost, so this suits clients that no longer wait for answers.
-    pub async fn hang_up(&self, reason: &str) {
-        let connection = &self.hold.link.connection;
+    pub async fn close_now(&self, reason: &str) {
+        let connection = &self.guard.link.connection;
         if connection.close_reason().is_some() {
             return;
         }
-        self.hold.link.hang_up(CloseCode::Requested, reason);
-        // The next datagram is the goodbye, because nothing else is sent any more. The connection's own task sends it
+        self.guard.link.close_now(CloseCode::Requested, reason);
+        // The next datagram is the `CONNECTION_CLOSE`, because nothing else is sent any more. The connection's own task sends it
         // without notifying anyone; if that task runs on another thread, it may already have done so.
         let sent = || connection.stats().udp_tx.datagrams;
         let (before, begin) = (sent(), Instant::now());
-        while sent() == before && begin.elapsed() < LEAVES_WITHIN {
-            sleep(LOOK).await;
+        while sent() == before && begin.elapsed() < CLOSE_FLUSH_TIMEOUT {
+            sleep(CLOSE_POLL_INTERVAL).await;
         }
     }
 }
 
 /// Shared by all clones of a sender; dropped with the last one.
 #[derive(Debug)]
-struct Hold {
+struct CloseOnDrop {
     link: Arc<Link>,
 }
 
-impl Drop for Hold {
+impl Drop for CloseOnDrop {
     fn drop(&mut self) {
-        self.link.say_goodbye(CloseCode::Requested, "the client has finished");
+        self.link.close_gracefully(CloseCode::Requested, "the client has finished");
     }
 }
 
@@ -357,7 +358,7 @@ impl ClientReceiver {
         let closed = match end {
             Ok(()) => return Ok(()),
             Err(End::Lost(error)) => Closed::from(error),
-            Err(End::Finished) => last_words(&self.connection).await,
+            Err(End::Finished) => await_close_reason(&self.connection).await,
             Err(End::TooLarge(error)) => {
                 crate::close::close(&self.connection, CloseCode::BadFrame, &error);
                 Closed::because(error.to_string())

@@ -1,6 +1,6 @@
-//! Why connections end, in words that are also sent to the other side.
+//! Connection close codes and reasons. Both are sent to the remote side.
 
-use crate::alert;
+use crate::tls_alert;
 use quinn::{ConnectionError, VarInt};
 use std::fmt;
 
@@ -40,12 +40,12 @@ impl CloseCode {
         Self::Refused,
     ];
 
-    pub(crate) fn on_the_wire(self) -> VarInt {
+    pub(crate) fn to_wire(self) -> VarInt {
         VarInt::from_u32(self as u32)
     }
 
     fn from_wire(code: VarInt) -> Option<Self> {
-        Self::ALL.into_iter().find(|known| known.on_the_wire() == code)
+        Self::ALL.into_iter().find(|known| known.to_wire() == code)
     }
 }
 
@@ -83,10 +83,10 @@ impl From<&ConnectionError> for Closed {
             ConnectionError::Reset => Self::because("the other side has forgotten this connection (it was restarted)"),
             ConnectionError::LocallyClosed => Self::because("closed on this side"),
             ConnectionError::TransportError(failed) => {
-                Self::because(alert::found_here(failed.code, &failed.to_string()))
+                Self::because(tls_alert::explain_local(failed.code, &failed.to_string()))
             }
             ConnectionError::ConnectionClosed(close) => {
-                Self::because(alert::found_there(close.error_code, &close.to_string()))
+                Self::because(tls_alert::explain_remote(close.error_code, &close.to_string()))
             }
             other => Self::because(other.to_string()),
         }
@@ -101,5 +101,5 @@ impl From<ConnectionError> for Closed {
 
 /// Closes the connection with a code and a sentence. Anything not yet sent is lost.
 pub(crate) fn close(connection: &quinn::Connection, code: CloseCode, reason: &dyn fmt::Display) {
-    connection.close(code.on_the_wire(), reason.to_string().as_bytes());
+    connection.close(code.to_wire(), reason.to_string().as_bytes());
 }

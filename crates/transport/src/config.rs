@@ -1,7 +1,7 @@
-//! Limits and tuning, all with defaults that suit a cluster in one place and a cluster around the world.
+//! Transport configuration: limits, time-outs and windows. The defaults suit both a LAN and a WAN.
 
 use crate::address::Address;
-use crate::far::Far;
+use crate::wan_socket::Far;
 use crate::identity::NodeIdentity;
 use paxos::NodeId;
 use std::net::SocketAddr;
@@ -15,13 +15,13 @@ pub struct TransportConfig {
     /// The one UDP address for peers and clients. Port 0 picks one.
     pub listen: SocketAddr,
     /// The other nodes, and where to look for them first: they may have moved since this was written. A peer without a
-    /// known address has to call this node.
+    /// known address has to dial this node.
     pub peers: Vec<(NodeId, Option<Address>)>,
     /// Limits on sizes and numbers.
     pub limits: Limits,
     /// How the network is used.
     pub tuning: Tuning,
-    /// Where the node stands, if the distances between nodes are emulated.
+    /// The node's site, if a WAN is emulated.
     pub far: Option<Far>,
 }
 

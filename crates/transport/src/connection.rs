@@ -1,7 +1,7 @@
-//! One connection on which both sides have agreed to talk: its stream, queue, reader and writer.
+//! An established connection: its stream, send queue, reader and writer.
 
 use crate::close::{CloseCode, Closed, close};
-use crate::event::{Event, Gone, Inbox, Source};
+use crate::event::{Event, ReceiverDropped, Inbox, Source};
 use crate::frame::{Decoder, FrameTooLarge, OPENING};
 use crate::outbox::{Next, Outbox, Refused};
 use crate::stats::Counters;
@@ -13,7 +13,7 @@ use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout, timeout_at};
 
 /// How long a connection that is being closed may take to deliver its last frames and its reason.
-const GOODBYE: Duration = Duration::from_secs(1);
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// The most chunks taken from a stream at a time.
 const CHUNKS: usize = 32;
 
@@ -25,13 +25,13 @@ pub(crate) struct Link {
     /// If the other side reads nothing for this long of what is sent to it, the connection is closed.
     stall: Option<Duration>,
     /// The reason with which this side will close the connection once the queue is empty.
-    farewell: Mutex<Option<(CloseCode, String)>>,
+    close_reason: Mutex<Option<(CloseCode, String)>>,
     /// Permits for large frames that are sent on streams of their own.
     bulk: Arc<Semaphore>,
 }
 
 /// The most large frames that may be under way on one connection, each on its own stream.
-pub(crate) const BULK: u8 = 4;
+pub(crate) const MAX_BULK_STREAMS: u8 = 4;
 /// The priority of these streams: everything else on the connection goes first.
 const BULK_PRIORITY: i32 = -1;
 
@@ -41,8 +41,8 @@ impl Link {
             connection,
             outbox: Outbox::new(queue, max_frame),
             stall,
-            farewell: Mutex::new(None),
-            bulk: Arc::new(Semaphore::new(BULK.into())),
+            close_reason: Mutex::new(None),
+            bulk: Arc::new(Semaphore::new(MAX_BULK_STREAMS.into())),
         })
     }
 
@@ -50,7 +50,7 @@ impl Link {
         self.outbox.push(frame)
     }
 
-    /// Sends a large frame on its own stream, so that nothing waits behind it. Refused while [`BULK`] of them are under
+    /// Sends a large frame on its own stream, so that nothing waits behind it. Refused while [`MAX_BULK_STREAMS`] of them are under
     /// way.
     pub(crate) fn send_bulk(&self, frame: Bytes) -> Result<(), Refused> {
         let Ok(permit) = self.bulk.clone().try_acquire_owned() else { return Err(Refused::Full) };
@@ -70,49 +70,49 @@ impl Link {
 
     /// Sends what is queued, provided the other side reads it soon, then closes the connection with a reason. No
     /// further frames are accepted.
-    pub(crate) fn say_goodbye(&self, code: CloseCode, reason: impl Into<String>) {
-        self.part(code, reason);
+    pub(crate) fn close_gracefully(&self, code: CloseCode, reason: impl Into<String>) {
+        self.set_close_reason(code, reason);
         self.outbox.close();
     }
 
     /// Sets the reason with which the connection will be closed, if there is none yet.
-    fn part(&self, code: CloseCode, reason: impl Into<String>) {
-        self.farewell.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| (code, reason.into()));
+    fn set_close_reason(&self, code: CloseCode, reason: impl Into<String>) {
+        self.close_reason.lock().unwrap_or_else(PoisonError::into_inner).get_or_insert_with(|| (code, reason.into()));
     }
 
     /// Closes the connection at once with a reason; what is queued is lost.
-    pub(crate) fn hang_up(&self, code: CloseCode, reason: &str) {
+    pub(crate) fn close_now(&self, code: CloseCode, reason: &str) {
         close(&self.connection, code, &reason);
         self.outbox.close();
     }
 
-    fn is_leaving(&self) -> bool {
-        self.farewell.lock().unwrap_or_else(PoisonError::into_inner).is_some()
+    fn is_closing(&self) -> bool {
+        self.close_reason.lock().unwrap_or_else(PoisonError::into_inner).is_some()
     }
 
     async fn write_all(&self, stream: &mut SendStream, mut batch: &mut [Bytes]) -> Written {
-        let mut moved = Instant::now();
-        let mut look_at = moved + GOODBYE;
+        let mut last_progress = Instant::now();
+        let mut check_at = last_progress + CLOSE_TIMEOUT;
         while !batch.is_empty() {
-            match timeout_at(look_at, stream.write_chunks(batch)).await {
+            match timeout_at(check_at, stream.write_chunks(batch)).await {
                 Ok(Ok(written)) => {
                     batch = &mut batch[written.chunks..];
-                    moved = Instant::now();
-                    // (Once the connection is to close, a little at a time is not enough.)
-                    if !self.is_leaving() {
-                        look_at = moved + GOODBYE;
+                    last_progress = Instant::now();
+                    // While closing, partial progress does not extend the deadline.
+                    if !self.is_closing() {
+                        check_at = last_progress + CLOSE_TIMEOUT;
                     }
                 }
                 Ok(Err(_)) => return Written::Lost,
-                Err(_) if self.is_leaving() => return Written::TooSlow,
-                Err(_) if self.stall.is_some_and(|stall| moved.elapsed() >= stall) => {
-                    self.part(CloseCode::TooSlow, "you do not read what is sent to you");
+                Err(_) if self.is_closing() => return Written::TooSlow,
+                Err(_) if self.stall.is_some_and(|stall| last_progress.elapsed() >= stall) => {
+                    self.set_close_reason(CloseCode::TooSlow, "you do not read what is sent to you");
                     return Written::TooSlow;
                 }
-                Err(_) => look_at += GOODBYE,
+                Err(_) => check_at += CLOSE_TIMEOUT,
             }
         }
-        Written::Yes
+        Written::All
     }
 
     /// Writes what is queued until the connection or the queue ends. If the queue ends, this closes the connection.
@@ -120,7 +120,7 @@ impl Link {
         let mut batch = Vec::new();
         while self.outbox.take(&mut batch).await == Next::Write {
             match self.write_all(&mut stream, &mut batch).await {
-                Written::Yes => batch.clear(),
+                Written::All => batch.clear(),
                 Written::Lost | Written::TooSlow => break,
             }
         }
@@ -129,17 +129,17 @@ impl Link {
         let open = self.connection.close_reason().is_none();
         if open && batch.is_empty() && stream.finish().is_ok() {
             // Both outcomes are fine: everything arrived, or there was enough time for it.
-            let _ = timeout(GOODBYE, stream.stopped()).await;
+            let _ = timeout(CLOSE_TIMEOUT, stream.stopped()).await;
         }
-        let farewell = self.farewell.lock().unwrap_or_else(PoisonError::into_inner).take();
-        let (code, reason) = farewell.unwrap_or((CloseCode::Requested, "finished".to_owned()));
+        let close_reason = self.close_reason.lock().unwrap_or_else(PoisonError::into_inner).take();
+        let (code, reason) = close_reason.unwrap_or((CloseCode::Requested, "finished".to_owned()));
         close(&self.connection, code, &reason);
     }
 }
 
 /// The result of a write.
 enum Written {
-    Yes,
+    All,
     /// The connection is lost, or the other side wants nothing more to be sent.
     Lost,
     /// The other side does not read the rest.
@@ -149,7 +149,7 @@ enum Written {
 /// Opens the stream, on the dialling side. Once this succeeds, the other side has accepted this node.
 pub(crate) async fn open(connection: &Connection) -> Result<(SendStream, RecvStream), Closed> {
     let (mut send, mut receive) = connection.open_bi().await?;
-    send.write_all(&OPENING).await.map_err(not_written)?;
+    send.write_all(&OPENING).await.map_err(write_error)?;
     expect_opening(&mut receive).await?;
     Ok((send, receive))
 }
@@ -158,7 +158,7 @@ pub(crate) async fn open(connection: &Connection) -> Result<(SendStream, RecvStr
 pub(crate) async fn accept(connection: &Connection) -> Result<(SendStream, RecvStream), Closed> {
     let (mut send, mut receive) = connection.accept_bi().await?;
     expect_opening(&mut receive).await?;
-    send.write_all(&OPENING).await.map_err(not_written)?;
+    send.write_all(&OPENING).await.map_err(write_error)?;
     Ok((send, receive))
 }
 
@@ -175,16 +175,16 @@ async fn expect_opening(stream: &mut RecvStream) -> Result<(), Closed> {
     }
 }
 
-fn not_written(error: WriteError) -> Closed {
+fn write_error(error: WriteError) -> Closed {
     match error {
         WriteError::ConnectionLost(error) => error.into(),
         other => Closed::because(other.to_string()),
     }
 }
 
-/// Why no more frames come.
+/// Why a stream yields no more frames.
 #[derive(Debug)]
-pub(crate) enum End {
+pub(crate) enum ReadEnd {
     /// The other side has finished its stream; its reason will follow.
     Finished,
     /// The connection is gone.
@@ -207,17 +207,17 @@ impl FrameReader {
     }
 
     /// Waits for data and appends the frames that it completes, if any. Dropping the future loses nothing.
-    pub(crate) async fn read(&mut self, frames: &mut Vec<Bytes>) -> Result<(), End> {
+    pub(crate) async fn read(&mut self, frames: &mut Vec<Bytes>) -> Result<(), ReadEnd> {
         let count = match self.stream.read_chunks(&mut self.chunks).await {
             Ok(Some(count)) => count,
-            Ok(None) | Err(ReadError::Reset(_) | ReadError::ClosedStream) => return Err(End::Finished),
-            Err(ReadError::ConnectionLost(error)) => return Err(End::Lost(error)),
+            Ok(None) | Err(ReadError::Reset(_) | ReadError::ClosedStream) => return Err(ReadEnd::Finished),
+            Err(ReadError::ConnectionLost(error)) => return Err(ReadEnd::Lost(error)),
             Err(ReadError::IllegalOrderedRead | ReadError::ZeroRttRejected) => {
                 unreachable!("this stream is read in order only, and 0-RTT is never used")
             }
         };
         for chunk in &mut self.chunks[..count] {
-            self.decoder.push(std::mem::take(chunk), frames).map_err(End::TooLarge)?;
+            self.decoder.push(std::mem::take(chunk), frames).map_err(ReadEnd::TooLarge)?;
         }
         Ok(())
     }
@@ -234,7 +234,7 @@ pub(crate) struct Session<'a> {
 }
 
 impl Session<'_> {
-    /// Announces the connection, moves frames until it ends, and announces the end. Returns why it ended, or [`Gone`]
+    /// Announces the connection, moves frames until it ends, and announces the end. Returns why it ended, or [`ReceiverDropped`]
     /// if the event receiver has gone.
     pub(crate) async fn run(
         &self,
@@ -242,13 +242,13 @@ impl Session<'_> {
         (send, receive): (SendStream, RecvStream),
         up: Event,
         down: Event,
-    ) -> Result<Closed, Gone> {
-        self.inbox.push(self.source, up).await.inspect_err(|Gone| stopping(link))?;
+    ) -> Result<Closed, ReceiverDropped> {
+        self.inbox.push(self.source, up).await.inspect_err(|ReceiverDropped| close_for_shutdown(link))?;
         let writer = tokio::spawn(link.clone().write(send));
         let closed = tokio::select! {
             closed = self.read(link, receive) => closed,
             // This branch ends only if the event receiver has gone. If the connection ends, the other branch says why.
-            Err(Gone) = self.read_bulk(link) => Err(Gone),
+            Err(ReceiverDropped) = self.read_bulk(link) => Err(ReceiverDropped),
         };
         link.outbox.close();
         writer.abort();
@@ -257,7 +257,7 @@ impl Session<'_> {
     }
 
     /// Receives large frames, which come on streams of their own, one after the other.
-    async fn read_bulk(&self, link: &Link) -> Result<(), Gone> {
+    async fn read_bulk(&self, link: &Link) -> Result<(), ReceiverDropped> {
         while let Ok(mut stream) = link.connection.accept_uni().await {
             match stream.read_to_end(self.max_frame).await {
                 Ok(frame) => {
@@ -266,7 +266,7 @@ impl Session<'_> {
                     self.inbox
                         .push_frames(self.source, &mut vec![Bytes::from(frame)])
                         .await
-                        .inspect_err(|Gone| stopping(link))?;
+                        .inspect_err(|ReceiverDropped| close_for_shutdown(link))?;
                 }
                 Err(error) => {
                     self.counters.bad_frames.add(1);
@@ -277,26 +277,26 @@ impl Session<'_> {
         std::future::pending().await
     }
 
-    async fn read(&self, link: &Link, receive: RecvStream) -> Result<Closed, Gone> {
+    async fn read(&self, link: &Link, receive: RecvStream) -> Result<Closed, ReceiverDropped> {
         let mut reader = FrameReader::new(receive, self.first_frame, self.max_frame);
         let mut frames = Vec::new();
         loop {
             let end = reader.read(&mut frames).await;
-            if link.is_leaving() {
+            if link.is_closing() {
                 frames.clear();
             }
             if !frames.is_empty() {
                 self.counters.frames_in.add(frames.len());
                 self.counters.bytes_in.add(frames.iter().map(Bytes::len).sum());
-                self.inbox.push_frames(self.source, &mut frames).await.inspect_err(|Gone| stopping(link))?;
+                self.inbox.push_frames(self.source, &mut frames).await.inspect_err(|ReceiverDropped| close_for_shutdown(link))?;
             }
             match end {
                 Ok(()) => {}
-                Err(End::Lost(error)) => return Ok(error.into()),
-                Err(End::Finished) => return Ok(last_words(&link.connection).await),
-                Err(End::TooLarge(error)) => {
+                Err(ReadEnd::Lost(error)) => return Ok(error.into()),
+                Err(ReadEnd::Finished) => return Ok(await_close_reason(&link.connection).await),
+                Err(ReadEnd::TooLarge(error)) => {
                     self.counters.bad_frames.add(1);
-                    link.hang_up(CloseCode::BadFrame, &error.to_string());
+                    link.close_now(CloseCode::BadFrame, &error.to_string());
                     return Ok(Closed::because(error.to_string()));
                 }
             }
@@ -304,13 +304,13 @@ impl Session<'_> {
     }
 }
 
-fn stopping(link: &Link) {
-    link.hang_up(CloseCode::Shutdown, "this node is stopping");
+fn close_for_shutdown(link: &Link) {
+    link.close_now(CloseCode::Shutdown, "this node is stopping");
 }
 
 /// Waits for the other side's reason after it has finished its stream.
-pub(crate) async fn last_words(connection: &Connection) -> Closed {
-    if let Ok(error) = timeout(GOODBYE, connection.closed()).await {
+pub(crate) async fn await_close_reason(connection: &Connection) -> Closed {
+    if let Ok(error) = timeout(CLOSE_TIMEOUT, connection.closed()).await {
         return error.into();
     }
     close(connection, CloseCode::Requested, &"finished");

@@ -3,11 +3,12 @@
 //! The race ends before a stream is opened. The peer counts a connection only from then on, so a loser never replaces the winner.
 
 use crate::address::Address;
+use crate::cert_names::node_name;
 use crate::close::Closed;
-use crate::lookup::look_up;
+use crate::dns::look_up;
 use crate::node::Shared;
 use crate::quic;
-use crate::race::race;
+use crate::happy_eyeballs::race;
 use paxos::NodeId;
 use quinn::{ClientConfig, Connection};
 use std::net::SocketAddr;
@@ -35,7 +36,7 @@ async fn connect_at(
     let found = look_up(&address.to_string(), shared.tuning.look_up).await;
     let mut found = found.map_err(|error| Closed::because(format!("cannot look up {address}: {error}")))?;
     // A connection from the listening socket tells the peer where this node is.
-    found.sort_by_key(|addr| shared.other_family.is_needed_for(*addr));
+    found.sort_by_key(|addr| shared.dual_stack.is_needed_for(*addr));
     race(found.into_iter().map(|addr| handshake(shared, node, addr, config)).collect()).await.map_err(joined)
 }
 
@@ -45,15 +46,15 @@ async fn handshake(
     addr: SocketAddr,
     config: &ClientConfig,
 ) -> Result<Connection, Closed> {
-    let endpoint = if shared.other_family.is_needed_for(addr) {
+    let endpoint = if shared.dual_stack.is_needed_for(addr) {
         let family = if addr.is_ipv6() { "IPv6" } else { "IPv4" };
         let unreachable =
             |error| Closed::because(format!("this machine cannot reach the {family} address {addr}: {error}"));
-        shared.other_family.towards(addr).map_err(unreachable)?
+        shared.dual_stack.endpoint_for(addr).map_err(unreachable)?
     } else {
         &shared.endpoint
     };
-    let connecting = endpoint.connect_with(config.clone(), addr, &quic::dialled_name(shared.cluster, node));
+    let connecting = endpoint.connect_with(config.clone(), addr, &node_name(shared.cluster, node));
     let connecting = connecting.map_err(|error| Closed::because(error.to_string()))?;
     let limit = shared.tuning.handshake;
     let ended = timeout(limit, connecting).await;

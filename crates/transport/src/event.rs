@@ -65,7 +65,7 @@ pub enum Event {
 }
 
 /// What an event counts towards the queue's limit, besides its frame.
-const EVENT: usize = size_of::<Event>();
+const EVENT_OVERHEAD: usize = size_of::<Event>();
 
 /// The connection that an event comes from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -85,7 +85,7 @@ impl Source {
 
 /// The event receiver has gone, so the node is stopping.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Gone;
+pub(crate) struct ReceiverDropped;
 
 /// The sending end of the queue.
 #[derive(Debug)]
@@ -115,18 +115,18 @@ pub struct EventReceiver {
 /// Creates a queue of at most `limit` bytes.
 pub(crate) fn event_queue(limit: usize) -> (Arc<Inbox>, EventReceiver) {
     let inbox =
-        Arc::new(Inbox { queue: Mutex::default(), ready: Notify::new(), room: Notify::new(), limit: limit.max(EVENT) });
+        Arc::new(Inbox { queue: Mutex::default(), ready: Notify::new(), room: Notify::new(), limit: limit.max(EVENT_OVERHEAD) });
     (inbox.clone(), EventReceiver { inbox })
 }
 
 impl Inbox {
     /// Adds one event, waiting for room.
-    pub(crate) async fn push(&self, source: Source, event: Event) -> Result<(), Gone> {
+    pub(crate) async fn push(&self, source: Source, event: Event) -> Result<(), ReceiverDropped> {
         self.push_all(source, &mut std::iter::once(event).peekable()).await
     }
 
     /// Adds frames in order, waiting for room. `frames` is empty afterwards.
-    pub(crate) async fn push_frames(&self, source: Source, frames: &mut Vec<Bytes>) -> Result<(), Gone> {
+    pub(crate) async fn push_frames(&self, source: Source, frames: &mut Vec<Bytes>) -> Result<(), ReceiverDropped> {
         self.push_all(source, &mut frames.drain(..).map(|frame| source.frame(frame)).peekable()).await
     }
 
@@ -134,7 +134,7 @@ impl Inbox {
         &self,
         source: Source,
         events: &mut std::iter::Peekable<I>,
-    ) -> Result<(), Gone> {
+    ) -> Result<(), ReceiverDropped> {
         loop {
             if self.push_some(source, events)? {
                 return Ok(());
@@ -155,11 +155,11 @@ impl Inbox {
         &self,
         source: Source,
         events: &mut std::iter::Peekable<I>,
-    ) -> Result<bool, Gone> {
+    ) -> Result<bool, ReceiverDropped> {
         let limit = if matches!(source, Source::Peer(_)) { self.limit } else { self.limit / 2 };
         let mut queue = self.lock();
         if queue.closed {
-            return Err(Gone);
+            return Err(ReceiverDropped);
         }
         let was_empty = queue.events.is_empty();
         while queue.bytes < limit
@@ -199,7 +199,7 @@ impl EventReceiver {
             match self.try_take(1, |event| event) {
                 Ok(Some(event)) => return Some(event),
                 Ok(None) => self.inbox.ready.notified().await,
-                Err(Gone) => return None,
+                Err(ReceiverDropped) => return None,
             }
         }
     }
@@ -211,7 +211,7 @@ impl EventReceiver {
             match self.take_into(events, max) {
                 Ok(0) => self.inbox.ready.notified().await,
                 Ok(taken) => return taken,
-                Err(Gone) => return 0,
+                Err(ReceiverDropped) => return 0,
             }
         }
     }
@@ -221,17 +221,17 @@ impl EventReceiver {
         self.try_take(1, |event| event).ok().flatten()
     }
 
-    fn take_into(&mut self, events: &mut Vec<Event>, max: usize) -> Result<usize, Gone> {
+    fn take_into(&mut self, events: &mut Vec<Event>, max: usize) -> Result<usize, ReceiverDropped> {
         let before = events.len();
         self.try_take(max, |event| events.push(event))?;
         Ok(events.len() - before)
     }
 
     /// Passes at most `max` events to `each`. Returns its last result, or `None` if there was no event.
-    fn try_take<T>(&mut self, max: usize, mut each: impl FnMut(Event) -> T) -> Result<Option<T>, Gone> {
+    fn try_take<T>(&mut self, max: usize, mut each: impl FnMut(Event) -> T) -> Result<Option<T>, ReceiverDropped> {
         let mut queue = self.inbox.lock();
         if queue.events.is_empty() && queue.closed {
-            return Err(Gone);
+            return Err(ReceiverDropped);
         }
         let mut last = None;
         for _ in 0..max.max(1).min(queue.events.len()) {
@@ -261,8 +261,8 @@ impl Drop for EventReceiver {
 
 fn weight(event: &Event) -> usize {
     match event {
-        Event::PeerFrame { frame, .. } | Event::ClientFrame { frame, .. } => EVENT + frame.len(),
-        _ => EVENT,
+        Event::PeerFrame { frame, .. } | Event::ClientFrame { frame, .. } => EVENT_OVERHEAD + frame.len(),
+        Event::PeerUp(..) | Event::PeerDown(_) | Event::ClientUp { .. } | Event::ClientDown { .. } => EVENT_OVERHEAD,
     }
 }
 
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn clients_wait_where_peers_still_get_in_and_nothing_is_lost() {
-        let (inbox, mut receiver) = event_queue(EVENT * 8);
+        let (inbox, mut receiver) = event_queue(EVENT_OVERHEAD * 8);
         let client = Source::Client(ConnId(1));
         let mut frames = vec![Bytes::new(); 10];
         let mut crowd = pin!(inbox.push_frames(client, &mut frames));
@@ -303,12 +303,12 @@ mod tests {
 
     #[test]
     fn a_receiver_that_is_gone_is_noticed_by_who_waits_for_room() {
-        let (inbox, receiver) = event_queue(EVENT);
+        let (inbox, receiver) = event_queue(EVENT_OVERHEAD);
         let peer = Source::Peer(NodeId(1));
         let mut frames = vec![Bytes::new(); 2];
         let mut waiting = pin!(inbox.push_frames(peer, &mut frames));
         assert!(poll(waiting.as_mut()).is_pending());
         drop(receiver);
-        assert_eq!(poll(waiting.as_mut()), Poll::Ready(Err(Gone)));
+        assert_eq!(poll(waiting.as_mut()), Poll::Ready(Err(ReceiverDropped)));
     }
 }

@@ -27,23 +27,23 @@ pub(crate) struct FrameTooLarge {
     pub(crate) max: usize,
 }
 
-/// Cuts the bytes that arrive into frames. A frame that lies completely in one chunk is passed on without a copy.
+/// Splits incoming bytes into frames. A frame that lies completely in one chunk is passed on without a copy.
 #[derive(Debug)]
 pub(crate) struct Decoder {
-    /// The longest that the next frame may be; `later` is the limit for all frames after the first.
+    /// The longest that the next frame may be; `later_max` is the limit for all frames after the first.
     max: usize,
-    later: usize,
+    later_max: usize,
     prefix: [u8; PREFIX],
     prefix_len: usize,
     body: BytesMut,
     /// The length of the frame whose body is arriving.
-    need: Option<usize>,
+    body_len: Option<usize>,
 }
 
 impl Decoder {
     /// A decoder with a limit for the first frame, and one for all later frames.
-    pub(crate) fn new(first: usize, later: usize) -> Self {
-        Self { max: first, later, prefix: OPENING, prefix_len: 0, body: BytesMut::new(), need: None }
+    pub(crate) fn new(first: usize, later_max: usize) -> Self {
+        Self { max: first, later_max, prefix: OPENING, prefix_len: 0, body: BytesMut::new(), body_len: None }
     }
 
     /// Takes the bytes that arrived next, and appends the frames that they complete to `frames`.
@@ -61,20 +61,20 @@ impl Decoder {
                 self.body.extend_from_slice(&chunk[..take]);
                 chunk.advance(take);
                 if take < missing {
-                    self.need = Some(len);
+                    self.body_len = Some(len);
                     return Ok(());
                 }
                 frames.push(self.body.split().freeze());
             }
-            self.need = None;
-            self.max = self.later;
+            self.body_len = None;
+            self.max = self.later_max;
         }
     }
 
     /// The length of the current frame, read from the chunk if it is not known yet; `None` if the length prefix is
     /// still incomplete.
     fn next_len(&mut self, chunk: &mut Bytes) -> Result<Option<usize>, FrameTooLarge> {
-        if let Some(len) = self.need {
+        if let Some(len) = self.body_len {
             return Ok(if chunk.is_empty() { None } else { Some(len) });
         }
         let prefix = if self.prefix_len == 0 && chunk.len() >= PREFIX {

@@ -2,11 +2,11 @@
 //!
 //! The authority is made once per cluster and signs one certificate per node, which carries the node's name in the
 //! cluster (`n2.<cluster>.icefarm`). Nodes accept only each other; clients accept only the node they meant to reach.
-//! Certificates begin well in the past and last for generations, so that a wrong clock cannot keep a cluster from
+//! Certificates are valid from 2000 to 2120, so that a wrong clock cannot keep a cluster from
 //! working. If a key is lost, the cluster needs a new authority.
 
-use crate::clock::{NOT_AFTER, NOT_BEFORE};
-use crate::cluster::{authority_name, node_name, node_named, server_name};
+use crate::cert_clock::{NOT_AFTER, NOT_BEFORE};
+use crate::cert_names::{authority_name, node_name, node_named, server_name};
 use crate::key_file::{self, KeyFileError};
 use paxos::NodeId;
 use placement::{ClusterId, KeyId};
@@ -47,7 +47,7 @@ pub enum IdentityError {
     },
     /// The certificate names another node or cluster.
     #[error("{} is not the certificate of {expected}: it belongs to another node or another cluster", path.display())]
-    SomebodyElse {
+    WrongSubject {
         /// The file.
         path: PathBuf,
         /// The name that was expected in it.
@@ -145,7 +145,7 @@ impl ClusterCa {
         params.key_usages = vec![KeyUsagePurpose::DigitalSignature];
         params.extended_key_usages = vec![ExtendedKeyUsagePurpose::ServerAuth, ExtendedKeyUsagePurpose::ClientAuth];
         params.use_authority_key_identifier_extension = true;
-        last_for_generations(&mut params);
+        set_validity(&mut params);
         let cert = params.signed_by(&key, &Issuer::new(ca_params(cluster)?, &self.key))?;
         let key_der = PrivatePkcs8KeyDer::from(key.serialize_der());
         Ok(NodeIdentity {
@@ -261,7 +261,7 @@ impl fmt::Debug for NodeIdentity {
 
 /// The node of `cluster` that this certificate belongs to, if it belongs to one. Its signature must already have been
 /// checked.
-pub(crate) fn whose(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<NodeId> {
+pub(crate) fn node_of(cert: &CertificateDer<'_>, cluster: ClusterId) -> Option<NodeId> {
     let (_, cert) = X509Certificate::from_der(cert).ok()?;
     let names = &cert.subject_alternative_name().ok()??.value.general_names;
     names.iter().find_map(|name| if let GeneralName::DNSName(name) = name { node_named(name, cluster) } else { None })
@@ -281,7 +281,7 @@ fn load_cert(path: &Path, name: &str) -> Result<(String, CertificateDer<'static>
     let parsed = ParsedCertificate::try_from(&der).map_err(|error| malformed(error.to_string()))?;
     let expected: ServerName<'_> = server_name(name.to_owned());
     if verify_server_name(&parsed, &expected).is_err() {
-        return Err(IdentityError::SomebodyElse { path: path.to_owned(), expected: name.to_owned() });
+        return Err(IdentityError::WrongSubject { path: path.to_owned(), expected: name.to_owned() });
     }
     Ok((pem, der))
 }
@@ -293,7 +293,7 @@ fn ca_params(cluster: ClusterId) -> Result<CertificateParams, rcgen::Error> {
     params.distinguished_name = named(format!("Ice Age Farmland cluster {cluster}"));
     params.is_ca = IsCa::Ca(BasicConstraints::Constrained(0));
     params.key_usages = vec![KeyUsagePurpose::KeyCertSign];
-    last_for_generations(&mut params);
+    set_validity(&mut params);
     Ok(params)
 }
 
@@ -303,7 +303,7 @@ fn named(name: String) -> DistinguishedName {
     full
 }
 
-fn last_for_generations(params: &mut CertificateParams) {
+fn set_validity(params: &mut CertificateParams) {
     let epoch = date_time_ymd(1970, 1, 1);
     (params.not_before, params.not_after) = (epoch + NOT_BEFORE, epoch + NOT_AFTER);
 }

@@ -4,7 +4,7 @@
 //! either completely the old one or completely the new one, even after a crash. A secret that other users can read is
 //! not used.
 
-use crate::modes;
+use crate::file_mode;
 use std::fs::{self, File};
 use std::io::{self, Read, Write};
 use std::path::{Path, PathBuf};
@@ -55,7 +55,7 @@ pub(crate) fn write_public(path: &Path, content: &[u8]) -> Result<(), KeyFileErr
 pub fn read_secret(path: &Path) -> Result<Vec<u8>, KeyFileError> {
     let file = File::open(path).map_err(failed("open", path))?;
     let metadata = file.metadata().map_err(failed("look at", path))?;
-    if let Some(mode) = modes::exposed(&metadata) {
+    if let Some(mode) = file_mode::exposed(&metadata) {
         return Err(KeyFileError::Exposed { path: path.to_owned(), mode });
     }
     read(file, path)
@@ -79,23 +79,23 @@ fn read(file: File, path: &Path) -> Result<Vec<u8>, KeyFileError> {
 fn write(path: &Path, content: &[u8], mode: u32) -> Result<(), KeyFileError> {
     let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
     fs::create_dir_all(directory).map_err(failed("create", directory))?;
-    let mut draft = path.as_os_str().to_owned();
-    draft.push(format!(".{}.new", std::process::id()));
-    let draft = PathBuf::from(draft);
+    let mut temporary = path.as_os_str().to_owned();
+    temporary.push(format!(".{}.new", std::process::id()));
+    let temporary = PathBuf::from(temporary);
     // Removes what an earlier process with the same pid may have left; `create_new` below makes sure that the mode is
     // ours.
-    match fs::remove_file(&draft) {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed("remove", &draft)(error)),
+    match fs::remove_file(&temporary) {
+        Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(failed("remove", &temporary)(error)),
         _ => {}
     }
-    let mut file = modes::create(&draft, mode).map_err(failed("create", &draft))?;
+    let mut file = file_mode::create(&temporary, mode).map_err(failed("create", &temporary))?;
     let written = file.write_all(content).and_then(|()| file.sync_all());
-    if let Err(error) = written.and_then(|()| fs::rename(&draft, path)) {
-        // Nothing refers to the draft, and the first error is the one worth reporting.
-        let _ = fs::remove_file(&draft);
+    if let Err(error) = written.and_then(|()| fs::rename(&temporary, path)) {
+        // Nothing refers to the temporary file, and the first error is the one worth reporting.
+        let _ = fs::remove_file(&temporary);
         return Err(failed("write", path)(error));
     }
-    modes::sync_names(directory).map_err(failed("sync", directory))
+    file_mode::sync_dir(directory).map_err(failed("sync", directory))
 }
 
 fn failed<'a>(doing: &'static str, path: &'a Path) -> impl FnOnce(io::Error) -> KeyFileError + 'a {

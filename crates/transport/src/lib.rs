@@ -10,34 +10,34 @@
 //! * `send` never waits. Every queue is bounded in bytes. A frame to a peer may be lost (the protocol above asks again); a
 //!   client that does not read is disconnected; a node that is slow to take its events stops reading from the network.
 //! * Nothing is allocated for a length that was only announced.
-//! * A client or node that is refused or disconnected is told why, in words.
+//! * A client or node that is refused or disconnected is told why.
 //! * All tasks run on the runtime that `bind` or `connect` was called in; one thread is enough.
 
 mod accept;
 mod address;
-mod alert;
+mod tls_alert;
 mod alpn;
 mod client;
-mod clock;
+mod cert_clock;
 mod close;
-mod cluster;
+mod cert_names;
 mod config;
 mod connection;
 mod dial;
 mod event;
-pub mod far;
-pub mod floor;
+pub mod wan_socket;
+pub mod echo_baseline;
 mod frame;
 pub mod identity;
 pub mod key_file;
-mod lookup;
-pub mod modes;
+mod dns;
+pub mod file_mode;
 mod node;
-mod other_family;
+mod dual_stack;
 mod outbox;
 mod peer;
 mod quic;
-mod race;
+mod happy_eyeballs;
 mod stats;
 pub mod wan;
 
@@ -46,13 +46,13 @@ pub use client::{
     ClientConnection, ClientEndpoint, ClientReceiver, ClientSendError, ClientSender, ClientTuning, ConnectError,
 };
 pub use close::{CloseCode, Closed};
-pub use cluster::draw_cluster_id;
+pub use cert_names::draw_cluster_id;
 pub use config::{Limits, TransportConfig, Tuning};
 pub use event::{ConnId, Event, EventReceiver};
-pub use far::Far;
+pub use wan_socket::Far;
 pub use identity::{ClusterCa, ClusterCert, IdentityError, NodeIdentity};
 pub use key_file::KeyFileError;
-pub use lookup::look_up;
+pub use dns::look_up;
 pub use node::{PeerStatus, SendClientError, SendError, Transport, TransportError};
 pub use placement::{ClusterId, ClusterIdError};
 pub use stats::Stats;

@@ -1,6 +1,6 @@
-//! A node's end of the network.
+//! A node's endpoint: owns the socket and the connections to peers and clients, and sends frames on them.
 
-use crate::accept::accept_forever;
+use crate::accept::accept_loop;
 use crate::address::Address;
 use crate::alpn;
 use crate::close::CloseCode;
@@ -8,9 +8,9 @@ use crate::config::{Limits, TransportConfig, Tuning};
 use crate::connection::Link;
 use crate::event::{ConnId, EventReceiver, Inbox, event_queue};
 use crate::frame::PREFIX;
-use crate::other_family::OtherFamily;
+use crate::dual_stack::DualStack;
 use crate::outbox::Refused;
-use crate::peer::{Peer, dial_forever};
+use crate::peer::{Peer, dial_loop};
 use crate::quic;
 use crate::stats::{Counters, Stats};
 use bytes::Bytes;
@@ -121,18 +121,18 @@ pub struct PeerStatus {
 }
 
 impl PeerStatus {
-    /// Whether the peer says that this node was removed from the cluster. Nodes never come back under the same name, so one word is enough.
+    /// Whether the peer reports that this node was removed from the cluster. Node ids are never reused, so one report is final.
     pub fn dismisses_us(&self) -> bool {
-        self.trouble.as_ref().is_some_and(|trouble| trouble.ends_with(REMOVED))
+        self.trouble.as_ref().is_some_and(|trouble| trouble.ends_with(REMOVED_REASON))
     }
 
-    /// The peer's words, if it is connected to another process that runs under this node's number.
+    /// The peer's close reason, if it is connected to another process with this node's id.
     pub fn knows_twin(&self) -> Option<&str> {
-        self.trouble.as_deref().filter(|trouble| !self.connected && trouble.ends_with(TAKEN))
+        self.trouble.as_deref().filter(|trouble| !self.connected && trouble.ends_with(ID_IN_USE_REASON))
     }
 }
 
-/// A node's end of the network; clones share it. Dropping the last clone closes every connection at once.
+/// A node's endpoint; clones share it. Dropping the last clone closes every connection at once.
 #[derive(Clone, Debug)]
 pub struct Transport {
     owner: Arc<Owner>,
@@ -146,10 +146,10 @@ struct Owner {
     dialling: quinn::ClientConfig,
 }
 
-/// What a node is told that was removed from the cluster.
-pub(crate) const REMOVED: &str = "you were removed from the cluster";
-/// What a node is told whose number another process uses.
-pub(crate) const TAKEN: &str = "this number is taken";
+/// The close reason for a node that was removed from the cluster.
+pub(crate) const REMOVED_REASON: &str = "you were removed from the cluster";
+/// The end of the close reason for a node whose id another process uses.
+pub(crate) const ID_IN_USE_REASON: &str = "this number is taken";
 
 /// The other nodes of the cluster, and those that were removed from it.
 #[derive(Debug)]
@@ -166,7 +166,7 @@ pub(crate) struct Shared {
     pub(crate) limits: Limits,
     pub(crate) tuning: Tuning,
     pub(crate) endpoint: Endpoint,
-    pub(crate) other_family: OtherFamily,
+    pub(crate) dual_stack: DualStack,
     peers: RwLock<Peers>,
     pub(crate) clients: Mutex<HashMap<ConnId, Arc<Link>>>,
     pub(crate) next_conn: AtomicU64,
@@ -178,19 +178,19 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// The cluster's feature level, if a program known only to read `reads` must no longer connect because of it.
-    pub(crate) fn leaves_behind(&self, reads: FeatureLevel) -> Option<FeatureLevel> {
+    /// Returns the cluster's feature level if it excludes a peer whose protocol only guarantees level `reads`.
+    pub(crate) fn rejects_level(&self, reads: FeatureLevel) -> Option<FeatureLevel> {
         let cluster = FeatureLevel(self.cluster_level.load(Ordering::Relaxed));
         (reads < cluster.min(alpn::NODES[0].1)).then_some(cluster)
     }
 
     fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
-        std::iter::once(&self.endpoint).chain(self.other_family.opened())
+        std::iter::once(&self.endpoint).chain(self.dual_stack.opened())
     }
 
     fn close(&self, reason: &str) {
         for endpoint in self.endpoints() {
-            endpoint.close(CloseCode::Shutdown.on_the_wire(), reason.as_bytes());
+            endpoint.close(CloseCode::Shutdown.to_wire(), reason.as_bytes());
         }
     }
 
@@ -217,7 +217,7 @@ impl Shared {
         Some(peers.known.entry(node).or_insert_with(|| Arc::new(Peer::new(None))).clone())
     }
 
-    fn dismiss(&self, node: NodeId) -> Option<Arc<Peer>> {
+    fn remove_peer(&self, node: NodeId) -> Option<Arc<Peer>> {
         let mut peers = self.peers.write().unwrap_or_else(PoisonError::into_inner);
         peers.removed.insert(node);
         peers.known.remove(&node)
@@ -253,7 +253,7 @@ impl Transport {
         let server = quic::server_config(&identity, &tuning)?;
         let dialling = quic::peer_config(&identity, &tuning)?;
         let settings = quic::node_endpoint(&identity, &tuning)?;
-        let other_family = OtherFamily::new(listen, settings.clone(), far.clone());
+        let dual_stack = DualStack::new(listen, settings.clone(), far.clone());
         let cannot_bind = |source| TransportError::Bind { listen, source };
         let socket = quic::socket(listen).map_err(cannot_bind)?;
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(cannot_bind)?;
@@ -267,7 +267,7 @@ impl Transport {
             limits,
             tuning,
             endpoint,
-            other_family,
+            dual_stack,
             peers: RwLock::new(Peers { known: peers, removed: BTreeSet::new() }),
             clients: Mutex::default(),
             next_conn: AtomicU64::new(1),
@@ -276,9 +276,9 @@ impl Transport {
             inbox,
             counters: Counters::default(),
         });
-        let accepting = tokio::spawn(accept_forever(shared.clone())).abort_handle();
+        let accepting = tokio::spawn(accept_loop(shared.clone())).abort_handle();
         for (node, peer) in shared.peers() {
-            peer.keep_dialling(dial_forever(shared.clone(), node, dialling.clone()));
+            peer.keep_dialling(dial_loop(shared.clone(), node, dialling.clone()));
         }
         Ok((Self { owner: Arc::new(Owner { shared, accepting, dialling }) }, events))
     }
@@ -299,20 +299,19 @@ impl Transport {
         self.shared().cluster_level.store(level.0, Ordering::Relaxed);
     }
 
-    /// `node` belongs to the cluster, and is found at this address: from now on this node dials it too. Call it inside a
-    /// tokio runtime.
+    /// Adds `node` as a peer, or updates its address, and starts dialling it. Must be called inside a tokio runtime.
     pub fn add_peer(&self, node: NodeId, addr: Address) {
         let shared = &self.owner.shared;
         if let Some(peer) = shared.admit(node) {
             peer.set_address(addr);
-            peer.keep_dialling(dial_forever(shared.clone(), node, self.owner.dialling.clone()));
+            peer.keep_dialling(dial_loop(shared.clone(), node, self.owner.dialling.clone()));
         }
     }
 
-    /// `node` was removed from the cluster: its connection ends, and it is not let in again.
+    /// Closes the connection to a node that was removed from the cluster, and refuses it from now on.
     pub fn remove_peer(&self, node: NodeId) {
-        if let Some(link) = self.shared().dismiss(node).and_then(|peer| peer.link()) {
-            link.say_goodbye(CloseCode::NotAllowed, REMOVED);
+        if let Some(link) = self.shared().remove_peer(node).and_then(|peer| peer.link()) {
+            link.close_gracefully(CloseCode::NotAllowed, REMOVED_REASON);
         }
     }
 
@@ -332,7 +331,7 @@ impl Transport {
             Some(link) => link.send(frame),
             None => Err(Refused::Closed),
         };
-        self.told(to, len, result)
+        self.count_send(to, len, result)
     }
 
     /// Sends a large frame to a peer alongside all others, so that nothing waits behind it, or drops it and returns
@@ -345,14 +344,14 @@ impl Transport {
             Some(link) => link.send_bulk(frame),
             None => Err(Refused::Closed),
         };
-        self.told(to, len, result)
+        self.count_send(to, len, result)
     }
 
-    fn told(&self, to: NodeId, len: usize, result: Result<(), Refused>) -> Result<(), SendError> {
+    fn count_send(&self, to: NodeId, len: usize, result: Result<(), Refused>) -> Result<(), SendError> {
         let shared = self.shared();
         match result {
             Ok(()) => {
-                self.sent(len);
+                self.count_sent(len);
                 Ok(())
             }
             Err(Refused::Closed) => {
@@ -374,7 +373,7 @@ impl Transport {
         let Some(link) = shared.clients().get(&conn).cloned() else { return Err(SendClientError::NotConnected(conn)) };
         match link.send(frame) {
             Ok(()) => {
-                self.sent(len);
+                self.count_sent(len);
                 Ok(())
             }
             Err(Refused::Closed) => Err(SendClientError::NotConnected(conn)),
@@ -382,7 +381,7 @@ impl Transport {
                 shared.counters.clients_too_slow.add(1);
                 let reason =
                     format!("{} bytes are waiting for you, and you are not reading them", shared.limits.client_queue);
-                link.hang_up(CloseCode::TooSlow, &reason);
+                link.close_now(CloseCode::TooSlow, &reason);
                 Err(SendClientError::TooSlow(conn))
             }
             Err(Refused::TooLarge) => Err(SendClientError::TooLarge { len, max: shared.limits.client_frame }),
@@ -394,7 +393,7 @@ impl Transport {
     /// gone, nothing happens.
     pub fn close_client(&self, conn: ConnId, reason: &str) {
         if let Some(link) = self.shared().clients().get(&conn) {
-            link.say_goodbye(CloseCode::Requested, reason);
+            link.close_gracefully(CloseCode::Requested, reason);
         }
     }
 
@@ -417,11 +416,11 @@ impl Transport {
         for (_, peer) in shared.peers() {
             peer.stop_dialling();
             if let Some(link) = peer.link() {
-                link.say_goodbye(CloseCode::Shutdown, reason);
+                link.close_gracefully(CloseCode::Shutdown, reason);
             }
         }
         for link in shared.clients().values() {
-            link.say_goodbye(CloseCode::Shutdown, reason);
+            link.close_gracefully(CloseCode::Shutdown, reason);
         }
         if timeout(grace, shared.wait_idle()).await.is_err() {
             shared.close(reason);
@@ -431,7 +430,7 @@ impl Transport {
         shared.inbox.close();
     }
 
-    fn sent(&self, len: usize) {
+    fn count_sent(&self, len: usize) {
         let counters = &self.shared().counters;
         counters.frames_out.add(1);
         counters.bytes_out.add(len);

@@ -1,4 +1,4 @@
-//! The bounded queue in front of one stream.
+//! The bounded send queue of one stream.
 //!
 //! Frames are laid out for the wire as they come in. Small ones are copied into one buffer, one behind the other, so
 //! that a thousand of them cost one write and no allocation each; large ones are passed on as they are. Nothing here
@@ -15,11 +15,11 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 /// Frames of at least this many bytes are not copied.
-const LARGE: usize = 4 << 10;
+const COPY_THRESHOLD: usize = 4 << 10;
 /// Small frames are gathered into buffers of this many bytes.
-const BUFFER: usize = 32 << 10;
+const BUFFER_BYTES: usize = 32 << 10;
 /// A writer takes about this many bytes at a time.
-const TAKE: usize = 64 << 10;
+const WRITE_BATCH_BYTES: usize = 64 << 10;
 
 /// Why a frame was not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,7 +51,7 @@ pub(crate) struct Outbox {
 
 #[derive(Debug, Default)]
 struct Queue {
-    sealed: VecDeque<Bytes>,
+    frozen: VecDeque<Bytes>,
     open: BytesMut,
     bytes: usize,
     closed: bool,
@@ -113,32 +113,32 @@ impl Outbox {
 impl Queue {
     fn append(&mut self, len: u32, frame: Bytes) {
         self.bytes += PREFIX + frame.len();
-        let copied = if frame.len() < LARGE { PREFIX + frame.len() } else { PREFIX };
+        let copied = if frame.len() < COPY_THRESHOLD { PREFIX + frame.len() } else { PREFIX };
         if self.open.capacity() - self.open.len() < copied {
-            self.seal();
+            self.freeze_open();
             // This reuses the old buffer if everything in it has been acknowledged.
-            self.open.reserve(BUFFER.max(copied));
+            self.open.reserve(BUFFER_BYTES.max(copied));
         }
         self.open.put_u32_le(len);
-        if frame.len() < LARGE {
+        if frame.len() < COPY_THRESHOLD {
             self.open.put_slice(&frame);
         } else {
-            self.seal();
-            self.sealed.push_back(frame);
+            self.freeze_open();
+            self.frozen.push_back(frame);
         }
     }
 
-    fn seal(&mut self) {
+    fn freeze_open(&mut self) {
         if !self.open.is_empty() {
-            self.sealed.push_back(self.open.split().freeze());
+            self.frozen.push_back(self.open.split().freeze());
         }
     }
 
     fn take(&mut self, batch: &mut Vec<Bytes>) {
-        self.seal();
+        self.freeze_open();
         let mut taken = 0;
-        while taken < TAKE {
-            let Some(chunk) = self.sealed.pop_front() else { break };
+        while taken < WRITE_BATCH_BYTES {
+            let Some(chunk) = self.frozen.pop_front() else { break };
             taken += chunk.len();
             batch.push(chunk);
         }

@@ -1,4 +1,4 @@
-//! Peers: keeps dialling them, and keeps one connection to each.
+//! Maintains one connection to each peer, redialling with back-off.
 //!
 //! Of two nodes the one with the higher id dials. If that does not work for a while, perhaps because the other node has
 //! moved to another address, the other node dials too. Its certificate proves its identity wherever it calls from, and
@@ -10,9 +10,9 @@
 use crate::address::Address;
 use crate::alpn::{self, Protocol};
 use crate::close::{CloseCode, Closed, close};
-use crate::connection::{BULK, Link, Session, open};
+use crate::connection::{MAX_BULK_STREAMS, Link, Session, open};
 use crate::dial::connect;
-use crate::event::{Event, Gone, Source};
+use crate::event::{Event, ReceiverDropped, Source};
 use crate::identity::key_id;
 use crate::node::{PeerStatus, Shared};
 use crate::quic;
@@ -29,14 +29,14 @@ use tokio::time::{Instant, sleep, timeout};
 /// One other node of the cluster.
 #[derive(Debug)]
 pub(crate) struct Peer {
-    state: Mutex<Inner>,
+    state: Mutex<PeerState>,
     /// Held by the connection that is up, from before its `PeerUp` to after its `PeerDown`.
-    turn: tokio::sync::Mutex<()>,
+    active: tokio::sync::Mutex<()>,
 }
 
 #[derive(Debug, Default)]
-struct Inner {
-    /// The address that this node was told, by its configuration or by the cluster.
+struct PeerState {
+    /// The address from the configuration or the roster.
     addr: Option<Address>,
     /// The task that dials the peer.
     dialling: Option<AbortHandle>,
@@ -48,8 +48,8 @@ struct Inner {
     refused_at: Option<Instant>,
 }
 
-impl Inner {
-    /// Where the peer was last seen, unless that was the socket from which it dials [the other family](crate::other_family): nothing
+impl PeerState {
+    /// Where the peer was last seen, unless that was the socket from which it dials [the other family](crate::dual_stack): nothing
     /// listens there.
     fn moved_to(&self) -> Option<SocketAddr> {
         self.seen_at.filter(|seen| match &self.addr {
@@ -63,10 +63,10 @@ impl Inner {
 
 impl Peer {
     pub(crate) fn new(addr: Option<Address>) -> Self {
-        Self { state: Mutex::new(Inner { addr, ..Inner::default() }), turn: tokio::sync::Mutex::new(()) }
+        Self { state: Mutex::new(PeerState { addr, ..PeerState::default() }), active: tokio::sync::Mutex::new(()) }
     }
 
-    /// The peer is found at this address.
+    /// Sets the peer's configured address.
     pub(crate) fn set_address(&self, addr: Address) {
         self.state().addr = Some(addr);
     }
@@ -81,11 +81,11 @@ impl Peer {
         let mut state = self.state();
         state.refused_at = Some(Instant::now());
         if let Some(link) = &state.link {
-            link.say_goodbye(CloseCode::Refused, reason);
+            link.close_gracefully(CloseCode::Refused, reason);
         }
     }
 
-    /// Ends that task, and with it the connection that it made.
+    /// Aborts the dialling task, and with it the connection that it made.
     pub(crate) fn stop_dialling(&self) {
         if let Some(dialling) = &self.state().dialling {
             dialling.abort();
@@ -113,14 +113,14 @@ impl Peer {
     }
 
     /// Remembers what went wrong, and returns whether that differs from the last problem.
-    pub(crate) fn note_trouble(&self, trouble: String) -> bool {
+    pub(crate) fn record_error(&self, trouble: String) -> bool {
         let mut state = self.state();
-        let news = state.trouble.as_ref() != Some(&trouble);
+        let changed = state.trouble.as_ref() != Some(&trouble);
         state.trouble = Some(trouble);
-        news
+        changed
     }
 
-    fn state(&self) -> MutexGuard<'_, Inner> {
+    fn state(&self) -> MutexGuard<'_, PeerState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -132,19 +132,19 @@ pub(crate) async fn run_peer(
     reads: FeatureLevel,
     connection: quinn::Connection,
     streams: (SendStream, RecvStream),
-) -> Result<(), Gone> {
-    // An error means that the node was removed during the handshake.
+) -> Result<(), ReceiverDropped> {
+    // The node may have been removed during the handshake.
     let Some(peer) = shared.peer(node) else { return Ok(()) };
-    let Some(key) = quic::proven_certificate(&connection).map(|cert| key_id(&cert)) else { return Ok(()) };
+    let Some(key) = quic::peer_certificate(&connection).map(|cert| key_id(&cert)) else { return Ok(()) };
     let limits = &shared.limits;
     if let Some(old) = peer.state().link.take() {
-        old.hang_up(CloseCode::Replaced, "the same peer has connected again");
+        old.close_now(CloseCode::Replaced, "the same peer has connected again");
     }
     let remote = connection.remote_address();
     let remote = SocketAddr::new(remote.ip().to_canonical(), remote.port());
-    let turn = peer.turn.lock().await;
+    let active = peer.active.lock().await;
     // Only peers may open further streams, for large frames.
-    connection.set_max_concurrent_uni_streams(BULK.into());
+    connection.set_max_concurrent_uni_streams(MAX_BULK_STREAMS.into());
     let link = Link::new(connection, limits.peer_queue, limits.peer_frame, None);
     {
         let mut state = peer.state();
@@ -168,7 +168,7 @@ pub(crate) async fn run_peer(
         if state.link.as_ref().is_some_and(|current| Arc::ptr_eq(current, &link)) {
             state.link = None;
         }
-        state.trouble = ended.as_ref().err().map(|Gone| "this node is stopping".to_owned());
+        state.trouble = ended.as_ref().err().map(|ReceiverDropped| "this node is stopping".to_owned());
         if let Ok(closed) = &ended {
             state.trouble = Some(closed.reason.clone());
             if closed.code == Some(CloseCode::Refused) {
@@ -177,42 +177,42 @@ pub(crate) async fn run_peer(
             tracing::info!(me = %shared.me, peer = %node, reason = %closed.reason, "peer down");
         }
     }
-    drop(turn);
+    drop(active);
     ended.map(|_| ())
 }
 
 /// How long to wait for a peer that should dial this node.
-const DIAL_BACK: Duration = Duration::from_secs(3);
+const DIAL_BACK_DELAY: Duration = Duration::from_secs(3);
 
-/// The pause after a refusal, which only an operator can end: both logs have lines for every attempt.
-const AFTER_REFUSAL: Duration = Duration::from_secs(5);
+/// The back-off after a refusal. It is long, because only an operator can fix the cause and both sides log every attempt.
+const REFUSAL_BACKOFF: Duration = Duration::from_secs(5);
 
 /// Waits until there is no connection to the peer and it is this node's turn to dial.
-async fn turn_to_dial(shared: &Shared, node: NodeId, peer: &Peer) {
-    const LOOK: Duration = Duration::from_millis(200);
-    let mut alone_since = Instant::now();
+async fn wait_to_dial(shared: &Shared, node: NodeId, peer: &Peer) {
+    const POLL_INTERVAL: Duration = Duration::from_millis(200);
+    let mut disconnected_since = Instant::now();
     loop {
-        if peer.link().is_some() || peer.state().refused_at.is_some_and(|at| at.elapsed() < AFTER_REFUSAL) {
-            alone_since = Instant::now();
-        } else if node < shared.me || alone_since.elapsed() >= DIAL_BACK {
+        if peer.link().is_some() || peer.state().refused_at.is_some_and(|at| at.elapsed() < REFUSAL_BACKOFF) {
+            disconnected_since = Instant::now();
+        } else if node < shared.me || disconnected_since.elapsed() >= DIAL_BACK_DELAY {
             return;
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Dials a peer, and dials it again whenever the connection ends, until the node is removed.
-pub(crate) async fn dial_forever(shared: Arc<Shared>, node: NodeId, config: quinn::ClientConfig) {
+pub(crate) async fn dial_loop(shared: Arc<Shared>, node: NodeId, config: quinn::ClientConfig) {
     let tuning = &shared.tuning;
     let mut pause = tuning.redial_first;
     loop {
         let Some(peer) = shared.peer(node) else { return };
-        turn_to_dial(&shared, node, &peer).await;
+        wait_to_dial(&shared, node, &peer).await;
         match dial(&shared, node, &peer, &config).await {
             Ok((reads, connection, streams)) => {
                 shared.counters.handshakes.add(1);
                 let since = Instant::now();
-                if run_peer(&shared, node, reads, connection, streams).await == Err(Gone) {
+                if run_peer(&shared, node, reads, connection, streams).await == Err(ReceiverDropped) {
                     return;
                 }
                 if since.elapsed() > tuning.redial_most {
@@ -235,7 +235,7 @@ async fn dial(
     let connection = connect(shared, node, &peer.addresses(), config).await?;
     // If the other node speaks none of this node's protocols for nodes, it says so on the stream.
     let reads = if let Protocol::Node(reads) = alpn::agreed(&connection) { reads } else { FeatureLevel::FIRST };
-    if let Some(cluster) = shared.leaves_behind(reads) {
+    if let Some(cluster) = shared.rejects_level(reads) {
         close(&connection, CloseCode::Version, &alpn::too_old(cluster));
         let needs = cluster.first_version();
         let reason =
@@ -252,7 +252,7 @@ async fn dial(
 fn failed(shared: &Shared, node: NodeId, peer: &Peer, reason: &str) {
     shared.counters.handshakes_failed.add(1);
     let addr = peer.state().addr.as_ref().map(ToString::to_string);
-    if peer.note_trouble(reason.to_owned()) {
+    if peer.record_error(reason.to_owned()) {
         tracing::info!(me = %shared.me, peer = %node, addr, reason, "cannot connect; trying again");
     } else {
         tracing::debug!(me = %shared.me, peer = %node, addr, reason, "cannot connect; trying again");

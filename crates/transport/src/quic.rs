@@ -4,10 +4,9 @@
 //! provider.
 
 use crate::alpn;
-use crate::clock::CertificateClock;
+use crate::cert_clock::CertificateClock;
 use crate::config::Tuning;
 use crate::identity::{ClusterCert, NodeIdentity};
-use placement::ClusterId;
 use quinn::congestion::CubicConfig;
 use quinn::crypto::rustls::{QuicClientConfig, QuicServerConfig};
 use quinn::{
@@ -28,22 +27,21 @@ const SOCKET_BUFFER: usize = 8 << 20;
 const CLIENT_WINDOW: u32 = 1 << 20;
 /// The assumed round-trip time before the first measurement. It is short, so that dialling a node that has just started
 /// does not take a second.
-const FIRST_RTT: Duration = Duration::from_millis(100);
+const INITIAL_RTT: Duration = Duration::from_millis(100);
 /// The initial size of datagrams, which gets through everywhere.
-const FIRST_DATAGRAM: u16 = 1_200;
+const INITIAL_MTU: u16 = 1_200;
 /// How many packets the other side may receive before it must acknowledge them at once (otherwise it has 25 ms). Nearly
 /// every packet is soon followed by an answer, which acknowledges it too. Quinn's default of 1 costs a system call for
 /// about every second read.
-const UNACKNOWLEDGED: u32 = 15;
-/// How many bytes may be on their way before the first are acknowledged: 200 packets. A connection that seldom sends much keeps this window.
+const ACK_THRESHOLD: u32 = 15;
+/// The initial congestion window: 200 packets. A connection that seldom sends much keeps this window.
 ///
 /// While the window is full, quinn holds back acknowledgements too (RFC 9002 would let them pass). With its default of ten packets, a client
-/// and a node that has stood still can each wait for the other's, until a time-out of seconds.
-const FIRST_WINDOW: u64 = 200 * FIRST_DATAGRAM as u64;
+/// and a node that has stalled can each wait for the other's, until a time-out of seconds.
+const INITIAL_WINDOW: u64 = 200 * INITIAL_MTU as u64;
 const CONNECTION_ID: usize = 8;
-/// The least time between two packets that say "this connection is forgotten". A restarted node owes one to each of its
-/// old connections: at quinn's default of 20 ms, a few hundred clients would wait for seconds. There must still be a
-/// limit, so that an attacker cannot make two machines flood each other.
+/// The least time between two stateless resets. A restarted node sends one for each of its old connections: at quinn's default of 20 ms, a
+/// few hundred clients would wait for seconds. A limit is still needed, so that an attacker cannot make two machines flood each other.
 const RESET_INTERVAL: Duration = Duration::from_millis(1);
 
 /// TLS could not be set up.
@@ -73,8 +71,8 @@ fn roots(authority: &ClusterCert) -> Result<Arc<RootCertStore>, TlsError> {
     Ok(Arc::new(roots))
 }
 
-/// For everything that connects to a node. A certificate is not required, since clients have none, but a certificate
-/// that is shown must belong to the cluster.
+/// The server settings, for peers and clients alike. Clients have no certificate, so none is required, but one that is presented must
+/// belong to the cluster.
 pub(crate) fn server_config(identity: &NodeIdentity, tuning: &Tuning) -> Result<quinn::ServerConfig, TlsError> {
     let verifier = WebPkiClientVerifier::builder_with_provider(roots(identity.authority())?, provider())
         .allow_unauthenticated()
@@ -91,7 +89,7 @@ pub(crate) fn server_config(identity: &NodeIdentity, tuning: &Tuning) -> Result<
     config.send_tls13_tickets = 0;
     let mut config = quinn::ServerConfig::with_crypto(Arc::new(QuicServerConfig::try_from(config).map_err(tls)?));
     let mut transport = transport(tuning, tuning.client_idle);
-    // A connection that turns out to be a peer's gets more: see `widen_for_peer`.
+    // A connection that turns out to be a peer's gets more: see `raise_peer_windows`.
     transport.receive_window(VarInt::from_u32(CLIENT_WINDOW)).send_window(u64::from(CLIENT_WINDOW));
     transport.max_concurrent_bidi_streams(VarInt::from_u32(1));
     config.transport_config(Arc::new(transport)).migration(true);
@@ -99,7 +97,7 @@ pub(crate) fn server_config(identity: &NodeIdentity, tuning: &Tuning) -> Result<
 }
 
 /// Raises an accepted connection's limits once it has proven to be a peer's. Until then it has those of a client.
-pub(crate) fn widen_for_peer(connection: &quinn::Connection, tuning: &Tuning) {
+pub(crate) fn raise_peer_windows(connection: &quinn::Connection, tuning: &Tuning) {
     connection.set_receive_window(VarInt::from_u32(tuning.window));
     connection.set_send_window(u64::from(tuning.window));
 }
@@ -153,9 +151,9 @@ fn transport(tuning: &Tuning, idle: Duration) -> quinn::TransportConfig {
     mtu.upper_bound(tuning.largest_datagram);
     let window = VarInt::from_u32(tuning.window);
     let mut acknowledgements = AckFrequencyConfig::default();
-    acknowledgements.ack_eliciting_threshold(VarInt::from_u32(UNACKNOWLEDGED));
+    acknowledgements.ack_eliciting_threshold(VarInt::from_u32(ACK_THRESHOLD));
     let mut congestion = CubicConfig::default();
-    congestion.initial_window(FIRST_WINDOW);
+    congestion.initial_window(INITIAL_WINDOW);
     let mut config = quinn::TransportConfig::default();
     config
         .max_idle_timeout(Some(IdleTimeout::try_from(idle).unwrap_or(VarInt::from_u32(u32::MAX).into())))
@@ -164,8 +162,8 @@ fn transport(tuning: &Tuning, idle: Duration) -> quinn::TransportConfig {
         .receive_window(window)
         .send_window(u64::from(tuning.window))
         .datagram_receive_buffer_size(None)
-        .initial_rtt(FIRST_RTT)
-        .initial_mtu(FIRST_DATAGRAM)
+        .initial_rtt(INITIAL_RTT)
+        .initial_mtu(INITIAL_MTU)
         .mtu_discovery_config(Some(mtu))
         .ack_frequency_config(Some(acknowledgements))
         .congestion_controller_factory(Arc::new(congestion))
@@ -234,12 +232,8 @@ pub(crate) fn socket(listen: SocketAddr) -> io::Result<UdpSocket> {
 }
 
 /// The certificate that the other side of a connection has proven to own.
-pub(crate) fn proven_certificate(connection: &quinn::Connection) -> Option<rustls::pki_types::CertificateDer<'static>> {
+pub(crate) fn peer_certificate(connection: &quinn::Connection) -> Option<rustls::pki_types::CertificateDer<'static>> {
     let chain = connection.peer_identity()?.downcast::<Vec<rustls::pki_types::CertificateDer<'static>>>().ok()?;
     chain.into_iter().next()
 }
 
-/// The TLS server name with which a node is dialled.
-pub(crate) fn dialled_name(cluster: ClusterId, node: paxos::NodeId) -> String {
-    crate::cluster::node_name(cluster, node)
-}

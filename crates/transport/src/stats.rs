@@ -1,4 +1,4 @@
-//! Counters that can be read at any time and from any thread.
+//! Transport counters, readable from any thread.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

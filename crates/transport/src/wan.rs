@@ -1,8 +1,7 @@
-//! A wide-area network that exists only in a file: which node stands where, how far apart that is, and what is wrong
-//! with the lines between regions just now.
+//! The description of an emulated wide-area network (`wan.toml`): each node's region, the latencies, and the injected faults.
 //!
 //! `icefarm up --regions` writes the file, `icefarm wan` changes it, and the sockets of nodes and clients behave as it
-//! says ([`crate::far`]).
+//! says ([`crate::wan_socket`]).
 
 use placement::region::{MAX_RTT, RegionName, Regions, UnknownRegion};
 use serde::{Deserialize, Serialize};
@@ -19,12 +18,12 @@ pub struct WanFile {
     pub regions: PathBuf,
     /// The region of each node, by its QUIC address.
     pub nodes: BTreeMap<SocketAddr, RegionName>,
-    /// What is wrong with the lines between regions.
+    /// The injected faults.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub troubles: Vec<Trouble>,
 }
 
-/// Something that is wrong with the lines of one region, or with those between two.
+/// A fault on all paths of one region, or on the path between two regions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Trouble {
@@ -50,9 +49,9 @@ pub struct Trouble {
     pub mbit_per_s: Option<f64>,
 }
 
-/// How a line treats datagrams, in one direction.
+/// The properties of a network path, in one direction.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Line {
+pub struct NetworkPath {
     /// Whether nothing gets through.
     pub cut: bool,
     /// How long a datagram takes.
@@ -100,11 +99,11 @@ impl Wan {
         self.file.nodes.get(&addr)
     }
 
-    /// The line from one region to another. Fails if there is no such region.
-    pub fn line(&self, from: &RegionName, to: &RegionName) -> Result<Line, UnknownRegion> {
+    /// The path from one region to another. Fails if either is unknown.
+    pub fn line(&self, from: &RegionName, to: &RegionName) -> Result<NetworkPath, UnknownRegion> {
         let delay = self.regions.rtt(from, to)? / 2;
-        let mut line = Line { cut: false, delay, jitter: Duration::ZERO, loss: 0.0, bytes_per_s: None };
-        for trouble in self.file.troubles.iter().filter(|trouble| trouble.concerns(from, to)) {
+        let mut line = NetworkPath { cut: false, delay, jitter: Duration::ZERO, loss: 0.0, bytes_per_s: None };
+        for trouble in self.file.troubles.iter().filter(|trouble| trouble.affects(from, to)) {
             line.cut |= trouble.cut;
             line.delay += millis(trouble.delay_ms);
             line.jitter += millis(trouble.jitter_ms);
@@ -117,13 +116,13 @@ impl Wan {
 }
 
 impl Trouble {
-    /// Nothing is wrong yet with these lines.
+    /// A fault on these paths that has no effect yet.
     pub fn of(region: RegionName, to: Option<RegionName>) -> Self {
         Self { region, to, cut: false, delay_ms: 0.0, jitter_ms: 0.0, loss: 0.0, mbit_per_s: None }
     }
 
-    /// Whether it concerns the line between these two regions. A region's own network is never in trouble.
-    fn concerns(&self, from: &RegionName, to: &RegionName) -> bool {
+    /// Whether the fault affects the path between two regions. Paths within a region are never affected.
+    fn affects(&self, from: &RegionName, to: &RegionName) -> bool {
         let is_at =
             |a: &RegionName, b: &RegionName| self.region == *a && self.to.as_ref().is_none_or(|other| other == b);
         from != to && (is_at(from, to) || is_at(to, from))
@@ -151,7 +150,7 @@ impl Trouble {
     }
 }
 
-/// Of a number that was checked.
+/// Converts a validated number of milliseconds.
 fn millis(ms: f64) -> Duration {
     Duration::from_secs_f64(ms / 1e3)
 }
@@ -173,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn a_line_takes_half_the_round_trip_and_every_trouble_that_concerns_it() {
+    fn a_path_has_half_the_rtt_plus_every_fault_that_affects_it() {
         let wan = wan(
             "troubles = [{ region = 'B', delay_ms = 5, loss = 0.5 }, { region = 'C', to = 'B', loss = 0.5, mbit_per_s = 8 }, \
              { region = 'A', to = 'C', cut = true }]",

@@ -52,9 +52,9 @@ async fn a_client_that_hangs_up_and_then_ends_is_gone_at_once() {
         runtime.block_on(async {
             let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
             let (sender, _receiver) = endpoint.connect(addr, N1).await.unwrap().split();
-            sender.hang_up("enough for today").await;
+            sender.close_now("enough for today").await;
             // The connection is already closed, so this has nothing left to send.
-            sender.hang_up("really").await;
+            sender.close_now("really").await;
         });
     });
     assert!(matches!(next(&mut events).await, Event::ClientUp { .. }));

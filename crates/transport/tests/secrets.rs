@@ -68,9 +68,9 @@ fn files_that_do_not_fit_are_refused_by_name() {
     assert!(missing.contains(&one.join("ca.crt").display().to_string()), "{missing}");
     ca.issue_node(N1).unwrap().save(&one).unwrap();
     ca.issue_node(N2).unwrap().save(&two).unwrap();
-    assert!(matches!(NodeIdentity::load(&one, cluster, N2), Err(IdentityError::SomebodyElse { .. })));
+    assert!(matches!(NodeIdentity::load(&one, cluster, N2), Err(IdentityError::WrongSubject { .. })));
     let other = ClusterId(cluster.0 ^ 1);
-    assert!(matches!(ClusterCert::load(&one.join("ca.crt"), other), Err(IdentityError::SomebodyElse { .. })));
+    assert!(matches!(ClusterCert::load(&one.join("ca.crt"), other), Err(IdentityError::WrongSubject { .. })));
     std::fs::copy(two.join("node.key"), one.join("node.key")).unwrap();
     assert!(matches!(NodeIdentity::load(&one, cluster, N1), Err(IdentityError::KeyMismatch { .. })));
     std::fs::write(one.join("node.crt"), "not a certificate").unwrap();

@@ -91,7 +91,7 @@ fn counted(count: u64, time: Duration, latency: &Histogram<u64>) -> Measured {
 }
 
 async fn quic(in_flight: usize, bytes: usize, time: Duration) -> Result<Measured, Failure> {
-    let report = transport::floor::answer_floor(in_flight, bytes, time).await?;
+    let report = transport::echo_baseline::answer_floor(in_flight, bytes, time).await?;
     let ms = |time: Duration| time.as_secs_f64() * 1e3;
     Ok(Measured { p50_ms: ms(report.p50), p99_ms: ms(report.p99), ..Measured::rate(report.per_second) })
 }

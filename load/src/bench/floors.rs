@@ -9,7 +9,7 @@ use serde::Serialize;
 use std::path::Path;
 use std::time::{Duration, Instant};
 use storage::{FileLog, Identity, Incarnation, Log, LogOptions, LogRecord};
-use transport::floor::echo_floor;
+use transport::echo_baseline::echo_floor;
 
 /// How long each floor is measured.
 const TIME: Duration = Duration::from_secs(2);

@@ -10,7 +10,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use transport::far;
+use transport::wan_socket;
 use transport::wan::{Trouble, Wan, WanFile};
 
 /// The file that nodes and clients follow, in the cluster's folder.
@@ -122,7 +122,7 @@ pub fn is_same(dir: &Path, regions: &RegionsText) -> bool {
 }
 
 fn load(path: &Path) -> Result<Wan, Failure> {
-    far::read(path).map_err(|error| {
+    wan_socket::read(path).map_err(|error| {
         let failure = Failure::usage(error);
         if path.exists() {
             failure

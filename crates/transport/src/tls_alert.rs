@@ -1,4 +1,4 @@
-//! Explains TLS alerts in our words.
+//! Error messages for TLS alerts.
 
 use crate::alpn;
 use quinn::TransportErrorCode;
@@ -22,7 +22,7 @@ pub(crate) fn is_no_protocol(code: TransportErrorCode) -> bool {
 }
 
 /// Explains a problem that this side found.
-pub(crate) fn found_here(code: TransportErrorCode, detail: &str) -> String {
+pub(crate) fn explain_local(code: TransportErrorCode, detail: &str) -> String {
     if is_certificate(code) {
         return format!(
             "the other side is not the expected node ({detail}): check the address, and that both are of the same cluster"
@@ -32,7 +32,7 @@ pub(crate) fn found_here(code: TransportErrorCode, detail: &str) -> String {
 }
 
 /// Explains a problem that the other side found.
-pub(crate) fn found_there(code: TransportErrorCode, detail: &str) -> String {
+pub(crate) fn explain_remote(code: TransportErrorCode, detail: &str) -> String {
     if is_certificate(code) {
         return format!(
             "the other side does not accept our certificate ({detail}): check that both are of the same cluster"
@@ -44,7 +44,7 @@ pub(crate) fn found_there(code: TransportErrorCode, detail: &str) -> String {
 fn no_protocol(code: TransportErrorCode) -> Option<String> {
     let text = format!(
         "no common protocol: this side speaks {} and {}, the other side neither",
-        alpn::between_nodes(),
+        alpn::node_protocols(),
         alpn::CLIENT
     );
     is_no_protocol(code).then_some(text)

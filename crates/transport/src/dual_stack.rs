@@ -3,7 +3,7 @@
 //! A socket that is bound to one address sends only within that address's family. So such a node dials from a second socket, which it
 //! opens when it is first needed. That socket accepts no connections: the node listens only where the operator said.
 
-use crate::far::Far;
+use crate::wan_socket::Far;
 use crate::quic;
 use quinn::{Endpoint, EndpointConfig, Runtime, TokioRuntime};
 use std::io;
@@ -12,14 +12,14 @@ use std::sync::{Arc, OnceLock};
 
 /// The endpoint for the address family that the node does not listen on.
 #[derive(Debug)]
-pub(crate) struct OtherFamily {
+pub(crate) struct DualStack {
     listen: IpAddr,
     config: EndpointConfig,
     far: Option<Far>,
     endpoint: OnceLock<Endpoint>,
 }
 
-impl OtherFamily {
+impl DualStack {
     pub(crate) fn new(listen: SocketAddr, config: EndpointConfig, far: Option<Far>) -> Self {
         Self { listen: listen.ip(), config, far, endpoint: OnceLock::new() }
     }
@@ -30,7 +30,7 @@ impl OtherFamily {
     }
 
     /// The endpoint from which to dial `addr`. Fails if this machine has no route there.
-    pub(crate) fn towards(&self, addr: SocketAddr) -> io::Result<&Endpoint> {
+    pub(crate) fn endpoint_for(&self, addr: SocketAddr) -> io::Result<&Endpoint> {
         let any: IpAddr = if addr.is_ipv6() { Ipv6Addr::UNSPECIFIED.into() } else { Ipv4Addr::UNSPECIFIED.into() };
         // This sends nothing. Quinn ignores errors of sending, so without it a missing route would look like a silent peer.
         UdpSocket::bind((any, 0))?.connect(addr)?;

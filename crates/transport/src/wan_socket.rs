@@ -1,12 +1,10 @@
-//! Sockets that are far from each other, although they are on one machine: datagrams take as long, and get lost as
-//! often, as [`crate::wan`] says.
+//! WAN emulation on one machine: a UDP socket wrapper that delays, drops and rate-limits datagrams as [`crate::wan`] specifies.
 //!
-//! A node delays what it sends to other nodes. It does not know where its clients are, so a client delays both what it
-//! sends and what it receives. Datagrams of one line never overtake each other. A line that is asked for more than it
-//! can carry drops what would wait for longer than a router's buffer holds. Every line has Ethernet's MTU, so path MTU
-//! discovery ends where it would on a real path, not at what loopback carries.
+//! A node delays what it sends to other nodes. It does not know its clients' regions, so a client delays both directions. A path never
+//! reorders datagrams, and an overloaded path drops them as a router with a full buffer does. Every path has Ethernet's MTU, so path MTU
+//! discovery stops where it would on a real network.
 
-use crate::wan::{Line, Wan, WanFile};
+use crate::wan::{NetworkPath, Wan, WanFile};
 use placement::region::{BadRegionName, UnknownRegion};
 use placement::{RegionName, Regions};
 use quinn::udp::{EcnCodepoint, RecvMeta, Transmit};
@@ -25,13 +23,13 @@ use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio::time::{Instant, Sleep, interval, sleep_until};
 
 /// How often the file is read again.
-const LOOK: Duration = Duration::from_millis(200);
-/// What takes no longer than this is not delayed: timers are not that exact.
-const AT_ONCE: Duration = Duration::from_micros(500);
-/// As much time's worth of datagrams waits for a slow line; more are dropped.
-const BUFFER: Duration = Duration::from_millis(200);
-/// The most datagrams under way in one direction; more are dropped.
-const UNDER_WAY: usize = 65_536;
+const RELOAD_INTERVAL: Duration = Duration::from_millis(200);
+/// Shorter delays are skipped, because timers are not that precise.
+const TIMER_RESOLUTION: Duration = Duration::from_micros(500);
+/// A rate-limited path drops datagrams that would queue for longer than this.
+const MAX_QUEUE_DELAY: Duration = Duration::from_millis(200);
+/// The most datagrams in flight in one direction; more are dropped.
+const MAX_IN_FLIGHT: usize = 65_536;
 /// The most bytes in an IP packet.
 const MTU: usize = 1_500;
 
@@ -77,7 +75,7 @@ pub fn read(path: &Path) -> Result<Wan, WanError> {
     Wan::new(parsed, file).map_err(|problem| content(path, problem))
 }
 
-/// A place in an emulated network. Clones share what is known of the network, which follows changes to its file.
+/// A site in an emulated network. Clones share the network's description, which is reloaded when its file changes.
 #[derive(Clone, Debug)]
 pub struct Far {
     region: RegionName,
@@ -85,109 +83,109 @@ pub struct Far {
 }
 
 impl Far {
-    /// A place in this region. Call it inside a tokio runtime, in which a task then follows the file.
+    /// A site in `region`. Must be called inside a tokio runtime, where a task then reloads the file.
     pub fn new(path: &Path, region: &str) -> Result<Self, WanError> {
         let (wan, region) = (read(path)?, region.parse()?);
         wan.regions().check(&region)?;
         let wan = Arc::new(RwLock::new(wan));
-        tokio::spawn(follow(path.to_owned(), Arc::downgrade(&wan)));
+        tokio::spawn(reload_on_change(path.to_owned(), Arc::downgrade(&wan)));
         Ok(Self { region, wan })
     }
 
-    /// The line to the node at this address, or from it: they are alike. `None`: no node is there.
-    fn line(&self, node: SocketAddr) -> Option<Line> {
+    /// The (symmetric) path to the node at this address; `None` if no node is there.
+    fn line(&self, node: SocketAddr) -> Option<NetworkPath> {
         let wan = self.wan.read().unwrap_or_else(PoisonError::into_inner);
         wan.line(&self.region, wan.region_of(node)?).ok()
     }
 
-    /// Puts a node's socket there.
-    pub(crate) fn node(self, near: Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket> {
-        Arc::new(FarSocket::new(self, near, None))
+    /// Wraps a node's socket.
+    pub(crate) fn node(self, inner: Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket> {
+        Arc::new(WanSocket::new(self, inner, None))
     }
 
-    /// Puts a client's socket there.
-    pub(crate) fn client(self, near: Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket> {
-        Arc::new(FarSocket::new(self, near, Some(Mutex::new(Arriving::new()))))
+    /// Wraps a client's socket.
+    pub(crate) fn client(self, inner: Arc<dyn AsyncUdpSocket>) -> Arc<dyn AsyncUdpSocket> {
+        Arc::new(WanSocket::new(self, inner, Some(Mutex::new(Incoming::new()))))
     }
 }
 
-/// Reads the file again and again, until nobody needs it. While it has a mistake, the network stays as it was.
-async fn follow(path: PathBuf, wan: Weak<RwLock<Wan>>) {
-    let (mut look, mut trouble) = (interval(LOOK), None);
+/// Reloads the file until the last site is dropped. An invalid file leaves the network unchanged.
+async fn reload_on_change(path: PathBuf, wan: Weak<RwLock<Wan>>) {
+    let (mut look, mut last_error) = (interval(RELOAD_INTERVAL), None);
     loop {
         look.tick().await;
         let Some(wan) = wan.upgrade() else { return };
         match read(&path) {
             Ok(now) => {
-                trouble = None;
+                last_error = None;
                 if *wan.read().unwrap_or_else(PoisonError::into_inner) != now {
                     *wan.write().unwrap_or_else(PoisonError::into_inner) = now;
                 }
             }
             Err(error) => {
                 let error = error.to_string();
-                if trouble.as_ref() != Some(&error) {
+                if last_error.as_ref() != Some(&error) {
                     tracing::warn!(%error, "the emulated network stays as it was");
-                    trouble = Some(error);
+                    last_error = Some(error);
                 }
             }
         }
     }
 }
 
-/// What a line has carried.
+/// The transmission state of one path.
 #[derive(Clone, Copy, Debug)]
-struct Carried {
-    /// When it is free again.
+struct PathState {
+    /// When the path finishes transmitting its queue.
     free: Instant,
     /// When the last datagram arrives.
     last: Instant,
 }
 
-/// All lines of a socket in one direction, by the address at the other end.
+/// A socket's paths in one direction, by remote address.
 #[derive(Debug, Default)]
-struct Lines(HashMap<SocketAddr, Carried>);
+struct Paths(HashMap<SocketAddr, PathState>);
 
-impl Lines {
-    /// When a datagram that enters the line now comes out; `None`: it is lost.
-    fn carry(&mut self, now: Instant, to: SocketAddr, line: &Line, bytes: usize) -> Option<Instant> {
+impl Paths {
+    /// The arrival time of a datagram sent now; `None` if it is lost.
+    fn schedule(&mut self, now: Instant, to: SocketAddr, line: &NetworkPath, bytes: usize) -> Option<Instant> {
         let headers = if to.ip().to_canonical().is_ipv4() { 20 + 8 } else { 40 + 8 };
-        if line.cut || bytes + headers > MTU || (line.loss > 0.0 && drawn() < line.loss) {
+        if line.cut || bytes + headers > MTU || (line.loss > 0.0 && random_fraction() < line.loss) {
             return None;
         }
-        let carried = self.0.entry(to).or_insert(Carried { free: now, last: now });
+        let carried = self.0.entry(to).or_insert(PathState { free: now, last: now });
         #[allow(clippy::cast_precision_loss, reason = "datagrams are small")]
         let takes = line.bytes_per_s.map_or(Duration::ZERO, |rate| Duration::from_secs_f64(bytes as f64 / rate));
         let free = carried.free.max(now) + takes;
-        if free - now > BUFFER + takes {
+        if free - now > MAX_QUEUE_DELAY + takes {
             return None;
         }
-        let jitter = if line.jitter.is_zero() { Duration::ZERO } else { line.jitter.mul_f64(drawn()) };
-        *carried = Carried { free, last: carried.last.max(free + line.delay + jitter) };
+        let jitter = if line.jitter.is_zero() { Duration::ZERO } else { line.jitter.mul_f64(random_fraction()) };
+        *carried = PathState { free, last: carried.last.max(free + line.delay + jitter) };
         Some(carried.last)
     }
 }
 
 /// A random number from 0 to 1.
-fn drawn() -> f64 {
+fn random_fraction() -> f64 {
     f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX)
 }
 
 /// Datagrams in the order in which they arrive.
 #[derive(Debug)]
-struct Queue<T> {
+struct DelayQueue<T> {
     heap: BinaryHeap<Reverse<(Instant, u64)>>,
     of: HashMap<u64, T>,
     nth: u64,
 }
 
-impl<T> Queue<T> {
+impl<T> DelayQueue<T> {
     fn new() -> Self {
         Self { heap: BinaryHeap::new(), of: HashMap::new(), nth: 0 }
     }
 
     fn push(&mut self, due: Instant, datagram: T) {
-        if self.heap.len() < UNDER_WAY {
+        if self.heap.len() < MAX_IN_FLIGHT {
             self.heap.push(Reverse((due, self.nth)));
             self.of.insert(self.nth, datagram);
             self.nth += 1;
@@ -207,57 +205,57 @@ impl<T> Queue<T> {
 
 /// A datagram to be sent.
 #[derive(Debug)]
-struct Sent {
+struct Outgoing {
     to: SocketAddr,
     ecn: Option<EcnCodepoint>,
     src_ip: Option<IpAddr>,
     contents: Vec<u8>,
 }
 
-/// What has been received and has not arrived yet.
+/// Datagrams that the real socket has received but whose emulated delay has not elapsed.
 #[derive(Debug)]
-struct Arriving {
-    lines: Lines,
-    queue: Queue<(RecvMeta, Vec<u8>)>,
+struct Incoming {
+    paths: Paths,
+    queue: DelayQueue<(RecvMeta, Vec<u8>)>,
     timer: Pin<Box<Sleep>>,
     buffer: Vec<u8>,
 }
 
-impl Arriving {
+impl Incoming {
     fn new() -> Self {
         let timer = Box::pin(sleep_until(Instant::now()));
-        Self { lines: Lines::default(), queue: Queue::new(), timer, buffer: Vec::new() }
+        Self { paths: Paths::default(), queue: DelayQueue::new(), timer, buffer: Vec::new() }
     }
 }
 
 #[derive(Debug)]
-struct FarSocket {
+struct WanSocket {
     far: Far,
-    near: Arc<dyn AsyncUdpSocket>,
-    lines: Mutex<Lines>,
-    leaving: mpsc::Sender<(Instant, Sent)>,
-    arriving: Option<Mutex<Arriving>>,
+    inner: Arc<dyn AsyncUdpSocket>,
+    paths: Mutex<Paths>,
+    outgoing: mpsc::Sender<(Instant, Outgoing)>,
+    incoming: Option<Mutex<Incoming>>,
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-impl FarSocket {
-    fn new(far: Far, near: Arc<dyn AsyncUdpSocket>, arriving: Option<Mutex<Arriving>>) -> Self {
-        let (leaving, left) = mpsc::channel(UNDER_WAY);
-        tokio::spawn(deliver(near.clone(), left));
-        Self { far, near, lines: Mutex::default(), leaving, arriving }
+impl WanSocket {
+    fn new(far: Far, inner: Arc<dyn AsyncUdpSocket>, incoming: Option<Mutex<Incoming>>) -> Self {
+        let (outgoing, receiver) = mpsc::channel(MAX_IN_FLIGHT);
+        tokio::spawn(deliver(inner.clone(), receiver));
+        Self { far, inner, paths: Mutex::default(), outgoing, incoming }
     }
 
-    /// Takes what has come out of the real socket into the lines.
-    fn take_in(&self, arriving: &mut Arriving, cx: &mut Context<'_>, longest: usize) -> io::Result<()> {
-        let mut buffer = std::mem::take(&mut arriving.buffer);
+    /// Moves datagrams from the real socket into the delay queue.
+    fn drain_inner(&self, incoming: &mut Incoming, cx: &mut Context<'_>, longest: usize) -> io::Result<()> {
+        let mut buffer = std::mem::take(&mut incoming.buffer);
         buffer.resize(longest, 0);
-        // (Under a flood, this ends once as much has come as may be under way.)
-        for _ in 0..UNDER_WAY {
+        // Bounded, so that a flood cannot keep this loop running.
+        for _ in 0..MAX_IN_FLIGHT {
             let mut meta = [RecvMeta::default()];
-            match self.near.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut meta) {
+            match self.inner.poll_recv(cx, &mut [IoSliceMut::new(&mut buffer)], &mut meta) {
                 Poll::Pending => break,
                 Poll::Ready(Err(error)) => return Err(error),
                 Poll::Ready(Ok(_)) => {}
@@ -267,38 +265,38 @@ impl FarSocket {
             // The kernel may have joined several datagrams.
             for datagram in buffer[..meta.len].chunks(meta.stride.max(1)) {
                 let len = datagram.len();
-                let due = line.as_ref().map_or(Some(now), |line| arriving.lines.carry(now, meta.addr, line, len));
+                let due = line.as_ref().map_or(Some(now), |line| incoming.paths.schedule(now, meta.addr, line, len));
                 if let Some(due) = due {
-                    arriving.queue.push(due, (RecvMeta { len, stride: len, ..meta }, datagram.to_vec()));
+                    incoming.queue.push(due, (RecvMeta { len, stride: len, ..meta }, datagram.to_vec()));
                 }
             }
         }
-        arriving.buffer = buffer;
+        incoming.buffer = buffer;
         Ok(())
     }
 }
 
-impl AsyncUdpSocket for FarSocket {
+impl AsyncUdpSocket for WanSocket {
     fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        self.near.clone().create_io_poller()
+        self.inner.clone().create_io_poller()
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        let Some(line) = self.far.line(transmit.destination) else { return self.near.try_send(transmit) };
+        let Some(line) = self.far.line(transmit.destination) else { return self.inner.try_send(transmit) };
         let now = Instant::now();
-        let due = lock(&self.lines).carry(now, transmit.destination, &line, transmit.contents.len());
+        let due = lock(&self.paths).schedule(now, transmit.destination, &line, transmit.contents.len());
         let Some(due) = due else { return Ok(()) };
-        if due - now <= AT_ONCE {
-            return self.near.try_send(transmit);
+        if due - now <= TIMER_RESOLUTION {
+            return self.inner.try_send(transmit);
         }
-        let sent = Sent {
+        let sent = Outgoing {
             to: transmit.destination,
             ecn: transmit.ecn,
             src_ip: transmit.src_ip,
             contents: transmit.contents.to_vec(),
         };
-        match self.leaving.try_send((due, sent)) {
-            // A full line drops datagrams, as a router does.
+        match self.outgoing.try_send((due, sent)) {
+            // A full path drops datagrams, as a router does.
             Ok(()) | Err(TrySendError::Full(_)) => Ok(()),
             Err(TrySendError::Closed(_)) => Err(io::ErrorKind::BrokenPipe.into()),
         }
@@ -310,13 +308,13 @@ impl AsyncUdpSocket for FarSocket {
         bufs: &mut [IoSliceMut<'_>],
         meta: &mut [RecvMeta],
     ) -> Poll<io::Result<usize>> {
-        let Some(arriving) = &self.arriving else { return self.near.poll_recv(cx, bufs, meta) };
-        let mut arriving = lock(arriving);
-        self.take_in(&mut arriving, cx, bufs.first().map_or(0, |buffer| buffer.len()))?;
+        let Some(incoming) = &self.incoming else { return self.inner.poll_recv(cx, bufs, meta) };
+        let mut incoming = lock(incoming);
+        self.drain_inner(&mut incoming, cx, bufs.first().map_or(0, |buffer| buffer.len()))?;
         loop {
-            let (now, mut count) = (Instant::now() + AT_ONCE, 0);
+            let (now, mut count) = (Instant::now() + TIMER_RESOLUTION, 0);
             while count < bufs.len().min(meta.len())
-                && let Some((about, contents)) = arriving.queue.pop_due(now)
+                && let Some((about, contents)) = incoming.queue.pop_due(now)
             {
                 bufs[count][..contents.len()].copy_from_slice(&contents);
                 meta[count] = about;
@@ -325,43 +323,43 @@ impl AsyncUdpSocket for FarSocket {
             if count > 0 {
                 return Poll::Ready(Ok(count));
             }
-            let Some(due) = arriving.queue.next() else { return Poll::Pending };
-            arriving.timer.as_mut().reset(due);
-            std::task::ready!(arriving.timer.as_mut().poll(cx));
+            let Some(due) = incoming.queue.next() else { return Poll::Pending };
+            incoming.timer.as_mut().reset(due);
+            std::task::ready!(incoming.timer.as_mut().poll(cx));
         }
     }
 
     fn local_addr(&self) -> io::Result<SocketAddr> {
-        self.near.local_addr()
+        self.inner.local_addr()
     }
 
     fn max_receive_segments(&self) -> usize {
-        self.near.max_receive_segments()
+        self.inner.max_receive_segments()
     }
 
     fn may_fragment(&self) -> bool {
-        self.near.may_fragment()
+        self.inner.may_fragment()
     }
 }
 
-/// Sends each datagram when it would have arrived. Once the socket is gone, this still sends what is under way.
-async fn deliver(near: Arc<dyn AsyncUdpSocket>, mut leaving: mpsc::Receiver<(Instant, Sent)>) {
-    let (mut queue, mut poller, mut open) = (Queue::new(), near.clone().create_io_poller(), true);
+/// Sends each datagram at its emulated arrival time, and drains the queue after the socket is dropped.
+async fn deliver(inner: Arc<dyn AsyncUdpSocket>, mut outgoing: mpsc::Receiver<(Instant, Outgoing)>) {
+    let (mut queue, mut poller, mut open) = (DelayQueue::new(), inner.clone().create_io_poller(), true);
     while open || queue.next().is_some() {
         let next = queue.next();
         tokio::select! {
-            sent = leaving.recv(), if open => match sent {
+            sent = outgoing.recv(), if open => match sent {
                 Some((due, sent)) => queue.push(due, sent),
                 None => open = false,
             },
             () = sleep_until(next.unwrap_or_else(Instant::now)), if next.is_some() => {}
         }
         while let Some(sent) = queue.pop_due(Instant::now()) {
-            let Sent { to: destination, ecn, src_ip, contents } = &sent;
+            let Outgoing { to: destination, ecn, src_ip, contents } = &sent;
             let transmit =
                 Transmit { destination: *destination, ecn: *ecn, contents, segment_size: None, src_ip: *src_ip };
-            while let Err(error) = near.try_send(&transmit) {
-                // Any other error loses the datagram, which can happen to every one.
+            while let Err(error) = inner.try_send(&transmit) {
+                // Any other error drops the datagram, which UDP permits.
                 if error.kind() != io::ErrorKind::WouldBlock
                     || poll_fn(|cx| poller.as_mut().poll_writable(cx)).await.is_err()
                 {
@@ -378,38 +376,38 @@ mod tests {
 
     const HERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 7);
 
-    fn line() -> Line {
-        Line { cut: false, delay: Duration::from_millis(50), jitter: Duration::ZERO, loss: 0.0, bytes_per_s: None }
+    fn line() -> NetworkPath {
+        NetworkPath { cut: false, delay: Duration::from_millis(50), jitter: Duration::ZERO, loss: 0.0, bytes_per_s: None }
     }
 
     #[test]
-    fn datagrams_take_their_time_and_never_overtake() {
-        let (mut lines, now) = (Lines::default(), Instant::now());
-        let jittery = Line { jitter: Duration::from_millis(30), ..line() };
-        let due: Vec<Instant> = (0..100).map(|_| lines.carry(now, HERE, &jittery, 1_000).unwrap()).collect();
+    fn datagrams_are_delayed_and_never_reordered() {
+        let (mut paths, now) = (Paths::default(), Instant::now());
+        let jittery = NetworkPath { jitter: Duration::from_millis(30), ..line() };
+        let due: Vec<Instant> = (0..100).map(|_| paths.schedule(now, HERE, &jittery, 1_000).unwrap()).collect();
         assert!(due.is_sorted() && due[0] >= now + line().delay && due[99] <= now + Duration::from_millis(80));
-        assert_eq!(lines.carry(now, HERE, &Line { cut: true, ..line() }, 1), None);
-        let lossy = Line { loss: 0.5, ..line() };
-        let through = (0..1_000).filter(|_| lines.carry(now, HERE, &lossy, 1).is_some()).count();
+        assert_eq!(paths.schedule(now, HERE, &NetworkPath { cut: true, ..line() }, 1), None);
+        let lossy = NetworkPath { loss: 0.5, ..line() };
+        let through = (0..1_000).filter(|_| paths.schedule(now, HERE, &lossy, 1).is_some()).count();
         assert!((350..650).contains(&through), "{through}");
     }
 
     #[test]
-    fn a_line_drops_datagrams_that_do_not_fit_an_ethernet_frame() {
-        let (mut lines, now) = (Lines::default(), Instant::now());
+    fn datagrams_over_the_ethernet_mtu_are_dropped() {
+        let (mut paths, now) = (Paths::default(), Instant::now());
         for (to, most) in [("127.0.0.1:7", 1_472), ("[::ffff:127.0.0.1]:7", 1_472), ("[::1]:7", 1_452)] {
-            let mut fits = |bytes| lines.carry(now, to.parse().unwrap(), &line(), bytes).is_some();
+            let mut fits = |bytes| paths.schedule(now, to.parse().unwrap(), &line(), bytes).is_some();
             assert!(fits(most) && !fits(most + 1), "{to}");
         }
     }
 
     #[test]
-    fn a_slow_line_delays_what_it_is_given_and_drops_what_is_too_much() {
-        let (mut lines, now) = (Lines::default(), Instant::now());
-        let slow = Line { bytes_per_s: Some(100_000.0), ..line() };
-        let due: Vec<Option<Instant>> = (0..100).map(|_| lines.carry(now, HERE, &slow, 1_000)).collect();
+    fn a_rate_limited_path_queues_and_then_drops() {
+        let (mut paths, now) = (Paths::default(), Instant::now());
+        let slow = NetworkPath { bytes_per_s: Some(100_000.0), ..line() };
+        let due: Vec<Option<Instant>> = (0..100).map(|_| paths.schedule(now, HERE, &slow, 1_000)).collect();
         assert_eq!(due[0], Some(now + Duration::from_millis(60)));
         assert_eq!(due.iter().flatten().count(), 21, "one every 10 ms, and a fifth of a second's worth waits");
-        assert!(lines.carry(now + Duration::from_secs(1), HERE, &slow, 1_000).is_some(), "later it is free again");
+        assert!(paths.schedule(now + Duration::from_secs(1), HERE, &slow, 1_000).is_some(), "later it is free again");
     }
 }

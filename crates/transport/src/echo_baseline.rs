@@ -1,4 +1,4 @@
-//! The floor: what an echo over this transport costs on this machine when no work is done for the answer.
+//! A benchmark baseline: the cost of an echo over this transport when the server does no work.
 //!
 //! A node that only echoes runs on its own thread and runtime, and a client keeps a number of small messages in flight.
 //! No answer of a real node can be faster, so benchmarks print this next to their own figures.
@@ -48,9 +48,9 @@ impl fmt::Display for EchoReport {
     }
 }
 
-/// Why the floor could not be measured.
+/// Why the baseline could not be measured.
 #[derive(Debug, thiserror::Error)]
-pub enum FloorError {
+pub enum EchoError {
     /// No identity could be created.
     #[error(transparent)]
     Identity(#[from] IdentityError),
@@ -76,12 +76,12 @@ pub enum FloorError {
 
 /// Echoes messages of [`MESSAGE`] bytes for the given time, `in_flight` (at least one) at a time. Call it inside a
 /// tokio runtime.
-pub async fn echo_floor(in_flight: usize, time: Duration) -> Result<EchoReport, FloorError> {
+pub async fn echo_floor(in_flight: usize, time: Duration) -> Result<EchoReport, EchoError> {
     answer_floor(in_flight, MESSAGE, time).await
 }
 
 /// Like [`echo_floor`], but with prepared answers of `bytes` bytes: no answer that has to be looked up can be faster.
-pub async fn answer_floor(in_flight: usize, bytes: usize, time: Duration) -> Result<EchoReport, FloorError> {
+pub async fn answer_floor(in_flight: usize, bytes: usize, time: Duration) -> Result<EchoReport, EchoError> {
     let node = NodeId(1);
     let ca = ClusterCa::create(ClusterId(0xEC40))?;
     let (addr, stop) = start_node(ca.issue_node(node)?, bytes).await?;
@@ -91,11 +91,11 @@ pub async fn answer_floor(in_flight: usize, bytes: usize, time: Duration) -> Res
 }
 
 /// Starts the echoing node, which ends when the returned sender is dropped.
-async fn start_node(identity: NodeIdentity, bytes: usize) -> Result<(SocketAddr, oneshot::Sender<()>), FloorError> {
+async fn start_node(identity: NodeIdentity, bytes: usize) -> Result<(SocketAddr, oneshot::Sender<()>), EchoError> {
     let (stop, stopped) = oneshot::channel();
     let (started, start) = oneshot::channel();
     std::thread::Builder::new().name("echo".to_owned()).spawn(move || {
-        let node = || -> Result<_, FloorError> {
+        let node = || -> Result<_, EchoError> {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_io().enable_time().build()?;
             let context = runtime.enter();
             let listen = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
@@ -119,7 +119,7 @@ async fn start_node(identity: NodeIdentity, bytes: usize) -> Result<(SocketAddr,
             Err(error) => drop(started.send(Err(error))),
         }
     })?;
-    let addr = start.await.map_err(|_| FloorError::Ended)??;
+    let addr = start.await.map_err(|_| EchoError::Ended)??;
     Ok((addr, stop))
 }
 
@@ -142,19 +142,19 @@ async fn measure(
     node: NodeId,
     in_flight: usize,
     time: Duration,
-) -> Result<EchoReport, FloorError> {
+) -> Result<EchoReport, EchoError> {
     let endpoint = ClientEndpoint::new(cert)?;
     let connection = endpoint.connect(addr, node).await?;
     let report = tokio::time::timeout(time * 2 + Duration::from_secs(2), ping(connection, in_flight, time)).await;
-    report.map_err(|_| FloorError::Silent(time))?
+    report.map_err(|_| EchoError::Silent(time))?
 }
 
-async fn ping(connection: ClientConnection, in_flight: usize, time: Duration) -> Result<EchoReport, FloorError> {
+async fn ping(connection: ClientConnection, in_flight: usize, time: Duration) -> Result<EchoReport, EchoError> {
     let (sender, mut receiver) = connection.split();
     let begin = Instant::now();
     let counted_from = begin + time.mul_f64(WARM_UP);
     let end = begin + time;
-    let mut latencies = Latencies::new();
+    let mut latencies = Histogram::new();
     // When the messages in flight were sent; their echoes come back in order.
     let mut stamps = VecDeque::with_capacity(in_flight);
     let mut buffer = BytesMut::new();
@@ -168,7 +168,7 @@ async fn ping(connection: ClientConnection, in_flight: usize, time: Duration) ->
             stamps.push_back(now);
             buffer.put_bytes(0x5a, MESSAGE);
             if sender.send(buffer.split().freeze()).is_err() {
-                return Err(FloorError::Closed(Closed::because("the queue did not take a message")));
+                return Err(EchoError::Closed(Closed::because("the queue did not take a message")));
             }
         }
         to_send = receiver.recv_many(&mut frames).await?;
@@ -198,17 +198,17 @@ fn nanos(time: Duration) -> u64 {
     u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// Counts per bucket. There are 32 buckets for every doubling, so a figure is at most 3 % off.
-struct Latencies {
+/// A log-linear latency histogram with 32 buckets per doubling, so a value is at most 3 % off.
+struct Histogram {
     buckets: Vec<u64>,
     count: u64,
 }
 
-const STEPS: u32 = 5;
+const SUB_BUCKET_BITS: u32 = 5;
 
-impl Latencies {
+impl Histogram {
     fn new() -> Self {
-        Self { buckets: vec![0; 64 << STEPS], count: 0 }
+        Self { buckets: vec![0; 64 << SUB_BUCKET_BITS], count: 0 }
     }
 
     fn add(&mut self, nanos: u64) {
@@ -229,14 +229,14 @@ impl Latencies {
 }
 
 fn bucket(nanos: u64) -> usize {
-    let shift = (64 - STEPS - 1).saturating_sub(nanos.leading_zeros());
-    let index = (u64::from(shift) << STEPS) + (nanos >> shift);
+    let shift = (64 - SUB_BUCKET_BITS - 1).saturating_sub(nanos.leading_zeros());
+    let index = (u64::from(shift) << SUB_BUCKET_BITS) + (nanos >> shift);
     usize::try_from(index).expect("below 64 buckets of 32 steps")
 }
 
 fn lower_bound(bucket: usize) -> u64 {
-    let shift = (bucket >> STEPS).saturating_sub(1);
-    let step = bucket - (shift << STEPS);
+    let shift = (bucket >> SUB_BUCKET_BITS).saturating_sub(1);
+    let step = bucket - (shift << SUB_BUCKET_BITS);
     (step as u64) << shift
 }
 

@@ -1,4 +1,4 @@
-//! Name look-ups, with a time-out of their own.
+//! DNS look-ups with a time-out.
 
 use std::io;
 use std::net::SocketAddr;
@@ -26,7 +26,7 @@ pub async fn look_up(address: &str, limit: Duration) -> io::Result<Vec<SocketAdd
 }
 
 fn is_time_to_warn() -> bool {
-    // The resolver belongs to the process, and so does this.
+    // Rate-limited per process, because the resolver is shared.
     static WARNED: Mutex<Option<Instant>> = Mutex::new(None);
     let mut warned = WARNED.lock().unwrap_or_else(PoisonError::into_inner);
     let is_time = warned.is_none_or(|at| at.elapsed() >= WARN_EVERY);

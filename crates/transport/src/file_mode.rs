@@ -1,5 +1,4 @@
-//! Which users may read a file, as far as the system can tell: Unix has permission bits; elsewhere a file is as open as
-//! its folder.
+//! Portable file permissions. Unix has permission bits; elsewhere a file inherits its directory's access rights.
 
 use std::fs::{File, Metadata, OpenOptions};
 use std::io;
@@ -22,11 +21,11 @@ pub fn create(path: &Path, mode: u32) -> io::Result<File> {
 
 /// Makes changes to a folder's entries durable, so that they survive a power cut.
 #[cfg(unix)]
-pub(crate) fn sync_names(folder: &Path) -> io::Result<()> {
+pub(crate) fn sync_dir(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// This system has no permission bits, so this is never known.
+/// Always `None`: this platform has no permission bits.
 #[cfg(not(unix))]
 pub fn exposed(_: &Metadata) -> Option<u32> {
     None
@@ -38,8 +37,8 @@ pub fn create(path: &Path, _: u32) -> io::Result<File> {
     OpenOptions::new().write(true).create_new(true).open(path)
 }
 
-/// This system does that by itself.
+/// This platform needs no directory sync.
 #[cfg(not(unix))]
-pub(crate) fn sync_names(_: &Path) -> io::Result<()> {
+pub(crate) fn sync_dir(_: &Path) -> io::Result<()> {
     Ok(())
 }

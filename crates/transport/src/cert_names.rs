@@ -1,4 +1,4 @@
-//! The names of a cluster's members in certificates.
+//! Cluster ids, and the subject names that certificates derive from them.
 
 use paxos::NodeId;
 use placement::ClusterId;
