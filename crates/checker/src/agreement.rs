@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn forgotten_slots_are_not_judged_later_ones_are() {
+    fn forgotten_slots_are_not_checked_but_later_ones_are() {
         let mut agreement = Agreement::new();
         agreement.observe(NodeId(1), ShardId(7), Slot(1), 1).expect("first");
         agreement.observe(NodeId(1), ShardId(7), Slot(2), 2).expect("first");

@@ -1,4 +1,4 @@
-//! One field as a sequential object: it has an owner, and a version that only rises.
+//! The sequential model of one field for the linearizability checker: an owner, and a version that only rises.
 
 use crate::linearizable::Model;
 use std::fmt;

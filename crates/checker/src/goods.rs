@@ -1,4 +1,4 @@
-//! Nobody pays for goods that are no longer what was offered.
+//! The checker for trades and purchases: the goods must not have lost anything since they were offered.
 //!
 //! The checker compares the successive versions of each field. It knows nothing of how shards track losses.
 

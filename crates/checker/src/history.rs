@@ -1,4 +1,4 @@
-//! What clients did and what they were answered, with times.
+//! Histories: clients' operations with their invocation and response times.
 
 /// A moment of the run, in any unit, provided that one clock of the observer supplied all moments (never a client's or
 /// node's own clock).

@@ -11,7 +11,7 @@
 //! | [`receipts`] | no answer is older than its receipt says |
 //! | [`sessions`] | a session never loses sight of what it has read and written |
 //! | [`watches`] | a client that watches land is shown every change of it, once, and nothing else |
-//! | [`trades`] | nobody is shown half a trade |
+//! | [`trades`] | trades are atomic: no read sees a part of one |
 //! | [`goods`] | nobody pays for goods that are no longer what was offered |
 //! | [`history`] | (no promise: what clients did and were answered, with times) |
 //!
@@ -37,5 +37,5 @@ pub use linearizable::{Model, Violation, check};
 pub use ownership::Ownership;
 pub use receipts::Acknowledged;
 pub use sessions::Sessions;
-pub use trades::{HalfATrade, Trades};
+pub use trades::{TornTrade, Trades};
 pub use watches::Watches;

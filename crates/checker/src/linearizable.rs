@@ -49,11 +49,11 @@ pub fn check<M: Model>(model: &M, history: &History<M::Op, M::Ret>) -> Result<()
     if search::search(model, operations, last).is_ok() {
         return Ok(());
     }
-    // Any prefix of a linearizable history is linearizable, so bisection finds the first cut that is not.
+    // Any prefix of a linearizable history is linearizable, so bisection finds the first prefix that is not.
     let first_bad = returns.partition_point(|&at| search::search(model, operations, at).is_ok());
     let until = returns[first_bad];
     match search::search(model, operations, until) {
-        Ok(()) => unreachable!("this cut was found bad before, and the search is deterministic"),
+        Ok(()) => unreachable!("this prefix was found bad before, and the search is deterministic"),
         Err(stuck) => Err(report::violation(operations, until, &stuck)),
     }
 }

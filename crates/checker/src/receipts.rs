@@ -1,5 +1,4 @@
-//! Receipts: an answer whose receipt limits its age really is no older than that, compared with everything that was
-//! acknowledged.
+//! The checker for staleness bounds: an answer must include everything that was acknowledged before the bound in its receipt.
 
 use crate::At;
 use paxos::Slot;
@@ -59,7 +58,7 @@ impl Acknowledged {
     }
 
     /// Merges everything acknowledged before `moment` into its last entry, to save memory. Answers that are compared
-    /// with this moment or a later one are judged as before.
+    /// with this moment or a later one are checked as before.
     pub fn forget_before(&mut self, moment: At) {
         for known in self.shards.values_mut() {
             let old = known.partition_point(|(at, _)| *at < moment);

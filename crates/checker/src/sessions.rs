@@ -25,7 +25,7 @@ pub enum Guarantee {
 #[error(
     "{guarantee:?}: session {session} had reached slot {reached} of shard {shard}, and then was answered from slot {found}"
 )]
-pub struct Broken {
+pub struct SessionViolation {
     /// The guarantee.
     pub guarantee: Guarantee,
     /// The session.
@@ -58,21 +58,33 @@ impl Sessions {
     }
 
     /// Checks a read that began after `reached` and was answered from `slot` of `shard`.
-    pub fn read(&mut self, session: u64, reached: &Reached, shard: ShardId, slot: Slot) -> Result<(), Broken> {
+    pub fn read(
+        &mut self,
+        session: u64,
+        reached: &Reached,
+        shard: ShardId,
+        slot: Slot,
+    ) -> Result<(), SessionViolation> {
         let known = self.sessions.entry(session).or_default();
         raise(&mut known.read, shard, slot);
-        let broken = |guarantee, reached| Broken { guarantee, session, shard, reached, found: slot };
-        check(&reached.written, shard, slot).map_err(|at| broken(Guarantee::ReadYourWrites, at))?;
-        check(&reached.read, shard, slot).map_err(|at| broken(Guarantee::MonotonicReads, at))
+        let violation = |guarantee, reached| SessionViolation { guarantee, session, shard, reached, found: slot };
+        check(&reached.written, shard, slot).map_err(|at| violation(Guarantee::ReadYourWrites, at))?;
+        check(&reached.read, shard, slot).map_err(|at| violation(Guarantee::MonotonicReads, at))
     }
 
     /// Checks a write that began after `reached` and took effect at `slot` of `shard`, or earlier.
-    pub fn write(&mut self, session: u64, reached: &Reached, shard: ShardId, slot: Slot) -> Result<(), Broken> {
+    pub fn write(
+        &mut self,
+        session: u64,
+        reached: &Reached,
+        shard: ShardId,
+        slot: Slot,
+    ) -> Result<(), SessionViolation> {
         let known = self.sessions.entry(session).or_default();
         raise(&mut known.written, shard, slot);
-        let broken = |guarantee, reached| Broken { guarantee, session, shard, reached, found: slot };
-        check(&reached.written, shard, slot).map_err(|at| broken(Guarantee::MonotonicWrites, at))?;
-        check(&reached.read, shard, slot).map_err(|at| broken(Guarantee::WritesFollowReads, at))
+        let violation = |guarantee, reached| SessionViolation { guarantee, session, shard, reached, found: slot };
+        check(&reached.written, shard, slot).map_err(|at| violation(Guarantee::MonotonicWrites, at))?;
+        check(&reached.read, shard, slot).map_err(|at| violation(Guarantee::WritesFollowReads, at))
     }
 }
 
@@ -99,7 +111,7 @@ mod tests {
         assert_eq!(sessions.write(1, &start, A, Slot(5)), Ok(()));
         assert_eq!(sessions.read(1, &start, B, Slot(7)), Ok(()));
         let now = sessions.begin(1);
-        let guarantee = |result: Result<(), Broken>| result.unwrap_err().guarantee;
+        let guarantee = |result: Result<(), SessionViolation>| result.unwrap_err().guarantee;
         assert_eq!(guarantee(sessions.read(1, &now, A, Slot(4))), Guarantee::ReadYourWrites);
         assert_eq!(guarantee(sessions.read(1, &now, B, Slot(6))), Guarantee::MonotonicReads);
         assert_eq!(guarantee(sessions.write(1, &now, A, Slot(4))), Guarantee::MonotonicWrites);

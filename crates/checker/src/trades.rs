@@ -1,17 +1,17 @@
-//! A trade is seen whole: as soon as anybody was shown a part of it, whoever asks is shown all of it.
+//! Atomicity of trades: once any read has seen a part of a trade, every later read sees all of it.
 //!
-//! Each field alone may be linearizable and a trade still be seen in half, with one player owning what both had.
+//! Each field alone may be linearizable while a trade is still seen torn, with one player owning what both had.
 
 use crate::history::At;
 use std::collections::BTreeMap;
 use world::FieldId;
 
-/// Somebody was shown a part of a trade, and in the same answer or later somebody was shown another part as it had been before.
+/// A read saw one field after a trade, and the same or a later read saw another field from before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "half a trade: {new} was shown as it is after the trade at {shown:?}, and whoever asked for {old} at {asked:?} was shown version {version}, from before it"
 )]
-pub struct HalfATrade {
+pub struct TornTrade {
     /// A field that was shown with its new owner.
     pub new: FieldId,
     /// When that was.
@@ -24,9 +24,9 @@ pub struct HalfATrade {
     pub asked: At,
 }
 
-/// How a strong read has shown a field.
+/// One strong read's observation of a field.
 #[derive(Clone, Copy, Debug)]
-struct Look {
+struct Observation {
     version: u32,
     /// The number of the answer, which may have shown other fields too.
     answer: usize,
@@ -40,7 +40,7 @@ pub struct Trades {
     took_place: Vec<Vec<(FieldId, u32)>>,
     /// How many strong reads were answered.
     answers: usize,
-    looks: BTreeMap<FieldId, Vec<Look>>,
+    observations: BTreeMap<FieldId, Vec<Observation>>,
 }
 
 impl Trades {
@@ -53,36 +53,46 @@ impl Trades {
     pub fn shown(&mut self, fields: impl IntoIterator<Item = (FieldId, u32)>, asked: At, answered: At) {
         self.answers += 1;
         for (field, version) in fields {
-            self.looks.entry(field).or_default().push(Look { version, answer: self.answers, asked, answered });
+            self.observations.entry(field).or_default().push(Observation {
+                version,
+                answer: self.answers,
+                asked,
+                answered,
+            });
         }
     }
 
-    /// How many trades had more than one field, so that half of them could have been seen.
+    /// How many trades had more than one field, so that they could have been seen torn.
     pub fn divisible(&self) -> usize {
         self.took_place.iter().filter(|fields| fields.len() > 1).count()
     }
 
     /// Checks all trades against everything that was shown.
-    pub fn check(&self) -> Result<(), HalfATrade> {
+    pub fn check(&self) -> Result<(), TornTrade> {
         self.took_place.iter().try_for_each(|fields| self.check_trade(fields))
     }
 
-    fn check_trade(&self, fields: &[(FieldId, u32)]) -> Result<(), HalfATrade> {
-        let looks = || {
+    fn check_trade(&self, fields: &[(FieldId, u32)]) -> Result<(), TornTrade> {
+        let observations = || {
             fields.iter().flat_map(|&(field, traded)| {
-                let looks = self.looks.get(&field).into_iter().flatten();
-                looks.map(move |look| (field, look.version >= traded, look))
+                let observations = self.observations.get(&field).into_iter().flatten();
+                observations.map(move |observation| (field, observation.version >= traded, observation))
             })
         };
-        let news = || looks().filter(|(_, is_new, _)| *is_new);
-        let Some((shown, new)) = news().map(|(new, _, look)| (look.answered, new)).min() else { return Ok(()) };
-        let answers: BTreeMap<usize, FieldId> = news().map(|(new, _, look)| (look.answer, new)).collect();
-        for (old, _, &Look { version, answer, asked, answered }) in looks().filter(|(_, is_new, _)| !is_new) {
+        let after_trade = || observations().filter(|(_, is_new, _)| *is_new);
+        let Some((shown, new)) = after_trade().map(|(new, _, observation)| (observation.answered, new)).min() else {
+            return Ok(());
+        };
+        let answers: BTreeMap<usize, FieldId> =
+            after_trade().map(|(new, _, observation)| (observation.answer, new)).collect();
+        for (old, _, &Observation { version, answer, asked, answered }) in
+            observations().filter(|(_, is_new, _)| !is_new)
+        {
             if asked > shown {
-                return Err(HalfATrade { new, shown, old, version, asked });
+                return Err(TornTrade { new, shown, old, version, asked });
             }
             if let Some(&new) = answers.get(&answer) {
-                return Err(HalfATrade { new, shown: answered, old, version, asked });
+                return Err(TornTrade { new, shown: answered, old, version, asked });
             }
         }
         Ok(())
@@ -94,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_asks_after_a_part_of_a_trade_was_shown_must_see_the_rest() {
+    fn a_read_after_a_part_of_a_trade_was_seen_must_see_the_rest() {
         let [a, b] = [1, 2].map(|x| FieldId::new(x, 1).unwrap());
         let mut trades = Trades::default();
         trades.took_place(vec![(a, 5), (b, 9)]);
@@ -105,7 +115,7 @@ mod tests {
         trades.shown([(b, 9)], At(11), At(20));
         assert_eq!((trades.check(), trades.divisible()), (Ok(()), 1));
         trades.shown([(b, 8)], At(11), At(12));
-        let half = HalfATrade { new: a, shown: At(10), old: b, version: 8, asked: At(11) };
+        let half = TornTrade { new: a, shown: At(10), old: b, version: 8, asked: At(11) };
         assert_eq!(trades.check(), Err(half));
     }
 
@@ -118,7 +128,7 @@ mod tests {
         trades.shown([(a, 5), (b, 9)], At(1), At(5));
         assert_eq!(trades.check(), Ok(()));
         trades.shown([(a, 5), (b, 8)], At(1), At(5));
-        let half = HalfATrade { new: a, shown: At(5), old: b, version: 8, asked: At(1) };
+        let half = TornTrade { new: a, shown: At(5), old: b, version: 8, asked: At(1) };
         assert_eq!(trades.check(), Err(half));
     }
 }

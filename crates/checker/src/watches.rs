@@ -1,5 +1,4 @@
-//! Watches and views: a client that watches or views land has been shown, at every slot it is answered from, exactly
-//! what the log says. No change is missing, none comes twice, and none comes too early.
+//! The checker for watches and views: every answer must match the log at its slot. No change may be missing, repeated or early.
 
 use paxos::Slot;
 use placement::ShardId;
@@ -8,7 +7,7 @@ use world::{FieldId, FieldView, Rect};
 
 /// What is wrong with an answer.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Broken {
+pub enum WatchViolation {
     /// The answer is older than what was shown before.
     #[error("a watch that has seen slot {seen} is answered from slot {found}")]
     Back {
@@ -46,7 +45,7 @@ pub enum Broken {
 pub struct Watches {
     changes: BTreeMap<ShardId, BTreeMap<FieldId, Vec<(Slot, FieldView)>>>,
     /// From which slot on a shard did not hold a field, because it was split, and until it was merged again.
-    gone: BTreeMap<(ShardId, FieldId), Vec<(Slot, Slot)>>,
+    absent: BTreeMap<(ShardId, FieldId), Vec<(Slot, Slot)>>,
 }
 
 impl Watches {
@@ -60,33 +59,33 @@ impl Watches {
         }
     }
 
-    /// Records that `shard` was split at `slot`, and these fields went to `half`, whose slots go on from there.
-    pub fn split(&mut self, shard: ShardId, half: ShardId, slot: Slot, goes: impl Fn(FieldId) -> bool) {
+    /// Records that `shard` was split at `slot`, and these fields went to `child`, whose slots go on from there.
+    pub fn split(&mut self, shard: ShardId, child: ShardId, slot: Slot, goes: impl Fn(FieldId) -> bool) {
         let all = self.changes.get(&shard).into_iter().flatten();
-        let here = all.filter(|(field, _)| goes(**field) && self.is_here(shard, **field, slot));
+        let here = all.filter(|(field, _)| goes(**field) && self.holds(shard, **field, slot));
         let moved: BTreeMap<_, _> = here.map(|(field, versions)| (*field, versions.clone())).collect();
         for field in moved.keys() {
-            self.gone.entry((shard, *field)).or_default().push((slot, Slot(u64::MAX)));
+            self.absent.entry((shard, *field)).or_default().push((slot, Slot(u64::MAX)));
         }
-        self.changes.insert(half, moved);
+        self.changes.insert(child, moved);
     }
 
-    /// Records that `half` has ended, and `shard` holds what it had from `slot` on.
-    pub fn merge(&mut self, shard: ShardId, half: ShardId, slot: Slot) {
-        for (field, versions) in self.changes.get(&half).cloned().unwrap_or_default() {
-            let was_here = self.is_here(half, field, Slot(u64::MAX - 1));
+    /// Records that `child` was merged into `shard` at `slot`.
+    pub fn merge(&mut self, shard: ShardId, child: ShardId, slot: Slot) {
+        for (field, versions) in self.changes.get(&child).cloned().unwrap_or_default() {
+            let was_here = self.holds(child, field, Slot(u64::MAX - 1));
             let Some((_, last)) = versions.last().filter(|_| was_here) else { continue };
-            if let Some(gone) = self.gone.get_mut(&(shard, field)).and_then(|gone| gone.last_mut()) {
-                gone.1 = slot;
+            if let Some(absent) = self.absent.get_mut(&(shard, field)).and_then(|absent| absent.last_mut()) {
+                absent.1 = slot;
             }
             self.changed(shard, slot, last.clone());
         }
     }
 
     /// Whether `shard` holds this field at `slot`, if it ever did.
-    fn is_here(&self, shard: ShardId, field: FieldId, slot: Slot) -> bool {
-        let gone = self.gone.get(&(shard, field)).into_iter().flatten();
-        !gone.into_iter().any(|(from, until)| *from <= slot && slot < *until)
+    fn holds(&self, shard: ShardId, field: FieldId, slot: Slot) -> bool {
+        let absent = self.absent.get(&(shard, field)).into_iter().flatten();
+        !absent.into_iter().any(|(from, until)| *from <= slot && slot < *until)
     }
 
     /// Checks an answer to a watch of `rect` that had seen `shard` up to `seen` (`None` if it had seen nothing). It
@@ -99,10 +98,10 @@ impl Watches {
         seen: Option<Slot>,
         slot: Slot,
         fields: &[FieldView],
-    ) -> Result<(), Broken> {
+    ) -> Result<(), WatchViolation> {
         let since = seen.unwrap_or_default();
         if slot < since {
-            return Err(Broken::Back { seen: since, found: slot });
+            return Err(WatchViolation::Back { seen: since, found: slot });
         }
         let log = self.as_of(shard, rect, slot);
         let shown = as_logged(&log, slot, fields)?;
@@ -114,7 +113,7 @@ impl Watches {
 
     /// Checks a view of `rect` that shows `fields` of `shard`, as of `slot`: these must be all fields there that have
     /// an owner, and no others.
-    pub fn viewed(&self, shard: ShardId, rect: Rect, slot: Slot, fields: &[FieldView]) -> Result<(), Broken> {
+    pub fn viewed(&self, shard: ShardId, rect: Rect, slot: Slot, fields: &[FieldView]) -> Result<(), WatchViolation> {
         let mut log = self.as_of(shard, rect, slot);
         log.retain(|_, (_, view)| view.owner.is_some());
         let shown = as_logged(&log, slot, fields)?;
@@ -127,7 +126,7 @@ impl Watches {
     /// The state of `rect` at `slot` according to the log, with the slot of each field's last change.
     fn as_of(&self, shard: ShardId, rect: Rect, slot: Slot) -> Log<'_> {
         let versions = self.changes.get(&shard).into_iter().flatten();
-        let versions = versions.filter(|(field, _)| rect.contains(**field) && self.is_here(shard, **field, slot));
+        let versions = versions.filter(|(field, _)| rect.contains(**field) && self.holds(shard, **field, slot));
         let last = versions.filter_map(|(field, versions)| {
             let last = versions.partition_point(|(at, _)| *at <= slot).checked_sub(1)?;
             Some((*field, (versions[last].0, &versions[last].1)))
@@ -140,21 +139,21 @@ impl Watches {
 type Log<'a> = BTreeMap<FieldId, (Slot, &'a FieldView)>;
 
 /// Checks that each of `fields` is as the log has it, and returns their ids.
-fn as_logged(log: &Log<'_>, slot: Slot, fields: &[FieldView]) -> Result<BTreeSet<FieldId>, Broken> {
+fn as_logged(log: &Log<'_>, slot: Slot, fields: &[FieldView]) -> Result<BTreeSet<FieldId>, WatchViolation> {
     let mut shown = BTreeSet::new();
     for view in fields {
         let expected = log.get(&view.field).map(|(_, expected)| *expected);
         if expected != Some(view) {
             let expected = expected.cloned().map(Box::new);
-            return Err(Broken::Wrong { slot, shown: Box::new(view.clone()), expected });
+            return Err(WatchViolation::Wrong { slot, shown: Box::new(view.clone()), expected });
         }
         shown.insert(view.field);
     }
     Ok(shown)
 }
 
-fn inexact(seen: Slot, slot: Slot, expected: &BTreeSet<FieldId>, shown: &BTreeSet<FieldId>) -> Broken {
-    Broken::Inexact {
+fn inexact(seen: Slot, slot: Slot, expected: &BTreeSet<FieldId>, shown: &BTreeSet<FieldId>) -> WatchViolation {
+    WatchViolation::Inexact {
         seen,
         slot,
         missed: expected.difference(shown).copied().collect(),
@@ -194,7 +193,7 @@ mod tests {
         watches
     }
 
-    fn answered(seen: Option<u64>, slot: u64, fields: &[FieldView]) -> Result<(), Broken> {
+    fn answered(seen: Option<u64>, slot: u64, fields: &[FieldView]) -> Result<(), WatchViolation> {
         let rect = Rect::new(field(0), 10, 10).unwrap();
         watches().answered(SHARD, rect, seen.map(Slot), Slot(slot), fields)
     }
@@ -221,22 +220,22 @@ mod tests {
         assert_eq!(viewed(10, &[owned(1, 4), owned(2, 2)]), Ok(()));
         assert_eq!(viewed(11, &[owned(1, 4)]), Ok(()), "2 is free again");
         for (slot, shown) in [(11, owned(2, 2)), (11, view(2, 3)), (8, owned(1, 4))] {
-            assert!(matches!(viewed(slot, &[shown]), Err(Broken::Wrong { .. })), "{slot}");
+            assert!(matches!(viewed(slot, &[shown]), Err(WatchViolation::Wrong { .. })), "{slot}");
         }
         let twice = viewed(11, &[owned(1, 4), owned(1, 4)]);
         for (shown, missing) in [(viewed(11, &[]), vec![field(1)]), (twice, vec![])] {
-            assert!(matches!(shown, Err(Broken::Inexact { missed, .. }) if missed == missing));
+            assert!(matches!(shown, Err(WatchViolation::Inexact { missed, .. }) if missed == missing));
         }
     }
 
     #[test]
     fn each_fault_is_named() {
-        assert_eq!(answered(Some(6), 5, &[]), Err(Broken::Back { seen: Slot(6), found: Slot(5) }));
+        assert_eq!(answered(Some(6), 5, &[]), Err(WatchViolation::Back { seen: Slot(6), found: Slot(5) }));
         for (shown, slot) in [(view(1, 2), 8), (view(1, 3), 5), (view(90, 1), 9), (view(7, 1), 9)] {
-            assert!(matches!(answered(Some(3), slot, &[shown]), Err(Broken::Wrong { .. })));
+            assert!(matches!(answered(Some(3), slot, &[shown]), Err(WatchViolation::Wrong { .. })));
         }
         let inexact = |seen, slot, fields: &[FieldView]| match answered(seen, slot, fields) {
-            Err(Broken::Inexact { missed, repeated, .. }) => (missed, repeated),
+            Err(WatchViolation::Inexact { missed, repeated, .. }) => (missed, repeated),
             other => panic!("{other:?}"),
         };
         assert_eq!(inexact(Some(3), 8, &[view(2, 1)]), (vec![field(1)], vec![]), "a gap");

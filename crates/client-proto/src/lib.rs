@@ -18,18 +18,18 @@
 //! been reported as disconnected. (Requests already on their way may still *arrive* at the node.) Answers may come in
 //! any order.
 //!
-//! # Exactly once, and knowing it
+//! # Exactly-once commands
 //!
 //! Commands are numbered from 1 and a retry keeps its number, so that shards can repeat the first answer. Each
 //! *attempt* at a request has its own label, so that a refusal only says something about the attempt that it answers:
 //!
-//! * An attempt is *settled* by a refusal after which it can never take effect (`NotLeader`, `Moved`, `Overloaded`,
+//! * An attempt is *resolved* by a refusal after which it can never take effect (`NotLeader`, `Moved`, `Overloaded`,
 //!   `NoQuorum`, `NotAllowed`, `Invalid`). An attempt is *open* if it timed out, if it was under way when its
 //!   connection broke, or if its leader was `Deposed`: it may have been applied, or may still be.
 //! * `Applied` holds for the number, whichever attempt it answers. So does `Expired`: log time never runs backwards, so
 //!   an attempt that has not been decided yet will also find that the deadline has passed. As long as the operation has
 //!   time left, it goes on under a new number, with a deadline based on the log's clock, which the refusal contains.
-//! * A command that ends with neither is [`Applied::No`] if every attempt is settled (or none was ever sent), and
+//! * A command that ends with neither is [`Applied::No`] if every attempt is resolved (or none was ever sent), and
 //!   [`Applied::Unknown`] otherwise.
 //!
 //! # The floor
@@ -47,26 +47,26 @@
 //! [`Options::max_window`] numbers from the floor to the newest; `start_*` refuses to exceed that. Back-offs are
 //! randomised from the seed given to [`ClientProto::new`], so the same calls give the same results.
 
-mod bunch;
-mod hedging;
+mod api;
 mod nodes;
-mod op;
 mod operations;
 mod options;
+mod packed_fields;
 mod parts;
-mod past;
 mod proto;
+mod read_batches;
+mod retry_budget;
+mod retry_history;
 mod routes;
-mod shown;
+mod scatter_gather;
 mod slab;
-mod split;
 mod timers;
 mod window;
 
+pub use api::{Applied, Failure, Given, OpId, Read, Reason, StartError, Success};
 pub use nodes::WelcomeError;
-pub use op::{Applied, Failure, Given, OpId, Read, Reason, StartError, Success};
 pub use options::Options;
-pub use proto::{ClientProto, Told};
+pub use packed_fields::PackedFields;
+pub use proto::{ClientProto, ClusterUpdates};
 pub use routes::BrokenMap;
-pub use shown::Shown;
 pub use timers::Now;

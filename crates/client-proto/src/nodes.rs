@@ -32,23 +32,23 @@ pub enum WelcomeError {
     /// The node's shard map is invalid.
     #[error(transparent)]
     Map(#[from] BrokenMap),
-    /// The shard map in short makes no sense.
+    /// The compact shard map is invalid.
     #[error(transparent)]
     Layout(#[from] LayoutError),
 }
 
-/// The others connect within this time after the first one, however far away they are.
-const FIRST_CONTACT: Duration = Duration::from_secs(1);
+/// The time after the first connection within which the other nodes connect, however distant.
+const CONNECT_WINDOW: Duration = Duration::from_secs(1);
 /// A node that leaves this many probes unanswered is silent.
-const SILENT: u32 = 8;
+const MAX_UNANSWERED_PROBES: u32 = 8;
 /// A node counts as near if it answers at most this many microseconds later than the nearest, or at most half as late
 /// again. Nobody notices such a difference, and a client that sent everything to a single server would wait for it
 /// while the others were idle.
-const NEAR: u64 = 1_000;
+const NEAR_MARGIN_US: u64 = 1_000;
 /// A node that takes longer than this, in microseconds, is in another region.
-const FAR: u64 = 5_000;
+const REMOTE_LATENCY_US: u64 = 5_000;
 /// How old a measured latency may get before a read may be sent to measure it again.
-const FRESH: Duration = Duration::from_millis(100);
+const LATENCY_MAX_AGE: Duration = Duration::from_millis(100);
 /// A clock that is ahead of the others by more than this does not determine the deadlines.
 const MAX_SKEW_MS: u64 = 5_000;
 
@@ -69,12 +69,12 @@ struct Node {
 }
 
 impl Node {
-    fn is_well(&self) -> bool {
+    fn is_responsive(&self) -> bool {
         self.connected && !self.is_silent()
     }
 
     fn is_silent(&self) -> bool {
-        self.unanswered >= SILENT
+        self.unanswered >= MAX_UNANSWERED_PROBES
     }
 }
 
@@ -118,18 +118,18 @@ impl Nodes {
     }
 
     /// Whether the first node has connected only just now, so that others may follow.
-    pub fn are_coming(&self, now: Now) -> bool {
-        now.since(self.first) < FIRST_CONTACT
+    pub fn others_may_connect(&self, now: Now) -> bool {
+        now.since(self.first) < CONNECT_WINDOW
     }
 
     /// Whether the node is connected and not silent.
-    pub fn is_well(&self, node: NodeId) -> bool {
-        self.known.get(&node).is_some_and(Node::is_well)
+    pub fn is_responsive(&self, node: NodeId) -> bool {
+        self.known.get(&node).is_some_and(Node::is_responsive)
     }
 
-    /// Any node that is well.
-    pub fn any_well(&self) -> Option<NodeId> {
-        self.known.iter().find(|(_, node)| node.is_well()).map(|(id, _)| *id)
+    /// Any responsive node.
+    pub fn any_responsive(&self) -> Option<NodeId> {
+        self.known.iter().find(|(_, node)| node.is_responsive()).map(|(id, _)| *id)
     }
 
     /// Whether a connected node is silent.
@@ -149,7 +149,7 @@ impl Nodes {
     /// until it sends something.
     pub fn timed_out(&mut self, node: NodeId, sent: Now) {
         if let Some(entry) = self.known.get_mut(&node).filter(|entry| entry.heard <= sent) {
-            entry.unanswered = SILENT;
+            entry.unanswered = MAX_UNANSWERED_PROBES;
         }
     }
 
@@ -172,24 +172,24 @@ impl Nodes {
 
     /// Whether `node` is known to be far away.
     pub fn is_far(&self, node: NodeId) -> bool {
-        self.known.get(&node).and_then(|node| node.latency).is_some_and(|took| took > FAR)
+        self.known.get(&node).and_then(|node| node.latency).is_some_and(|took| took > REMOTE_LATENCY_US)
     }
 
     /// Whether the latency of `node` is due to be measured. If so, the caller sends it a read, and no other is due for
     /// a while. So there are few such reads however many reads there are in all: they cannot be sent together with the
     /// others.
-    pub fn explores(&mut self, now: Now, node: NodeId) -> bool {
-        let Some(entry) = self.known.get_mut(&node).filter(|node| node.is_well()) else {
+    pub fn should_measure(&mut self, now: Now, node: NodeId) -> bool {
+        let Some(entry) = self.known.get_mut(&node).filter(|node| node.is_responsive()) else {
             return false;
         };
-        let due = entry.explored.is_none_or(|last| now.since(last) >= FRESH);
+        let due = entry.explored.is_none_or(|last| now.since(last) >= LATENCY_MAX_AGE);
         if due {
             entry.explored = Some(now);
         }
         due
     }
 
-    /// Picks one of `candidates` that is well and near; earlier ones are preferred. Nodes whose latency has never been
+    /// Picks one of `candidates` that is responsive and near; earlier ones are preferred. Nodes whose latency has never been
     /// measured come first, and `avoid` is used only if there is no other. Nodes hardly further away than the nearest
     /// count as near too, so that a client which asks about many shards spreads the work.
     pub fn nearest(
@@ -197,19 +197,19 @@ impl Nodes {
         candidates: &(impl Iterator<Item = NodeId> + Clone),
         avoid: Option<NodeId>,
     ) -> Option<NodeId> {
-        let well = || {
+        let responsive = || {
             let known = candidates.clone().filter_map(|node| Some((node, self.known.get(&node)?)));
-            known.filter(|&(node, entry)| entry.is_well() && Some(node) != avoid)
+            known.filter(|&(node, entry)| entry.is_responsive() && Some(node) != avoid)
         };
-        let best = well().map(|(_, entry)| entry.latency).min();
-        let near = |took: Option<u64>| took <= best.flatten().map(|best| best + (best / 2).max(NEAR));
-        well()
+        let best = responsive().map(|(_, entry)| entry.latency).min();
+        let near = |took: Option<u64>| took <= best.flatten().map(|best| best + (best / 2).max(NEAR_MARGIN_US));
+        responsive()
             .find_map(|(node, entry)| near(entry.latency).then_some(node))
-            .or_else(|| candidates.clone().find(|node| self.is_well(*node)))
+            .or_else(|| candidates.clone().find(|node| self.is_responsive(*node)))
             .or_else(|| candidates.clone().find(|node| self.is_connected(*node)))
     }
 
-    /// The cluster's current time. Deadlines are judged by the log's clock, which follows the leaders' wall clocks.
+    /// The cluster's current time. Deadlines are checked against the log's clock, which follows the leaders' wall clocks.
     pub fn time(&self, now: Now) -> Millis {
         let (time, at) = self.clock;
         time.plus(u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX))
@@ -260,14 +260,14 @@ mod tests {
     #[test]
     fn however_many_reads_there_are_a_node_is_seldom_asked_to_see_how_near_it_is() {
         let (mut nodes, node) = (Nodes::default(), NodeId(1));
-        assert!(!nodes.explores(Now(0), node), "not connected");
+        assert!(!nodes.should_measure(Now(0), node), "not connected");
         nodes.welcomed(Now(0), node, Millis(0), FeatureLevel::NEWEST);
-        assert!(nodes.explores(Now(0), node));
-        let soon = Now(0).plus(FRESH / 2);
-        assert!(!nodes.explores(soon, node));
-        assert!(nodes.explores(Now(0).plus(FRESH), node));
+        assert!(nodes.should_measure(Now(0), node));
+        let soon = Now(0).plus(LATENCY_MAX_AGE / 2);
+        assert!(!nodes.should_measure(soon, node));
+        assert!(nodes.should_measure(Now(0).plus(LATENCY_MAX_AGE), node));
         nodes.timed_out(node, soon);
-        assert!(!nodes.explores(Now(0).plus(FRESH * 3), node), "it says nothing");
+        assert!(!nodes.should_measure(Now(0).plus(LATENCY_MAX_AGE * 3), node), "it says nothing");
     }
 
     #[test]
@@ -276,14 +276,14 @@ mod tests {
         for node in [1, 2] {
             nodes.welcomed(Now(0), NodeId(node), Millis(0), FeatureLevel::NEWEST);
         }
-        for probes in 1..=SILENT {
-            assert!(nodes.is_well(NodeId(1)), "{probes}");
+        for probes in 1..=MAX_UNANSWERED_PROBES {
+            assert!(nodes.is_responsive(NodeId(1)), "{probes}");
             nodes.heard(Now(4), NodeId(2));
             assert_eq!(nodes.probe(Now(5), Duration::from_micros(2)), [NodeId(1)], "the other was heard just now");
         }
-        assert!(!nodes.is_well(NodeId(1)) && nodes.is_well(NodeId(2)) && nodes.is_any_silent());
+        assert!(!nodes.is_responsive(NodeId(1)) && nodes.is_responsive(NodeId(2)) && nodes.is_any_silent());
         assert!(nodes.heard(Now(6), NodeId(1)) && !nodes.heard(Now(7), NodeId(1)), "it is back once");
-        assert!(nodes.is_well(NodeId(1)) && !nodes.is_any_silent());
+        assert!(nodes.is_responsive(NodeId(1)) && !nodes.is_any_silent());
     }
 
     #[test]

@@ -2,10 +2,10 @@
 //!
 //! Invariant: every operation has one outcome, and its number leaves the window with it.
 
-use crate::op::{Failure, OpId, Success};
+use crate::api::{Failure, OpId, Success};
+use crate::scatter_gather::Gather;
 use crate::slab::{Key, Slab};
-use crate::split::Gathering;
-use crate::timers::{Now, Queue};
+use crate::timers::{Now, TimerQueue};
 use crate::window::Window;
 use std::collections::VecDeque;
 use wire::RequestNo;
@@ -17,19 +17,19 @@ type Outcome = Result<Success, Failure>;
 struct Op {
     /// The number, if this is a command.
     number: Option<RequestNo>,
-    asked: Asked,
+    parts: OpParts,
     /// Whether the outcome is waiting to be polled.
     done: bool,
 }
 
 /// The parts that an operation consists of.
 #[derive(Debug)]
-pub(crate) enum Asked {
+pub(crate) enum OpParts {
     One(Key),
-    Many(Box<Gathering>),
+    Many(Box<Gather>),
 }
 
-impl Asked {
+impl OpParts {
     fn parts(&self) -> &[Key] {
         match self {
             Self::One(part) => std::slice::from_ref(part),
@@ -38,19 +38,19 @@ impl Asked {
     }
 }
 
-/// See the module.
+/// The table of operations in flight.
 #[derive(Debug)]
 pub(crate) struct Operations {
     slab: Slab<Op>,
     window: Window,
     /// When each operation ends, whatever happens.
-    timeouts: Queue<Key>,
+    timeouts: TimerQueue<Key>,
     outcomes: VecDeque<(Key, Outcome)>,
 }
 
 impl Operations {
     pub fn new() -> Self {
-        Self { slab: Slab::new(), window: Window::new(), timeouts: Queue::new(), outcomes: VecDeque::new() }
+        Self { slab: Slab::new(), window: Window::new(), timeouts: TimerQueue::new(), outcomes: VecDeque::new() }
     }
 
     /// How many operations are under way, or have an outcome that has not been polled.
@@ -76,8 +76,8 @@ impl Operations {
 
     /// Adds an operation, which ends at `until` at the latest.
     #[inline]
-    pub fn begin(&mut self, number: Option<RequestNo>, asked: Asked, until: Now) -> OpId {
-        let key = self.slab.insert(Op { number, asked, done: false });
+    pub fn begin(&mut self, number: Option<RequestNo>, parts: OpParts, until: Now) -> OpId {
+        let key = self.slab.insert(Op { number, parts, done: false });
         let slab = &self.slab;
         self.timeouts.push(until, key, |key| is_under_way(slab, key));
         OpId { slot: key.index, generation: key.generation }
@@ -101,14 +101,14 @@ impl Operations {
 
     /// The parts of an operation.
     pub fn parts(&self, key: Key) -> &[Key] {
-        self.slab.get(key).map_or(&[], |op| op.asked.parts())
+        self.slab.get(key).map_or(&[], |op| op.parts.parts())
     }
 
     /// What has been gathered for a read of several parts; `None` if the operation has only one.
-    pub fn gathering(&mut self, key: Key) -> Option<&mut Gathering> {
-        match &mut self.slab.get_mut(key).expect("an operation outlives its parts").asked {
-            Asked::One(_) => None,
-            Asked::Many(gathering) => Some(gathering),
+    pub fn gathering(&mut self, key: Key) -> Option<&mut Gather> {
+        match &mut self.slab.get_mut(key).expect("an operation outlives its parts").parts {
+            OpParts::One(_) => None,
+            OpParts::Many(gathering) => Some(gathering),
         }
     }
 
@@ -117,9 +117,9 @@ impl Operations {
         self.slab.iter().filter(|(_, op)| !op.done).map(|(key, _)| key).collect()
     }
 
-    /// An operation goes on with other parts.
-    pub fn ask_anew(&mut self, key: Key, asked: Asked) {
-        self.slab.get_mut(key).expect("an operation outlives its parts").asked = asked;
+    /// Replaces an operation's parts.
+    pub fn replace_parts(&mut self, key: Key, parts: OpParts) {
+        self.slab.get_mut(key).expect("an operation outlives its parts").parts = parts;
     }
 
     /// Ends an operation.

@@ -1,4 +1,4 @@
-//! The settings an embedder can choose.
+//! The client's time-outs and limits.
 
 use paxos::NodeId;
 use std::time::Duration;
@@ -43,12 +43,12 @@ impl Options {
 
     /// How long a watch's query waits for a change. The answer comes well before the time-out, so that a node that does
     /// not answer can be told from one where nothing changes.
-    pub(crate) fn watch_for(&self) -> Duration {
+    pub(crate) fn watch_wait(&self) -> Duration {
         self.attempt_timeout / 2
     }
 
     /// Brings every setting into its valid range.
-    pub(crate) fn in_range(mut self) -> Self {
+    pub(crate) fn clamped(mut self) -> Self {
         const TICK: Duration = Duration::from_millis(1);
         self.request_timeout = self.request_timeout.clamp(TICK, Self::MAX_REQUEST_TIMEOUT);
         self.attempt_timeout = self.attempt_timeout.clamp(TICK, Self::MAX_REQUEST_TIMEOUT);

@@ -1,12 +1,12 @@
-//! The parts of all operations: how far each has got, and when it must be looked at again.
+//! The parts of operations, one for each shard or node that is asked, with their progress and timers.
 //!
-//! Invariant: a part is in exactly one [`Progress`]; a timer or label of an earlier state finds that it is not meant.
+//! Invariant: a part is in exactly one [`Progress`] state. Timers and labels of earlier states are ignored.
 
-use crate::op::{Applied, Given, wants_leader};
+use crate::api::{Applied, Given, wants_leader};
 use crate::options::Options;
-use crate::past::Past;
+use crate::retry_history::RetryHistory;
 use crate::slab::{Key, Slab};
-use crate::timers::{Agenda, Now, Queue};
+use crate::timers::{Now, TimerHeap, TimerQueue};
 use paxos::NodeId;
 use std::collections::VecDeque;
 use wire::{Change, DirectoryAsk, Level, Query, RequestNo, UpgradeOrder};
@@ -15,23 +15,23 @@ use world::{Bargain, Bucket, Command, FeatureLevel, Millis, PlayerName, Purchase
 /// The label of an attempt is its number, shifted by this many bits, plus the index of its part.
 const INDEX_BITS: u32 = 24;
 /// How many different time-outs attempts have; each is twice the one before.
-const LEVELS: usize = 7;
+const TIMEOUT_LEVELS: usize = 7;
 
-/// What one node is asked for one operation.
+/// One request of an operation, with its retry state.
 #[derive(Debug)]
 pub(crate) struct Part {
     pub op: Key,
-    pub place: Place,
+    pub target: Target,
     /// If set, no other node may be asked.
     pub only: Option<NodeId>,
     pub body: Body,
-    /// What went wrong so far.
-    pub past: Past,
+    /// The earlier attempts and failures.
+    pub retries: RetryHistory,
     progress: Progress,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum Target {
     /// The shard that holds this bucket.
     Bucket(Bucket),
     /// This particular node.
@@ -46,7 +46,7 @@ pub(crate) enum Body {
         given: Option<Given>,
         deadline: Millis,
         player: PlayerName,
-        wish: Wish,
+        mutation: Mutation,
     },
     Read {
         query: Query,
@@ -61,9 +61,9 @@ pub(crate) enum Body {
     Holdings(PlayerName),
 }
 
-/// What a player wants done.
+/// A player's write.
 #[derive(Clone, Debug)]
-pub(crate) enum Wish {
+pub(crate) enum Mutation {
     Do(Command),
     Bargain(Box<Bargain>),
     Purchase(Purchase),
@@ -74,14 +74,14 @@ pub(crate) enum Progress {
     /// In the queue for sending.
     Ready,
     /// Sent, and not yet answered.
-    Flying { label: u64, node: NodeId, sent: Now },
+    InFlight { label: u64, node: NodeId, sent: Now },
     /// Waiting until then before it is sent again.
     Pausing { until: Now, for_connection: bool },
 }
 
 impl Part {
-    pub fn new(op: Key, place: Place, only: Option<NodeId>, body: Body) -> Self {
-        Self { op, place, only, body, past: Past::default(), progress: Progress::Ready }
+    pub fn new(op: Key, target: Target, only: Option<NodeId>, body: Body) -> Self {
+        Self { op, target, only, body, retries: RetryHistory::default(), progress: Progress::Ready }
     }
 
     pub fn progress(&self) -> Progress {
@@ -118,15 +118,15 @@ impl Part {
 
     /// Whether the part may have taken effect, as far as is known.
     pub fn applied(&self) -> Applied {
-        let flying = matches!(self.progress, Progress::Flying { .. });
-        let maybe = self.is_command() && (self.past.lost || flying || !self.past.open.is_empty());
+        let flying = matches!(self.progress, Progress::InFlight { .. });
+        let maybe = self.is_command() && (self.retries.lost || flying || !self.retries.open.is_empty());
         if maybe { Applied::Unknown } else { Applied::No }
     }
 
     /// Whether any replica can answer this at once and no attempt has been given up yet.
-    fn is_first_look(&self) -> bool {
+    fn may_hedge(&self) -> bool {
         let at_once = matches!(self.body, Body::Read { level, .. } if !wants_leader(level)) && !self.waits();
-        at_once && self.only.is_none() && !self.past.looked && self.past.timeouts == 0
+        at_once && self.only.is_none() && !self.retries.hedged && self.retries.timeouts == 0
     }
 }
 
@@ -134,11 +134,12 @@ impl Body {
     /// The feature level with which this kind of request was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
-            Self::Command { wish: Wish::Do(command), .. } => command.since(),
-            Self::Command { wish: Wish::Purchase(purchase), .. } => purchase.since(),
-            Self::Command { wish: Wish::Bargain(_), .. } | Self::Upgrade(_) | Self::Checksums | Self::Holdings(_) => {
-                FeatureLevel::LEVELLED
-            }
+            Self::Command { mutation: Mutation::Do(command), .. } => command.since(),
+            Self::Command { mutation: Mutation::Purchase(purchase), .. } => purchase.since(),
+            Self::Command { mutation: Mutation::Bargain(_), .. }
+            | Self::Upgrade(_)
+            | Self::Checksums
+            | Self::Holdings(_) => FeatureLevel::LEVELLED,
             Self::Directory(ask) => ask.since(),
             Self::Read { query, .. } => query.clone().for_level(FeatureLevel::FIRST).since(),
             Self::Change(change) => change.since(),
@@ -154,7 +155,7 @@ impl Body {
     }
 
     /// Gives a command another deadline.
-    pub fn date(&mut self, to: Millis) {
+    pub fn set_deadline(&mut self, to: Millis) {
         if let Self::Command { deadline, .. } = self {
             *deadline = to;
         }
@@ -179,13 +180,13 @@ pub(crate) struct Parts {
     /// The number of attempts so far.
     attempts: u64,
     /// The time-outs of attempts, by label; one queue for each time-out length.
-    timeouts: [Queue<u64>; LEVELS],
+    timeouts: [TimerQueue<u64>; TIMEOUT_LEVELS],
     /// When to ask a second replica, for reads that any replica can answer; by label.
-    looks: Queue<u64>,
-    /// When to ask again for what was under way while a node was silent, by label.
-    hurried: Agenda<u64>,
+    hedges: TimerQueue<u64>,
+    /// The shortened time-outs of attempts that were in flight while a node was unresponsive, by label.
+    early_retries: TimerHeap<u64>,
     /// When to send the parts that are pausing.
-    pauses: Agenda<Key>,
+    pauses: TimerHeap<Key>,
 }
 
 impl Parts {
@@ -194,10 +195,10 @@ impl Parts {
             slab: Slab::new(),
             ready: VecDeque::new(),
             attempts: 0,
-            timeouts: std::array::from_fn(|_| Queue::new()),
-            looks: Queue::new(),
-            hurried: Agenda::new(),
-            pauses: Agenda::new(),
+            timeouts: std::array::from_fn(|_| TimerQueue::new()),
+            hedges: TimerQueue::new(),
+            early_retries: TimerHeap::new(),
+            pauses: TimerHeap::new(),
         }
     }
 
@@ -265,59 +266,59 @@ impl Parts {
     /// The connection to `node` is gone, and with it the answers to all attempts there. Returns the parts whose present
     /// attempt is among them.
     pub fn disconnected(&mut self, node: NodeId) -> Vec<Key> {
-        let is_there = |part: &Part| matches!(part.progress, Progress::Flying { node: at, .. } if at == node);
-        let concerned = |part: &Part| is_there(part) || part.past.open.iter().any(|(_, at)| *at == node);
+        let is_there = |part: &Part| matches!(part.progress, Progress::InFlight { node: at, .. } if at == node);
+        let concerned = |part: &Part| is_there(part) || part.retries.open.iter().any(|(_, at)| *at == node);
         let mut keys: Vec<Key> = self.slab.iter().filter(|(_, part)| concerned(part)).map(|(key, _)| key).collect();
         keys.retain(|key| {
             let part = self.slab.get_mut(*key).expect("listed just now");
             let was_under_way = is_there(part);
-            part.past.disconnected(node, was_under_way);
+            part.retries.disconnected(node, was_under_way);
             was_under_way
         });
         keys
     }
 
     /// Notes that another attempt at a part is under way at `node`, and returns the attempt's label.
-    pub fn fly(&mut self, key: Key, node: NodeId, now: Now, options: &Options) -> u64 {
+    pub fn start_attempt(&mut self, key: Key, node: NodeId, now: Now, options: &Options) -> u64 {
         self.attempts += 1;
         assert!(key.index >> INDEX_BITS == 0, "far fewer parts than labels have room for");
         let label = self.attempts << INDEX_BITS | u64::from(key.index);
         let part = self.slab.get_mut(key).expect("the caller has seen it");
-        part.progress = Progress::Flying { label, node, sent: now };
-        if part.is_first_look() {
+        part.progress = Progress::InFlight { label, node, sent: now };
+        if part.may_hedge() {
             let (when, slab) = (now.plus(options.look_timeout), &self.slab);
-            self.looks.push(when, label, |label| is_flying(slab, label));
+            self.hedges.push(when, label, |label| is_in_flight(slab, label));
             return label;
         }
-        let level = if part.is_report() { 1 } else { part.past.timeouts.min(LEVELS - 1) };
+        let level = if part.is_report() { 1 } else { part.retries.timeouts.min(TIMEOUT_LEVELS - 1) };
         self.time_out(label, level, now, options);
         label
     }
 
-    /// Gives the attempt at a read that was not answered at once the usual time.
-    pub fn wait_on(&mut self, label: u64, now: Now, options: &Options) {
+    /// Arms the normal time-out of a read attempt that was not hedged.
+    pub fn arm_attempt_timeout(&mut self, label: u64, now: Now, options: &Options) {
         self.time_out(label, 0, now, options);
     }
 
     fn time_out(&mut self, label: u64, level: usize, now: Now, options: &Options) {
         let (when, slab) = (now.plus(options.attempt_timeout * (1 << level)), &self.slab);
-        self.timeouts[level].push(when, label, |label| is_flying(slab, label));
+        self.timeouts[level].push(when, label, |label| is_in_flight(slab, label));
     }
 
     /// The attempts under way that could be made again: no report is asked for twice, and a watch's query may simply have
     /// nothing to say yet.
     pub fn repeatable(&self) -> Vec<u64> {
-        let repeatable = |part: &Part| !part.is_report() && (!part.waits() || part.past.timeouts > 0);
+        let repeatable = |part: &Part| !part.is_report() && (!part.waits() || part.retries.timeouts > 0);
         let label = |(_, part): (Key, &Part)| match part.progress {
-            Progress::Flying { label, .. } if repeatable(part) => Some(label),
+            Progress::InFlight { label, .. } if repeatable(part) => Some(label),
             _ => None,
         };
         self.slab.iter().filter_map(label).collect()
     }
 
-    /// Cuts the time short after which an attempt is made again.
-    pub fn hurry(&mut self, label: u64, until: Now) {
-        self.hurried.push(until, label);
+    /// Retries an attempt at `until`, ahead of its time-out.
+    pub fn schedule_early_retry(&mut self, label: u64, until: Now) {
+        self.early_retries.push(until, label);
     }
 
     /// An attempt was answered: returns its part and, if no later attempt is under way, when it was sent. Returns `None`
@@ -326,11 +327,11 @@ impl Parts {
     pub fn answered(&mut self, label: u64, node: NodeId) -> Option<(Key, &mut Part, Option<Now>)> {
         let (key, part) = self.slab.at_mut(index_of(label))?;
         match part.progress {
-            Progress::Flying { label: now, node: at, sent } if now == label && at == node => {
+            Progress::InFlight { label: now, node: at, sent } if now == label && at == node => {
                 part.progress = Progress::Ready;
                 Some((key, part, Some(sent)))
             }
-            _ => part.past.settle(label, node).then_some((key, part, None)),
+            _ => part.retries.resolve(label, node).then_some((key, part, None)),
         }
     }
 
@@ -338,27 +339,27 @@ impl Parts {
     pub fn flying(&self, label: u64) -> Option<(Attempt, &Part)> {
         let (key, part) = self.slab.at(index_of(label))?;
         match part.progress {
-            Progress::Flying { label: now, node, sent } if now == label => {
+            Progress::InFlight { label: now, node, sent } if now == label => {
                 Some((Attempt { part: key, label, node, sent }, part))
             }
             _ => None,
         }
     }
 
-    /// The moment at which the next part must be looked at.
+    /// When the next timer of any part is due.
     pub fn next_timeout(&mut self) -> Option<Now> {
         let slab = &self.slab;
-        let flying = |label| is_flying(slab, label);
+        let flying = |label| is_in_flight(slab, label);
         let attempts = self.timeouts.iter_mut().filter_map(|queue| queue.next(flying)).min();
-        let look = self.looks.next(flying);
-        let hurried = self.hurried.next(|_, label| flying(label));
+        let hedge = self.hedges.next(flying);
+        let early_retries = self.early_retries.next(|_, label| flying(label));
         let pause = self.pauses.next(|when, key| is_pausing(slab, when, key));
-        [attempts, look, hurried, pause].into_iter().flatten().min()
+        [attempts, hedge, early_retries, pause].into_iter().flatten().min()
     }
 
-    /// Takes an attempt at a read that was not answered at once.
-    pub fn next_look(&mut self, now: Now) -> Option<Attempt> {
-        while let Some(label) = self.looks.pop_due(now) {
+    /// Takes a read attempt that is due to be hedged.
+    pub fn next_hedge(&mut self, now: Now) -> Option<Attempt> {
+        while let Some(label) = self.hedges.pop_due(now) {
             if let Some((attempt, _)) = self.flying(label) {
                 return Some(attempt);
             }
@@ -376,9 +377,9 @@ impl Parts {
         None
     }
 
-    /// Takes an attempt whose time was cut short.
-    pub fn next_hurried(&mut self, now: Now) -> Option<Attempt> {
-        while let Some((_, label)) = self.hurried.pop_due(now) {
+    /// Takes an attempt whose early retry is due.
+    pub fn next_early_retry(&mut self, now: Now) -> Option<Attempt> {
+        while let Some((_, label)) = self.early_retries.pop_due(now) {
             if let Some((attempt, _)) = self.flying(label) {
                 return Some(attempt);
             }
@@ -401,9 +402,9 @@ fn index_of(label: u64) -> u32 {
     u32::try_from(label & ((1 << INDEX_BITS) - 1)).expect("24 bits")
 }
 
-fn is_flying(parts: &Slab<Part>, label: u64) -> bool {
+fn is_in_flight(parts: &Slab<Part>, label: u64) -> bool {
     let progress = parts.at(index_of(label)).map(|(_, part)| part.progress);
-    matches!(progress, Some(Progress::Flying { label: now, .. }) if now == label)
+    matches!(progress, Some(Progress::InFlight { label: now, .. }) if now == label)
 }
 
 fn is_pausing(parts: &Slab<Part>, when: Now, key: Key) -> bool {

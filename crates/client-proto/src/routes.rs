@@ -38,17 +38,17 @@ pub(crate) struct Row {
     pub standbys: Vec<NodeId>,
     /// The number of the configuration these voters belong to.
     configuration: u64,
-    /// The level of reads that name none.
+    /// The default read level.
     pub read: Option<Level>,
     /// The shard's leader, as far as answers have told.
     pub leader: Option<NodeId>,
     /// By how many milliseconds the shard's log is ahead of the nodes' clocks, as far as refusals have told. (That
     /// happens after a clock was wrong, because log time never goes back.)
     pub ahead_ms: i64,
-    /// Views and watches of the shard were last answered from this slot.
+    /// The highest slot at which a view or watch of the shard was answered.
     shown: Slot,
-    /// The shard that this one was split off from, if this client knew that one, and how much of its land had been shown when
-    /// the client learned of the split. (Every later answer is of what that shard has kept, from a later slot.)
+    /// The parent shard, if this client knew it, and its `shown` slot when the client learned of the split. Every later answer of the
+    /// parent covers only what it has kept.
     from: Option<(ShardId, Slot)>,
 }
 
@@ -56,7 +56,7 @@ pub(crate) struct Row {
 pub(crate) struct Routes {
     version: u64,
     rows: Vec<Row>,
-    /// For each run of 2^[`RUN`] buckets, the row that holds its first bucket; then, at the end, the last row. This
+    /// For each run of 2^[`RUN_BITS`] buckets, the row that holds its first bucket; then, at the end, the last row. This
     /// makes it fast to find a row, which every read and command does more than once.
     runs: Vec<usize>,
     ended: Ended,
@@ -66,11 +66,11 @@ pub(crate) struct Routes {
 }
 
 /// Runs are this short so that few of them contain the beginnings of several rows.
-const RUN: u32 = 6;
-/// If a log takes a new command for an old one, it is assumed to be ahead by at least this much.
-const FORGETFUL_MS: i64 = 600_000;
-/// Such a log is assumed to be ahead by at most this much.
-const FUTURE_MS: i64 = 3_650 * 86_400_000;
+const RUN_BITS: u32 = 6;
+/// The least skew assumed of a log that refuses a new command as forgotten.
+const MIN_ASSUMED_SKEW_MS: i64 = 600_000;
+/// The most skew assumed of such a log.
+const MAX_ASSUMED_SKEW_MS: i64 = 3_650 * 86_400_000;
 
 impl Routes {
     /// The rows of `map`, with what `old` knew about leaders.
@@ -88,7 +88,7 @@ impl Routes {
             }
             next = u32::from(info.last.0) + 1;
             if old.ended.has(info.shard) {
-                // The node has yet to hear that.
+                // The node does not know of the merge yet.
                 continue;
             }
             let known = known.get(&info.shard);
@@ -97,7 +97,7 @@ impl Routes {
                 info.shard.begins().map(|_| (before.shard, before.shown))
             };
             let from = known.map_or_else(split, |row| row.from);
-            // (The slots of a shard that was split off go on from there.)
+            // A child shard's slots continue from its parent's.
             let shown = known.map_or_else(|| from.map_or(Slot::ZERO, |(_, at)| at), |row| row.shown);
             let leader = known.and_then(|row| row.leader);
             // A node knows best which members its own shards have, so of two configurations the later one counts.
@@ -121,12 +121,12 @@ impl Routes {
             return Err(BrokenMap::Cover { version, bucket: next });
         }
         // The node may have yet to hear of a shard that was split off.
-        for half in old.rows.iter().filter(|row| row.shard.begins().is_some()) {
-            let at = rows.partition_point(|row| row.first < half.first);
-            match rows.get_mut(at).filter(|row| row.first == half.first) {
-                Some(row) if row.shard.before() < half.shard.before() => *row = half.clone(),
+        for child in old.rows.iter().filter(|row| row.shard.begins().is_some()) {
+            let at = rows.partition_point(|row| row.first < child.first);
+            match rows.get_mut(at).filter(|row| row.first == child.first) {
+                Some(row) if row.shard.generation() < child.shard.generation() => *row = child.clone(),
                 Some(_) => {}
-                None => rows.insert(at, half.clone()),
+                None => rows.insert(at, child.clone()),
             }
         }
         let mut routes = Self { version, runs: runs(&rows), rows, ended: old.ended.clone(), read_levels: None };
@@ -147,12 +147,12 @@ impl Routes {
     }
 
     /// Whether `map` contains anything that is not known here.
-    pub fn is_news(&self, map: &ShardMap) -> bool {
+    pub fn is_newer(&self, map: &ShardMap) -> bool {
         let later = |(info, row): (&ShardInfo, &Row)| info.shard == row.shard && info.configuration > row.configuration;
         map.version() > self.version || map.shards().iter().zip(&self.rows).any(later)
     }
 
-    /// Notes that these shards have ended. Returns whether any was still known.
+    /// Records that these shards were merged. Returns whether any row was removed.
     pub fn end(&mut self, shards: &[ShardId]) -> bool {
         let before = self.rows.len();
         self.ended.extend(shards.iter().copied());
@@ -163,36 +163,35 @@ impl Routes {
         self.rows.len() < before
     }
 
-    /// Notes who belongs to one shard, if that is news. Returns whether there is a shard that was not known: one shard or
-    /// the other was split.
+    /// Updates one shard's members. Returns whether this revealed a split.
     pub fn learn(&mut self, info: &ShardInfo, standbys: Vec<NodeId>) -> bool {
-        let mut is_new = self.meet(info);
+        let mut is_new = self.add_child(info);
         if let Some(next) = info.last.0.checked_add(1).map(Bucket)
             && self.row(info.first).shard == info.shard
             && self.last(info.first) >= next
             && !self.ended.began_at(next)
         {
-            // What it no longer holds went to a shard that begins there. (If one has ended there, the word may be old.)
-            let half = ShardInfo { shard: ShardId::split_off(next, 0), configuration: 0, ..info.clone() };
-            is_new |= self.meet(&half);
+            // The rest of its former range went to a child shard. If a shard was merged there, `info` may be stale instead.
+            let child = ShardInfo { shard: ShardId::split_off(next, 0), configuration: 0, ..info.clone() };
+            is_new |= self.add_child(&child);
         }
         self.set_members(info, standbys);
         is_new
     }
 
     /// Adds a row for a shard that was split off, if there is none.
-    fn meet(&mut self, info: &ShardInfo) -> bool {
+    fn add_child(&mut self, info: &ShardInfo) -> bool {
         let Some(first) = info.shard.begins() else { return false };
         let index = self.index(first);
         let parent = &mut self.rows[index];
         if self.ended.has(info.shard)
             || info.voters.is_empty()
-            || parent.first == first && parent.shard.before() >= info.shard.before()
+            || parent.first == first && parent.shard.generation() >= info.shard.generation()
         {
             return false;
         }
         if parent.first == first {
-            // It takes the place of one that has ended.
+            // It replaces a merged shard of an earlier generation.
             (parent.shard, parent.configuration) = (info.shard, 0);
             (parent.shown, parent.from) = (Slot::ZERO, None);
             return true;
@@ -220,8 +219,7 @@ impl Routes {
         Bucket(next.map_or(u16::MAX, |next| next.first.0 - 1))
     }
 
-    /// Whether the shard of `row` has something that a client must still be shown of `shard`, of which it has seen this much:
-    /// it is that shard, or was split off from it since.
+    /// Whether a watch that has seen `shard` up to `seen` must continue at `row`: it is that shard, or was split off from it since.
     pub fn continues(&self, row: &Row, shard: ShardId, seen: Slot) -> bool {
         let from = |(from, at): (ShardId, Slot)| {
             let parent = self.rows.iter().find(|row| row.shard == from);
@@ -244,7 +242,7 @@ impl Routes {
 
     /// The index of the row that holds `bucket`.
     pub fn index(&self, bucket: Bucket) -> usize {
-        let run = usize::from(bucket.0 >> RUN);
+        let run = usize::from(bucket.0 >> RUN_BITS);
         let (from, to) = (self.runs[run], self.runs[run + 1]);
         from + self.rows[from + 1..=to].partition_point(|row| row.first <= bucket)
     }
@@ -276,20 +274,20 @@ impl Routes {
     }
 
     /// Notes that `node` does not lead the shard of `bucket`.
-    pub fn leads_not(&mut self, bucket: Bucket, node: NodeId) {
+    pub fn clear_leader(&mut self, bucket: Bucket, node: NodeId) {
         let row = self.row_mut(bucket);
         row.leader = row.leader.filter(|leader| *leader != node);
     }
 
     /// Notes by how much the log of the shard of `bucket` is ahead of the nodes' clocks.
-    pub fn is_ahead(&mut self, bucket: Bucket, ahead_ms: i64) {
+    pub fn set_log_skew(&mut self, bucket: Bucket, ahead_ms: i64) {
         self.row_mut(bucket).ahead_ms = ahead_ms;
     }
 
     /// Notes that this log must have run ahead by an unknown amount, and more than was assumed.
-    pub fn is_further_ahead(&mut self, bucket: Bucket) {
+    pub fn grow_log_skew(&mut self, bucket: Bucket) {
         let row = self.row_mut(bucket);
-        row.ahead_ms = row.ahead_ms.saturating_mul(2).clamp(FORGETFUL_MS, FUTURE_MS);
+        row.ahead_ms = row.ahead_ms.saturating_mul(2).clamp(MIN_ASSUMED_SKEW_MS, MAX_ASSUMED_SKEW_MS);
     }
 
     /// Notes that `node` is no longer believed to lead any shard.
@@ -305,7 +303,7 @@ impl Routes {
 /// See [`Routes::runs`].
 fn runs(rows: &[Row]) -> Vec<usize> {
     let holder = |bucket: u32| rows.partition_point(|row| u32::from(row.first.0) <= bucket) - 1;
-    (0..Bucket::COUNT >> RUN).map(|run| holder(run << RUN)).chain([rows.len() - 1]).collect()
+    (0..Bucket::COUNT >> RUN_BITS).map(|run| holder(run << RUN_BITS)).chain([rows.len() - 1]).collect()
 }
 
 #[cfg(test)]
@@ -313,17 +311,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shard_that_was_split_is_learned_from_either_half() {
+    fn a_split_is_learned_from_parent_or_child() {
         let mut map = ShardMap::initial(4, &[NodeId(1)], 1).unwrap();
         let routes = || Routes::new(&ShardMap::initial(4, &[NodeId(1)], 1).unwrap(), &Routes::default()).unwrap();
-        let half = map.next_at(map.middle(ShardId(2)).unwrap());
-        map.learn(half);
+        let child = map.next_at(map.middle(ShardId(2)).unwrap());
+        map.learn(child);
         let end = |routes: &mut Routes| {
-            assert!(routes.end(&[half]) && !routes.end(&[half]));
+            assert!(routes.end(&[child]) && !routes.end(&[child]));
             assert_eq!((routes.row(Bucket(0x7000)).shard, routes.last(Bucket(0x4000))), (ShardId(2), Bucket(0x7fff)));
-            assert!(!routes.learn(map.get(half).unwrap(), Vec::new()), "an old word about it comes late");
+            assert!(!routes.learn(map.get(child).unwrap(), Vec::new()), "an old word about it comes late");
         };
-        for told in [ShardId(2), half] {
+        for told in [ShardId(2), child] {
             let mut routes = routes();
             assert_eq!(routes.last(Bucket(0x4000)), Bucket(0x7fff));
             routes.shows(Bucket(0x4000), ShardId(2), Slot(20));
@@ -347,7 +345,7 @@ mod tests {
             // A node that has yet to hear of it changes nothing.
             let mut routes = Routes::new(&ShardMap::initial(4, &[NodeId(1)], 1).unwrap(), &routes).unwrap();
             let row = routes.row(Bucket(0x7000));
-            assert!(row.shard == half && !routes.continues(row, ShardId(2), Slot(21)));
+            assert!(row.shard == child && !routes.continues(row, ShardId(2), Slot(21)));
             end(&mut routes);
             // Nor does a node that has yet to hear of its end bring it back.
             let routes = Routes::new(&map, &routes).unwrap();

@@ -1,4 +1,4 @@
-//! Values at small indices that are reused. Each use has its own generation, so that an old key finds nothing.
+//! A slab with generational keys: indices are reused, but a stale key finds nothing.
 
 /// The index and generation of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

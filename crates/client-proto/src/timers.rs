@@ -1,4 +1,4 @@
-//! The time, and timers for whatever is due at some moment.
+//! The embedder's clock, and timer queues.
 //!
 //! Nearly every request is answered long before it times out, so time-outs must cost next to nothing. All time-outs of
 //! the same length wait in one queue, which is always in order. Only back-offs, whose lengths are random, need a heap.
@@ -31,25 +31,25 @@ const SWEEP_FROM: usize = 16_384;
 
 /// Moments in order, each with the label or key of what is due then.
 #[derive(Debug)]
-pub(crate) struct Queue<T> {
+pub(crate) struct TimerQueue<T> {
     entries: VecDeque<(Now, T)>,
     sweep_at: usize,
 }
 
-impl<T: Copy> Queue<T> {
+impl<T: Copy> TimerQueue<T> {
     pub fn new() -> Self {
         Self { entries: VecDeque::new(), sweep_at: SWEEP_FROM }
     }
 
     /// Adds an entry. `when` must not be before that of any earlier entry.
-    pub fn push(&mut self, when: Now, whom: T, is_live: impl Fn(T) -> bool) {
+    pub fn push(&mut self, when: Now, item: T, is_live: impl Fn(T) -> bool) {
         debug_assert!(self.entries.back().is_none_or(|(last, _)| *last <= when), "in order");
         self.drop_stale(&is_live);
         if self.entries.len() >= self.sweep_at {
-            self.entries.retain(|(_, whom)| is_live(*whom));
+            self.entries.retain(|(_, item)| is_live(*item));
             self.sweep_at = SWEEP_FROM.max(self.entries.len() * 4);
         }
-        self.entries.push_back((when, whom));
+        self.entries.push_back((when, item));
     }
 
     /// The moment of the next entry that is still needed.
@@ -60,31 +60,31 @@ impl<T: Copy> Queue<T> {
 
     /// Takes an entry that is due.
     pub fn pop_due(&mut self, now: Now) -> Option<T> {
-        self.entries.pop_front_if(|(when, _)| *when <= now).map(|(_, whom)| whom)
+        self.entries.pop_front_if(|(when, _)| *when <= now).map(|(_, item)| item)
     }
 
     fn drop_stale(&mut self, is_live: &impl Fn(T) -> bool) {
-        while self.entries.pop_front_if(|(_, whom)| !is_live(*whom)).is_some() {}
+        while self.entries.pop_front_if(|(_, item)| !is_live(*item)).is_some() {}
     }
 }
 
 /// Moments in any order, each with what is due then.
 #[derive(Debug)]
-pub(crate) struct Agenda<T>(BinaryHeap<Reverse<(Now, T)>>);
+pub(crate) struct TimerHeap<T>(BinaryHeap<Reverse<(Now, T)>>);
 
-impl<T: Copy + Ord> Agenda<T> {
+impl<T: Copy + Ord> TimerHeap<T> {
     pub fn new() -> Self {
         Self(BinaryHeap::new())
     }
 
-    pub fn push(&mut self, when: Now, whom: T) {
-        self.0.push(Reverse((when, whom)));
+    pub fn push(&mut self, when: Now, item: T) {
+        self.0.push(Reverse((when, item)));
     }
 
     /// The moment of the next entry that is still needed.
     pub fn next(&mut self, is_live: impl Fn(Now, T) -> bool) -> Option<Now> {
-        while let Some(Reverse((when, whom))) = self.0.peek() {
-            if is_live(*when, *whom) {
+        while let Some(Reverse((when, item))) = self.0.peek() {
+            if is_live(*when, *item) {
                 return Some(*when);
             }
             self.0.pop();
@@ -105,11 +105,11 @@ mod tests {
 
     #[test]
     fn a_stuck_entry_in_front_does_not_let_the_queue_grow() {
-        let mut queue = Queue::new();
-        for whom in 0..1_000_000_u64 {
-            queue.push(Now(whom), whom, |whom| whom == 0);
+        let mut queue = TimerQueue::new();
+        for item in 0..1_000_000_u64 {
+            queue.push(Now(item), item, |item| item == 0);
         }
         assert!(queue.entries.len() <= SWEEP_FROM + 1, "{}", queue.entries.len());
-        assert_eq!(queue.next(|whom| whom == 0), Some(Now(0)));
+        assert_eq!(queue.next(|item| item == 0), Some(Now(0)));
     }
 }

@@ -1,4 +1,4 @@
-//! The numbers of commands under way, and the floor below them.
+//! The window of command numbers in flight, and its floor.
 //!
 //! Invariant: every number below `floor` has an outcome, and `floor` itself has none, or has not been used yet.
 

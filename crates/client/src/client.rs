@@ -1,12 +1,12 @@
-//! The handle through which programs use a cluster.
+//! [`Client`]: connecting, closing, and submitting operations to the driver task.
 
-use crate::driver::{Ask, Driver, Shared, Waiting, What};
+use crate::connection::Dialer;
+use crate::driver::{Call, Driver, Operation, Shared, Waiter};
 use crate::error::{ConnectError, Error};
-use crate::link::Calling;
 use crate::pipeline::{self, Completions, Submitter};
-use crate::player::{Player, nonsense};
+use crate::player::{Player, mismatched_answer};
 use crate::profile::{NodeEntry, Profile};
-use crate::report::{self, NodeStatus, Shards};
+use crate::status::{self, NodeStatus, Shards};
 use crate::watch::Watch;
 use client_proto::{ClientProto, Read, Success};
 use paxos::{NodeId, Slot};
@@ -18,7 +18,7 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio::time::timeout;
-use transport::{ClientEndpoint, ClientTuning, ClusterCert, Far};
+use transport::{ClientEndpoint, ClientTuning, ClusterCert, WanSite};
 use wire::codec::{MAX_CLIENT_FRAME, MAX_REQUEST_FRAME};
 use wire::{
     Change, ClientId, DirectoryAnswer, DirectoryAsk, Hello, Holdings, Level, Receipt, ReplicaChecksums, Session, Tally,
@@ -30,9 +30,9 @@ use world::{
 };
 
 /// The most calls that may wait for the driver.
-const ASKS: usize = 8_192;
+const CALL_QUEUE: usize = 8_192;
 /// The most frames of answers that may wait for the driver; when they are full, the network has to wait.
-const NEWS: usize = 256;
+const EVENT_QUEUE: usize = 256;
 
 /// What each of several nodes has answered.
 type Answers = Vec<(NodeEntry, Result<Success, Error>)>;
@@ -146,29 +146,28 @@ pub struct PlayerRead {
     pub receipts: Vec<Receipt>,
 }
 
-/// A player's first command through this client. If the player does not get into the world with it, or nobody waits for that any more, the
-/// next command tries again.
+/// A player's registration through this client. If it fails or is dropped, the next command tries again.
 #[must_use]
-pub(crate) struct Entrance<'a> {
+pub(crate) struct Registration<'a> {
     client: &'a Client,
     player: PlayerName,
-    is_in: bool,
+    is_registered: bool,
 }
 
-impl Entrance<'_> {
-    /// The player has entered the world, or could not.
-    pub fn done<T, E>(mut self, entered: &Result<T, E>) {
-        self.is_in = entered.is_ok();
+impl Registration<'_> {
+    /// Records the result of the registration.
+    pub fn done<T, E>(mut self, registered: &Result<T, E>) {
+        self.is_registered = registered.is_ok();
     }
 }
 
-impl Drop for Entrance<'_> {
+impl Drop for Registration<'_> {
     fn drop(&mut self) {
-        let mut entered = self.client.inner.entered.lock().unwrap_or_else(PoisonError::into_inner);
-        if self.is_in {
-            entered.insert(self.player, true);
+        let mut registered = self.client.inner.registered.lock().unwrap_or_else(PoisonError::into_inner);
+        if self.is_registered {
+            registered.insert(self.player, true);
         } else {
-            entered.remove(&self.player);
+            registered.remove(&self.player);
         }
     }
 }
@@ -182,40 +181,40 @@ pub struct Client {
 
 #[derive(Debug)]
 struct Inner {
-    asks: mpsc::Sender<Ask>,
+    calls: mpsc::Sender<Call>,
     shared: Arc<Shared>,
     seed: WorldSeed,
     terrain: TerrainMap,
     player: Option<PlayerName>,
-    /// The players who have entered the world through this client (`true`), or are about to.
-    entered: Mutex<HashMap<PlayerName, bool>>,
+    /// The players who are registered through this client (`true`), or are being registered.
+    registered: Mutex<HashMap<PlayerName, bool>>,
 }
 
-/// The most players remembered in `entered`.
-const ENTERED: usize = 65_536;
+/// The most players remembered in `registered`.
+const MAX_REGISTERED: usize = 65_536;
 
 /// How long a report waits for nodes that this client has not tried to reach yet.
-const FIRST_CONTACT: Duration = Duration::from_millis(1_500);
+const CONNECT_WINDOW: Duration = Duration::from_millis(1_500);
 /// How long to wait for the leaders to say what a player has. After that, each shard is asked separately.
-const SUMMED_WITHIN: Duration = Duration::from_millis(250);
+const HOLDINGS_TIMEOUT: Duration = Duration::from_millis(250);
 
 impl Client {
     /// Connects to all nodes of `profile`, and returns as soon as one of them has welcomed this client. The other
     /// connections, and all reconnections, are made in the background. Call it inside a tokio runtime, whose tasks then
     /// do the work.
     pub async fn connect(profile: Profile, options: Options) -> Result<Self, ConnectError> {
-        Self::join(profile, options, None).await
+        Self::connect_with(profile, options, None).await
     }
 
-    /// Like [`Client::connect`], at some distance from the nodes, which is emulated.
-    pub async fn connect_from(far: Far, profile: Profile, options: Options) -> Result<Self, ConnectError> {
-        Self::join(profile, options, Some(far)).await
+    /// Like [`Client::connect`], from a site of an emulated WAN.
+    pub async fn connect_from(site: WanSite, profile: Profile, options: Options) -> Result<Self, ConnectError> {
+        Self::connect_with(profile, options, Some(site)).await
     }
 
-    async fn join(profile: Profile, options: Options, far: Option<Far>) -> Result<Self, ConnectError> {
+    async fn connect_with(profile: Profile, options: Options, site: Option<WanSite>) -> Result<Self, ConnectError> {
         let Profile { cluster, ca, token, nodes, player } = profile;
         if nodes.is_empty() {
-            // There would never be any news to wait for.
+            // No connection event would ever arrive.
             return Err(ConnectError::Nobody(Vec::new()));
         }
         let certificate = ClusterCert::load(&ca, cluster)?;
@@ -225,14 +224,14 @@ impl Client {
             request: MAX_REQUEST_FRAME,
             ..ClientTuning::default()
         };
-        let endpoint = match far {
-            Some(far) => ClientEndpoint::with_wan_emulation(&certificate, tuning, far),
+        let endpoint = match site {
+            Some(site) => ClientEndpoint::with_wan_emulation(&certificate, tuning, site),
             None => ClientEndpoint::with_tuning(&certificate, tuning),
         }?;
         let (mut id, home) = ([0; 16], options.requests.home);
         getrandom::fill(&mut id)?;
         let proto = ClientProto::new(ClientId(u128::from_le_bytes(id)), getrandom::u64()?, options.requests);
-        let calling = Arc::new(Calling {
+        let dialer = Arc::new(Dialer {
             endpoint,
             hello: Hello {
                 version: wire::client::VERSION,
@@ -247,15 +246,17 @@ impl Client {
             found: watch::Sender::default(),
             welcomes: watch::Sender::default(),
         });
-        let (news_in, news) = mpsc::channel(NEWS);
-        let (asks_in, asks) = mpsc::channel(ASKS);
-        let mut driver = Driver::new(proto, nodes, asks, (news_in, news), calling);
+        let (event_sender, events) = mpsc::channel(EVENT_QUEUE);
+        let (call_sender, calls) = mpsc::channel(CALL_QUEUE);
+        let mut driver = Driver::new(proto, nodes, calls, (event_sender, events), dialer);
         let (shared, seed) = driver.first_welcome().await?;
         // Boxed, the driver is compiled once, and not for each way in which tokio can run it.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(driver.run());
         tokio::spawn(work);
         let terrain = TerrainMap::new(seed);
-        Ok(Self { inner: Arc::new(Inner { asks: asks_in, shared, seed, terrain, player, entered: Mutex::default() }) })
+        Ok(Self {
+            inner: Arc::new(Inner { calls: call_sender, shared, seed, terrain, player, registered: Mutex::default() }),
+        })
     }
 
     /// Acts as the player `name`. This sends nothing: a player who is not in the world yet enters it with the first
@@ -264,19 +265,19 @@ impl Client {
         Ok(Player::new(self.clone(), PlayerName::new(name)?))
     }
 
-    /// If this returns something, `player` has to enter the world with the next command: it is the first one through this client, or it
-    /// `needs_wallet`, and the first one may not have led to one yet.
-    pub(crate) fn enters(&self, player: PlayerName, needs_wallet: bool) -> Option<Entrance<'_>> {
-        let mut entered = self.inner.entered.lock().unwrap_or_else(PoisonError::into_inner);
-        if entered.len() >= ENTERED {
-            entered.clear();
+    /// Returns a guard if the next command must register `player`: it is the first through this client, or it `needs_wallet` and the first
+    /// registration has not finished.
+    pub(crate) fn begin_registration(&self, player: PlayerName, needs_wallet: bool) -> Option<Registration<'_>> {
+        let mut registered = self.inner.registered.lock().unwrap_or_else(PoisonError::into_inner);
+        if registered.len() >= MAX_REGISTERED {
+            registered.clear();
         }
-        let enters = entered.get(&player).is_none_or(|is_in| needs_wallet && !is_in);
-        if enters {
-            entered.insert(player, false);
+        let begin_registration = registered.get(&player).is_none_or(|is_registered| needs_wallet && !is_registered);
+        if begin_registration {
+            registered.insert(player, false);
         }
-        // (Only if it is needed: whatever becomes of it, it takes the name out again.)
-        enters.then(|| Entrance { client: self, player, is_in: false })
+        // Create the guard lazily, because dropping it removes the name.
+        begin_registration.then(|| Registration { client: self, player, is_registered: false })
     }
 
     /// Acts as the profile's own player, if it names one.
@@ -288,11 +289,11 @@ impl Client {
     pub async fn field(&self, field: FieldId, options: ReadOptions) -> Result<FieldRead, Error> {
         match self.read(Read::Field(field), options).await? {
             Success::Field { field, receipt } => Ok(FieldRead { field, receipt }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
-    /// Reads the fields in a rectangle that have an owner. At the level *strong*, every trade is shown whole, although there may be several
+    /// Reads the fields in a rectangle that have an owner. At the level *strong*, trades appear atomic, even across several
     /// shards.
     pub async fn view(&self, rect: Rect, options: ReadOptions) -> Result<ViewRead, Error> {
         self.view_of(Read::View(rect), options).await
@@ -321,7 +322,7 @@ impl Client {
     pub async fn census(&self, block: Block, options: ReadOptions) -> Result<CensusRead, Error> {
         match self.read(Read::Census(block), options).await? {
             Success::Census { cells, receipts } => Ok(CensusRead { cells, receipts }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -329,7 +330,7 @@ impl Client {
     pub async fn estate(&self, name: &str, options: ReadOptions) -> Result<EstateRead, Error> {
         match self.read(Read::Estate(PlayerName::new(name)?), options).await? {
             Success::Estate { chunks, receipts } => Ok(EstateRead { chunks, receipts }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -355,7 +356,7 @@ impl Client {
     pub(crate) async fn view_of(&self, read: Read, options: ReadOptions) -> Result<ViewRead, Error> {
         match self.read(read, options).await? {
             Success::View { fields, receipts } => Ok(ViewRead { fields: fields.unpack(), receipts }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -363,8 +364,8 @@ impl Client {
     pub async fn player_summary(&self, name: &str, options: ReadOptions) -> Result<PlayerRead, Error> {
         let player = PlayerName::new(name)?;
         if matches!(options.level, None | Some(Level::Strong)) && options.from.is_none() {
-            // What is on its way to the wallet might come there meanwhile, and count twice: then each payment has to be named.
-            let led = timeout(SUMMED_WITHIN, self.led_holdings(player)).await.ok().flatten();
+            // Pending acorns could be credited between the two reads and count twice. Then the slow path lists each payment.
+            let led = timeout(HOLDINGS_TIMEOUT, self.led_holdings(player)).await.ok().flatten();
             if let Some(holdings) = led.filter(|holdings| holdings.pending == Acorns::ZERO)
                 && let Success::Wallet { player, receipt } = self.read(Read::Wallet(player), options).await?
             {
@@ -373,7 +374,7 @@ impl Client {
         }
         match self.read(Read::Player(player), options).await? {
             Success::Player { player, holdings, receipts } => Ok(PlayerRead { player, holdings, receipts }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -382,7 +383,7 @@ impl Client {
     /// same shard or know of different ones, or if the cluster is of the first release.
     async fn led_holdings(&self, player: PlayerName) -> Option<Holdings> {
         let (mut total, mut counted, mut all) = (Holdings::default(), Tally::default(), None::<Tally>);
-        for answer in self.ask_all(|node| What::Holdings(node, player)).await.ok()? {
+        for answer in self.ask_all(|node| Operation::Holdings(node, player)).await.ok()? {
             // A node that does not answer may not lead any shard, so this need not matter.
             let (_, Ok(Success::Holdings(led))) = answer else { continue };
             total.fields += led.holdings.fields;
@@ -431,17 +432,17 @@ impl Client {
     /// Changes the members of a shard, as an operator. Returns once the change has been chosen; repeating it has no
     /// further effect. (For a transfer of leadership, returns once the transfer has begun.)
     pub async fn change(&self, shard: ShardId, change: Change) -> Result<(), Error> {
-        match self.ask(What::Change { shard, change }).await? {
+        match self.ask(Operation::Change { shard, change }).await? {
             Success::Changed => Ok(()),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
     /// Asks the directory about nodes and moves, or orders a change, as an operator.
     pub async fn directory(&self, ask: DirectoryAsk) -> Result<DirectoryAnswer, Error> {
-        match self.ask(What::Directory(ask)).await? {
+        match self.ask(Operation::Directory(ask)).await? {
             Success::Directory(answer) => Ok(*answer),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -455,51 +456,51 @@ impl Client {
     /// any client that resumes from this token.
     pub async fn session(&self) -> Result<Session, Error> {
         let (caller, session) = oneshot::channel();
-        self.inner.asks.send(Ask::Session(caller)).await.map_err(|_| Error::Closed)?;
+        self.inner.calls.send(Call::Session(caller)).await.map_err(|_| Error::Closed)?;
         session.await.map_err(|_| Error::Closed)
     }
 
     /// Continues the session of another client, or of an earlier run of this one.
     pub async fn resume(&self, session: Session) -> Result<(), Error> {
-        self.inner.asks.send(Ask::Resume(Box::new(session))).await.map_err(|_| Error::Closed)
+        self.inner.calls.send(Call::Resume(Box::new(session))).await.map_err(|_| Error::Closed)
     }
 
     /// Every known node with its report about itself, or the reason why there is none.
     pub async fn nodes(&self) -> Result<Vec<NodeStatus>, Error> {
-        let answers = self.ask_all(What::Node).await?;
+        let answers = self.ask_all(Operation::Node).await?;
         // A cluster of the first release does not know feature levels.
         let levels = self.upgrade(UpgradeOrder::Status).await.map(|report| report.nodes).unwrap_or_default();
-        let trouble = self.trouble();
+        let connection_errors = self.connection_errors();
         let status = |(entry, answer): (NodeEntry, _)| {
-            let state = report::node_state(answer, trouble.get(&entry.id));
+            let state = status::node_state(answer, connection_errors.get(&entry.id));
             let level = levels.iter().find(|level| level.node == entry.id).map(|level| level.data);
-            NodeStatus { entry: report::completed(entry, &state), state, level }
+            NodeStatus { entry: status::completed(entry, &state), state, level }
         };
         Ok(answers.into_iter().map(status).collect())
     }
 
     /// Every shard, as put together from the nodes' reports about their replicas.
     pub async fn shards(&self) -> Result<Shards, Error> {
-        let answers = self.ask_all(What::Shards).await?;
-        let trouble = self.trouble();
+        let answers = self.ask_all(Operation::Shards).await?;
+        let connection_errors = self.connection_errors();
         let reports = answers.into_iter().map(|(entry, answer)| {
             let replicas = match answer {
                 Ok(Success::Shards(replicas)) => Ok(replicas),
-                Ok(_) => Err(nonsense().to_string()),
-                Err(error) => Err(trouble.get(&entry.id).cloned().unwrap_or_else(|| error.to_string())),
+                Ok(_) => Err(mismatched_answer().to_string()),
+                Err(error) => Err(connection_errors.get(&entry.id).cloned().unwrap_or_else(|| error.to_string())),
             };
             (entry.id, replicas)
         });
-        Ok(report::merge(reports.collect()))
+        Ok(status::merge(reports.collect()))
     }
 
     /// The checksums of each node's replicas, to be compared with each other, or why a node did not answer. See
     /// [`wire::checksums`].
     pub async fn checksums(&self) -> Result<BTreeMap<NodeId, Result<Vec<ReplicaChecksums>, Error>>, Error> {
-        let answers = self.ask_all(What::Checksums).await?;
+        let answers = self.ask_all(Operation::Checksums).await?;
         let answers = answers.into_iter().map(|(entry, answer)| match answer {
             Ok(Success::Checksums(reports)) => (entry.id, Ok(reports)),
-            Ok(_) => (entry.id, Err(nonsense())),
+            Ok(_) => (entry.id, Err(mismatched_answer())),
             Err(error) => (entry.id, Err(error)),
         });
         Ok(answers.collect())
@@ -508,14 +509,14 @@ impl Client {
     /// Returns what the nodes know about the cluster's feature level or, for an operator, lets one of them change it. A
     /// cluster of the first release does not know feature levels, which gives [`Error::Invalid`].
     pub async fn upgrade(&self, order: UpgradeOrder) -> Result<UpgradeReport, Error> {
-        let answers = self.ask_all(|node| What::Upgrade(node, UpgradeOrder::Status)).await?;
+        let answers = self.ask_all(|node| Operation::Upgrade(node, UpgradeOrder::Status)).await?;
         let reports = answers.into_iter().map(|(entry, answer)| match answer {
             Ok(Success::Upgrade(report)) => Ok((entry.id, *report)),
-            Ok(_) => Err(nonsense()),
+            Ok(_) => Err(mismatched_answer()),
             Err(error) => Err(error),
         });
         let (reports, errors): (Vec<_>, Vec<_>) = reports.partition(Result::is_ok);
-        // A node knows only of its own replicas how far they are, and counts none before it has heard of the level.
+        // Each node counts only its own lagging replicas, and counts none before it has heard of the level.
         let level = reports.iter().flatten().map(|(_, report)| report.cluster).max();
         let behind = |(_, report): &(NodeId, UpgradeReport)| report.behind.max(u32::from(Some(report.cluster) < level));
         let behind = reports.iter().flatten().map(behind).max().unwrap_or_default();
@@ -525,14 +526,14 @@ impl Client {
         let Some((node, report)) = known else {
             let mut errors = errors.into_iter().filter_map(Result::err);
             let (first, old) = (errors.next(), errors.find(|error| matches!(error, Error::Invalid { .. })));
-            return Err(old.or(first).unwrap_or_else(nonsense));
+            return Err(old.or(first).unwrap_or_else(mismatched_answer));
         };
         if order == UpgradeOrder::Status {
             return Ok(UpgradeReport { behind, ..report });
         }
-        match self.ask(What::Upgrade(node, order)).await? {
+        match self.ask(Operation::Upgrade(node, order)).await? {
             Success::Upgrade(report) => Ok(UpgradeReport { behind: behind.max(report.behind), ..*report }),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -564,31 +565,31 @@ impl Client {
     /// # }
     /// ```
     pub fn pipeline(&self, depth: usize) -> (Submitter, Completions) {
-        pipeline::pipeline(self.inner.asks.clone(), depth)
+        pipeline::pipeline(self.inner.calls.clone(), depth)
     }
 
-    /// Accepts nothing more, finishes what is under way (each operation has its time-out), says goodbye to the nodes,
-    /// and returns when the goodbyes have been sent. This closes all clones too.
+    /// Accepts nothing more, finishes what is under way (each operation has its time-out), closes the connections,
+    /// and returns when the nodes have been told. This closes all clones too.
     pub async fn close(self) {
         let (done, closed) = oneshot::channel();
-        if self.inner.asks.send(Ask::Close(done)).await.is_ok() {
+        if self.inner.calls.send(Call::Close(done)).await.is_ok() {
             // An error means that the driver has ended already.
             let _ = closed.await;
         }
     }
 
-    pub(crate) async fn ask(&self, what: What) -> Result<Success, Error> {
+    pub(crate) async fn ask(&self, operation: Operation) -> Result<Success, Error> {
         let (answer, outcome) = oneshot::channel();
-        self.inner.asks.send(Ask::Start(what, Waiting::One(answer))).await.map_err(|_| Error::Closed)?;
+        self.inner.calls.send(Call::Start(operation, Waiter::One(answer))).await.map_err(|_| Error::Closed)?;
         outcome.await.map_err(|_| Error::Closed)?
     }
 
     /// Asks everything at the same time.
-    pub(crate) async fn ask_each(&self, whats: impl Iterator<Item = What>) -> Vec<Result<Success, Error>> {
+    pub(crate) async fn ask_each(&self, operations: impl Iterator<Item = Operation>) -> Vec<Result<Success, Error>> {
         let mut outcomes = Vec::new();
-        for what in whats {
+        for operation in operations {
             let (answer, outcome) = oneshot::channel();
-            let sent = self.inner.asks.send(Ask::Start(what, Waiting::One(answer))).await;
+            let sent = self.inner.calls.send(Call::Start(operation, Waiter::One(answer))).await;
             outcomes.push(sent.map(|()| outcome));
         }
         let mut heard = Vec::with_capacity(outcomes.len());
@@ -602,22 +603,22 @@ impl Client {
     }
 
     pub(crate) async fn read(&self, read: Read, options: ReadOptions) -> Result<Success, Error> {
-        self.ask(What::Read { read, level: options.level, from: options.from }).await
+        self.ask(Operation::Read { read, level: options.level, from: options.from }).await
     }
 
     /// Asks every known node at the same time. If one node does not allow it, the whole call fails, because no
     /// node would.
-    async fn ask_all(&self, what: impl Fn(NodeId) -> What) -> Result<Answers, Error> {
+    async fn ask_all(&self, operation: impl Fn(NodeId) -> Operation) -> Result<Answers, Error> {
         // A client that has only just connected has not tried every node yet, and must not report the others as silent.
         let mut tried = self.inner.shared.tried.subscribe();
         let all_tried = tried.wait_for(|tried| self.known_nodes().iter().all(|node| tried.contains(&node.id)));
-        let _ = tokio::time::timeout(FIRST_CONTACT, all_tried).await;
+        let _ = tokio::time::timeout(CONNECT_WINDOW, all_tried).await;
         let nodes = self.known_nodes();
         let mut outcomes = Vec::with_capacity(nodes.len());
         for entry in nodes {
             let (answer, outcome) = oneshot::channel();
-            let ask = Ask::Start(what(entry.id), Waiting::One(answer));
-            self.inner.asks.send(ask).await.map_err(|_| Error::Closed)?;
+            let ask = Call::Start(operation(entry.id), Waiter::One(answer));
+            self.inner.calls.send(ask).await.map_err(|_| Error::Closed)?;
             outcomes.push((entry, outcome));
         }
         let mut answers = Vec::with_capacity(outcomes.len());
@@ -630,7 +631,7 @@ impl Client {
         Ok(answers)
     }
 
-    fn trouble(&self) -> BTreeMap<NodeId, String> {
-        self.inner.shared.trouble.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    fn connection_errors(&self) -> BTreeMap<NodeId, String> {
+        self.inner.shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }

@@ -1,15 +1,15 @@
-//! The one task behind a [`Client`](crate::Client), which owns the protocol's state and the connections.
+//! The driver task behind a [`Client`](crate::Client): owns the protocol state machine and the connections.
 //!
 //! Each round takes everything that has arrived from callers and nodes, and then sends everything that is ready, in one
 //! frame per node. So frames grow with the load by themselves. The only place where the task waits for work is one
 //! `select!`. All queues are bounded: while the protocol is full, callers wait in theirs.
 
+use crate::connection::{self, Dialer, LinkEvent};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
-use crate::link::{self, Calling, News};
-use crate::pipeline::{Batch, Completion, Lane};
+use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
 use bytes::Bytes;
-use client_proto::{ClientProto, Failure, Given, Now, OpId, Read, StartError, Success, Told};
+use client_proto::{ClientProto, ClusterUpdates, Failure, Given, Now, OpId, Read, StartError, Success};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -26,9 +26,9 @@ use wire::{Change, DirectoryAsk, Level, Request, RequestNo, Session, UpgradeOrde
 use world::{Bargain, Bucket, Command, Millis, PlayerName, Purchase, RuleBook};
 
 /// The most entries taken from a queue in one round.
-const ROUND: usize = 1_024;
+const MAX_PER_ROUND: usize = 1_024;
 /// The most requests in one frame, if they are small enough.
-const FRAME: usize = 2_048;
+const REQUESTS_PER_FRAME: usize = 2_048;
 /// The largest size of a request in bytes; a query for many fields takes nine for each.
 const REQUEST_BYTES: usize = 256 + 9 * wire::client::MAX_FIELDS;
 /// The most nodes that a client connects to.
@@ -37,10 +37,10 @@ const _: () = assert!(REQUEST_BYTES <= MAX_REQUEST_FRAME, "the largest request f
 
 /// A call from a [`Client`](crate::Client).
 #[derive(Debug)]
-pub(crate) enum Ask {
-    Start(What, Waiting),
+pub(crate) enum Call {
+    Start(Operation, Waiter),
     /// Starts many operations, all for the same pipeline.
-    StartAll(Vec<(What, u64)>, Arc<Lane>),
+    StartAll(Vec<(Operation, u64)>, Arc<PipelineQueue>),
     /// Asks for what has been seen and written so far.
     Session(oneshot::Sender<Session>),
     /// Continues an earlier session.
@@ -50,7 +50,7 @@ pub(crate) enum Ask {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) enum What {
+pub(crate) enum Operation {
     Command {
         player: PlayerName,
         command: Command,
@@ -93,9 +93,9 @@ pub(crate) enum What {
 
 /// Where the outcome of an operation goes.
 #[derive(Debug)]
-pub(crate) enum Waiting {
+pub(crate) enum Waiter {
     One(oneshot::Sender<Result<Success, Error>>),
-    Lane { lane: Arc<Lane>, tag: u64 },
+    PipelineQueue { queue: Arc<PipelineQueue>, tag: u64 },
 }
 
 /// What callers can read without asking the driver.
@@ -109,7 +109,7 @@ pub(crate) struct Shared {
     /// The cluster's nodes: those of the profile, and those that the nodes have told of.
     pub nodes: RwLock<Vec<NodeEntry>>,
     /// Why some of them are not connected, as far as that is known.
-    pub trouble: Mutex<BTreeMap<NodeId, String>>,
+    pub connection_errors: Mutex<BTreeMap<NodeId, String>>,
     /// Those that have been connected, or could not be reached, at least once.
     pub tried: watch::Sender<BTreeSet<NodeId>>,
     /// Attempts refused because a queue was full.
@@ -123,60 +123,62 @@ pub(crate) struct Driver {
     /// The nodes, by link.
     nodes: Vec<NodeEntry>,
     /// The tasks that maintain the connections, by link.
-    keepers: Vec<AbortHandle>,
+    tasks: Vec<AbortHandle>,
     /// The connections, by link.
     senders: Vec<Option<ClientSender>>,
     /// The requests to be sent, by link.
     outgoing: Vec<Vec<Request>>,
     buffer: Vec<u8>,
     /// Where the outcomes go, by the operations' slots.
-    waiting: Vec<Option<Waiting>>,
+    waiter: Vec<Option<Waiter>>,
     batch: Batch,
     /// Operations for which there was no room, and all that were requested after them.
-    held: VecDeque<(What, Waiting)>,
-    asks: mpsc::Receiver<Ask>,
-    news: mpsc::Receiver<News>,
+    backlog: VecDeque<(Operation, Waiter)>,
+    calls: mpsc::Receiver<Call>,
+    events: mpsc::Receiver<LinkEvent>,
     shared: Option<Arc<Shared>>,
     closing: Vec<oneshot::Sender<()>>,
     /// Set when no more calls will come.
-    ending: bool,
+    draining: bool,
     links: JoinSet<()>,
     /// For the links to nodes that this client learns of later.
-    calling: Arc<Calling>,
-    news_in: mpsc::Sender<News>,
+    dialer: Arc<Dialer>,
+    event_sender: mpsc::Sender<LinkEvent>,
 }
 
 impl Driver {
     pub fn new(
         proto: ClientProto,
         nodes: Vec<NodeEntry>,
-        asks: mpsc::Receiver<Ask>,
-        (news_in, news): (mpsc::Sender<News>, mpsc::Receiver<News>),
-        calling: Arc<Calling>,
+        calls: mpsc::Receiver<Call>,
+        (event_sender, events): (mpsc::Sender<LinkEvent>, mpsc::Receiver<LinkEvent>),
+        dialer: Arc<Dialer>,
     ) -> Self {
         let count = nodes.len();
         let mut links = JoinSet::new();
-        let keep = |(link, node): (usize, &NodeEntry)| link::keep(link, node.clone(), calling.clone(), news_in.clone());
-        let keepers = nodes.iter().enumerate().map(|node| links.spawn(keep(node))).collect();
+        let maintain = |(link, node): (usize, &NodeEntry)| {
+            connection::maintain(link, node.clone(), dialer.clone(), event_sender.clone())
+        };
+        let tasks = nodes.iter().enumerate().map(|node| links.spawn(maintain(node))).collect();
         Self {
             proto,
             begin: Instant::now(),
             nodes,
-            keepers,
+            tasks,
             senders: vec![None; count],
             outgoing: vec![Vec::new(); count],
             buffer: Vec::new(),
-            waiting: Vec::new(),
+            waiter: Vec::new(),
             batch: Batch::default(),
-            held: VecDeque::new(),
-            asks,
-            news,
+            backlog: VecDeque::new(),
+            calls,
+            events,
             shared: None,
             closing: Vec::new(),
-            ending: false,
+            draining: false,
             links,
-            calling,
-            news_in,
+            dialer,
+            event_sender,
         }
     }
 
@@ -184,30 +186,31 @@ impl Driver {
     pub async fn first_welcome(&mut self) -> Result<(Arc<Shared>, world::WorldSeed), ConnectError> {
         let mut tried: Vec<Option<WhyNot>> = self.nodes.iter().map(|_| None).collect();
         loop {
-            let news = self.news.recv().await.expect("a link lives as long as its listener");
-            let (link, why) = match news {
-                News::Up { link, mut welcome, sender } => {
+            let events = self.events.recv().await.expect("a link lives as long as its listener");
+            let (link, why) = match events {
+                LinkEvent::Up { link, mut welcome, sender } => {
                     let now = self.now();
                     match self.proto.handle_welcome(now, self.nodes[link].id, &welcome) {
                         Ok(()) => {
                             let id = |link: usize| self.nodes[link].id;
                             let known = (0..tried.len()).filter(|&other| other == link || tried[other].is_some());
                             let known = known.map(id).collect();
-                            let trouble = tried.iter().enumerate();
-                            let trouble = trouble.filter_map(|(link, why)| Some((id(link), why.as_ref()?.to_string())));
-                            let (told, removed) = (take(&mut welcome.nodes), take(&mut welcome.removed));
+                            let connection_errors = tried.iter().enumerate();
+                            let connection_errors =
+                                connection_errors.filter_map(|(link, why)| Some((id(link), why.as_ref()?.to_string())));
+                            let (reported, removed) = (take(&mut welcome.nodes), take(&mut welcome.removed));
                             let shared = Arc::new(Shared {
                                 founders: self.proto.founders(),
                                 nodes: RwLock::new(self.nodes.clone()),
                                 rules: RwLock::new(Arc::new(welcome.rules)),
                                 time: Mutex::new((welcome.time, Instant::now())),
-                                trouble: Mutex::new(trouble.collect()),
+                                connection_errors: Mutex::new(connection_errors.collect()),
                                 tried: watch::Sender::new(known),
                                 overloads: AtomicU64::new(0),
                             });
                             self.senders[link] = Some(sender);
                             self.shared = Some(shared.clone());
-                            self.learn_nodes(told);
+                            self.learn_nodes(reported);
                             self.forget_nodes(now, &removed);
                             return Ok((shared, welcome.seed));
                         }
@@ -217,10 +220,10 @@ impl Driver {
                         }
                     }
                 }
-                News::Answers { .. } => continue,
-                News::Down { link, why } => (link, why),
+                LinkEvent::Answers { .. } => continue,
+                LinkEvent::Down { link, why } => (link, why),
             };
-            // The first problem says more than the later news that the connection was closed because of it.
+            // The first problem says more than the later event that the connection was closed because of it.
             tried[link].get_or_insert(why);
             if tried.iter().all(Option::is_some) {
                 let tried = tried.into_iter().flatten().zip(&self.nodes);
@@ -232,127 +235,128 @@ impl Driver {
 
     /// Runs until the client is closed, or until all handles are gone and nothing is under way any more.
     pub async fn run(mut self) {
-        let mut asks = Vec::new();
-        let mut news = Vec::new();
-        while !(self.ending && self.proto.in_flight() == 0 && self.held.is_empty()) {
+        let mut calls = Vec::new();
+        let mut events = Vec::new();
+        while !(self.draining && self.proto.in_flight() == 0 && self.backlog.is_empty()) {
             let next = self.proto.next_timeout();
             let wake = next.map(|next| self.begin + Duration::from_micros(next.0));
-            let room = if self.ending || !self.held.is_empty() { 0 } else { ROUND };
+            let room = if self.draining || !self.backlog.is_empty() { 0 } else { MAX_PER_ROUND };
             tokio::select! {
                 biased;
-                _ = self.news.recv_many(&mut news, ROUND) => {}
-                taken = self.asks.recv_many(&mut asks, room), if room > 0 => self.ending = taken == 0,
+                _ = self.events.recv_many(&mut events, MAX_PER_ROUND) => {}
+                taken = self.calls.recv_many(&mut calls, room), if room > 0 => self.draining = taken == 0,
                 () = sleep_until(wake.unwrap_or(self.begin)), if wake.is_some() => {}
                 // Everything has ended without an answer from the network: there is room for what was held back.
-                () = std::future::ready(()), if !self.held.is_empty() && self.proto.in_flight() == 0 => {}
+                () = std::future::ready(()), if !self.backlog.is_empty() && self.proto.in_flight() == 0 => {}
             }
             // Other tasks on this thread may have something to send as well; after this yield it goes into the same
             // round and the same frames.
             tokio::task::yield_now().await;
-            while news.len() < ROUND {
-                let Ok(more) = self.news.try_recv() else { break };
-                news.push(more);
+            while events.len() < MAX_PER_ROUND {
+                let Ok(more) = self.events.try_recv() else { break };
+                events.push(more);
             }
-            while asks.len() < room && !self.ending {
-                let Ok(ask) = self.asks.try_recv() else { break };
-                asks.push(ask);
+            while calls.len() < room && !self.draining {
+                let Ok(ask) = self.calls.try_recv() else { break };
+                calls.push(ask);
             }
             let now = self.now();
-            for news in news.drain(..) {
-                self.hear(now, news);
+            for events in events.drain(..) {
+                self.handle_event(now, events);
                 // This is done at once, while the answer is still in the CPU's cache.
                 self.finish();
             }
             self.proto.handle_timeout(now);
             self.finish();
-            while let Some((what, waiting)) = self.held.pop_front() {
-                if let Some(none) = self.try_start(now, what, waiting) {
-                    self.held.push_front(none);
+            while let Some((operation, waiter)) = self.backlog.pop_front() {
+                if let Some(refused) = self.try_start(now, operation, waiter) {
+                    self.backlog.push_front(refused);
                     break;
                 }
             }
-            self.begin_all(now, &mut asks);
+            self.begin_all(now, &mut calls);
             self.send(now);
             self.finish();
         }
-        self.end().await;
+        self.shut_down().await;
     }
 
     fn now(&self) -> Now {
         Now(u64::try_from(self.begin.elapsed().as_micros()).expect("five hundred thousand years"))
     }
 
-    fn hear(&mut self, now: Now, news: News) {
-        match news {
-            News::Up { link, welcome, sender } => {
+    fn handle_event(&mut self, now: Now, events: LinkEvent) {
+        match events {
+            LinkEvent::Up { link, welcome, sender } => {
                 let node = self.nodes[link].id;
                 if let Err(error) = self.proto.handle_welcome(now, node, &welcome) {
                     tracing::warn!(%node, %error, "a node's welcome was refused");
                     sender.close(&error.to_string());
-                    self.note(link, Some(error.to_string()));
+                    self.set_connection_error(link, Some(error.to_string()));
                     return;
                 }
                 tracing::debug!(%node, "connected");
                 self.senders[link] = Some(sender);
-                self.note(link, None);
+                self.set_connection_error(link, None);
                 self.learn_nodes(welcome.nodes);
                 self.forget_nodes(now, &welcome.removed);
-                self.refresh(now, welcome.rules);
+                self.update_time_and_rules(now, welcome.rules);
             }
-            News::Answers { link, answers } => {
+            LinkEvent::Answers { link, answers } => {
                 // Some answers may still arrive after this side has closed the connection; the protocol has already
                 // written them off.
                 if self.senders[link].is_some() {
                     self.proto.handle_answers(now, self.nodes[link].id, answers);
-                    let Told { nodes, removed, rules } = self.proto.take_told();
+                    let ClusterUpdates { nodes, removed, rules } = self.proto.take_updates();
                     self.learn_nodes(nodes);
                     self.forget_nodes(now, &removed);
                     if let Some(rules) = rules {
-                        self.refresh(now, *rules);
+                        self.update_time_and_rules(now, *rules);
                     }
                 }
             }
-            News::Down { link, why } => {
+            LinkEvent::Down { link, why } => {
                 if self.senders[link].take().is_some() {
                     self.proto.handle_disconnected(now, self.nodes[link].id);
                 }
-                self.note(link, Some(why.to_string()));
+                self.set_connection_error(link, Some(why.to_string()));
             }
         }
     }
 
-    /// Connects to the nodes that this client did not know, and calls the others at these addresses too.
-    fn learn_nodes(&mut self, told: impl IntoIterator<Item = (NodeId, String)>) {
+    /// Connects to the nodes that this client did not know, and dials the others at these addresses too.
+    fn learn_nodes(&mut self, reported: impl IntoIterator<Item = (NodeId, String)>) {
         let Some(shared) = &self.shared else { return };
-        for (id, quic) in told {
+        for (id, quic) in reported {
             if let Ok(at) = quic.parse() {
-                self.calling.found.send_if_modified(|found| found.insert(id, at) != Some(at));
+                self.dialer.found.send_if_modified(|found| found.insert(id, at) != Some(at));
             }
             if self.nodes.iter().any(|known| known.id == id) || self.nodes.len() >= MAX_NODES {
                 continue;
             }
             let node = NodeEntry { id, quic, http: String::new(), region: String::new() };
             shared.nodes.write().unwrap_or_else(PoisonError::into_inner).push(node.clone());
-            let keeping = link::keep(self.nodes.len(), node.clone(), self.calling.clone(), self.news_in.clone());
-            self.keepers.push(self.links.spawn(keeping));
+            let task =
+                connection::maintain(self.nodes.len(), node.clone(), self.dialer.clone(), self.event_sender.clone());
+            self.tasks.push(self.links.spawn(task));
             self.senders.push(None);
             self.outgoing.push(Vec::new());
             self.nodes.push(node);
         }
     }
 
-    /// Lets go of nodes that were removed from the cluster. (Their links stay in place, because links are numbered.)
+    /// Disconnects from nodes that were removed from the cluster. Their entries stay, because links are identified by index.
     fn forget_nodes(&mut self, now: Now, removed: &[NodeId]) {
         let Some(shared) = &self.shared else { return };
         let belongs = |node: &NodeId| !removed.contains(node);
         shared.nodes.write().unwrap_or_else(PoisonError::into_inner).retain(|node| belongs(&node.id));
-        shared.trouble.lock().unwrap_or_else(PoisonError::into_inner).retain(|node, _| belongs(node));
+        shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).retain(|node, _| belongs(node));
         for link in 0..self.nodes.len() {
             let node = self.nodes[link].id;
-            if belongs(&node) || self.keepers[link].is_finished() {
+            if belongs(&node) || self.tasks[link].is_finished() {
                 continue;
             }
-            self.keepers[link].abort();
+            self.tasks[link].abort();
             if let Some(sender) = self.senders[link].take() {
                 sender.close("this node was removed from the cluster");
                 self.proto.handle_disconnected(now, node);
@@ -361,17 +365,17 @@ impl Driver {
     }
 
     /// Notes that a node was tried, and why it is not connected.
-    fn note(&self, link: usize, why: Option<String>) {
+    fn set_connection_error(&self, link: usize, why: Option<String>) {
         let (Some(shared), node) = (&self.shared, self.nodes[link].id) else { return };
-        let mut trouble = shared.trouble.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut connection_errors = shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner);
         match why {
-            Some(why) => _ = trouble.insert(node, why),
-            None => _ = trouble.remove(&node),
+            Some(why) => _ = connection_errors.insert(node, why),
+            None => _ = connection_errors.remove(&node),
         }
         shared.tried.send_if_modified(|tried| tried.insert(node));
     }
 
-    fn refresh(&self, now: Now, rules: RuleBook) {
+    fn update_time_and_rules(&self, now: Now, rules: RuleBook) {
         let Some(shared) = &self.shared else { return };
         if let Some(time) = self.proto.cluster_time(now) {
             *shared.time.lock().unwrap_or_else(PoisonError::into_inner) = (time, Instant::now());
@@ -382,20 +386,20 @@ impl Driver {
         }
     }
 
-    fn begin_all(&mut self, now: Now, asks: &mut Vec<Ask>) {
-        for ask in asks.drain(..) {
+    fn begin_all(&mut self, now: Now, calls: &mut Vec<Call>) {
+        for ask in calls.drain(..) {
             match ask {
-                Ask::Start(what, waiting) => self.start(now, what, waiting),
-                Ask::StartAll(all, lane) => {
-                    for (what, tag) in all {
-                        self.start(now, what, Waiting::Lane { lane: lane.clone(), tag });
+                Call::Start(operation, waiter) => self.start(now, operation, waiter),
+                Call::StartAll(all, queue) => {
+                    for (operation, tag) in all {
+                        self.start(now, operation, Waiter::PipelineQueue { queue: queue.clone(), tag });
                     }
                 }
                 // If the caller has gone, it no longer needs the answer.
-                Ask::Session(caller) => _ = caller.send(self.proto.session().clone()),
-                Ask::Resume(session) => self.proto.resume(&session),
-                Ask::Close(done) => {
-                    self.asks.close();
+                Call::Session(caller) => _ = caller.send(self.proto.session().clone()),
+                Call::Resume(session) => self.proto.resume(&session),
+                Call::Close(done) => {
+                    self.calls.close();
                     self.closing.push(done);
                 }
             }
@@ -403,42 +407,42 @@ impl Driver {
     }
 
     /// Starts an operation. If an earlier one is waiting for room, this one waits behind it.
-    fn start(&mut self, now: Now, what: What, waiting: Waiting) {
+    fn start(&mut self, now: Now, operation: Operation, waiter: Waiter) {
         let without_room =
-            if self.held.is_empty() { self.try_start(now, what, waiting) } else { Some((what, waiting)) };
-        self.held.extend(without_room);
+            if self.backlog.is_empty() { self.try_start(now, operation, waiter) } else { Some((operation, waiter)) };
+        self.backlog.extend(without_room);
     }
 
     /// Starts an operation, or returns it if there is no room.
-    fn try_start(&mut self, now: Now, what: What, waiting: Waiting) -> Option<(What, Waiting)> {
-        let started = match what {
-            What::Command { player, command } => self.proto.start_command(now, player, command),
-            What::Given { player, command, number, given } => {
+    fn try_start(&mut self, now: Now, operation: Operation, waiter: Waiter) -> Option<(Operation, Waiter)> {
+        let started = match operation {
+            Operation::Command { player, command } => self.proto.start_command(now, player, command),
+            Operation::Given { player, command, number, given } => {
                 self.proto.start_given(now, player, command, number, given)
             }
-            What::Bargain { player, ref bargain, given } => {
+            Operation::Bargain { player, ref bargain, given } => {
                 self.proto.start_bargain(now, player, bargain.clone(), given)
             }
-            What::Purchase { player, purchase, given } => self.proto.start_purchase(now, player, purchase, given),
-            What::Read { read, level, from } => self.proto.start_read(now, read, level, from),
-            What::Change { shard, change } => self.proto.start_change(now, shard, change),
-            What::Directory(ref ask) => self.proto.start_directory(now, ask.clone()),
-            What::Node(node) => self.proto.start_node_report(now, node),
-            What::Shards(node) => self.proto.start_shards_report(now, node),
-            What::Upgrade(node, order) => self.proto.start_upgrade(now, node, order),
-            What::Holdings(node, player) => self.proto.start_holdings(now, node, player),
-            What::Checksums(node) => self.proto.start_checksums(now, node),
+            Operation::Purchase { player, purchase, given } => self.proto.start_purchase(now, player, purchase, given),
+            Operation::Read { read, level, from } => self.proto.start_read(now, read, level, from),
+            Operation::Change { shard, change } => self.proto.start_change(now, shard, change),
+            Operation::Directory(ref ask) => self.proto.start_directory(now, ask.clone()),
+            Operation::Node(node) => self.proto.start_node_report(now, node),
+            Operation::Shards(node) => self.proto.start_shards_report(now, node),
+            Operation::Upgrade(node, order) => self.proto.start_upgrade(now, node, order),
+            Operation::Holdings(node, player) => self.proto.start_holdings(now, node, player),
+            Operation::Checksums(node) => self.proto.start_checksums(now, node),
         };
         match started {
-            Ok(op) => self.wait_for(op, waiting),
+            Ok(op) => self.wait_for(op, waiter),
             // There will be room after the next outcome. Some operation must be under way, or there would be room now.
-            Err(StartError::TooMany { .. } | StartError::WindowFull { .. }) => return Some((what, waiting)),
+            Err(StartError::TooMany { .. } | StartError::WindowFull { .. }) => return Some((operation, waiter)),
             Err(error @ (StartError::NoSuchShard(_) | StartError::NotThere(_))) => {
                 let reason = error.to_string();
-                match waiting {
-                    Waiting::One(caller) => _ = caller.send(Err(Error::Invalid { reason })),
-                    Waiting::Lane { lane, tag } => {
-                        self.batch.push(lane, Completion { tag, result: Err(Failure::Invalid { reason }) });
+                match waiter {
+                    Waiter::One(caller) => _ = caller.send(Err(Error::Invalid { reason })),
+                    Waiter::PipelineQueue { queue, tag } => {
+                        self.batch.push(queue, Completion { tag, result: Err(Failure::Invalid { reason }) });
                         self.batch.hand_over();
                     }
                 }
@@ -448,23 +452,23 @@ impl Driver {
         None
     }
 
-    fn wait_for(&mut self, op: OpId, waiting: Waiting) {
+    fn wait_for(&mut self, op: OpId, waiter: Waiter) {
         let slot = op.slot();
-        if slot >= self.waiting.len() {
-            self.waiting.resize_with(slot + 1, || None);
+        if slot >= self.waiter.len() {
+            self.waiter.resize_with(slot + 1, || None);
         }
-        self.waiting[slot] = Some(waiting);
+        self.waiter[slot] = Some(waiter);
     }
 
     /// Passes each outcome to the caller or pipeline that waits for it.
     fn finish(&mut self) {
-        let Self { proto, waiting, batch, .. } = self;
-        proto.drain_outcomes(|op, result| match waiting[op.slot()].take() {
-            Some(Waiting::Lane { lane, tag }) => {
-                batch.push(lane, Completion { tag, result: result.map(Success::in_brief) });
+        let Self { proto, waiter, batch, .. } = self;
+        proto.drain_outcomes(|op, result| match waiter[op.slot()].take() {
+            Some(Waiter::PipelineQueue { queue, tag }) => {
+                batch.push(queue, Completion { tag, result: result.map(Success::in_brief) });
             }
             // If the caller has gone, it no longer needs the outcome.
-            Some(Waiting::One(caller)) => _ = caller.send(result.map_err(Error::from)),
+            Some(Waiter::One(caller)) => _ = caller.send(result.map_err(Error::from)),
             None => {}
         });
         batch.hand_over();
@@ -481,7 +485,7 @@ impl Driver {
                 let link = self.nodes.iter().position(|entry| entry.id == node);
                 let link = link.expect("only the profile's nodes are ever welcomed");
                 self.outgoing[link].push(request);
-                if self.outgoing[link].len() == FRAME {
+                if self.outgoing[link].len() == REQUESTS_PER_FRAME {
                     self.send_frame(now, link);
                 }
             }
@@ -526,25 +530,25 @@ impl Driver {
         }
     }
 
-    async fn end(mut self) {
+    async fn shut_down(mut self) {
         const GRACE: Duration = Duration::from_secs(1);
         // The links hold the receiving halves of the connections.
-        self.news.close();
+        self.events.close();
         self.links.abort_all();
-        let late = std::iter::from_fn(|| self.news.try_recv().ok()).filter_map(|news| match news {
-            News::Up { sender, .. } => Some(sender),
-            News::Answers { .. } | News::Down { .. } => None,
+        let late = std::iter::from_fn(|| self.events.try_recv().ok()).filter_map(|events| match events {
+            LinkEvent::Up { sender, .. } => Some(sender),
+            LinkEvent::Answers { .. } | LinkEvent::Down { .. } => None,
         });
         let senders: Vec<ClientSender> = late.chain(self.senders.into_iter().flatten()).collect();
-        let farewell = async {
+        let close_all = async {
             for sender in &senders {
                 // Every operation was answered or given up, so nothing else needs to be delivered.
                 sender.close_now("the client has finished").await;
             }
             while self.links.join_next().await.is_some() {}
         };
-        // A node that has not received the goodbye by then will notice by its time-out.
-        let _ = timeout(GRACE, farewell).await;
+        // A node that has not received the close by then will notice by its time-out.
+        let _ = timeout(GRACE, close_all).await;
         for done in self.closing.drain(..) {
             // The caller may have stopped waiting.
             let _ = done.send(());

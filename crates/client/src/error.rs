@@ -1,4 +1,4 @@
-//! The errors of this crate.
+//! The SDK's errors.
 
 use client_proto::{Applied, Failure, Reason, WelcomeError};
 use paxos::NodeId;

@@ -31,24 +31,26 @@
 //! The protocol itself is in the pure crate `client_proto`; this crate adds only time and the network.
 
 mod client;
+mod connection;
 mod driver;
 mod error;
-mod learned;
-mod link;
+mod node_cache;
 mod pipeline;
 mod player;
 mod profile;
 mod profile_file;
-mod report;
-mod session;
+mod session_check;
+mod status;
 mod watch;
 
 pub use client::{CensusRead, Client, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
-pub use client_proto::{Applied, Failure, Given, Options as RequestOptions, Read, Reason, Shown, Success};
+pub use client_proto::{
+    Applied, Failure, Given, Options as RequestOptions, PackedFields, PackedFields as Shown, Read, Reason, Success,
+};
 pub use error::{ConnectError, Error, PurchaseError, Tried, WhyNot};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Answered, Done, Player, Registered, Traded};
 pub use profile::{NodeEntry, Profile, ProfileError};
-pub use report::{NodeState, NodeStatus, ShardStatus, Shards};
-pub use transport::Far;
+pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
+pub use transport::{WanSite, WanSite as Far};
 pub use watch::{Event, Watch};

@@ -1,6 +1,6 @@
-//! Commands and reads in bulk: they need no task and no channel each, only a tag that comes back with the outcome.
+//! Pipelines: bulk submission of commands and reads, with a tag for each instead of a task and a channel.
 
-use crate::driver::{Ask, Waiting, What};
+use crate::driver::{Call, Operation, Waiter};
 use crate::error::Error;
 use client_proto::{Failure, Read, Success};
 use std::collections::VecDeque;
@@ -29,10 +29,10 @@ pub enum Job {
 }
 
 impl Job {
-    fn into_what(self) -> What {
+    fn into_operation(self) -> Operation {
         match self {
-            Self::Do(player, command) => What::Command { player, command },
-            Self::Ask(read, ReadOptions { level, from }) => What::Read { read, level, from },
+            Self::Do(player, command) => Operation::Command { player, command },
+            Self::Ask(read, ReadOptions { level, from }) => Operation::Read { read, level, from },
         }
     }
 }
@@ -40,30 +40,30 @@ impl Job {
 /// The submitting end of a pipeline. Clones share its depth.
 #[derive(Clone, Debug)]
 pub struct Submitter {
-    asks: mpsc::Sender<Ask>,
-    lane: Arc<Lane>,
+    calls: mpsc::Sender<Call>,
+    queue: Arc<PipelineQueue>,
 }
 
 /// The receiving end of a pipeline. Completions come in any order, and exactly one for each submission (unless the
 /// client is closed first).
 #[derive(Debug)]
 pub struct Completions {
-    lane: Arc<Lane>,
+    queue: Arc<PipelineQueue>,
     taken: VecDeque<Completion>,
 }
 
 /// Invariant: the submissions under way and the completions waiting to be received are together at most the depth.
 #[derive(Debug)]
-pub(crate) struct Lane {
+pub(crate) struct PipelineQueue {
     done: Mutex<Vec<Completion>>,
     ready: Notify,
-    room: Semaphore,
+    permits: Semaphore,
 }
 
-pub(crate) fn pipeline(asks: mpsc::Sender<Ask>, depth: usize) -> (Submitter, Completions) {
-    let room = Semaphore::new(depth.clamp(1, Semaphore::MAX_PERMITS));
-    let lane = Arc::new(Lane { done: Mutex::default(), ready: Notify::new(), room });
-    (Submitter { asks, lane: lane.clone() }, Completions { lane, taken: VecDeque::new() })
+pub(crate) fn pipeline(calls: mpsc::Sender<Call>, depth: usize) -> (Submitter, Completions) {
+    let permits = Semaphore::new(depth.clamp(1, Semaphore::MAX_PERMITS));
+    let queue = Arc::new(PipelineQueue { done: Mutex::default(), ready: Notify::new(), permits });
+    (Submitter { calls, queue: queue.clone() }, Completions { queue, taken: VecDeque::new() })
 }
 
 impl Submitter {
@@ -80,31 +80,31 @@ impl Submitter {
     /// Submits many jobs in order, each with its tag; waits like [`Submitter::submit`]. This costs less than submitting
     /// them one by one.
     pub async fn submit_all(&self, jobs: impl IntoIterator<Item = (Job, u64)>) -> Result<(), Error> {
-        let mut jobs = jobs.into_iter().map(|(job, tag)| (job.into_what(), tag));
+        let mut jobs = jobs.into_iter().map(|(job, tag)| (job.into_operation(), tag));
         while let Some(first) = jobs.next() {
-            let room = self.lane.room.acquire().await.map_err(|_| Error::Closed)?;
-            // From here on nothing waits, so that whoever gives up waiting leaves the room as it was.
-            let place = self.asks.reserve().await.map_err(|_| Error::Closed)?;
-            room.forget();
-            let mut taken = Vec::with_capacity(jobs.size_hint().0.min(self.lane.room.available_permits()) + 1);
+            let permits = self.queue.permits.acquire().await.map_err(|_| Error::Closed)?;
+            // Nothing is awaited after this, so a cancelled call leaks no permit.
+            let slot = self.calls.reserve().await.map_err(|_| Error::Closed)?;
+            permits.forget();
+            let mut taken = Vec::with_capacity(jobs.size_hint().0.min(self.queue.permits.available_permits()) + 1);
             taken.push(first);
             // This takes only as many as there is room for now; the next round waits for more room.
-            while let Ok(room) = self.lane.room.try_acquire() {
+            while let Ok(permits) = self.queue.permits.try_acquire() {
                 let Some(job) = jobs.next() else { break };
-                room.forget();
+                permits.forget();
                 taken.push(job);
             }
-            place.send(Ask::StartAll(taken, self.lane.clone()));
+            slot.send(Call::StartAll(taken, self.queue.clone()));
         }
         Ok(())
     }
 
     async fn start(&self, job: Job, tag: u64) -> Result<(), Error> {
-        let what = job.into_what();
-        let room = self.lane.room.acquire().await.map_err(|_| Error::Closed)?;
-        let waiting = Waiting::Lane { lane: self.lane.clone(), tag };
-        self.asks.send(Ask::Start(what, waiting)).await.map_err(|_| Error::Closed)?;
-        room.forget();
+        let operation = job.into_operation();
+        let permits = self.queue.permits.acquire().await.map_err(|_| Error::Closed)?;
+        let waiter = Waiter::PipelineQueue { queue: self.queue.clone(), tag };
+        self.calls.send(Call::Start(operation, waiter)).await.map_err(|_| Error::Closed)?;
+        permits.forget();
         Ok(())
     }
 }
@@ -138,12 +138,12 @@ impl Completions {
     async fn fill(&mut self) {
         loop {
             let emptied = Vec::from(std::mem::take(&mut self.taken));
-            self.taken = VecDeque::from(std::mem::replace(&mut *self.lane.lock(), emptied));
+            self.taken = VecDeque::from(std::mem::replace(&mut *self.queue.lock(), emptied));
             if !self.taken.is_empty() {
-                self.lane.room.add_permits(self.taken.len());
+                self.queue.permits.add_permits(self.taken.len());
                 return;
             }
-            self.lane.ready.notified().await;
+            self.queue.ready.notified().await;
         }
     }
 }
@@ -151,29 +151,29 @@ impl Completions {
 /// Completions on their way to a pipeline, collected as long as they are all for the same one.
 #[derive(Debug, Default)]
 pub(crate) struct Batch {
-    lane: Option<Arc<Lane>>,
+    queue: Option<Arc<PipelineQueue>>,
     done: Vec<Completion>,
 }
 
 impl Batch {
     #[inline]
-    pub fn push(&mut self, lane: Arc<Lane>, completion: Completion) {
-        if !self.lane.as_ref().is_some_and(|own| Arc::ptr_eq(own, &lane)) {
+    pub fn push(&mut self, queue: Arc<PipelineQueue>, completion: Completion) {
+        if !self.queue.as_ref().is_some_and(|own| Arc::ptr_eq(own, &queue)) {
             self.hand_over();
-            self.lane = Some(lane);
+            self.queue = Some(queue);
         }
         self.done.push(completion);
     }
 
     /// Hands the collected completions over to their pipeline.
     pub fn hand_over(&mut self) {
-        if let Some(lane) = self.lane.take() {
-            lane.append(&mut self.done);
+        if let Some(queue) = self.queue.take() {
+            queue.append(&mut self.done);
         }
     }
 }
 
-impl Lane {
+impl PipelineQueue {
     fn append(&self, completions: &mut Vec<Completion>) {
         let mut done = self.lock();
         let was_empty = done.is_empty();

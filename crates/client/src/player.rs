@@ -1,7 +1,7 @@
-//! The commands of a player.
+//! [`Player`]: the SDK's commands on behalf of one player.
 
 use crate::client::{Client, ReadOptions};
-use crate::driver::What;
+use crate::driver::Operation;
 use crate::error::{Error, PurchaseError};
 use client_proto::{Given, Read, Success};
 use std::collections::BTreeSet;
@@ -24,13 +24,12 @@ pub struct Done {
     pub receipt: Receipt,
 }
 
-/// What came of a command, and everything that its answer has shown.
+/// A command's result, with the receipts of all shards involved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Answered {
     /// What was done, or why nothing was.
     pub result: Result<Done, Error>,
-    /// One receipt for each shard that had a part in it: what something costs is taken in the player's own shard. None if there was
-    /// no answer.
+    /// One receipt for each shard involved: a price is paid in the player's own shard. Empty if there was no answer.
     pub receipts: Vec<Receipt>,
 }
 
@@ -50,7 +49,7 @@ pub struct Registered {
 pub struct Traded {
     /// The trade.
     pub trade: Trade,
-    /// One receipt for each shard that has a part in it.
+    /// One receipt for each participating shard.
     pub receipts: Vec<Receipt>,
 }
 
@@ -76,12 +75,12 @@ impl Player {
 
     /// Enters the world and gets a wallet. This changes nothing for a player who is already there.
     pub async fn register(&self) -> Result<Registered, Error> {
-        registered(self.client.ask(self.what((Command::Register, None))).await?)
+        registered(self.client.ask(self.operation((Command::Register, None))).await?)
     }
 
     /// Like [`Player::register`], on behalf of another client, which has numbered the command itself.
     pub async fn register_given(&self, number: RequestNo, given: Given) -> Result<Registered, Error> {
-        registered(self.client.ask(self.what((Command::Register, Some((number, given))))).await?)
+        registered(self.client.ask(self.operation((Command::Register, Some((number, given))))).await?)
     }
 
     /// Takes a free field and settles `character` there.
@@ -119,8 +118,8 @@ impl Player {
     ///
     /// A cluster below feature level 3 refuses this with [`Error::Invalid`].
     pub async fn buy_seen(&self, field: FieldId, at_most: Acorns, version: u32) -> Result<Done, PurchaseError> {
-        if let Some(entrance) = self.client.enters(self.name, true) {
-            entrance.done(&self.register().await);
+        if let Some(registration) = self.client.begin_registration(self.name, true) {
+            registration.done(&self.register().await);
         }
         let purchase = Purchase::new(field, at_most, version);
         self.answer_purchase(purchase, None).await.result.map_err(|error| match error {
@@ -161,21 +160,21 @@ impl Player {
         self.bargain(Bargain::Decline(trade), None).await
     }
 
-    /// Does any of these, on behalf of another client if that has numbered the command.
+    /// Offers, accepts or declines a trade, on behalf of another client if that has numbered the command.
     pub async fn bargain(&self, bargain: Bargain, numbered: Option<(RequestNo, Given)>) -> Result<Traded, Error> {
-        // (Whoever has no wallet yet gets one first.)
+        // A trade needs a wallet, so register first.
         if numbered.is_none()
-            && let Some(entrance) = self.client.enters(self.name, true)
+            && let Some(registration) = self.client.begin_registration(self.name, true)
         {
-            entrance.done(&self.register().await);
+            registration.done(&self.register().await);
         }
-        let what = What::Bargain { player: self.name, bargain: Box::new(bargain), given: numbered };
-        match self.client.ask(what).await?.in_brief() {
+        let operation = Operation::Bargain { player: self.name, bargain: Box::new(bargain), given: numbered };
+        match self.client.ask(operation).await?.in_brief() {
             Success::Settled { outcome: Outcome::Trade(trade), receipts } => Ok(Traded { trade: *trade, receipts }),
             Success::Command { outcome: Outcome::Rejected(rejection), receipt } => {
                 Err(Error::Rejected(rejection, receipt))
             }
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -183,15 +182,15 @@ impl Player {
     pub async fn wallet(&self, options: ReadOptions) -> Result<(Option<PlayerView>, Receipt), Error> {
         match self.client.read(Read::Wallet(self.name), options).await? {
             Success::Wallet { player, receipt } => Ok((player, receipt)),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
-    /// The trades that the player has a part in, and the last ones that have ended.
+    /// The player's open trades, and the last ones that have ended.
     pub async fn trades(&self) -> Result<(Vec<Trade>, Receipt), Error> {
         match self.client.read(Read::Trades(self.name), ReadOptions::usual()).await? {
             Success::Trades { trades, receipt } => Ok((trades, receipt)),
-            _ => Err(nonsense()),
+            _ => Err(mismatched_answer()),
         }
     }
 
@@ -199,14 +198,16 @@ impl Player {
     /// land would fall to whichever user registers that name first.
     async fn play(&self, command: Command) -> Result<Done, Error> {
         let needs_wallet = command.funds().is_some();
-        let Some(entrance) = self.client.enters(self.name, needs_wallet) else { return self.command(command).await };
+        let Some(registration) = self.client.begin_registration(self.name, needs_wallet) else {
+            return self.command(command).await;
+        };
         if needs_wallet {
             // The wallet has to be there first.
-            entrance.done(&self.register().await);
+            registration.done(&self.register().await);
             return self.command(command).await;
         }
-        let (entered, done) = tokio::join!(self.register(), self.command(command));
-        entrance.done(&entered);
+        let (registered, done) = tokio::join!(self.register(), self.command(command));
+        registration.done(&registered);
         done
     }
 
@@ -221,14 +222,14 @@ impl Player {
         self.answer(command, Some((number, given))).await.result
     }
 
-    /// Does either of these, and tells of every shard that had a part in it. Whoever hands on what was seen needs all of them.
+    /// Sends a command and returns a receipt from every shard involved. A caller that forwards the session needs all of them.
     pub async fn answer(&self, command: Command, numbered: Option<(RequestNo, Given)>) -> Answered {
-        answered(self.client.ask(self.what((command, numbered))).await)
+        answered(self.client.ask(self.operation((command, numbered))).await)
     }
 
     /// Like [`Player::answer`], for a purchase. [`Purchase::is_outdated`] recognises the rejection of a field that has changed.
     pub async fn answer_purchase(&self, purchase: Purchase, numbered: Option<(RequestNo, Given)>) -> Answered {
-        answered(self.client.ask(What::Purchase { player: self.name, purchase, given: numbered }).await)
+        answered(self.client.ask(Operation::Purchase { player: self.name, purchase, given: numbered }).await)
     }
 
     /// Sends many commands at the same time; returns what came of each, in their order. They are independent of each other.
@@ -253,19 +254,18 @@ impl Player {
         let (mut commands, numbers): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
         let mut answers = Vec::with_capacity(commands.len());
         for round in self.share_out(&mut commands).await {
-            let whats = round.iter().map(|&nth| self.what((commands[nth], numbers[nth])));
-            let heard = self.client.ask_each(whats).await;
-            answers.extend(round.into_iter().zip(heard));
+            let operations = round.iter().map(|&nth| self.operation((commands[nth], numbers[nth])));
+            let results = self.client.ask_each(operations).await;
+            answers.extend(round.into_iter().zip(results));
         }
         answers.sort_unstable_by_key(|(nth, _)| *nth);
         answers.into_iter().map(|(_, answer)| answered(answer)).collect()
     }
 
-    /// Prepares commands that are given together, and returns which of them to give first, and which once these have ended.
+    /// Prepares concurrent commands. Returns the indices of those to send first, and of those to send after these have ended.
     ///
-    /// A purchase sets aside what it may cost at most. If several begin at once, the first ones would leave nothing for the others. So each
-    /// may cost what its field costs now, if that is less. Those of which no price is seen may take all that the player has: they begin when
-    /// the others have ended.
+    /// A purchase reserves its maximum price, so concurrent purchases could exhaust the wallet. Each is therefore capped at its field's
+    /// current price. Purchases whose price is unknown may reserve the whole wallet, and go in the second round.
     pub async fn share_out(&self, commands: &mut [Command]) -> [Vec<usize>; 2] {
         let is_purchase = |nth: &usize| matches!(commands[*nth], Command::Buy { .. });
         let purchases: Vec<usize> = (0..commands.len()).filter(is_purchase).collect();
@@ -273,8 +273,8 @@ impl Player {
         if purchases.len() > 1 {
             let fields = purchases.iter().filter_map(|&nth| commands[nth].field());
             let level = Some(Level::Strong);
-            let looks = fields.map(|field| What::Read { read: Read::Field(field), level, from: None });
-            let seen = self.client.ask_each(looks).await;
+            let reads = fields.map(|field| Operation::Read { read: Read::Field(field), level, from: None });
+            let seen = self.client.ask_each(reads).await;
             for (nth, seen) in purchases.into_iter().zip(seen) {
                 let price = if let Ok(Success::Field { field, .. }) = seen { field.price } else { None };
                 if let (Command::Buy { at_most, .. }, Some(price)) = (&mut commands[nth], price) {
@@ -288,21 +288,21 @@ impl Player {
         [first, last]
     }
 
-    fn what(&self, (command, numbered): (Command, Option<(RequestNo, Given)>)) -> What {
+    fn operation(&self, (command, numbered): (Command, Option<(RequestNo, Given)>)) -> Operation {
         let player = self.name;
         match numbered {
-            Some((number, given)) => What::Given { player, command, number, given },
-            None => What::Command { player, command },
+            Some((number, given)) => Operation::Given { player, command, number, given },
+            None => Operation::Command { player, command },
         }
     }
 }
 
 fn registered(success: Success) -> Result<Registered, Error> {
-    let Success::Command { outcome, receipt } = success else { return Err(nonsense()) };
+    let Success::Command { outcome, receipt } = success else { return Err(mismatched_answer()) };
     match outcome {
         Outcome::Registered { player, new } => Ok(Registered { player, new, receipt }),
         Outcome::Rejected(rejection) => Err(Error::Rejected(rejection, receipt)),
-        Outcome::Done { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => Err(nonsense()),
+        Outcome::Done { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => Err(mismatched_answer()),
     }
 }
 
@@ -320,16 +320,18 @@ fn answered(success: Result<Success, Error>) -> Answered {
 }
 
 fn done(success: Success) -> Result<Done, Error> {
-    let Success::Command { outcome, receipt } = success.in_brief() else { return Err(nonsense()) };
+    let Success::Command { outcome, receipt } = success.in_brief() else { return Err(mismatched_answer()) };
     match outcome {
         Outcome::Done { deed, field } => Ok(Done { deed, field, receipt }),
         Outcome::Rejected(rejection) => Err(Error::Rejected(rejection, receipt)),
-        Outcome::Registered { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => Err(nonsense()),
+        Outcome::Registered { .. } | Outcome::Trade(_) | Outcome::UnderWay(_) | Outcome::Agreed => {
+            Err(mismatched_answer())
+        }
     }
 }
 
 /// The error for an answer that does not fit the request.
-pub(crate) fn nonsense() -> Error {
+pub(crate) fn mismatched_answer() -> Error {
     Error::Invalid { reason: "a node's answer does not match the question: use builds of the same version".into() }
 }
 

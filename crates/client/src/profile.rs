@@ -1,6 +1,6 @@
 //! The `client.toml` file, which says where a cluster is and who the client is there.
 
-use crate::{learned, profile_file};
+use crate::{node_cache, profile_file};
 use auth::SignedToken;
 use paxos::NodeId;
 use std::fmt;
@@ -117,17 +117,17 @@ impl Profile {
             None => page.inline_token(path, &text)?,
         };
         let mut nodes = page.nodes;
-        let mut learned = learned::read(path, page.cluster);
+        let mut learned = node_cache::read(path, page.cluster);
         learned.retain(|node| nodes_lack(&nodes, node));
         nodes.append(&mut learned);
         Ok(Self { cluster: page.cluster, ca: beside(&page.ca), token, nodes, player: page.player })
     }
 
-    /// Remembers beside the profile at `path` the nodes that it does not name. So the profile goes on working when all
-    /// the nodes that it names have left the cluster.
+    /// Caches, beside the profile at `path`, the known nodes that it does not name. The profile then keeps working after all its own nodes
+    /// have left the cluster.
     pub fn remember(&self, path: &Path, known: &[NodeEntry]) -> io::Result<()> {
         let new: Vec<&NodeEntry> = known.iter().filter(|node| nodes_lack(&self.nodes, node)).collect();
-        if new.is_empty() { Ok(()) } else { learned::write(path, self.cluster, known) }
+        if new.is_empty() { Ok(()) } else { node_cache::write(path, self.cluster, known) }
     }
 
     /// Writes a profile that only its owner can read (mode 0600), replacing an existing one atomically. The
@@ -140,13 +140,13 @@ impl Profile {
             &self.ca
         };
         let text = profile_file::render(self, &ca.to_string_lossy());
-        let mut draft = path.as_os_str().to_owned();
-        draft.push(format!(".{}.new", std::process::id()));
-        let draft = PathBuf::from(draft);
-        let written = write_new(&draft, text.as_bytes()).and_then(|()| std::fs::rename(&draft, path));
+        let mut temporary = path.as_os_str().to_owned();
+        temporary.push(format!(".{}.new", std::process::id()));
+        let temporary = PathBuf::from(temporary);
+        let written = write_new(&temporary, text.as_bytes()).and_then(|()| std::fs::rename(&temporary, path));
         if let Err(source) = written {
-            // Nothing refers to the draft, and the first error is the one worth reporting.
-            let _ = std::fs::remove_file(&draft);
+            // Nothing refers to the temporary file, and the first error is the one worth reporting.
+            let _ = std::fs::remove_file(&temporary);
             return Err(ProfileError::Io { doing: "write", path: path.to_owned(), source });
         }
         Ok(())

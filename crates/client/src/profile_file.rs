@@ -1,4 +1,4 @@
-//! The text of a profile. Parsing is strict, because a typing mistake could send people to the wrong cluster: unknown
+//! The TOML form of a profile. Parsing is strict, because a typing mistake could send people to the wrong cluster: unknown
 //! entries are refused, and every error names file, line and field.
 
 use crate::profile::{NodeEntry, Profile, ProfileError};

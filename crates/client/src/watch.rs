@@ -47,20 +47,20 @@ pub struct Watch {
     rect: Rect,
     options: ReadOptions,
     /// The version at which each field was last reported.
-    shown: BTreeMap<FieldId, u32>,
+    versions: BTreeMap<FieldId, u32>,
     events: VecDeque<Event>,
     /// The query under way for each shard.
-    questions: JoinSet<(ShardId, Slot, Result<ViewRead, Error>)>,
-    asked: BTreeSet<ShardId>,
+    queries: JoinSet<(ShardId, Slot, Result<ViewRead, Error>)>,
+    polled: BTreeSet<ShardId>,
 }
 
 impl Watch {
     /// Begins a watch. Returns the current state, and the watch that reports the changes after it.
     pub(crate) async fn begin(client: Client, rect: Rect, options: ReadOptions) -> Result<(ViewRead, Self), Error> {
         let ViewRead { mut fields, receipts } = client.view_of(Read::Watch(rect), options).await?;
-        let shown = fields.iter().map(|view| (view.field, view.version)).collect();
-        let (events, questions, asked) = (VecDeque::new(), JoinSet::new(), BTreeSet::new());
-        let mut watch = Self { client, rect, options, shown, events, questions, asked };
+        let versions = fields.iter().map(|view| (view.field, view.version)).collect();
+        let (events, queries, polled) = (VecDeque::new(), JoinSet::new(), BTreeSet::new());
+        let mut watch = Self { client, rect, options, versions, events, queries, polled };
         for receipt in &receipts {
             watch.ask(receipt.shard, receipt.slot, Duration::ZERO);
         }
@@ -79,15 +79,15 @@ impl Watch {
             if let Some(event) = self.events.pop_front() {
                 return Ok(event);
             }
-            let Some(heard) = self.questions.join_next().await else { return Err(Error::Closed) };
+            let Some(joined) = self.queries.join_next().await else { return Err(Error::Closed) };
             // A query is only cancelled when the runtime shuts down.
-            let (shard, seen, answer) = heard.map_err(|_| Error::Closed)?;
-            self.asked.remove(&shard);
+            let (shard, seen, answer) = joined.map_err(|_| Error::Closed)?;
+            self.polled.remove(&shard);
             match answer {
                 Ok(ViewRead { fields, receipts }) => {
                     let Some(&receipt) = receipts.first() else { return Err(Error::Closed) };
-                    self.tell(fields, receipt);
-                    // (There are several once the shard was split, and one of another shard once it was merged with that.)
+                    self.push_events(fields, receipt);
+                    // After a split there are several receipts, and after a merge the receipt names another shard.
                     for receipt in receipts {
                         self.ask(receipt.shard, receipt.slot, Duration::ZERO);
                     }
@@ -102,13 +102,13 @@ impl Watch {
         }
     }
 
-    fn tell(&mut self, fields: Vec<FieldView>, receipt: Receipt) {
+    fn push_events(&mut self, fields: Vec<FieldView>, receipt: Receipt) {
         let before = self.events.len();
         for field in fields {
-            let shown = self.shown.entry(field.field).or_default();
+            let versions = self.versions.entry(field.field).or_default();
             // A replica that no longer remembers what has changed sends all fields, including unchanged ones.
-            if field.version > *shown {
-                *shown = field.version;
+            if field.version > *versions {
+                *versions = field.version;
                 self.events.push_back(Event::Changed { field, receipt });
             }
         }
@@ -118,11 +118,11 @@ impl Watch {
     }
 
     fn ask(&mut self, shard: ShardId, seen: Slot, after: Duration) {
-        if !self.asked.insert(shard) {
+        if !self.polled.insert(shard) {
             return;
         }
         let (client, rect, options) = (self.client.clone(), self.rect, self.options);
-        self.questions.spawn(async move {
+        self.queries.spawn(async move {
             tokio::time::sleep(after).await;
             (shard, seen, client.view_of(Read::Changes { shard, rect, seen, wait: true }, options).await)
         });

@@ -7,7 +7,7 @@ use paxos::NodeId;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::Far;
+use transport::WanSite;
 
 /// The gateway's settings.
 #[derive(Clone, Debug)]
@@ -23,7 +23,7 @@ pub struct Settings {
     /// The directory with the node's keys.
     pub keys: PathBuf,
     /// Where the node stands in an emulated network.
-    pub far: Option<Far>,
+    pub far: Option<WanSite>,
     /// The settings that may change while it runs.
     pub live: watch::Receiver<ReloadableSettings>,
     /// Whether players use HTTPS to reach a proxy, which then uses HTTP.

@@ -6,12 +6,12 @@ use gateway::TapRequest;
 use host::{Host, Now};
 use paxos::NodeId;
 use tokio::sync::watch;
-use transport::Far;
+use transport::WanSite;
 
 /// The gateway's settings, from the node's configuration.
 pub fn settings(
     config: &NodeConfig,
-    far: Option<Far>,
+    far: Option<WanSite>,
     live: watch::Receiver<gateway::ReloadableSettings>,
     files: usize,
 ) -> gateway::Settings {

@@ -1,4 +1,4 @@
-//! The hot pure paths, one by one and with nothing around them, so that each can be timed, and its instructions counted.
+//! Microbenchmarks of the hot pure code paths, so that each can be timed and its instructions counted.
 //!
 //! They have a crate of their own because generic code is compiled where it is called: here it is optimized as in a release, also in the
 //! tests' programs.

@@ -1,16 +1,15 @@
-//! Configurations: the members of a shard between two stops.
+//! Configurations: the members and the quorum system of a shard.
 //!
-//! A *stop* is a chosen value that ends a configuration at its slot and names the next one, which governs every slot
-//! after it (Lamport, Malkhi and Zhou, *Reconfiguring a State Machine*, 2010). So each configuration runs its own Paxos
-//! on its stretch of the log: messages carry its number, and ballots and votes count only among replicas in the same
-//! configuration.
+//! A *configuration change* is a chosen value that ends a configuration at its slot and names the next one, which governs every later slot
+//! (the *stop* command of Lamport, Malkhi and Zhou, *Reconfiguring a State Machine*, 2010). So each configuration runs its own Paxos on its
+//! stretch of the log: messages carry its number, and ballots and votes count only among replicas in the same configuration.
 
 use crate::{NodeId, QuorumSystem};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::{fmt, num::ParseIntError, str::FromStr};
 
-/// One life of a node's disk, identified by a random number drawn when the data directory was made; shown as 16
+/// Identifies a node's disk by a random number drawn when the data directory was made; shown as 16
 /// hexadecimal digits. A node whose disk was wiped is a new incarnation and has forgotten what the old one promised.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
@@ -36,10 +35,10 @@ impl FromStr for Incarnation {
     }
 }
 
-/// The voters, standbys and quorum system of a shard between two stops.
+/// The voters, standbys and quorum system of a shard between two configuration changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Configuration {
-    /// How many stops came before it.
+    /// How many configuration changes came before it.
     pub number: u64,
     /// The voters, and which sets of them are quorums.
     pub quorum: QuorumSystem,

@@ -1,4 +1,4 @@
-//! What Paxos asks its embedder about the nodes: which are alive, and what they were promised.
+//! The embedder's failure detector and lease grants, as Paxos consults them.
 //!
 //! Agreement never rests on the answers. Leases rest on one of them: a voter that has promised a leader's node to join
 //! no other node's ballot for a while ([`Liveness::protects`]) keeps that promise here, wherever it could join one.

@@ -1,5 +1,4 @@
-//! Replicas of one shard in one thread, with memory for a disk: the least that an embedder must do. Good for reading,
-//! for trying the library out, and for measuring what the library itself costs.
+//! An in-process cluster with memory for disks: the minimal embedder, for reading, experiments and benchmarks.
 
 use crate::liveness::nobody;
 use crate::quorum::QuorumError;
@@ -24,12 +23,12 @@ use std::collections::VecDeque;
 #[derive(Debug)]
 pub struct Local {
     replicas: Vec<Replica>,
-    letters: VecDeque<Letter>,
+    in_transit: VecDeque<InFlight>,
 }
 
 /// A message on its way.
 #[derive(Debug)]
-struct Letter {
+struct InFlight {
     from: NodeId,
     to: NodeId,
     configuration: u64,
@@ -41,11 +40,11 @@ impl Local {
     pub fn new(nodes: impl IntoIterator<Item = NodeId> + Clone) -> Result<Self, QuorumError> {
         let quorum = QuorumSystem::majority(nodes.clone())?;
         let replica = |node| Replica::new(node, Configuration::first(quorum.clone()), Recovered::fresh());
-        let mut local = Self { replicas: nodes.into_iter().map(replica).collect(), letters: VecDeque::new() };
+        let mut local = Self { replicas: nodes.into_iter().map(replica).collect(), in_transit: VecDeque::new() };
         if let Some(first) = local.replicas.first_mut() {
             first.campaign(&mut nobody);
         }
-        local.follow_up();
+        local.drain_effects();
         while !local.is_quiet() {
             local.turn(|_, _, _| {});
         }
@@ -55,25 +54,25 @@ impl Local {
     /// Has the leader propose a value. Nothing is decided before the next turns.
     pub fn propose(&mut self, value: Value) -> Result<Slot, NotLeader> {
         let slot = self.replicas.first_mut().ok_or(NotLeader)?.propose(value)?;
-        self.follow_up();
+        self.drain_effects();
         Ok(slot)
     }
 
     /// Whether no message is on its way.
     pub fn is_quiet(&self) -> bool {
-        self.letters.is_empty()
+        self.in_transit.is_empty()
     }
 
     /// Delivers the messages that are on their way now, and calls `chosen` with each value that a replica has learned
     /// to be chosen.
     pub fn turn(&mut self, mut chosen: impl FnMut(NodeId, Slot, Value)) {
-        for _ in 0..self.letters.len() {
-            let Some(Letter { from, to, configuration, message }) = self.letters.pop_front() else { break };
+        for _ in 0..self.in_transit.len() {
+            let Some(InFlight { from, to, configuration, message }) = self.in_transit.pop_front() else { break };
             if let Some(replica) = self.replicas.iter_mut().find(|replica| replica.me() == to) {
                 replica.handle_message(from, configuration, message, &mut nobody);
             }
         }
-        self.follow_up();
+        self.drain_effects();
         for replica in &mut self.replicas {
             while let Some((slot, value)) = replica.poll_chosen() {
                 chosen(replica.me(), slot, value);
@@ -82,7 +81,7 @@ impl Local {
     }
 
     /// Carries out what the replicas want done. Memory is durable at once.
-    fn follow_up(&mut self) {
+    fn drain_effects(&mut self) {
         for replica in &mut self.replicas {
             let from = replica.me();
             loop {
@@ -91,7 +90,7 @@ impl Local {
                     match effect {
                         Effect::Persist { token, .. } => written = Some(token),
                         Effect::Send { to, configuration, message, .. } => {
-                            self.letters.push_back(Letter { from, to, configuration, message });
+                            self.in_transit.push_back(InFlight { from, to, configuration, message });
                         }
                         // No message is lost, so no replica lags; and there are no reads.
                         Effect::ReadLog { .. } | Effect::WantSnapshot { .. } | Effect::ReadsConfirmed { .. } => {}

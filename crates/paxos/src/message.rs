@@ -171,7 +171,7 @@ pub enum Message {
         /// The sender knows everything chosen up to here: if that is beyond the last value, the receiver asks again.
         chosen: Slot,
     },
-    /// The configuration that you are in has been stopped. Everything up to `chosen` is chosen, and you can fetch it from me.
+    /// The configuration that you are in has ended. Everything up to `chosen` is chosen, and you can fetch it from me.
     Ahead {
         /// The sender holds everything up to here.
         chosen: Slot,
@@ -185,14 +185,14 @@ pub enum Message {
     Confirm {
         /// The leader's ballot.
         ballot: Ballot,
-        /// The number of the question; each leader counts its own.
+        /// The number of the confirmation round; each leader counts its own.
         round: u64,
     },
     /// Yes, it is.
     Confirmed {
         /// The ballot.
         ballot: Ballot,
-        /// The round of the question that this answers.
+        /// The round that this answers.
         round: u64,
     },
 }

@@ -66,7 +66,7 @@ pub struct Recovered {
     pub promised: Ballot,
     /// Slots up to here are in the checkpoint; the log before may be gone.
     pub applied: Slot,
-    /// The slot of the last stop in the checkpoint, or 0. That stop made the configuration that governs the slots after it.
+    /// The slot of the last configuration change in the checkpoint, or 0.
     pub since: Slot,
     /// Slots up to here are chosen (at least `applied`), with the values below or in the checkpoint.
     pub chosen: Slot,
@@ -76,7 +76,7 @@ pub struct Recovered {
     /// The lowest slot that the log can still serve.
     pub first: Slot,
     /// The number of the configuration that this replica joined with. In earlier ones it takes no part and only learns,
-    /// since it remembers nothing of what it may have promised in an earlier life.
+    /// since it remembers nothing of what it may have promised in an earlier incarnation.
     pub floor: u64,
 }
 

@@ -1,20 +1,19 @@
-//! The directory: which nodes the cluster has, where they are, what each may hold, and which changes are under way.
+//! The cluster directory: the replicated state that lists the nodes, and the jobs and replica moves in progress.
 //!
-//! It is an address book and a plan, never the authority: a shard's own log says who its members are. While the
-//! directory cannot be reached, everything goes on except changes.
+//! It is never authoritative for a shard's members: the shard's own log is. While the directory is unreachable, everything continues except
+//! reconfiguration.
 //!
-//! The directory belongs to the first bucket, as a wallet belongs to its player's bucket: it is part of the replicated
-//! state of whichever shard holds that bucket. So it needs no group of its own that would have to be founded, and it
-//! has the leases, checkpoints and members of that shard.
+//! The directory is part of the replicated state of the shard that holds the first bucket. So it needs no Paxos group of its own, and
+//! shares that shard's leases, checkpoints and members.
 //!
 //! The types that carry the game's rule book are generic over it (`R`). `wire` has aliases for the concrete types.
 //!
 //! Invariants: the id of a removed node is never used again. A shard has at most one move under way.
 
-use crate::ended::Ended;
+use crate::cluster_record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
 use crate::homes::{Chosen, Home};
 use crate::map::ShardId;
-use crate::record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
+use crate::merged_shards::Ended;
 use paxos::NodeId;
 use primitives::{Bucket, Edition, FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
@@ -26,11 +25,11 @@ use std::str::FromStr;
 /// The shard that holds this bucket also holds the directory.
 pub const HOME: Bucket = Bucket(0);
 /// How many moves are remembered after they have ended, so that an operator can ask why a shard is where it is.
-const REMEMBERED: usize = 1_024;
+const MAX_PAST_MOVES: usize = 1_024;
 /// How many jobs are remembered after they have ended.
-const ENDED_JOBS: usize = 64;
+const MAX_ENDED_JOBS: usize = 64;
 
-/// Where a node is found.
+/// A node's addresses and region.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Location {
     /// `host:port` for nodes and clients.
@@ -41,7 +40,7 @@ pub struct Location {
     pub region: String,
 }
 
-/// What may be on a node.
+/// Whether a node may hold and lead shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Duty {
     /// The node may hold and lead shards.
@@ -56,24 +55,24 @@ pub enum Duty {
 /// A node as the directory lists it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Listed {
-    /// Where it is found.
+    /// Its addresses and region.
     pub location: Location,
-    /// What may be on it.
+    /// Whether it may hold and lead shards.
     pub duty: Duty,
 }
 
-/// The part of the directory that every node keeps: who belongs to the cluster, and where to find them.
+/// The cluster metadata: the part of the directory that every node caches.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster<R> {
     /// Grows with every change.
     pub version: u64,
     /// The nodes.
     pub nodes: BTreeMap<NodeId, Location>,
-    /// The nodes that were removed. Nobody lets them in.
+    /// The removed nodes, whose connections are refused.
     pub removed: BTreeSet<NodeId>,
     /// The world's latest rules, which every shard adopts. Below feature level 3 they are listed only once they have changed.
     pub rules: Option<Box<R>>,
-    /// The shards that have ended.
+    /// The merged shards.
     pub ended: Ended,
     /// The cluster record. It is empty, and not sent, below feature level 3.
     #[serde(default, skip_serializing_if = "ClusterRecord::is_empty")]
@@ -81,7 +80,7 @@ pub struct Roster<R> {
 }
 
 impl<R> Roster<R> {
-    /// A copy without the rule book, which is not stored with the roster.
+    /// A copy without the rule book, which is not stored with the metadata.
     pub fn without_rules<S>(&self) -> Roster<S> {
         let Self { version, nodes, removed, rules: _, ended, record } = self;
         Roster {
@@ -125,29 +124,29 @@ impl FromStr for JobId {
 /// What a job is to achieve.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Task {
-    /// The node shall lead no shard.
+    /// Moves all leaderships off the node.
     DrainLeaders(NodeId),
-    /// The node shall hold no shard.
+    /// Moves all replicas off the node.
     Drain(NodeId),
-    /// The node shall hold no shard, and then leave the cluster.
+    /// Drains the node, then removes it from the cluster.
     Remove(NodeId),
-    /// The shards of a node that has been silent for long shall have their replicas elsewhere.
+    /// Re-replicates the shards of a node that has been unreachable for too long.
     Replace(NodeId),
-    /// Every node shall hold and lead its share.
+    /// Balances replicas and leaderships over all nodes.
     Rebalance,
-    /// The shard's end shall be a shard of its own.
+    /// Splits the end of a shard's range off into a child shard.
     Split {
         /// The shard that is split.
         shard: ShardId,
-        /// Where the new one begins.
+        /// The child's first bucket.
         at: Bucket,
     },
-    /// The shard shall be a part of the one before it again.
+    /// Merges a child shard into its left neighbour.
     Merge(ShardId),
 }
 
 impl Task {
-    /// The word for this kind of job.
+    /// The name of this kind of job, for scripts.
     pub fn kind(self) -> &'static str {
         match self {
             Self::DrainLeaders(_) => "drain-leaders",
@@ -160,8 +159,8 @@ impl Task {
         }
     }
 
-    /// How far the job empties its node. (A lost one is empty once its replicas are elsewhere, and may come back.)
-    fn empties(self) -> u8 {
+    /// How thoroughly the job drains its node; a higher rank subsumes a lower. `Replace` has none, because the node may come back.
+    fn drain_rank(self) -> u8 {
         match self {
             Self::DrainLeaders(_) => 1,
             Self::Drain(_) => 2,
@@ -182,9 +181,9 @@ impl Task {
 /// How a job ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ending {
-    /// The job has achieved what it was for.
+    /// The job succeeded.
     Done,
-    /// The job was called off, or cannot be done, for this reason.
+    /// The job was cancelled or is impossible, for this reason.
     Failed(String),
 }
 
@@ -233,7 +232,7 @@ impl fmt::Display for Reason {
     }
 }
 
-/// A replica's way from one node to another.
+/// The move of a replica from one node to another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Move {
     /// The shard.
@@ -260,7 +259,7 @@ pub struct PastMove {
 /// A change of the directory. Repeating one has no further effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Order<R> {
-    /// A node is found here.
+    /// Registers a node, or updates its location.
     List(NodeId, Location),
     /// Begins a job. `of` is the number of shards concerned.
     Begin {
@@ -269,29 +268,29 @@ pub enum Order<R> {
         /// How many shards are concerned.
         of: u32,
     },
-    /// An operator has placed replicas or leaders by hand, at this time.
+    /// Records that an operator placed replicas or leaders manually at this time.
     ByHand(Millis),
-    /// The node may hold and lead shards again; jobs that wanted it to be empty are called off.
+    /// Returns a node to service, and cancels the jobs that drain it.
     Undrain(NodeId),
-    /// Pauses a job, or lets it go on.
+    /// Pauses or resumes a job.
     Pause(JobId, bool),
-    /// A job has ended.
+    /// Ends a job.
     End(JobId, Ending),
-    /// These replicas begin to move.
+    /// Starts these moves.
     Moves(Vec<Move>),
-    /// These shards' moves have ended, and the replica has arrived or not.
+    /// Ends the moves of these shards, each with whether the replica arrived.
     Moved(Vec<(ShardId, bool)>),
-    /// The leaders of these shards should be in these regions.
+    /// Sets the home regions of these shards.
     Homes(Vec<(ShardId, String, Chosen)>),
-    /// The world goes on with these rules.
+    /// Replaces the rule book.
     Rules(Box<R>),
     /// Records the world's id and its present rules, unless there is a record of them.
     Identify(WorldId, Box<R>),
     /// Records the keys of these nodes, unless they have one on record.
     Keys(Vec<(NodeId, KeyId)>),
-    /// An operator applies this policy.
+    /// Applies an operator's policy.
     Policy(Box<ClusterPolicy>),
-    /// The files of all nodes agree on this policy.
+    /// Records the policy on which all nodes' files agree.
     PolicyFiles(Box<ClusterPolicy>),
     /// An operator's order that was validated against this [revision](Directory::revision). At any other it is refused.
     AtRevision(u64, Box<Self>),
@@ -348,24 +347,24 @@ pub struct Directory<R> {
     homes: BTreeMap<ShardId, Home>,
     /// The rules that an operator has given last.
     rules: Option<Box<R>>,
-    /// When an operator last placed something by hand, and whether nodes have not been evened out since.
+    /// When an operator last placed something manually, and whether that still suspends automatic balancing.
     by_hand: (Millis, bool),
     ended: Ended,
     /// Not written while it is empty, so that programs of level 2 read the page.
-    #[serde(default, skip_serializing_if = "ThirdLevel::is_empty")]
-    third: ThirdLevel,
+    #[serde(default, skip_serializing_if = "Level3State::is_empty")]
+    third: Level3State,
 }
 
 /// The part of the directory that only orders of feature level 3 change.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-struct ThirdLevel {
+struct Level3State {
     record: ClusterRecord,
     /// What the files of all nodes agreed on last.
     adopted: ClusterPolicy,
     revision: u64,
 }
 
-impl ThirdLevel {
+impl Level3State {
     fn is_empty(&self) -> bool {
         *self == Self::default()
     }
@@ -380,7 +379,7 @@ impl<R> Default for Directory<R> {
 }
 
 impl<R: Edition> Directory<R> {
-    /// Whether it is known here that `shard` has ended.
+    /// Whether `shard` is recorded as merged.
     pub fn has_ended(&self, shard: ShardId) -> bool {
         self.ended.has(shard)
     }
@@ -405,15 +404,15 @@ impl<R: Edition> Directory<R> {
             }
             Order::Undrain(node) => {
                 self.change_duty(node, |_| Duty::Full)?;
-                self.call_off(|task| task.node() == Some(node), "the node was taken back into service");
+                self.cancel_jobs(|task| task.node() == Some(node), "the node was taken back into service");
                 Ok(None)
             }
             Order::Pause(job, paused) => {
-                self.under_way(job)?.paused = paused;
+                self.running_job(job)?.paused = paused;
                 Ok(Some(job))
             }
             Order::End(job, ending) => {
-                let task = self.under_way(job)?.task;
+                let task = self.running_job(job)?.task;
                 if let (Task::Remove(node), Ending::Done) = (task, &ending) {
                     self.version += 1;
                     self.nodes.remove(&node);
@@ -427,8 +426,8 @@ impl<R: Edition> Directory<R> {
                     self.moves.remove(&shard);
                     self.homes.remove(&shard);
                 }
-                self.under_way(job)?.ending = Some(ending);
-                self.forget_jobs();
+                self.running_job(job)?.ending = Some(ending);
+                self.prune_jobs();
                 Ok(Some(job))
             }
             Order::Moves(moves) => {
@@ -446,7 +445,7 @@ impl<R: Edition> Directory<R> {
                         self.past.push_back(PastMove { what, at: now, arrived });
                     }
                 }
-                let surplus = self.past.len().saturating_sub(REMEMBERED);
+                let surplus = self.past.len().saturating_sub(MAX_PAST_MOVES);
                 self.past.drain(..surplus);
                 Ok(None)
             }
@@ -495,7 +494,7 @@ impl<R: Edition> Directory<R> {
 
     /// Applies an operator's order, unless what it was validated against has changed.
     fn apply_at(&mut self, now: Millis, revision: u64, order: Order<R>) -> Result<Option<JobId>, OrderError<R::Error>> {
-        // The steward's own moves are too frequent to count as revisions.
+        // The controller's own moves are too frequent to count as revisions.
         let is_moving =
             matches!(&order, Order::Moves(moves) if moves.iter().any(|next| self.moves.contains_key(&next.shard)));
         if revision != self.third.revision || is_moving {
@@ -505,7 +504,7 @@ impl<R: Edition> Directory<R> {
         self.apply(now, order)
     }
 
-    fn change_record(&mut self, change: impl FnOnce(&mut ThirdLevel)) {
+    fn change_record(&mut self, change: impl FnOnce(&mut Level3State)) {
         let before = self.third.record.clone();
         change(&mut self.third);
         self.version += u64::from(self.third.record != before);
@@ -514,7 +513,7 @@ impl<R: Edition> Directory<R> {
 
     fn begin(&mut self, now: Millis, task: Task, of: u32) -> Result<JobId, OrderError<R::Error>> {
         match task {
-            // (Whoever wants a drained node to lead nothing does not want it back: an undrain says that.)
+            // Draining leaders must not return a fully drained node to service: only `Undrain` does.
             Task::DrainLeaders(node) => self.change_duty(node, |duty| duty.max(Duty::Follow))?,
             Task::Drain(node) | Task::Remove(node) => self.change_duty(node, |_| Duty::Nothing)?,
             Task::Replace(_) | Task::Split { .. } | Task::Merge(_) => {}
@@ -526,13 +525,14 @@ impl<R: Edition> Directory<R> {
             }
         }
         let covers = |other: Task| {
-            other == task || task.node().is_some() && other.node() == task.node() && other.empties() > task.empties()
+            other == task
+                || task.node().is_some() && other.node() == task.node() && other.drain_rank() > task.drain_rank()
         };
         if let Some((job, _)) = self.jobs_under_way().find(|(_, job)| covers(job.task)) {
             return Ok(job);
         }
         if let Some(node) = task.node() {
-            self.call_off(|other| other.node() == Some(node), "another job for the node has begun");
+            self.cancel_jobs(|other| other.node() == Some(node), "another job for the node has begun");
         }
         self.last_job.0 += 1;
         self.jobs.insert(self.last_job, Job { task, of, begun: now, paused: false, ending: None });
@@ -545,20 +545,20 @@ impl<R: Edition> Directory<R> {
         Ok(())
     }
 
-    fn under_way(&mut self, job: JobId) -> Result<&mut Job, OrderError<R::Error>> {
+    fn running_job(&mut self, job: JobId) -> Result<&mut Job, OrderError<R::Error>> {
         self.jobs.get_mut(&job).filter(|job| job.ending.is_none()).ok_or(OrderError::NoSuchJob(job))
     }
 
-    fn call_off(&mut self, which: impl Fn(Task) -> bool, why: &str) {
+    fn cancel_jobs(&mut self, which: impl Fn(Task) -> bool, why: &str) {
         for job in self.jobs.values_mut().filter(|job| job.ending.is_none() && which(job.task)) {
             job.ending = Some(Ending::Failed(why.to_owned()));
         }
-        self.forget_jobs();
+        self.prune_jobs();
     }
 
-    fn forget_jobs(&mut self) {
+    fn prune_jobs(&mut self) {
         let ended: Vec<JobId> = self.jobs.iter().filter(|(_, job)| job.ending.is_some()).map(|(job, _)| *job).collect();
-        for job in ended.iter().take(ended.len().saturating_sub(ENDED_JOBS)) {
+        for job in ended.iter().take(ended.len().saturating_sub(MAX_ENDED_JOBS)) {
             self.jobs.remove(job);
         }
     }
@@ -568,7 +568,7 @@ impl<R: Edition> Directory<R> {
         &self.nodes
     }
 
-    /// Where the leaders of shards should be, as far as somebody has chosen that.
+    /// The shards' home regions, where one was chosen.
     pub fn homes(&self) -> &BTreeMap<ShardId, Home> {
         &self.homes
     }
@@ -598,7 +598,7 @@ impl<R: Edition> Directory<R> {
         self.removed.contains(&node)
     }
 
-    /// What all nodes have to know. `version` is the one that a node knows already; `None` if there is nothing newer.
+    /// The cluster metadata, if it is newer than `version`.
     pub fn roster_after(&self, version: u64) -> Option<Roster<R>> {
         (self.version > version).then(|| Roster {
             version: self.version,
@@ -640,7 +640,7 @@ impl<R: Edition> Directory<R> {
         self.by_hand.0
     }
 
-    /// Whether everything stays where an operator has put it, until somebody asks for a rebalance.
+    /// Whether manual placement has suspended automatic balancing until the next rebalance.
     pub fn is_left_alone(&self) -> bool {
         self.by_hand.1
     }
@@ -694,11 +694,11 @@ mod tests {
         assert_eq!(directory.nodes()[&N4].duty, Duty::Full);
         assert_eq!(directory.jobs_under_way().count(), 0);
         assert_eq!(directory.apply(NOW, Order::Pause(job, true)), Err(OrderError::NoSuchJob(job)));
-        assert_ne!(begin(&mut directory, Task::Drain(N4)), job, "it is another wish now");
+        assert_ne!(begin(&mut directory, Task::Drain(N4)), job, "the first job was cancelled");
     }
 
     #[test]
-    fn a_weaker_wish_for_a_node_leaves_a_stronger_one_as_it_is() {
+    fn a_weaker_job_for_a_node_does_not_replace_a_stronger_one() {
         let mut directory = four_nodes();
         let drain = begin(&mut directory, Task::Drain(N4));
         assert_eq!(begin(&mut directory, Task::DrainLeaders(N4)), drain);
@@ -729,7 +729,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_placed_by_hand_is_left_alone_until_a_rebalance() {
+    fn manual_placement_suspends_balancing_until_a_rebalance() {
         let mut directory = four_nodes();
         assert!(!directory.is_left_alone());
         directory.apply(NOW, Order::ByHand(Millis(5))).unwrap();

@@ -1,4 +1,4 @@
-//! How a cluster began. This determines, for good, which nodes voted on which shard before any change.
+//! A cluster's bootstrap parameters. They permanently determine each shard's initial voters.
 
 use crate::map::{LayoutError, ShardMap};
 use paxos::NodeId;
@@ -29,7 +29,7 @@ pub fn interleave(nodes: &[(NodeId, &str)]) -> Vec<NodeId> {
     }
     let mut regions: Vec<Vec<NodeId>> = regions.into_values().collect();
     regions.sort_by_key(|nodes| (Reverse(nodes.len()), nodes[0]));
-    // Each round begins with a node of the largest region, and the other nodes are dealt out over the rounds.
+    // Each round begins with a node of the largest region, and the other nodes are distributed over the rounds.
     let mut rounds = vec![Vec::new(); regions.first().map_or(1, Vec::len)];
     let count = rounds.len();
     for (nth, node) in regions.into_iter().flatten().enumerate() {
@@ -44,8 +44,8 @@ impl Founding {
         ShardMap::initial(self.shards, &self.nodes, self.voters)
     }
 
-    /// What a file says that can only be true of another cluster, if anything. (Nodes that the file omits or adds do
-    /// not count, and world files are no longer read.)
+    /// The setting in which a configuration file contradicts these parameters, if any. The node list may differ, and the world file is not
+    /// compared.
     pub fn contradicts(&self, shards: u32, voters: usize) -> Option<Contradiction> {
         if shards != self.shards {
             return Some(Contradiction::Shards { says: shards, founded: self.shards });
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_may_add_nodes_and_neither_take_any_away_nor_divide_the_land_anew() {
+    fn a_file_may_add_nodes_but_not_remove_any_or_change_the_shard_count() {
         let founding = Founding { seed: WorldSeed(7), shards: 8, voters: 3, nodes: (1..=3).map(NodeId).collect() };
         assert_eq!(founding.members([NodeId(4), NodeId(2)]), [1, 2, 3, 4].map(NodeId));
         assert_eq!(founding.contradicts(8, 3), None);

@@ -1,15 +1,15 @@
-//! A shard map in short: how the world was founded, without the members that have changed since.
+//! A compact form of the shard map: the initial layout, without later membership changes.
 //!
 //! Its size does not depend on the number of shards. A client that starts from it looks up the shards whose members have changed when it
 //! needs them.
 
 use crate::founding::Founding;
-use crate::level::Level;
 use crate::map::{LayoutError, ShardId, ShardMap};
+use crate::read_level::Level;
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
 
-/// See the module.
+/// The parameters from which a client computes the initial shard map.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Layout {
     /// The number of shards, a power of two.
@@ -18,7 +18,7 @@ pub struct Layout {
     voters: u32,
     /// The nodes that the cluster was founded with, in order.
     nodes: Vec<NodeId>,
-    /// The level of reads that name none, from each of these shards on.
+    /// The default read level, from each of these shards on.
     reads: Vec<(ShardId, Option<Level>)>,
 }
 
@@ -26,7 +26,7 @@ impl Layout {
     /// The layout of a cluster that began like this; `map` has the levels of reads.
     pub fn of(founding: &Founding, map: &ShardMap) -> Self {
         let mut reads: Vec<(ShardId, Option<Level>)> = Vec::new();
-        // (Those that were split off have the level of the shard before them.)
+        // Child shards inherit the level of their left neighbour.
         for info in map.shards().iter().filter(|info| info.shard.begins().is_none()) {
             if reads.last().map_or(info.read.is_some(), |(_, level)| *level != info.read) {
                 reads.push((info.shard, info.read));
@@ -39,7 +39,7 @@ impl Layout {
     /// The shard map as it was when the world was founded.
     pub fn map(&self) -> Result<ShardMap, LayoutError> {
         let mut map = ShardMap::initial(self.shards, &self.nodes, self.voters as usize)?;
-        map.read_at(|shard| {
+        map.set_default_reads(|shard| {
             let after = self.reads.partition_point(|(first, _)| *first <= shard);
             after.checked_sub(1).and_then(|at| self.reads[at].1)
         });
@@ -59,7 +59,9 @@ mod tests {
         assert_eq!(Layout::of(&founding, &map).map().as_ref(), Ok(&map));
         let reads = "[[reads]]\nshards = [3, 7]\nlevel = 'strong'\n[[reads]]\nshards = [16, 16]\nlevel = 'eventual'\n";
         let book = crate::PolicyBook::parse("map.toml", reads, founding.shards).unwrap();
-        map.read_at(|shard| book.read_levels(founding.shards).of(founding.map().unwrap().get(shard).unwrap().first));
+        map.set_default_reads(|shard| {
+            book.read_levels(founding.shards).of(founding.map().unwrap().get(shard).unwrap().first)
+        });
         let layout = Layout::of(&founding, &map);
         assert_eq!(layout.reads.len(), 3, "{layout:?}");
         assert_eq!(layout.map().as_ref(), Ok(&map));

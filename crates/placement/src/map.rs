@@ -1,10 +1,10 @@
-//! The shard map: a hint that every client and node caches. What counts is each shard's own replicated state, which
-//! includes its buckets.
+//! Shard ids and the shard map. The map is a routing hint that every client and node caches; each shard's replicated state is
+//! authoritative.
 
-use crate::ended::Ended;
-use crate::level::Level;
 use crate::membership::Membership;
+use crate::merged_shards::Ended;
 use crate::policy::ReadLevels;
+use crate::read_level::Level;
 use paxos::NodeId;
 use primitives::Bucket;
 use serde::{Deserialize, Serialize};
@@ -13,32 +13,37 @@ use std::fmt;
 
 /// A shard: a contiguous range of buckets and the Paxos group that replicates it. Ids are never used twice.
 ///
-/// A world's first shards are numbered from 1. One that was split off later is named after the bucket that it begins
-/// with, and how many began there before, so whoever hears of it knows where it belongs.
+/// The initial shards are numbered from 1. The id of a child shard encodes its first bucket and its generation (how many merged shards
+/// began there before), so the id alone locates it.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct ShardId(pub u32);
 
 impl ShardId {
-    /// The shard that is split off at `first`, after so many others that have ended. (There is a name for 65,000 of them.)
-    pub fn split_off(first: Bucket, before: u32) -> Self {
-        Self((Bucket::COUNT + 1 + u32::from(first.0)).saturating_add(before.saturating_mul(Bucket::COUNT)))
+    /// The child shard of this generation that begins at `first`. There are ids for about 65,000 generations.
+    pub fn split_off(first: Bucket, generation: u32) -> Self {
+        Self((Bucket::COUNT + 1 + u32::from(first.0)).saturating_add(generation.saturating_mul(Bucket::COUNT)))
     }
 
-    /// The bucket that the shard begins with, if it was split off from another.
+    /// The first bucket of a child shard; `None` for an initial shard.
     pub fn begins(self) -> Option<Bucket> {
         let first = self.0.checked_sub(Bucket::COUNT + 1)? % Bucket::COUNT;
         u16::try_from(first).ok().filter(|first| *first > 0).map(Bucket)
     }
 
-    /// All shards that were split off there, up to this one.
+    /// All generations of child shards at this shard's first bucket, up to this one.
     pub fn up_to(self) -> impl Iterator<Item = Self> {
-        (0..=self.before()).filter_map(move |before| Some(Self::split_off(self.begins()?, before)))
+        (0..=self.generation()).filter_map(move |generation| Some(Self::split_off(self.begins()?, generation)))
     }
 
-    /// How many shards that began there had ended before this one was split off.
-    pub fn before(self) -> u32 {
+    /// The generation: how many earlier child shards began at the same bucket.
+    pub fn generation(self) -> u32 {
         self.0.checked_sub(Bucket::COUNT + 1).map_or(0, |name| name / Bucket::COUNT)
+    }
+
+    /// The former name of [`Self::generation`].
+    pub fn before(self) -> u32 {
+        self.generation()
     }
 }
 
@@ -68,7 +73,7 @@ pub struct ShardInfo {
     /// The number of the configuration these voters belong to: how often the shard's members had changed.
     #[serde(default)]
     pub configuration: u64,
-    /// The level of reads that name none, if the map file sets one.
+    /// The default read level, if the policy sets one.
     #[serde(default)]
     pub read: Option<Level>,
 }
@@ -98,9 +103,9 @@ pub struct ShardMap {
     ended: Ended,
 }
 
-/// What the map's version grows by when there is another set of shards: of two nodes' maps, the one that knows of more
-/// such changes is the newer one.
-const RESHAPED: u64 = 1 << 32;
+/// The version increment for a split or merge. It outweighs membership changes, so the map that knows more splits and merges is the newer
+/// one.
+const SPLIT_OR_MERGE_STEP: u64 = 1 << 32;
 
 impl ShardMap {
     /// The map that a world starts with: shards of equal size, with the voters distributed over the nodes in turn so
@@ -140,13 +145,13 @@ impl ShardMap {
 
     /// The row of `shard`, if the map has one.
     pub fn get(&self, shard: ShardId) -> Option<&ShardInfo> {
-        self.place(shard).map(|at| &self.shards[at])
+        self.index_of(shard).map(|at| &self.shards[at])
     }
 
     /// Sets the voters of `shard` as of the configuration with this number. New voters take the places of those that
-    /// left, so that the node that should lead stays the same if possible. Returns whether this was news.
+    /// left, so that the node that should lead stays the same if possible. Returns whether the map changed.
     pub fn set_members(&mut self, shard: ShardId, configuration: u64, voters: &[NodeId]) -> bool {
-        let Some(at) = self.place(shard).filter(|&at| self.shards[at].configuration < configuration) else {
+        let Some(at) = self.index_of(shard).filter(|&at| self.shards[at].configuration < configuration) else {
             return false;
         };
         let info = &mut self.shards[at];
@@ -159,51 +164,52 @@ impl ShardMap {
         true
     }
 
-    /// Learns that `shard` exists. If it is new here, it takes the end of the range in which it begins, and is taken to have
-    /// the members and the level of reads of the shard that it was split off from. Returns whether it is new.
+    /// Records that `shard` exists. A new child shard takes the end of the range in which it begins, and is assumed to have its parent's
+    /// members and read level. Returns whether it is new.
     ///
-    /// A shard's first bucket never changes. So the map follows from the names of the shards that there are and those that have
-    /// ended, in whatever order they are heard.
+    /// A shard's first bucket never changes, so the map depends only on the ids of existing and merged shards, not on the order in which
+    /// they are learned.
     pub fn learn(&mut self, shard: ShardId) -> bool {
         let Some(first) = shard.begins() else { return false };
         let at = self.shards.partition_point(|info| info.first <= first) - 1;
         let here = &mut self.shards[at];
-        if self.ended.has(shard) || here.first == first && here.shard.before() >= shard.before() {
+        if self.ended.has(shard) || here.first == first && here.shard.generation() >= shard.generation() {
             return false;
         }
-        self.version += RESHAPED;
+        self.version += SPLIT_OR_MERGE_STEP;
         if here.first == first {
-            // It takes the place of one that has ended.
+            // It replaces a merged shard of an earlier generation.
             (here.shard, here.configuration) = (shard, 0);
             return true;
         }
-        let half = ShardInfo { shard, first, configuration: 0, ..here.clone() };
+        let child = ShardInfo { shard, first, configuration: 0, ..here.clone() };
         here.last = Bucket(first.0 - 1);
-        self.shards.insert(at + 1, half);
+        self.shards.insert(at + 1, child);
         true
     }
 
-    /// Learns that `shard` has ended: the shard before it holds what it had. Returns whether that is news.
+    /// Records that `shard` was merged into its left neighbour. Returns whether that was not known yet.
     pub fn end(&mut self, shard: ShardId) -> bool {
         let Some(first) = shard.begins() else { return false };
         if !self.ended.add(shard) {
             return false;
         }
-        self.version += RESHAPED;
+        self.version += SPLIT_OR_MERGE_STEP;
         let at = self.shards.partition_point(|info| info.first < first);
-        if self.shards.get(at).is_some_and(|info| info.first == first && info.shard.before() <= shard.before()) {
+        if self.shards.get(at).is_some_and(|info| info.first == first && info.shard.generation() <= shard.generation())
+        {
             let ended = self.shards.remove(at);
             self.shards[at - 1].last = ended.last;
         }
         true
     }
 
-    /// The shards that have ended.
+    /// The merged shards.
     pub fn ended(&self) -> &Ended {
         &self.ended
     }
 
-    /// What a disk knows of a shard.
+    /// Updates the map from a membership stored on disk.
     pub fn recall(&mut self, shard: ShardId, membership: Membership) {
         if membership == Membership::ENDED {
             self.end(shard);
@@ -212,24 +218,24 @@ impl ShardMap {
         }
     }
 
-    /// The name of the next shard that is split off at `first`, as far as this map knows.
+    /// The id of the next shard that is split off at `first`, as far as this map knows.
     pub fn next_at(&self, first: Bucket) -> ShardId {
         self.ended.next_at(first)
     }
 
-    /// Where to split `shard` so that both halves have as many buckets. `None` if it has a single bucket, or is unknown.
+    /// The bucket that splits `shard` into equal ranges. `None` if it has a single bucket, or is unknown.
     pub fn middle(&self, shard: ShardId) -> Option<Bucket> {
         let info = self.get(shard).filter(|info| info.first < info.last)?;
         Some(Bucket(u16::midpoint(info.first.0, info.last.0) + 1))
     }
 
-    /// The shard before `shard`, if that was split off: the two can be merged.
+    /// The left neighbour into which `shard` can be merged; `None` unless it is a child shard.
     pub fn whole(&self, shard: ShardId) -> Option<ShardId> {
-        let at = self.place(shard).filter(|_| shard.begins().is_some())?;
+        let at = self.index_of(shard).filter(|_| shard.begins().is_some())?;
         Some(self.shards[at - 1].shard)
     }
 
-    /// Takes from `first`, the map at founding, the voters of all shards whose members are not known to have changed.
+    /// Resets the voters of all shards still in their first configuration to those in `first`, the initial map.
     pub fn correct_founding(&mut self, first: &Self) {
         for info in self.shards.iter_mut().filter(|info| info.configuration == 0) {
             info.voters.clone_from(&first.shard_of(info.first).voters);
@@ -247,22 +253,21 @@ impl ShardMap {
         changed
     }
 
-    /// Sets the level of reads that name none, for each shard.
-    pub(crate) fn read_at(&mut self, level: impl Fn(ShardId) -> Option<Level>) {
+    /// Sets each shard's default read level.
+    pub(crate) fn set_default_reads(&mut self, level: impl Fn(ShardId) -> Option<Level>) {
         for info in &mut self.shards {
             info.read = level(info.shard);
         }
     }
 
-    /// The map's version without any row, for messages that say in short what the rows are.
+    /// The map's version without any row, for messages that carry a [`Layout`](crate::Layout) instead.
     #[must_use]
     pub fn without_rows(&self) -> Self {
         Self { version: self.version, shards: Vec::new(), ended: Ended::default() }
     }
 
-    /// The position of `shard` in the map. (A world's first shards are numbered in order, and move back by one place for each
-    /// that was split off before them.)
-    fn place(&self, shard: ShardId) -> Option<usize> {
+    /// The index of `shard` in the map. Initial shards are numbered in order, and shift by one for each child shard to their left.
+    fn index_of(&self, shard: ShardId) -> Option<usize> {
         if let Some(first) = shard.begins() {
             let at = self.shards.partition_point(|info| info.first < first);
             return (self.shards.get(at)?.shard == shard).then_some(at);

@@ -1,4 +1,4 @@
-//! Whether a node belongs to a shard.
+//! A node's stored membership of a shard.
 
 /// Whether this node belongs to a shard, if that differs from how the shard began.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -10,6 +10,6 @@ pub enum Membership {
 }
 
 impl Membership {
-    /// The shard has ended: nobody joins it again.
+    /// The shard was merged, and can never be joined again.
     pub const ENDED: Self = Self::Left(u64::MAX);
 }

@@ -29,7 +29,7 @@ pub enum Partitioner {
     /// By the Z-order curve (G. M. Morton, 1966) through the grid: neighbours share a shard, except across the curve's
     /// seams.
     Range,
-    /// In turn, like dealt cards, row by row: if there are 64 shards or more, no two chunks of a screen share one.
+    /// Round robin, row by row: if there are 64 shards or more, no two chunks of a screen share one.
     RoundRobin,
 }
 
@@ -48,7 +48,7 @@ impl Partitioner {
             }
             Self::RoundRobin => {
                 // A shard is a range of buckets, so its number is the bucket's high bits. Here these are the low bits
-                // of the chunk's running number, reversed. So chunks are dealt to the shards in turn, whatever power of
+                // of the chunk's running number, reversed. So chunks are assigned to the shards in turn, whatever power of
                 // two the number of shards is.
                 let number = chunk.cy() * CHUNKS + chunk.cx();
                 Bucket(u16::try_from(number % Bucket::COUNT).expect("below 65,536").reverse_bits())
@@ -61,7 +61,7 @@ impl Partitioner {
         map.shard_of(self.bucket(seed, chunk)).shard
     }
 
-    fn word(self) -> &'static str {
+    fn name(self) -> &'static str {
         match self {
             Self::Hash => "hash",
             Self::Range => "range",
@@ -77,7 +77,7 @@ fn spread(byte: u32) -> u32 {
 
 impl fmt::Display for Partitioner {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.word())
+        f.pad(self.name())
     }
 }
 
@@ -90,7 +90,7 @@ impl FromStr for Partitioner {
     type Err = NotAPartitioner;
 
     fn from_str(text: &str) -> Result<Self, NotAPartitioner> {
-        Self::ALL.into_iter().find(|known| known.word() == text).ok_or_else(|| NotAPartitioner(text.to_owned()))
+        Self::ALL.into_iter().find(|known| known.name() == text).ok_or_else(|| NotAPartitioner(text.to_owned()))
     }
 }
 

@@ -1,6 +1,6 @@
-//! The planner: which replicas and which leaders should move, in which order, and why.
+//! The placement planner: decides which replicas and leaders should move, in which order, and why.
 //!
-//! It is a pure function of what is known about nodes and shards. The steward, a dry run and the simulator call the
+//! It is a pure function of what is known about nodes and shards. The controller, a dry run and the simulator call the
 //! same one, so what a dry run shows is what will happen.
 //!
 //! 1. Replicas leave lost nodes, then drained ones.
@@ -11,11 +11,11 @@
 //!
 //! No move puts two replicas of a shard on one node.
 //!
-//! A shard weighs as much as its owned fields and 10,000 more, since an empty shard has its cost too. For its leader, what players do there
-//! counts as well. Small differences are left alone unless an operator asks for more, so that nothing moves to and fro.
+//! A shard's weight is its number of owned fields plus 10,000, since an empty shard has a cost too. Its leader also bears its command rate.
+//! Small imbalances are tolerated unless an operator asks for a rebalance, so that nothing oscillates.
 
 use crate::directory::{Duty, Move, Reason};
-use crate::homes::{Homes, WORTH};
+use crate::homes::{Homes, MIN_GAIN_US};
 use crate::map::ShardId;
 use paxos::{NodeId, QuorumSystem};
 use primitives::Bucket;
@@ -23,13 +23,13 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An empty shard costs about as much as this many fields.
-const EMPTY: u64 = 10_000;
-/// So many commands a second cost a shard's leader about as much as another empty shard. (The first ones make no difference, so that nothing
-/// moves because of a few players.)
-const BUSY: u64 = 100;
+const EMPTY_SHARD_WEIGHT: u64 = 10_000;
+/// This many commands a second cost a leader about as much as another empty shard. A rate below it is ignored, so that a few players move
+/// nothing.
+const COMMANDS_PER_SHARD_WEIGHT: u64 = 100;
 /// Without an operator's order, nodes are evened out only if they differ by more than this many average shards, and by
 /// more than a tenth of what a node has on average.
-const SLACK: u64 = 2;
+const TOLERATED_SHARDS: u64 = 2;
 
 /// A node, as the planner sees it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,7 +42,7 @@ pub struct NodeView {
     pub duty: Duty,
     /// Whether it is up now: only then does anything move to it.
     pub up: bool,
-    /// Whether it was silent a moment ago, and may soon be again: it leads only what no other node can.
+    /// Whether it was recently unreachable and may flap. It then leads only shards that no other node can.
     pub back: bool,
     /// Whether it has been silent for so long that its replicas are to be replaced.
     pub lost: bool,
@@ -61,7 +61,7 @@ pub struct ShardView {
     pub leader: NodeId,
     /// Its voters.
     pub voters: Vec<NodeId>,
-    /// Which of them decide, unless it is any majority.
+    /// Its quorum system; `None` for majorities.
     pub quorum: Option<Box<QuorumSystem>>,
     /// Its standbys.
     pub standbys: Vec<NodeId>,
@@ -73,19 +73,19 @@ pub struct ShardView {
     pub rules: u32,
     /// Its first and its last bucket.
     pub buckets: (Bucket, Bucket),
-    /// Whether it changes no more, because it is about to be a part of the shard before it.
+    /// Whether it is frozen for a merge into its left neighbour.
     pub frozen: bool,
-    /// The shards that have become a part of it, as far as its leader has not heard this from the directory.
+    /// The shards merged into it that the directory has not yet confirmed to its leader.
     pub ended: Vec<ShardId>,
 }
 
 impl ShardView {
-    /// How many voters a claim waits for, the leader among them.
+    /// The size of the smallest write quorum, including the leader.
     pub fn waits_for(&self) -> usize {
         self.quorum.as_ref().map_or(self.voters.len() / 2 + 1, |quorum| quorum.fewest_to_accept())
     }
 
-    /// Which of its voters decide; `None` if it has none.
+    /// Its quorum system; `None` if it has no voters.
     pub fn quorum(&self) -> Option<QuorumSystem> {
         self.quorum.as_deref().cloned().or_else(|| QuorumSystem::majority(self.voters.iter().copied()).ok())
     }
@@ -113,7 +113,7 @@ pub struct Effect {
     pub duty: Duty,
 }
 
-/// What should move, in this order, and what that will lead to.
+/// The moves and handovers, in order, and their effects.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Plan {
     /// The replicas that should move.
@@ -122,11 +122,11 @@ pub struct Plan {
     pub handovers: Vec<Handover>,
     /// The effects by node, if everything is carried out.
     pub effects: BTreeMap<NodeId, Effect>,
-    /// Whether nobody evens out the nodes until an operator asks for it, because one has placed something by hand.
+    /// Whether automatic balancing is suspended, because an operator has placed something manually.
     pub on_hold: bool,
 }
 
-/// How far a plan goes.
+/// Limits on a plan.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
     /// The most replicas that the plan moves.
@@ -140,7 +140,7 @@ pub struct Limits {
 /// Which differences between nodes a plan evens out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Evens {
-    /// None: only what must move does.
+    /// None: only necessary moves are planned.
     Nothing,
     /// Those that are worth a move.
     Large,
@@ -154,37 +154,36 @@ impl Limits {
 }
 
 impl Evens {
-    /// Whether nodes are evened out that differ by `spread` and have `average`, if this is the weight of an average
-    /// shard.
-    fn out(self, spread: u64, average: u64, shard: u64) -> bool {
+    /// Whether to balance nodes whose loads differ by `spread` and average `average`, given the weight of an average `shard`.
+    fn should_balance(self, spread: u64, average: u64, shard: u64) -> bool {
         match self {
             Self::Nothing => false,
-            Self::Large => spread > (SLACK * shard).max(average / 10),
+            Self::Large => spread > (TOLERATED_SHARDS * shard).max(average / 10),
             Self::Everything => true,
         }
     }
 }
 
-/// A node at work.
+/// A node's state during planning.
 #[derive(Debug)]
-struct Place {
+struct NodeState {
     region: usize,
     may_hold: bool,
     may_lead: bool,
-    empties: Option<Reason>,
+    evacuation: Option<Reason>,
     /// The weight of its replicas, and of the shards that it leads.
-    held: u64,
-    led: u64,
+    replica_load: u64,
+    leader_load: u64,
     effect: Effect,
 }
 
-/// A shard at work; nodes are places.
+/// A shard's state during planning. Nodes are indices into the planner's `states`.
 #[derive(Debug)]
-struct Row<'a> {
+struct ShardState<'a> {
     view: &'a ShardView,
     weight: u64,
-    /// What it weighs for its leader.
-    duty: u64,
+    /// Its weight for its leader.
+    leader_weight: u64,
     voters: Vec<usize>,
     leader: usize,
     /// Whether a move of the shard is under way.
@@ -194,7 +193,7 @@ struct Row<'a> {
     /// The regions where its leader should be, the best first.
     homes: Vec<usize>,
     /// Whether it should survive the loss of a region.
-    spreads: bool,
+    must_spread: bool,
 }
 
 /// Makes a plan. `under_way` are moves that have begun: they are taken as done, and their shards are left alone.
@@ -205,46 +204,46 @@ pub fn plan(
     homes: &Homes,
     limits: Limits,
 ) -> Plan {
-    let mut work = Work::new(nodes, shards, under_way, homes);
-    work.empty_nodes(limits.moves);
-    work.bring_home(limits.moves);
-    work.gather(limits.moves);
-    work.spread(limits);
-    work.even_replicas(limits);
-    work.hand_over(limits);
-    let effects = nodes.iter().zip(&work.places).map(|(node, place)| (node.node, place.effect)).collect();
-    Plan { moves: work.moves, handovers: work.handovers, effects, on_hold: false }
+    let mut planner = Planner::new(nodes, shards, under_way, homes);
+    planner.evacuate(limits.moves);
+    planner.place_at_home(limits.moves);
+    planner.cluster_near_home(limits.moves);
+    planner.spread(limits);
+    planner.balance_replicas(limits);
+    planner.hand_over(limits);
+    let effects = nodes.iter().zip(&planner.states).map(|(node, state)| (node.node, state.effect)).collect();
+    Plan { moves: planner.moves, handovers: planner.handovers, effects, on_hold: false }
 }
 
-struct Work<'a> {
+struct Planner<'a> {
     nodes: &'a [NodeView],
-    places: Vec<Place>,
-    /// How far each region is from each other, in microseconds.
-    far: Vec<Vec<u64>>,
-    rows: Vec<Row<'a>>,
-    /// The places that may hold replicas, by region and weight.
-    open: Vec<BTreeSet<(u64, usize)>>,
+    states: Vec<NodeState>,
+    /// The round-trip time between each pair of regions, in microseconds.
+    rtt: Vec<Vec<u64>>,
+    rows: Vec<ShardState<'a>>,
+    /// The nodes that may receive replicas, by region and load.
+    eligible: Vec<BTreeSet<(u64, usize)>>,
     moves: Vec<Move>,
     handovers: Vec<Handover>,
 }
 
-impl<'a> Work<'a> {
+impl<'a> Planner<'a> {
     fn new(nodes: &'a [NodeView], shards: &'a [ShardView], under_way: &BTreeMap<ShardId, Move>, homes: &Homes) -> Self {
         let regions: BTreeSet<&str> = nodes.iter().map(|node| node.region.as_str()).collect();
         let find = |name: &str| regions.iter().position(|region| *region == name);
         let region_of = |node: &NodeView| find(&node.region).unwrap_or(0);
-        let far = regions.iter().map(|a| regions.iter().map(|b| homes.distances.between(a, b)).collect()).collect();
-        let place = |node: &NodeView| Place {
+        let rtt = regions.iter().map(|a| regions.iter().map(|b| homes.distances.between(a, b)).collect()).collect();
+        let state = |node: &NodeView| NodeState {
             region: region_of(node),
             may_hold: node.up && node.duty != Duty::Nothing,
             may_lead: node.up && node.duty == Duty::Full,
-            empties: match node.duty {
+            evacuation: match node.duty {
                 _ if node.paused => None,
                 Duty::Nothing => Some(Reason::Drained),
                 Duty::Full | Duty::Follow => node.lost.then_some(Reason::Lost),
             },
-            held: 0,
-            led: 0,
+            replica_load: 0,
+            leader_load: 0,
             effect: Effect { duty: node.duty, ..Effect::default() },
         };
         let index: BTreeMap<NodeId, usize> = nodes.iter().enumerate().map(|(at, node)| (node.node, at)).collect();
@@ -255,82 +254,84 @@ impl<'a> Work<'a> {
             voters.sort_unstable();
             voters.dedup();
             let leader = *index.get(&view.leader)?;
-            let (own, spreads) = (homes.of.get(&view.shard), homes.spread.contains(&view.shard));
+            let (own, must_spread) = (homes.of.get(&view.shard), homes.spread.contains(&view.shard));
             let busy = homes.busy.get(&view.shard).copied().unwrap_or(0);
             let homes = own.into_iter().flatten().filter_map(|region| find(region)).collect();
-            let weight = EMPTY + view.fields;
-            Some(Row {
+            let weight = EMPTY_SHARD_WEIGHT + view.fields;
+            Some(ShardState {
                 view,
                 weight,
-                duty: weight + busy.saturating_sub(BUSY) * EMPTY / BUSY,
+                leader_weight: weight
+                    + busy.saturating_sub(COMMANDS_PER_SHARD_WEIGHT) * EMPTY_SHARD_WEIGHT / COMMANDS_PER_SHARD_WEIGHT,
                 voters,
                 leader,
                 busy: moved.is_some(),
                 moves: false,
                 homes,
-                spreads,
+                must_spread,
             })
         };
-        let mut work = Self {
+        let mut planner = Self {
             nodes,
-            places: nodes.iter().map(place).collect(),
-            far,
+            states: nodes.iter().map(state).collect(),
+            rtt,
             rows: shards.iter().filter_map(row).collect(),
-            open: vec![BTreeSet::new(); regions.len()],
+            eligible: vec![BTreeSet::new(); regions.len()],
             moves: Vec::new(),
             handovers: Vec::new(),
         };
-        for row in &work.rows {
+        for row in &planner.rows {
             for &at in &row.voters {
-                work.places[at].held += row.weight;
-                work.places[at].effect.replicas.1 += 1;
+                planner.states[at].replica_load += row.weight;
+                planner.states[at].effect.replicas.1 += 1;
             }
             for node in &row.view.voters {
                 if let Some(&at) = index.get(node) {
-                    work.places[at].effect.replicas.0 += 1;
+                    planner.states[at].effect.replicas.0 += 1;
                 }
             }
-            let leader = &mut work.places[row.leader];
-            leader.led += row.duty;
+            let leader = &mut planner.states[row.leader];
+            leader.leader_load += row.leader_weight;
             leader.effect.leads.0 += 1;
             leader.effect.leads.1 += 1;
         }
-        for (at, place) in work.places.iter().enumerate().filter(|(_, place)| place.may_hold && place.empties.is_none())
+        for (at, state) in
+            planner.states.iter().enumerate().filter(|(_, state)| state.may_hold && state.evacuation.is_none())
         {
-            work.open[place.region].insert((place.held, at));
+            planner.eligible[state.region].insert((state.replica_load, at));
         }
-        work
+        planner
     }
 
-    fn average(&self, weight: impl Fn(&Row<'_>) -> u64) -> u64 {
+    fn average(&self, weight: impl Fn(&ShardState<'_>) -> u64) -> u64 {
         self.rows.iter().map(weight).sum::<u64>() / (self.rows.len() as u64).max(1)
     }
 
-    /// How many voters of `row` other than `but` are in `region`.
-    fn crowd(&self, row: &Row<'_>, region: usize, but: usize) -> usize {
-        row.voters.iter().filter(|&&at| at != but && self.places[at].region == region).count()
+    /// How many voters of `row` other than `except` are in `region`.
+    fn voters_in(&self, row: &ShardState<'_>, region: usize, except: usize) -> usize {
+        row.voters.iter().filter(|&&at| at != except && self.states[at].region == region).count()
     }
 
-    /// The best place for the replica of `row` that leaves `from`: where the fewest others are near, and the least is. (A standby there has
-    /// everything already.)
-    fn target(&self, row: &Row<'_>, from: usize) -> Option<usize> {
-        let lightest = |(region, open): (usize, &BTreeSet<(u64, usize)>)| {
-            let (held, at) = open.iter().find(|(_, at)| !row.voters.contains(at))?;
-            Some((self.crowd(row, region, from), *held, *at))
+    /// The best node for the replica of `row` that leaves `from`: in the region with the fewest of the shard's other voters, and with the
+    /// least load.
+    fn target(&self, row: &ShardState<'_>, from: usize) -> Option<usize> {
+        let lightest = |(region, eligible): (usize, &BTreeSet<(u64, usize)>)| {
+            let (replica_load, at) = eligible.iter().find(|(_, at)| !row.voters.contains(at))?;
+            Some((self.voters_in(row, region, from), *replica_load, *at))
         };
-        self.open.iter().enumerate().filter_map(lightest).min().map(|(.., at)| at)
+        self.eligible.iter().enumerate().filter_map(lightest).min().map(|(.., at)| at)
     }
 
     fn relocate(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
         let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
-        for (at, comes) in [(from, false), (to, true)] {
-            let place = &mut self.places[at];
-            let listed = self.open[place.region].remove(&(place.held, at));
-            place.held = if comes { place.held + weight } else { place.held - weight };
-            let replicas = &mut place.effect.replicas.1;
-            *replicas = if comes { *replicas + 1 } else { *replicas - 1 };
+        for (at, arrives) in [(from, false), (to, true)] {
+            let state = &mut self.states[at];
+            let listed = self.eligible[state.region].remove(&(state.replica_load, at));
+            state.replica_load = if arrives { state.replica_load + weight } else { state.replica_load - weight };
+            let replicas = &mut state.effect.replicas.1;
+            *replicas = if arrives { *replicas + 1 } else { *replicas - 1 };
             if listed {
-                self.open[place.region].insert((place.held, at));
+                self.eligible[state.region].insert((state.replica_load, at));
             }
         }
         let row = &mut self.rows[row];
@@ -340,10 +341,10 @@ impl<'a> Work<'a> {
         self.moves.push(Move { shard, from: self.nodes[from].node, to: self.nodes[to].node, reason });
     }
 
-    /// Moves replicas off the nodes that are to hold none. What a node had that is gone is more urgent than what one has that is up.
-    fn empty_nodes(&mut self, most: usize) {
+    /// Moves replicas off lost nodes, then off drained ones.
+    fn evacuate(&mut self, most: usize) {
         for reason in [Reason::Lost, Reason::Drained] {
-            if !self.places.iter().any(|place| place.empties == Some(reason)) {
+            if !self.states.iter().any(|state| state.evacuation == Some(reason)) {
                 continue;
             }
             for row in 0..self.rows.len() {
@@ -353,7 +354,8 @@ impl<'a> Work<'a> {
                 if self.rows[row].busy || self.rows[row].moves {
                     continue;
                 }
-                let from = self.rows[row].voters.iter().copied().filter(|&at| self.places[at].empties == Some(reason));
+                let from =
+                    self.rows[row].voters.iter().copied().filter(|&at| self.states[at].evacuation == Some(reason));
                 if let Some(from) = from.min()
                     && let Some(to) = self.target(&self.rows[row], from)
                 {
@@ -363,74 +365,75 @@ impl<'a> Work<'a> {
         }
     }
 
-    /// How far `at` is from the home of `row`: first come the regions that take its place, in their order. 0 if it has none.
-    fn away(&self, row: &Row<'_>, at: usize) -> u64 {
+    /// Ranks `at` as a leader location for `row`: the home and failover regions in order, then others by round-trip time. 0 if the shard
+    /// has no home.
+    fn distance_from_home(&self, row: &ShardState<'_>, at: usize) -> u64 {
         let Some(home) = row.homes.first() else { return 0 };
-        let region = self.places[at].region;
+        let region = self.states[at].region;
         let nth = row.homes.iter().position(|home| *home == region);
-        nth.map_or_else(|| row.homes.len() as u64 + self.far[*home][region], |nth| nth as u64)
+        nth.map_or_else(|| row.homes.len() as u64 + self.rtt[*home][region], |nth| nth as u64)
     }
 
-    /// Whether `row` should be led from `to` rather than from `from`. Where no region is named for that, the way home must be much shorter:
-    /// what is measured changes all the time.
-    fn is_nearer(&self, row: &Row<'_>, to: usize, from: usize) -> bool {
-        let (then, now) = (self.away(row, to), self.away(row, from));
+    /// Whether `row` should be led from `to` rather than `from`. Unless the policy names the region, the gain must be large, because
+    /// measurements fluctuate.
+    fn is_nearer(&self, row: &ShardState<'_>, to: usize, from: usize) -> bool {
+        let (then, now) = (self.distance_from_home(row, to), self.distance_from_home(row, from));
         let is_named = then < row.homes.len() as u64;
-        then < now && (is_named || now >= then + WORTH.max(now / 5))
+        then < now && (is_named || now >= then + MIN_GAIN_US.max(now / 5))
     }
 
-    /// Brings replicas nearer to their shard's home, in the place of the one furthest away, if that makes decisions there much faster.
-    fn gather(&mut self, most: usize) {
+    /// Replaces each shard's furthest replica by one nearer to its home, if that makes writes much faster.
+    fn cluster_near_home(&mut self, most: usize) {
         for row in 0..self.rows.len() {
             if self.moves.len() >= most {
                 return;
             }
             let shard = &self.rows[row];
             let Some(home) = shard.homes.first().copied().filter(|_| !shard.busy && !shard.moves) else { continue };
-            let distance = |at: usize| self.far[home][self.places[at].region];
+            let distance = |at: usize| self.rtt[home][self.states[at].region];
             let decides = |mut ways: Vec<u64>| {
                 ways.sort_unstable();
                 ways.get(shard.view.waits_for() - 1).copied().unwrap_or(0)
             };
-            let is_new = |region: &usize| self.crowd(shard, *region, usize::MAX) == 0;
-            let near = (0..self.open.len()).filter(is_new).filter_map(|region| {
-                let (_, at) = self.open[region].first()?;
-                Some((self.far[home][region], *at))
+            let is_new = |region: &usize| self.voters_in(shard, *region, usize::MAX) == 0;
+            let near = (0..self.eligible.len()).filter(is_new).filter_map(|region| {
+                let (_, at) = self.eligible[region].first()?;
+                Some((self.rtt[home][region], *at))
             });
             let from = shard.voters.iter().copied().max_by_key(|at| (distance(*at), *at));
             let (Some((_, to)), Some(from)) = (near.min(), from) else { continue };
             let now = decides(shard.voters.iter().map(|at| distance(*at)).collect());
             let then = decides(shard.voters.iter().map(|at| distance(if *at == from { to } else { *at })).collect());
-            if now >= then + WORTH.max(now / 5) {
+            if now >= then + MIN_GAIN_US.max(now / 5) {
                 self.relocate(row, from, to, Reason::Home);
             }
         }
     }
 
-    /// Takes replicas out of regions that hold so many of a shard's voters that the others could not go on.
+    /// Moves replicas out of regions whose loss would cost a shard its quorum.
     fn spread(&mut self, limits: Limits) {
         for row in 0..self.rows.len() {
             if self.moves.len() >= limits.moves {
                 return;
             }
             let shard = &self.rows[row];
-            let is_due = shard.spreads || limits.evens != Evens::Nothing;
+            let is_due = shard.must_spread || limits.evens != Evens::Nothing;
             if !is_due || shard.busy || shard.moves {
                 continue;
             }
-            let crowd = |at: &usize| self.crowd(shard, self.places[*at].region, usize::MAX);
-            let from = shard.voters.iter().copied().filter(|at| 2 * crowd(at) >= shard.voters.len());
-            let from = from.max_by_key(|at| (crowd(at), *at != shard.leader, self.places[*at].held, *at));
+            let voters_in = |at: &usize| self.voters_in(shard, self.states[*at].region, usize::MAX);
+            let from = shard.voters.iter().copied().filter(|at| 2 * voters_in(at) >= shard.voters.len());
+            let from = from.max_by_key(|at| (voters_in(at), *at != shard.leader, self.states[*at].replica_load, *at));
             if let Some((from, to)) = from.and_then(|from| Some((from, self.target(shard, from)?)))
-                && self.crowd(shard, self.places[to].region, from) + 1 < crowd(&from)
+                && self.voters_in(shard, self.states[to].region, from) + 1 < voters_in(&from)
             {
                 self.relocate(row, from, to, Reason::Crowded);
             }
         }
     }
 
-    /// Gives the shards that have a home a replica there, in the place of the one furthest away.
-    fn bring_home(&mut self, most: usize) {
+    /// Moves a shard's furthest replica to its home region, if none is there.
+    fn place_at_home(&mut self, most: usize) {
         for row in 0..self.rows.len() {
             if self.moves.len() >= most {
                 return;
@@ -440,15 +443,15 @@ impl<'a> Work<'a> {
                 .homes
                 .first()
                 .copied()
-                .filter(|home| !shard.busy && !shard.moves && self.crowd(shard, *home, usize::MAX) == 0)
+                .filter(|home| !shard.busy && !shard.moves && self.voters_in(shard, *home, usize::MAX) == 0)
             else {
                 continue;
             };
-            // (A standby there has everything already.)
-            let stands_by = |at: &usize| shard.view.standbys.contains(&self.nodes[*at].node);
-            let open = || self.open[home].iter().map(|(_, at)| *at);
-            let to = open().find(stands_by).or_else(|| open().next());
-            let from = shard.voters.iter().copied().max_by_key(|at| (self.away(shard, *at), *at));
+            // Prefer a standby, which already has the data.
+            let is_standby = |at: &usize| shard.view.standbys.contains(&self.nodes[*at].node);
+            let eligible = || self.eligible[home].iter().map(|(_, at)| *at);
+            let to = eligible().find(is_standby).or_else(|| eligible().next());
+            let from = shard.voters.iter().copied().max_by_key(|at| (self.distance_from_home(shard, *at), *at));
             if let (Some(from), Some(to)) = (from, to) {
                 self.relocate(row, from, to, Reason::Home);
             }
@@ -456,16 +459,17 @@ impl<'a> Work<'a> {
     }
 
     /// Moves replicas from the nodes that have the most to those that have the least.
-    fn even_replicas(&mut self, limits: Limits) {
-        let open: Vec<usize> = self.open.iter().flatten().map(|(_, at)| *at).collect();
-        let held = |work: &Self, at: &usize| work.places[*at].held;
-        let (Some(most), Some(least)) =
-            (open.iter().map(|at| held(self, at)).max(), open.iter().map(|at| held(self, at)).min())
-        else {
+    fn balance_replicas(&mut self, limits: Limits) {
+        let eligible: Vec<usize> = self.eligible.iter().flatten().map(|(_, at)| *at).collect();
+        let replica_load = |planner: &Self, at: &usize| planner.states[*at].replica_load;
+        let (Some(most), Some(least)) = (
+            eligible.iter().map(|at| replica_load(self, at)).max(),
+            eligible.iter().map(|at| replica_load(self, at)).min(),
+        ) else {
             return;
         };
-        let average = open.iter().map(|at| held(self, at)).sum::<u64>() / open.len() as u64;
-        if !limits.evens.out(most - least, average, self.average(|row| row.weight)) {
+        let average = eligible.iter().map(|at| replica_load(self, at)).sum::<u64>() / eligible.len() as u64;
+        if !limits.evens.should_balance(most - least, average, self.average(|row| row.weight)) {
             return;
         }
         // A shard's second replica moves only where that is needed: it has to wait for the first.
@@ -476,30 +480,30 @@ impl<'a> Work<'a> {
                     rows_of.entry(at).or_default().push(nth);
                 }
             }
-            // What a node leads goes last: another voter would have to take over first.
+            // Replicas that lead move last, because they need a handover first.
             for (at, rows) in &mut rows_of {
                 rows.sort_by_key(|&nth| self.rows[nth].leader != *at);
             }
-            // The nodes that still may give something, by weight.
-            let mut givers: BTreeSet<(u64, usize)> = open.iter().map(|at| (held(self, at), *at)).collect();
+            // The nodes that may still give up a replica, by load.
+            let mut donors: BTreeSet<(u64, usize)> = eligible.iter().map(|at| (replica_load(self, at), *at)).collect();
             while self.moves.len() < limits.moves
-                && let Some((_, from)) = givers.pop_last()
+                && let Some((_, from)) = donors.pop_last()
             {
-                if let Some((row, to)) = self.gift(from, rows_of.entry(from).or_default(), again) {
-                    let before = self.places[to].held;
+                if let Some((row, to)) = self.next_balancing_move(from, rows_of.entry(from).or_default(), again) {
+                    let before = self.states[to].replica_load;
                     self.relocate(row, from, to, Reason::Uneven);
-                    givers.insert((self.places[from].held, from));
-                    if givers.remove(&(before, to)) {
-                        givers.insert((self.places[to].held, to));
+                    donors.insert((self.states[from].replica_load, from));
+                    if donors.remove(&(before, to)) {
+                        donors.insert((self.states[to].replica_load, to));
                     }
                 }
             }
         }
     }
 
-    /// A replica that `from` should give away, and the place that should get it: the lightest one that is so much lighter
-    /// that the two come closer. Replicas that have found no place are not tried again.
-    fn gift(&self, from: usize, rows: &mut Vec<usize>, again: bool) -> Option<(usize, usize)> {
+    /// A replica that `from` should give up, and the node that should get it: the least loaded, provided the move narrows the gap. Replicas
+    /// without a target are not tried again.
+    fn next_balancing_move(&self, from: usize, rows: &mut Vec<usize>, again: bool) -> Option<(usize, usize)> {
         while let Some(row) = rows.pop() {
             let shard = &self.rows[row];
             // It may have moved since the list was made.
@@ -507,12 +511,12 @@ impl<'a> Work<'a> {
                 continue;
             }
             let Some(to) = self.target(shard, from) else { continue };
-            let (here, there) = (&self.places[from], &self.places[to]);
-            let crowded = self.crowd(shard, there.region, from) > self.crowd(shard, here.region, from);
-            // (Real distances, as in `gather`: otherwise each of the two would undo what the other does.)
-            let goes_far =
-                shard.homes.first().is_some_and(|home| self.far[*home][there.region] > self.far[*home][here.region]);
-            if !crowded && !goes_far && there.held + shard.weight < here.held {
+            let (here, there) = (&self.states[from], &self.states[to]);
+            let crowded = self.voters_in(shard, there.region, from) > self.voters_in(shard, here.region, from);
+            // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
+            let leaves_home =
+                shard.homes.first().is_some_and(|home| self.rtt[*home][there.region] > self.rtt[*home][here.region]);
+            if !crowded && !leaves_home && there.replica_load + shard.weight < here.replica_load {
                 return Some((row, to));
             }
         }
@@ -528,55 +532,58 @@ impl<'a> Work<'a> {
             let shard = &self.rows[row];
             let leader = shard.leader;
             let Some(to) = self.successor(row, true).or_else(|| self.successor(row, false)) else { continue };
-            let stays = (self.places[leader].may_lead || self.nodes[leader].paused) && shard.voters.contains(&leader);
+            let stays = (self.states[leader].may_lead || self.nodes[leader].paused) && shard.voters.contains(&leader);
             if !stays || !self.nodes[to].back && self.is_nearer(shard, to, leader) {
-                self.pass(row, to);
+                self.transfer(row, to);
             }
         }
-        let leaders: Vec<usize> = (0..self.places.len()).filter(|&at| self.places[at].may_lead).collect();
-        let led = |work: &Self, at: &usize| work.places[*at].led;
-        let (Some(most), Some(least)) =
-            (leaders.iter().map(|at| led(self, at)).max(), leaders.iter().map(|at| led(self, at)).min())
-        else {
+        let leaders: Vec<usize> = (0..self.states.len()).filter(|&at| self.states[at].may_lead).collect();
+        let leader_load = |planner: &Self, at: &usize| planner.states[*at].leader_load;
+        let (Some(most), Some(least)) = (
+            leaders.iter().map(|at| leader_load(self, at)).max(),
+            leaders.iter().map(|at| leader_load(self, at)).min(),
+        ) else {
             return;
         };
-        let average = leaders.iter().map(|at| led(self, at)).sum::<u64>() / leaders.len() as u64;
-        if !limits.evens.out(most - least, average, self.average(|row| row.duty)) {
+        let average = leaders.iter().map(|at| leader_load(self, at)).sum::<u64>() / leaders.len() as u64;
+        if !limits.evens.should_balance(most - least, average, self.average(|row| row.leader_weight)) {
             return;
         }
         let mut rows_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
         for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| !row.busy) {
             rows_of.entry(row.leader).or_default().push(nth);
         }
-        let mut givers: BTreeSet<(u64, usize)> = leaders.iter().map(|at| (led(self, at), *at)).collect();
+        let mut donors: BTreeSet<(u64, usize)> = leaders.iter().map(|at| (leader_load(self, at), *at)).collect();
         while self.handovers.len() < limits.handovers
-            && let Some((_, from)) = givers.pop_last()
+            && let Some((_, from)) = donors.pop_last()
         {
             let rows = rows_of.entry(from).or_default();
-            let least = givers.first().map_or(0, |(led, _)| *led);
-            let Some((nth, to)) = self.shed(from, rows, least) else { continue };
-            let before = self.places[to].led;
-            self.pass(rows.swap_remove(nth), to);
-            givers.insert((self.places[from].led, from));
-            if givers.remove(&(before, to)) {
-                givers.insert((self.places[to].led, to));
+            let least = donors.first().map_or(0, |(leader_load, _)| *leader_load);
+            let Some((nth, to)) = self.next_handover(from, rows, least) else { continue };
+            let before = self.states[to].leader_load;
+            self.transfer(rows.swap_remove(nth), to);
+            donors.insert((self.states[from].leader_load, from));
+            if donors.remove(&(before, to)) {
+                donors.insert((self.states[to].leader_load, to));
             }
         }
     }
 
-    /// Which of these shards `from` should no longer lead, and the place that should: the lightest one. None is lighter than `least`, so the
-    /// search ends there: a node may lead tens of thousands.
-    fn shed(&self, from: usize, rows: &[usize], least: u64) -> Option<(usize, usize)> {
+    /// The shard among `rows` that `from` should hand over, and the least loaded node that can take it. No node has less load than `least`,
+    /// so the search stops there: a node may lead tens of thousands of shards.
+    fn next_handover(&self, from: usize, rows: &[usize], least: u64) -> Option<(usize, usize)> {
         let mut best: Option<(u64, usize, usize)> = None;
         for (nth, &row) in rows.iter().enumerate() {
             let shard = &self.rows[row];
-            let near = |to: &usize| self.away(shard, *to) <= self.away(shard, from);
+            let near = |to: &usize| self.distance_from_home(shard, *to) <= self.distance_from_home(shard, from);
             let Some(to) = self.successor(row, false).filter(near) else { continue };
-            let led = self.places[to].led;
-            // (A busy shard may be all that makes the difference. Then others go.)
-            if led + shard.duty < self.places[from].led && best.is_none_or(|(lightest, ..)| led < lightest) {
-                best = Some((led, nth, to));
-                if led <= least {
+            let leader_load = self.states[to].leader_load;
+            // Skip a shard that is heavier than the gap between the nodes.
+            if leader_load + shard.leader_weight < self.states[from].leader_load
+                && best.is_none_or(|(lightest, ..)| leader_load < lightest)
+            {
+                best = Some((leader_load, nth, to));
+                if leader_load <= least {
                     break;
                 }
             }
@@ -584,21 +591,21 @@ impl<'a> Work<'a> {
         best.map(|(_, nth, to)| (nth, to))
     }
 
-    /// The voter that is nearest to its home, and leads the least, of those that may lead `row` in its leader's place. A replica that is still on its
-    /// way can lead only once it has arrived, so it does not count if the leader has to go `now`.
+    /// The best successor of `row`'s leader: nearest to home, then least loaded. If the leader must go `now`, a replica that is still
+    /// moving does not count.
     fn successor(&self, row: usize, now: bool) -> Option<usize> {
         let row = &self.rows[row];
         let votes = |at: &&usize| !now || row.view.voters.contains(&self.nodes[**at].node);
-        let others = row.voters.iter().filter(|&&at| at != row.leader && self.places[at].may_lead).filter(votes);
-        others.copied().min_by_key(|&at| (self.away(row, at), self.places[at].led, at))
+        let others = row.voters.iter().filter(|&&at| at != row.leader && self.states[at].may_lead).filter(votes);
+        others.copied().min_by_key(|&at| (self.distance_from_home(row, at), self.states[at].leader_load, at))
     }
 
-    fn pass(&mut self, row: usize, to: usize) {
-        let (duty, shard, from) = (self.rows[row].duty, self.rows[row].view.shard, self.rows[row].leader);
-        self.places[from].led -= duty;
-        self.places[from].effect.leads.1 -= 1;
-        self.places[to].led += duty;
-        self.places[to].effect.leads.1 += 1;
+    fn transfer(&mut self, row: usize, to: usize) {
+        let (weight, shard, from) = (self.rows[row].leader_weight, self.rows[row].view.shard, self.rows[row].leader);
+        self.states[from].leader_load -= weight;
+        self.states[from].effect.leads.1 -= 1;
+        self.states[to].leader_load += weight;
+        self.states[to].effect.leads.1 += 1;
         self.rows[row].leader = to;
         self.handovers.push(Handover { shard, from: self.nodes[from].node, to: self.nodes[to].node });
     }

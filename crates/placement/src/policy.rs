@@ -11,9 +11,9 @@ mod review;
 pub use file::PolicyError;
 pub use review::least_crowding;
 
-use crate::deciding::Deciding;
-use crate::level::Level;
 use crate::map::ShardId;
+use crate::quorum_policy::Deciding;
+use crate::read_level::Level;
 use crate::region::RegionName;
 use primitives::Bucket;
 use serde::{Deserialize, Serialize};
@@ -37,7 +37,7 @@ pub struct PolicyBook {
 pub struct ReadEntry {
     /// The first and the last shard; `None` means all.
     pub shards: Option<(u32, u32)>,
-    /// The level of reads that name none.
+    /// The default read level.
     pub level: Level,
 }
 
@@ -86,7 +86,7 @@ pub struct Policy {
     pub survive: Survive,
     /// How many voters it should have; `None` leaves them as they are.
     pub replicas: Option<usize>,
-    /// Which of them decide, unless the shard would survive too little with that.
+    /// The requested quorum system. Majorities are used instead if it would tolerate too few failures.
     pub deciding: Deciding,
 }
 
@@ -102,7 +102,7 @@ pub struct Policies {
 impl Policies {
     /// The policy of `shard`.
     pub fn of(&self, shard: ShardId) -> &Policy {
-        static USUAL: Policy = Policy {
+        static DEFAULT: Policy = Policy {
             home: Seat::Players,
             failover: Vec::new(),
             survive: Survive::Node,
@@ -110,7 +110,7 @@ impl Policies {
             deciding: Deciding::Majority,
         };
         let founder = shard.begins().map_or(shard, |first| founding_shard(first, self.shards));
-        self.named.get(&founder).unwrap_or(&USUAL)
+        self.named.get(&founder).unwrap_or(&DEFAULT)
     }
 }
 
@@ -124,7 +124,7 @@ pub struct ReadLevels {
 }
 
 impl ReadLevels {
-    /// The level of reads in `bucket` that name none, if the policy sets one.
+    /// The default read level of `bucket`, if the policy sets one.
     pub fn of(&self, bucket: Bucket) -> Option<Level> {
         let shard = founding_shard(bucket, self.shards);
         let after = self.runs.partition_point(|(first, _)| *first <= shard);

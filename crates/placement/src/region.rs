@@ -119,7 +119,7 @@ impl Regions {
             line: 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count(),
             problem,
         };
-        let page: RegionsFile = toml::from_str(text).map_err(|refused| {
+        let file: RegionsFile = toml::from_str(text).map_err(|refused| {
             let span = refused.span().unwrap_or_default();
             let message = refused.message().trim().replace('\n', "; ");
             let value = text.get(span.clone()).map(str::trim).filter(|value| (1..=60).contains(&value.len()));
@@ -129,7 +129,7 @@ impl Regions {
             };
             error(Fault { at: span.start, problem })
         })?;
-        page.check().map_err(error)
+        file.check().map_err(error)
     }
 
     /// The regions in alphabetical order, with their display names.

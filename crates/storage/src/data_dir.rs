@@ -1,48 +1,48 @@
-//! The directory that a node keeps its data in.
+//! A node's data directory: its lock, its metadata files, and the opening of both stores.
 //!
 //! | name | content |
 //! |---|---|
 //! | `LOCK` | locked while a process uses the directory; names its pid |
-//! | `VERSION` | format, feature level, cluster, node, incarnation, boots, support; text with a checksum |
+//! | `VERSION` | format, feature level, cluster, node, incarnation, boots, longest lease grant; text with a checksum |
 //! | `RESERVE` | no data: disk space to give back when the disk is full |
 //! | `SPARE` | no data: the same, but only for `VERSION` and `PEERS`, without which a node could not even start |
 //! | `PEERS` | the incarnation of each other node's disk that this node met first; text with a checksum |
 //! | `UPGRADE` | which program made the directory, and whether the cluster stays at its feature level; text with a checksum |
 //! | `FOUNDING` | how the cluster began: shards, voters, nodes; text with a checksum |
-//! | `ROSTER` | which nodes belong to the cluster, and where they are; text with a checksum |
-//! | `STARTS` | how a disk that was set back to an older copy is recognised; text with a checksum |
+//! | `ROSTER` | the cluster metadata: members and their addresses; text with a checksum |
+//! | `STARTS` | the boot history, which detects a rolled-back disk; text with a checksum |
 //! | `log/` | the log's segments |
 //! | `pages.redb` | the checkpoints |
 
+mod boots;
+mod cluster_metadata;
 mod error;
 mod founding;
 mod inspection;
-mod meta;
-mod note;
 mod peers;
-mod roster;
-mod starts;
 #[cfg(test)]
 mod tests;
+mod text_file;
 mod upgrade;
+mod version;
 
 pub use error::DataError;
 pub use inspection::{InspectedShard, Inspection, Progress};
 pub use upgrade::Upgrade;
 
 use crate::{Checkpointed, FileLog, FilePages, Identity, Incarnation, Log, LogOptions, Pages, Reserve, fsops};
-use meta::Meta;
+use boots::Boots;
 use paxos::{NodeId, Recovered};
 use peers::Peers;
 use placement::{ClusterId, Founding, Lives, Membership, Past, Roster, ShardId, Start};
 use primitives::FeatureLevel;
-use starts::Starts;
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
+use version::Meta;
 
 /// Space for the small files and for the temporary files that replace them.
 const SPARE_BYTES: u64 = 64 << 10;
@@ -56,10 +56,10 @@ pub struct DataDir {
     upgrade: Upgrade,
     founding: Option<Founding>,
     roster: Roster<()>,
-    starts: Starts,
+    boot_file: Boots,
     /// The files are copies of those a node wrote, and it is not yet known whether they are the newest.
     copied: bool,
-    /// A random number that identifies this start.
+    /// A random number that identifies this boot.
     name: u64,
     reserve: Reserve,
     /// Space that the log and the checkpoints never use.
@@ -85,7 +85,7 @@ impl Default for StoreOptions {
     }
 }
 
-/// Both stores, open.
+/// The two open stores.
 pub struct Stores {
     /// The log.
     pub log: FileLog,
@@ -98,9 +98,8 @@ pub struct Stores {
 }
 
 impl DataDir {
-    /// Locks the directory, creating it if need be, checks that it belongs to this node, and counts the boot.
-    /// `new_incarnation` is random: a new directory takes it as its incarnation, an existing one keeps its own. Either
-    /// way it identifies this start.
+    /// Locks the directory, creating it if need be, checks that it belongs to this node, and counts the boot. `new_incarnation` is random.
+    /// It becomes the incarnation of a new directory, and the id of this boot in any case.
     pub fn open(
         path: &Path,
         cluster: ClusterId,
@@ -108,8 +107,9 @@ impl DataDir {
         new_incarnation: Incarnation,
     ) -> Result<Self, DataError> {
         fsops::create_dir_durably(path).map_err(failed("create", path))?;
-        let (lock, known) = hold(path)?;
-        let (is_new, upgrade) = (known.is_none(), note::read::<Upgrade>(&path.join("UPGRADE"))?.unwrap_or_default());
+        let (lock, known) = lock_and_identify(path)?;
+        let (is_new, upgrade) =
+            (known.is_none(), text_file::read::<Upgrade>(&path.join("UPGRADE"))?.unwrap_or_default());
         let mut meta = if let Some(meta) = known {
             let Identity { cluster: found_cluster, node: found_node, .. } = meta.identity;
             if found_cluster != cluster {
@@ -125,20 +125,20 @@ impl DataDir {
                 identity: Identity { cluster, node, incarnation: new_incarnation },
                 boots: 0,
                 stores: false,
-                support_ms: 0,
+                lease_grant_ms: 0,
                 level: FeatureLevel::FIRST,
             }
         };
-        let met = note::read(&path.join("PEERS"))?.unwrap_or_default();
-        let founding = note::read(&path.join("FOUNDING"))?;
-        let roster = note::read(&path.join("ROSTER"))?.unwrap_or_default();
-        let (starts, copied) = if is_new { Default::default() } else { Starts::read(path)? };
+        let met = text_file::read(&path.join("PEERS"))?.unwrap_or_default();
+        let founding = text_file::read(&path.join("FOUNDING"))?;
+        let roster = text_file::read(&path.join("ROSTER"))?.unwrap_or_default();
+        let (boot_file, copied) = if is_new { Default::default() } else { Boots::read(path)? };
         let name = new_incarnation.0;
         meta.boots += 1;
         let [reserve, spare] = ["RESERVE", "SPARE"].map(|name| Reserve::found(&path.join(name)));
         let path = path.to_owned();
         let mut data =
-            Self { path, meta, met, upgrade, founding, roster, starts, copied, name, reserve, spare, _lock: lock };
+            Self { path, meta, met, upgrade, founding, roster, boot_file, copied, name, reserve, spare, _lock: lock };
         if is_new {
             // This must happen before `VERSION` exists: a directory without `UPGRADE` counts as made by the first
             // release.
@@ -158,7 +158,7 @@ impl DataDir {
             remove_if_there(&pages, |path| fs::remove_file(path))?;
             remove_if_there(&log, |path| fs::remove_dir_all(path))?;
             remove_if_there(&self.path.join("PEERS"), |path| fs::remove_file(path))?;
-            (self.met, self.starts.past, self.copied) = (Peers::default(), Past::default(), false);
+            (self.met, self.boot_file.past, self.copied) = (Peers::default(), Past::default(), false);
             fs::create_dir(&log).map_err(failed("create", &log))?;
             drop(FilePages::create(&pages, identity, options.cache_bytes)?);
             drop(FileLog::create(&log, identity, options.log)?);
@@ -167,15 +167,16 @@ impl DataDir {
             self.write_meta()?;
         }
         self.reserve.resize(options.reserve_bytes);
-        let pages = self.or_give_way(|| Ok(FilePages::open(&pages, identity, options.cache_bytes)?))?;
+        let pages = self.retry_without_reserve(|| Ok(FilePages::open(&pages, identity, options.cache_bytes)?))?;
         let pages = pages.with_reserve(self.reserve.clone());
-        let (known, memberships) = known_to(&pages)?;
-        let (log, mut recovered) = self.or_give_way(|| Ok(FileLog::open(&log, identity, options.log, &known)?))?;
+        let (known, memberships) = read_checkpointed(&pages)?;
+        let (log, mut recovered) =
+            self.retry_without_reserve(|| Ok(FileLog::open(&log, identity, options.log, &known)?))?;
         let log = log.with_reserve(self.reserve.clone());
         let reached = log.stats().reached;
-        self.copied |= self.starts.past.exceeds(reached);
-        self.starts.past.begin(Start { boot: self.meta.boots, name: self.name, reached });
-        self.write_starts()?;
+        self.copied |= self.boot_file.past.exceeds(reached);
+        self.boot_file.past.begin(Start { boot: self.meta.boots, name: self.name, reached });
+        self.write_boots()?;
         for (shard, membership) in &memberships {
             if let &Membership::Joined(floor) = membership {
                 recovered.entry(*shard).or_insert_with(Recovered::fresh).floor = floor;
@@ -184,11 +185,11 @@ impl DataDir {
         Ok(Stores { log, pages, recovered, memberships })
     }
 
-    /// Opens a store, giving up the reserve if the disk is full: a start writes again what the last process wrote last,
-    /// and some file systems need space even to overwrite.
-    fn or_give_way<T>(&self, open: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
+    /// Opens a store, releasing the reserve if the disk is full. Recovery rewrites the previous process's last write, and some file systems
+    /// need space even to overwrite.
+    fn retry_without_reserve<T>(&self, open: impl Fn() -> Result<T, DataError>) -> Result<T, DataError> {
         match open() {
-            Err(error) if error.is_full() && self.reserve.give_way() => open(),
+            Err(error) if error.is_full() && self.reserve.release_space() => open(),
             opened => opened,
         }
     }
@@ -201,12 +202,12 @@ impl DataDir {
     /// Records durably that this node has met `node` for the first time, and in which incarnation.
     pub fn meet(&mut self, node: NodeId, incarnation: Incarnation) -> Result<(), DataError> {
         self.met.0.entry(node).or_insert(incarnation);
-        self.with_room(|| note::write(&self.path.join("PEERS"), &self.met))
+        self.write_with_spare(|| text_file::write(&self.path.join("PEERS"), &self.met))
     }
 
-    /// What the disk remembers of its own node's starts, once the stores are open.
+    /// This node's boot history. Valid once the stores are open.
     pub fn past(&self) -> &Past {
-        &self.starts.past
+        &self.boot_file.past
     }
 
     /// Whether the files are copies, in whole or in part, and it is not known whether they are the newest.
@@ -214,61 +215,58 @@ impl DataDir {
         self.copied
     }
 
-    /// Accepts these files as the newest: the other nodes remember nothing that is missing here.
+    /// Marks copied files as the newest, once no peer has reported a boot that they lack.
     pub fn trust(&mut self) -> Result<(), DataError> {
         self.copied = false;
-        self.write_starts()
+        self.write_boots()
     }
 
-    /// What this node remembers of the other nodes' starts.
+    /// The last known boots of the other nodes.
     pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
-        &self.starts.lives
+        &self.boot_file.lives
     }
 
-    /// Stores what this node remembers of the other nodes' starts.
+    /// Stores the last known boots of the other nodes.
     pub fn keep_lives(&mut self, lives: &BTreeMap<NodeId, Lives>) -> Result<(), DataError> {
-        if self.starts.lives == *lives {
+        if self.boot_file.lives == *lives {
             return Ok(());
         }
-        let before = std::mem::replace(&mut self.starts.lives, lives.clone());
-        let written = self.write_starts();
+        let before = std::mem::replace(&mut self.boot_file.lives, lives.clone());
+        let written = self.write_boots();
         if written.is_err() {
-            self.starts.lives = before;
+            self.boot_file.lives = before;
         }
         written
     }
 
-    fn write_starts(&mut self) -> Result<(), DataError> {
+    fn write_boots(&mut self) -> Result<(), DataError> {
         let (path, copied) = (self.path.clone(), self.copied);
-        let written = self.starts.write(&path, copied);
+        let written = self.boot_file.write(&path, copied);
         match written {
-            Err(error) if error.is_full() && self.spare.give_way() => self.starts.write(&path, copied)?,
+            Err(error) if error.is_full() && self.spare.release_space() => self.boot_file.write(&path, copied)?,
             done => done?,
         }
         self.spare.restore();
         Ok(())
     }
 
-    /// Turns this disk, which was set back while the other nodes went on without it, into an empty one with a new
-    /// incarnation. The stored data is removed when the stores are opened.
-    pub fn forget(&mut self, life: Incarnation) -> Result<(), DataError> {
-        let identity = Identity { incarnation: life, ..self.meta.identity };
+    /// Turns a rolled-back disk into an empty one with a new incarnation. The stored data is removed when the stores are opened.
+    pub fn forget(&mut self, incarnation: Incarnation) -> Result<(), DataError> {
+        let identity = Identity { incarnation: incarnation, ..self.meta.identity };
         self.meta = Meta { identity, boots: 0, stores: false, ..self.meta };
         self.write_meta()
     }
 
-    /// Declares, on an operator's word, that this directory is the newest copy of its node's data, whatever other nodes
-    /// remember. The node must not be running.
+    /// Declares this directory the newest copy of its node's data, overriding the boots that peers remember. The node must not be running.
     pub fn adopt(path: &Path) -> Result<Identity, DataError> {
-        let (_lock, meta) = hold(path)?;
+        let (_lock, meta) = lock_and_identify(path)?;
         let mut meta = meta.filter(|meta| meta.stores).ok_or_else(|| DataError::Empty { path: path.to_owned() })?;
-        let (mut starts, _) = Starts::read(path)?;
-        meta.boots = starts.past.adopt(meta.boots);
-        // The count comes first. If this is interrupted there, the next start has a higher number and nothing else has
-        // changed. The other way round, the node's starts would have numbers that other nodes' memories do not count for,
-        // and a disk that was set back later would pass for the newest.
+        let (mut boot_file, _) = Boots::read(path)?;
+        meta.boots = boot_file.past.adopt(meta.boots);
+        // Write the boot count first: a crash after that only skips boot numbers. In the other order, a crash would leave later boots
+        // numbered below the adoption, where peers' records are ignored, so a later rollback would go undetected.
         meta.write(&path.join("VERSION"))?;
-        starts.write(path, false)?;
+        boot_file.write(path, false)?;
         Ok(meta.identity)
     }
 
@@ -287,63 +285,63 @@ impl DataDir {
         self.write_meta()
     }
 
-    /// How the cluster began, once that has been recorded.
+    /// The cluster's bootstrap parameters, once they are stored.
     pub fn founding(&self) -> Option<&Founding> {
         self.founding.as_ref()
     }
 
-    /// Records how the cluster began. From now on this is the only file that counts for it.
+    /// Stores the cluster's bootstrap parameters. From now on they override the configuration files.
     pub fn keep_founding(&mut self, founding: &Founding) -> Result<(), DataError> {
         if self.founding.as_ref() != Some(founding) {
-            self.with_room(|| note::write(&self.path.join("FOUNDING"), founding))?;
+            self.write_with_spare(|| text_file::write(&self.path.join("FOUNDING"), founding))?;
             self.founding = Some(founding.clone());
         }
         Ok(())
     }
 
-    /// Which nodes belong to the cluster, as this node last heard. The rule book is not stored.
+    /// The last stored cluster metadata. The rule book is not stored.
     pub fn roster<R>(&self) -> Roster<R> {
         self.roster.without_rules()
     }
 
-    /// Stores which nodes belong to the cluster.
+    /// Stores the cluster metadata.
     pub fn keep_roster<R>(&mut self, roster: &Roster<R>) -> Result<(), DataError> {
         let roster = roster.without_rules();
         // A full disk may refuse this. The spare space is for files without which the node could not start again.
-        note::write(&self.path.join("ROSTER"), &roster)?;
+        text_file::write(&self.path.join("ROSTER"), &roster)?;
         self.roster = roster;
         Ok(())
     }
 
-    /// What this node remembers of upgrades.
+    /// The node's upgrade state.
     pub fn upgrade(&self) -> Upgrade {
         self.upgrade
     }
 
-    /// Stores what this node remembers of upgrades.
+    /// Stores the node's upgrade state.
     pub fn keep_upgrade(&mut self, upgrade: Upgrade) -> Result<(), DataError> {
         if upgrade != self.upgrade {
-            self.with_room(|| note::write(&self.path.join("UPGRADE"), &upgrade))?;
+            self.write_with_spare(|| text_file::write(&self.path.join("UPGRADE"), &upgrade))?;
             self.upgrade = upgrade;
         }
         Ok(())
     }
 
-    /// Records that this node will support others for `support` at a time. Returns the longest time for which it did so
-    /// before, as far as that may still bind it: such a promise can hold until that long after this start.
-    pub fn give_support(&mut self, support: Duration) -> Result<Duration, DataError> {
-        let (ms, before) = (millis(support), self.meta.support_ms);
+    /// Records that this boot grants leases of length `grant`. Returns the longest grant of earlier boots, which may stay in force for that
+    /// long after this boot.
+    pub fn give_support(&mut self, grant: Duration) -> Result<Duration, DataError> {
+        let (ms, before) = (millis(grant), self.meta.lease_grant_ms);
         if ms > before {
-            self.meta.support_ms = ms;
+            self.meta.lease_grant_ms = ms;
             self.write_meta()?;
         }
         Ok(Duration::from_millis(before))
     }
 
-    /// Records that all promises of earlier starts have expired, so that only `support` still binds this node.
-    pub fn outlived_support(&mut self, support: Duration) -> Result<(), DataError> {
-        if self.meta.support_ms != millis(support) {
-            self.meta.support_ms = millis(support);
+    /// Records that all lease grants of earlier boots have expired, so that only `grant` binds this node.
+    pub fn outlived_support(&mut self, grant: Duration) -> Result<(), DataError> {
+        if self.meta.lease_grant_ms != millis(grant) {
+            self.meta.lease_grant_ms = millis(grant);
             self.write_meta()?;
         }
         Ok(())
@@ -355,13 +353,13 @@ impl DataDir {
     }
 
     fn write_meta(&self) -> Result<(), DataError> {
-        self.with_room(|| self.meta.write(&self.path.join("VERSION")))
+        self.write_with_spare(|| self.meta.write(&self.path.join("VERSION")))
     }
 
     /// Replaces a small file, using the spare space if the disk is full, and then restores the spare space.
-    fn with_room(&self, write: impl Fn() -> Result<(), DataError>) -> Result<(), DataError> {
+    fn write_with_spare(&self, write: impl Fn() -> Result<(), DataError>) -> Result<(), DataError> {
         let written = match write() {
-            Err(error) if error.is_full() && self.spare.give_way() => write(),
+            Err(error) if error.is_full() && self.spare.release_space() => write(),
             done => done,
         };
         self.spare.restore();
@@ -373,7 +371,7 @@ impl DataDir {
         self.meta.identity
     }
 
-    /// How often the directory has been opened, including this time; no two starts get the same number.
+    /// How often the directory has been opened, including this time; no two boots get the same number.
     pub fn boots(&self) -> u64 {
         self.meta.boots
     }
@@ -400,7 +398,7 @@ impl DataDir {
 }
 
 /// Locks the directory and reads whom it belongs to; `None` if it belongs to no node yet.
-fn hold(path: &Path) -> Result<(File, Option<Meta>), DataError> {
+fn lock_and_identify(path: &Path) -> Result<(File, Option<Meta>), DataError> {
     let lock = lock(path)?;
     let version = path.join("VERSION");
     match fs::read(&version) {
@@ -417,7 +415,7 @@ fn hold(path: &Path) -> Result<(File, Option<Meta>), DataError> {
 
 /// What the checkpoints say about the shards: how much of the log must exist, and which shards the node has joined or
 /// left.
-fn known_to(pages: &FilePages) -> Result<(Checkpointed, BTreeMap<ShardId, Membership>), DataError> {
+fn read_checkpointed(pages: &FilePages) -> Result<(Checkpointed, BTreeMap<ShardId, Membership>), DataError> {
     let memberships: BTreeMap<ShardId, Membership> = pages.memberships()?.into_iter().collect();
     let left = memberships.iter().filter(|(_, membership)| matches!(membership, Membership::Left(_)));
     let left = left.map(|(shard, _)| *shard).collect();
@@ -453,7 +451,7 @@ fn lock(dir: &Path) -> Result<File, DataError> {
     let path = dir.join("LOCK");
     let opened = File::options().read(true).write(true).create(true).truncate(false).open(&path);
     let (file, writable) = match opened {
-        // Such a disk can still be looked at.
+        // A read-only file system can still be inspected.
         Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => (File::open(&path), false),
         opened => (opened, true),
     };
@@ -462,7 +460,7 @@ fn lock(dir: &Path) -> Result<File, DataError> {
         Ok(()) => {}
         Err(TryLockError::WouldBlock) => {
             let mut text = String::new();
-            // The pid is only a courtesy: the message is correct without it.
+            // The pid is optional in the message.
             let _ = (&file).read_to_string(&mut text);
             return Err(DataError::InUse { path: dir.to_owned(), pid: text.trim().parse().ok() });
         }

@@ -25,7 +25,7 @@ pub fn replace_durably(path: &Path, content: &[u8]) -> io::Result<()> {
     replace_with(path, |_| Ok(content.to_vec()))
 }
 
-/// Like [`replace_durably`], for content that describes the very file that will hold it.
+/// Like [`replace_durably`], for content that depends on the metadata of the file being written.
 pub(crate) fn replace_with(path: &Path, content: impl FnOnce(&fs::File) -> io::Result<Vec<u8>>) -> io::Result<()> {
     let mut temporary = path.as_os_str().to_owned();
     temporary.push(format!(".{}.tmp", std::process::id()));
@@ -45,9 +45,9 @@ fn write_and_sync(path: &Path, content: impl FnOnce(&fs::File) -> io::Result<Vec
     file.sync_all()
 }
 
-/// Tells a file or directory from every copy of it: its creation time or, where the file system does not record that,
-/// its inode number. Both survive a rename.
-pub(crate) fn birth(metadata: &fs::Metadata) -> u64 {
+/// Distinguishes a file or directory from its copies: its creation time or, where the file system does not record that, its inode number.
+/// Both survive a rename.
+pub(crate) fn creation_id(metadata: &fs::Metadata) -> u64 {
     let since = metadata.created().ok().and_then(|made| made.duration_since(std::time::UNIX_EPOCH).ok());
     let nanos = since.and_then(|since| u64::try_from(since.as_nanos()).ok());
     nanos.unwrap_or_else(|| std::os::unix::fs::MetadataExt::ino(metadata))
@@ -60,7 +60,7 @@ fn dir_of(path: &Path) -> &Path {
 
 /// Asks the kernel to drop its cached copy of the file at `path`, as far as that is on disk, so that the next read
 /// comes from the disk and not from what a failed sync has left. This is only advice; checksums guard what must hold.
-pub(crate) fn forget_cached(path: &Path) {
+pub(crate) fn drop_page_cache(path: &Path) {
     if let Ok(file) = fs::File::open(path) {
         let _ = rustix::fs::fadvise(file, 0, None, rustix::fs::Advice::DontNeed);
     }

@@ -1,9 +1,9 @@
 //! Durable Paxos state, log and checkpoints of all replicas of a node.
 //!
-//! Two stores, shared by all replicas of a node. Each is behind a small trait and has a double in memory, and one
+//! Two stores, shared by all replicas of a node. Each is behind a small trait and has an in-memory test double, and one
 //! conformance suite holds both implementations to the same behaviour:
 //!
-//! | store | trait | on disk | double |
+//! | store | trait | on disk | test double |
 //! |---|---|---|---|
 //! | the log: promises, accepted and learned slots | [`Log`] | [`FileLog`]: our own segmented file | [`MemoryLog`] |
 //! | the pages: checkpoints of what the slots built | [`Pages`] | [`FilePages`]: redb | [`MemoryPages`] |
@@ -18,7 +18,7 @@
 //!   that an `fsync` failed on cannot be trusted, so nothing is acknowledged afterwards and the node stops.
 //! * A full disk does not count as such a failure: first the [`Reserve`] is given up, and then [`LogError::Full`] and
 //!   [`PagesError::Full`] leave the store usable.
-//! * A torn tail is normal after a crash and is cut. Any other damage is an error that names the file and the offset.
+//! * A torn tail is normal after a crash and is truncated. Any other damage is an error that names the file and the offset.
 //! * Both stores carry cluster, node and incarnation, and refuse to open for any other: a node with a wiped or mixed-up
 //!   disk cannot vote.
 //!

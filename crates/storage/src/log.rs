@@ -1,4 +1,4 @@
-//! The log: what every replica of a node has promised, accepted and learned.
+//! The write-ahead log, shared by all replicas of a node: promises, accepted values and learned values.
 //!
 //! # Segments
 //!
@@ -33,20 +33,22 @@
 //!
 //! # Recovery
 //!
-//! The frames of a segment are read in order. At the first bad one, the rest of the segment is searched for good
-//! frames. A later frame that knew the bad place to be on disk proves damage. Otherwise that place was never
-//! acknowledged: the tail is torn, and is overwritten with zeros before anything new is written. Frames left over from
-//! a recycled file's earlier segment do not count: they carry another segment number, and their checksums are seeded
-//! with it. A segment whose successor is in use must reach its seal. A file that ends within a frame, or without room for
-//! a seal, was cut short: that is damage too, since a crash never shortens a segment. One thing goes unnoticed: a bit that flips within
-//! the very last write of the log. Opening the log adds an empty frame, so that what was the last write before each
-//! start is covered from then on.
+//! The frames of a segment are read in order. At the first bad one, the rest of the segment is searched for good frames. A later frame that
+//! records the bad offset as synced proves corruption. Otherwise that offset was never acknowledged: the tail is torn, and is zeroed before
+//! anything new is written. Frames left in a recycled file do not count, because they carry another segment number, which also seeds their
+//! checksums.
+//!
+//! A segment whose successor is in use must end in its seal. A file that ends within a frame, or without room for a seal, was truncated.
+//! That is corruption too, since a crash never shortens a segment.
+//!
+//! A bit flip within the log's very last write looks like a torn tail. Opening the log appends an empty frame, so that the last write
+//! before each boot is protected from then on.
 //!
 //! # Dropping segments
 //!
 //! The oldest segment is dropped when nothing in it is needed any more. Promises, watermarks and the few slots still
 //! needed are written again in the newest segment, followed by a record *dropped through N*, and all of that is synced.
-//! Only then are files removed, or put aside as `NNNNNNNNNN.tmp` to become later segments, oldest first. So a crash at
+//! Only then are files removed, or renamed to `NNNNNNNNNN.tmp` to become later segments, oldest first. So a crash at
 //! any point leaves either everything or a removal that the next start finishes, and a segment that is missing without
 //! such a record is damage.
 

@@ -1,15 +1,14 @@
-//! The pages: checkpoints of all shards of a node.
+//! The page store: the checkpoints of all shards of a node.
 //!
-//! A shard's checkpoint consists of a *head* (everything small that apply uses, opaque here) and *pages* by key
-//! (chunks, players, ...), all as of one slot. A [`Cut`] changes some pages and moves the slot; all cuts of a commit
-//! become durable together or not at all. The first byte of a key is its kind; [`Pages::load`] can leave the pages of
-//! one kind on disk.
+//! A shard's checkpoint consists of a *head* (small, opaque state) and *pages* by key (chunks, players, ...), all as of one slot. A *delta*
+//! changes some pages and advances the slot. All deltas of a commit become durable atomically. [`Pages::load`] can leave parts of pages on
+//! disk.
 
-mod fault;
 mod file;
 mod memory;
 mod overlay;
-mod reading;
+mod read_only;
+mod redb_error;
 mod tables;
 #[cfg(test)]
 mod tests;
@@ -23,10 +22,10 @@ use paxos::Slot;
 use placement::{Membership, ShardId};
 use std::{io, path::PathBuf};
 
-/// How many checkpoints can be held for other nodes at a time.
+/// The most checkpoints that can be pinned for snapshot transfers at a time.
 pub const HELD: usize = 4;
 
-/// What changed in a shard's checkpoint.
+/// A checkpoint delta: the changes since a shard's last checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cut {
     /// The shard.
@@ -48,17 +47,17 @@ pub struct ShardPages {
     pub head: Bytes,
     /// The pages that are needed whole, by ascending key.
     pub pages: Vec<(Bytes, Bytes)>,
-    /// What the other pages begin with, by ascending key.
+    /// The needed prefixes of the other pages, by ascending key.
     pub abridged: Vec<(Bytes, Bytes)>,
 }
 
-/// How much of a page is needed to load a shard: its first so many bytes, or `None` for all of it. (The key comes first.)
+/// Given a page's key and content, the length of the prefix needed to load a shard; `None` for the whole page.
 pub type Needed = fn(&[u8], &[u8]) -> Option<usize>;
 
-/// Whether the page with this key stays with a shard that is split, and whether the new shard gets it.
+/// Given a page's key, whether the parent shard keeps it and whether the child shard gets it.
 pub type Share<'a> = &'a dyn Fn(&[u8]) -> (bool, bool);
 
-/// A part of a checkpoint on its way to another node.
+/// One part of a snapshot transfer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Part {
     /// The head.
@@ -69,7 +68,7 @@ pub struct Part {
     pub last: bool,
 }
 
-/// A checkpoint that is being received from another node, as far as it has arrived.
+/// The progress of an incoming snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Staged {
     /// The slot that the checkpoint stands at.
@@ -84,22 +83,20 @@ pub struct Staged {
 /// failed. Repeat the call before any other write; it recognises its own commit and returns what the first call would have. After a
 /// failed [`Pages::install`], do not read the shard's pages until then: they may be those of the new checkpoint.
 pub trait Pages {
-    /// Commits all cuts as one, durably. If one of them would move a shard back, the whole commit is refused with
-    /// [`PagesError::Backwards`]. After [`PagesError::Full`] the store goes on once there is space; after any other
-    /// failure of the disk it is poisoned.
-    fn commit(&mut self, cuts: &[Cut]) -> Result<(), PagesError>;
+    /// Commits all deltas atomically and durably. If one would move a shard back, the whole commit is refused with
+    /// [`PagesError::Backwards`]. After [`PagesError::Full`] the store is usable again once there is space; any other disk failure poisons
+    /// it.
+    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError>;
 
-    /// Like a commit of `cut`, but another shard begins with a part of the pages. `share` says of each page of the whole
-    /// whether it stays, and whether the other shard gets it too; `half` is added to that. The node belongs to the other
-    /// shard from then on, in the configuration with this `number`. All this becomes durable together or not at all.
+    /// Atomically commits `delta` and splits off a child shard. `share` assigns each page to the parent, the child or both, and `child` is
+    /// applied on top. The node joins the child shard in configuration `number`.
     ///
-    /// If the node belongs to the other shard already, or has left it, what it knows of it stands: then this returns `false`.
-    fn split(&mut self, cut: &Cut, half: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError>;
+    /// Returns `false`, and leaves the child's state unchanged, if the node has already joined or left the child shard.
+    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError>;
 
-    /// The shard of `half` has ended, and the one of `cut` has what it had: the pages that `go` along, after the last changes
-    /// of either. (Of a page that both have, the one that stays counts.) Nobody joins an ended shard again. All this becomes
-    /// durable together or not at all.
-    fn merge(&mut self, cut: &Cut, half: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError>;
+    /// Atomically merges the shard of `child` into that of `delta`, after applying both deltas. Pages for which `goes` holds move over;
+    /// where both shards have a key, the parent's page wins. The child shard can never be joined again.
+    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError>;
 
     /// The checkpoint of `shard`, with as much of each page as is `needed`; `None` if it has none.
     fn load(&self, shard: ShardId, needed: Needed) -> Result<Option<ShardPages>, PagesError>;
@@ -114,19 +111,16 @@ pub trait Pages {
     /// to that slot need not have been chosen.
     fn bases(&self) -> Result<Vec<(ShardId, Slot)>, PagesError>;
 
-    /// Holds the checkpoint of `shard` as it is now, whatever is committed later, so that it can be read with
-    /// [`Pages::part`]. Returns its slot, or `None` if there is no checkpoint. Only a few are held at a time: a new one
-    /// displaces the one that has not been read for longest.
+    /// Pins the current checkpoint of `shard`, so that [`Pages::part`] can read it regardless of later commits. Returns its slot, or `None`
+    /// if there is no checkpoint. Only a few are pinned at a time: a new one evicts the least recently read.
     ///
-    /// While any checkpoint is held, space freed by commits, of whatever shard, cannot be reused: see
-    /// [`Pages::let_go`].
+    /// While any checkpoint is pinned, space freed by commits of any shard cannot be reused.
     fn hold(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError>;
 
-    /// Stops holding the checkpoint of `shard`.
+    /// Unpins the checkpoint of `shard`.
     fn let_go(&mut self, shard: ShardId);
 
-    /// Reads about `max_bytes` of a held checkpoint, at least one page, starting after the key `after`. `None` if it is
-    /// not held.
+    /// Reads about `max_bytes` of a pinned checkpoint, at least one page, starting after the key `after`. `None` if it is not pinned.
     fn part(
         &mut self,
         shard: ShardId,
@@ -165,15 +159,14 @@ pub trait Pages {
     fn memberships(&self) -> Result<Vec<(ShardId, Membership)>, PagesError>;
 }
 
-/// Whether `cuts` leave `shard` at the slot where it is `stored`. Then an earlier one among them does not take the shard back: the
-/// commit is being repeated.
-fn ends_at(cuts: &[Cut], shard: ShardId, stored: Slot) -> bool {
-    cuts.iter().rfind(|cut| cut.shard == shard).is_some_and(|last| last.slot == stored)
+/// Whether `deltas` leave `shard` at its `stored` slot. The commit is then a retry, so an earlier delta in it does not count as going
+/// backwards.
+fn ends_at(deltas: &[Cut], shard: ShardId, stored: Slot) -> bool {
+    deltas.iter().rfind(|delta| delta.shard == shard).is_some_and(|last| last.slot == stored)
 }
 
-/// The next part of the checkpoint of `shard` for another node: of the one that was begun or, if that is `None`, of the
-/// current one, which is held from then on. Also returns the checkpoint's slot; `None` if it is not held, or if there
-/// is none.
+/// Reads the next part of a snapshot of `shard`, and returns it with its slot. If `slot` is `None`, first pins the current checkpoint.
+/// Returns `None` if there is no checkpoint, or it is no longer pinned.
 pub fn next_part(
     pages: &mut dyn Pages,
     shard: ShardId,
@@ -202,7 +195,7 @@ pub enum PagesError {
         /// The file.
         file: PathBuf,
     },
-    /// A cut is older than the checkpoint, which is a bug in the caller.
+    /// A delta is older than the checkpoint, which is a bug in the caller.
     #[error(
         "shard {shard} is checkpointed at slot {stored}; a checkpoint at slot {cut} would take it back. This is a bug: report it"
     )]
@@ -211,7 +204,7 @@ pub enum PagesError {
         shard: ShardId,
         /// The slot of the stored checkpoint.
         stored: Slot,
-        /// The slot of the refused cut.
+        /// The slot of the refused delta.
         cut: Slot,
     },
     /// The file is damaged.

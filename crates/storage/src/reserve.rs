@@ -17,14 +17,14 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 #[derive(Clone, Debug, Default)]
 pub struct Reserve(Arc<Inner>);
 
-/// The figures are beside the lock, not behind it: a node asks for them all the time, and must not wait while another
-/// thread makes or removes the file.
+/// The counters are atomics outside the lock: the node polls them constantly and must not wait while another thread creates or removes the
+/// file.
 #[derive(Debug, Default)]
 struct Inner {
     /// How many bytes to keep in reserve; 0 turns the reserve off.
     bytes: AtomicU64,
     held: AtomicBool,
-    /// The file. Whoever changes it, or the figures, holds this lock.
+    /// The file's path. Hold this lock to change the file or the counters.
     path: Mutex<PathBuf>,
 }
 
@@ -57,8 +57,8 @@ impl Reserve {
         if self.0.held.load(Relaxed) { self.0.bytes.load(Relaxed) } else { 0 }
     }
 
-    /// Gives the space back to the disk. Returns `false` if there was nothing to give.
-    pub(crate) fn give_way(&self) -> bool {
+    /// Releases the reserved space. Returns `false` if none was held.
+    pub(crate) fn release_space(&self) -> bool {
         let path = self.path();
         self.0.held.swap(false, Relaxed) && fs::remove_file(&*path).is_ok()
     }
@@ -92,21 +92,21 @@ mod tests {
     use crate::scratch::Scratch;
 
     #[test]
-    fn the_reserve_takes_space_until_it_gives_way_and_can_be_restored() {
+    fn the_reserve_takes_space_until_it_is_released_and_can_be_restored() {
         let dir = Scratch::new();
         let path = dir.path().join("RESERVE");
         let reserve = Reserve::found(&path);
-        assert!(!reserve.give_way(), "there is none yet");
+        assert!(!reserve.release_space(), "there is none yet");
         reserve.resize(1 << 20);
         let taken = || fs::metadata(&path).map_or(0, |file| file.blocks() * 512);
         assert!(reserve.is_held() && taken() >= 1 << 20);
         let other = reserve.clone();
-        assert!(other.give_way());
+        assert!(other.release_space());
         assert!(!reserve.is_held() && taken() == 0 && reserve.bytes() == 0);
-        assert!(!reserve.give_way(), "once only");
+        assert!(!reserve.release_space(), "once only");
         assert!(reserve.restore() && other.is_held() && taken() >= 1 << 20);
         drop((reserve, other));
-        assert!(Reserve::found(&path).give_way(), "also that of an earlier life");
+        assert!(Reserve::found(&path).release_space(), "also that of an earlier life");
     }
 
     #[test]
@@ -144,8 +144,8 @@ mod tests {
     }
 
     #[test]
-    fn where_nothing_is_kept_back_nothing_is_missed() {
+    fn a_reserve_of_zero_bytes_counts_as_held() {
         let none = Reserve::default();
-        assert!(none.is_held() && none.restore() && !none.give_way());
+        assert!(none.is_held() && none.restore() && !none.release_space());
     }
 }

@@ -5,7 +5,7 @@ use crate::close::{CloseCode, Closed, close};
 use crate::connection::{Link, Session, accept};
 use crate::event::{ConnId, Event, Source};
 use crate::identity::node_of;
-use crate::node::{REMOVED_REASON, Shared, ID_IN_USE_REASON};
+use crate::node::{ID_IN_USE_REASON, REMOVED_REASON, Shared};
 use crate::peer::run_peer;
 use crate::quic;
 use paxos::NodeId;
@@ -59,7 +59,10 @@ async fn serve(shared: Arc<Shared>, incoming: Incoming, permit: OwnedSemaphorePe
     }
 }
 
-async fn handshake(shared: &Shared, incoming: Incoming) -> Result<(Connection, Remote, (SendStream, RecvStream)), Closed> {
+async fn handshake(
+    shared: &Shared,
+    incoming: Incoming,
+) -> Result<(Connection, Remote, (SendStream, RecvStream)), Closed> {
     let connection = incoming.accept()?.await?;
     let kind = identify(shared, &connection).await.inspect_err(|refused| {
         shared.counters.refused.add(1);
@@ -99,7 +102,9 @@ async fn identify(shared: &Shared, connection: &Connection) -> Result<Remote, Cl
                 return refused(CloseCode::NotAllowed, reason);
             };
             // Only the cluster's CA issues such certificates, so an unknown node id is a node that has just joined.
-            let Some(peer) = shared.admit(node) else { return refused(CloseCode::NotAllowed, REMOVED_REASON.to_owned()) };
+            let Some(peer) = shared.admit(node) else {
+                return refused(CloseCode::NotAllowed, REMOVED_REASON.to_owned());
+            };
             if let Some(link) = peer.link()
                 && let Some(at) = live_duplicate(shared, &link, connection).await
             {

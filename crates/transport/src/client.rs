@@ -1,17 +1,17 @@
 //! The client endpoint: connects to nodes, and sends and receives frames.
 
-use crate::tls_alert;
 use crate::alpn::{self, Protocol};
 use crate::cert_names::node_name;
 use crate::close::{CloseCode, Closed};
 use crate::config::{Limits, Tuning};
-use crate::connection::{End, FrameReader, Link, await_close_reason, open};
-use crate::wan_socket::Far;
+use crate::connection::{FrameReader, Link, ReadEnd, await_close_reason, open};
+use crate::happy_eyeballs::race;
 use crate::identity::ClusterCert;
 use crate::node::TransportError;
 use crate::outbox::Refused;
 use crate::quic;
-use crate::happy_eyeballs::race;
+use crate::tls_alert;
+use crate::wan_socket::WanSite;
 use bytes::Bytes;
 use paxos::NodeId;
 use placement::ClusterId;
@@ -129,14 +129,18 @@ impl ClientEndpoint {
     }
 
     /// Like [`ClientEndpoint::with_tuning`], at a site of an emulated WAN.
-    pub fn with_wan_emulation(authority: &ClusterCert, settings: ClientTuning, far: Far) -> Result<Self, TransportError> {
-        Self::offering(authority, settings, Some(far), &[alpn::CLIENT, alpn::ANY])
+    pub fn with_wan_emulation(
+        authority: &ClusterCert,
+        settings: ClientTuning,
+        site: WanSite,
+    ) -> Result<Self, TransportError> {
+        Self::offering(authority, settings, Some(site), &[alpn::CLIENT, alpn::ANY])
     }
 
     fn offering(
         authority: &ClusterCert,
         settings: ClientTuning,
-        far: Option<Far>,
+        site: Option<WanSite>,
         offer: &[&str],
     ) -> Result<Self, TransportError> {
         // This uses IPv4 and IPv6 where the machine has both.
@@ -147,7 +151,7 @@ impl ClientEndpoint {
             .map_err(|source| TransportError::Bind { listen: any_v4, source })?;
         let cannot_bind = |source| TransportError::Bind { listen: any_v4, source };
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(cannot_bind)?;
-        let socket = far.map_or_else(|| socket.clone(), |far| far.client(socket.clone()));
+        let socket = site.map_or_else(|| socket.clone(), |site| site.client(socket.clone()));
         let config = quic::client_config(authority, &settings.tuning, offer)?;
         let endpoint = Endpoint::new_with_abstract_socket(
             quic::client_endpoint(&settings.tuning)?,
@@ -205,7 +209,9 @@ impl ClientEndpoint {
             ConnectionError::TransportError(failed) if tls_alert::is_certificate(failed.code) => {
                 ConnectError::NotTheNode { node, cluster: self.cluster, addr, detail: failed.reason }
             }
-            ConnectionError::TransportError(failed) if tls_alert::is_no_protocol(failed.code) => self.mismatch(addr, node),
+            ConnectionError::TransportError(failed) if tls_alert::is_no_protocol(failed.code) => {
+                self.mismatch(addr, node)
+            }
             ConnectionError::ConnectionClosed(close) if tls_alert::is_no_protocol(close.error_code) => {
                 self.mismatch(addr, node)
             }
@@ -357,9 +363,9 @@ impl ClientReceiver {
         self.frames.extend(self.fresh.drain(..));
         let closed = match end {
             Ok(()) => return Ok(()),
-            Err(End::Lost(error)) => Closed::from(error),
-            Err(End::Finished) => await_close_reason(&self.connection).await,
-            Err(End::TooLarge(error)) => {
+            Err(ReadEnd::Lost(error)) => Closed::from(error),
+            Err(ReadEnd::Finished) => await_close_reason(&self.connection).await,
+            Err(ReadEnd::TooLarge(error)) => {
                 crate::close::close(&self.connection, CloseCode::BadFrame, &error);
                 Closed::because(error.to_string())
             }

@@ -1,8 +1,8 @@
 //! Transport configuration: limits, time-outs and windows. The defaults suit both a LAN and a WAN.
 
 use crate::address::Address;
-use crate::wan_socket::Far;
 use crate::identity::NodeIdentity;
+use crate::wan_socket::WanSite;
 use paxos::NodeId;
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -22,7 +22,7 @@ pub struct TransportConfig {
     /// How the network is used.
     pub tuning: Tuning,
     /// The node's site, if a WAN is emulated.
-    pub far: Option<Far>,
+    pub far: Option<WanSite>,
 }
 
 impl TransportConfig {

@@ -1,7 +1,7 @@
 //! An established connection: its stream, send queue, reader and writer.
 
 use crate::close::{CloseCode, Closed, close};
-use crate::event::{Event, ReceiverDropped, Inbox, Source};
+use crate::event::{Event, Inbox, ReceiverDropped, Source};
 use crate::frame::{Decoder, FrameTooLarge, OPENING};
 use crate::outbox::{Next, Outbox, Refused};
 use crate::stats::Counters;
@@ -288,7 +288,10 @@ impl Session<'_> {
             if !frames.is_empty() {
                 self.counters.frames_in.add(frames.len());
                 self.counters.bytes_in.add(frames.iter().map(Bytes::len).sum());
-                self.inbox.push_frames(self.source, &mut frames).await.inspect_err(|ReceiverDropped| close_for_shutdown(link))?;
+                self.inbox
+                    .push_frames(self.source, &mut frames)
+                    .await
+                    .inspect_err(|ReceiverDropped| close_for_shutdown(link))?;
             }
             match end {
                 Ok(()) => {}

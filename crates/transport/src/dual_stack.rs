@@ -3,8 +3,8 @@
 //! A socket that is bound to one address sends only within that address's family. So such a node dials from a second socket, which it
 //! opens when it is first needed. That socket accepts no connections: the node listens only where the operator said.
 
-use crate::wan_socket::Far;
 use crate::quic;
+use crate::wan_socket::WanSite;
 use quinn::{Endpoint, EndpointConfig, Runtime, TokioRuntime};
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
@@ -15,13 +15,13 @@ use std::sync::{Arc, OnceLock};
 pub(crate) struct DualStack {
     listen: IpAddr,
     config: EndpointConfig,
-    far: Option<Far>,
+    site: Option<WanSite>,
     endpoint: OnceLock<Endpoint>,
 }
 
 impl DualStack {
-    pub(crate) fn new(listen: SocketAddr, config: EndpointConfig, far: Option<Far>) -> Self {
-        Self { listen: listen.ip(), config, far, endpoint: OnceLock::new() }
+    pub(crate) fn new(listen: SocketAddr, config: EndpointConfig, site: Option<WanSite>) -> Self {
+        Self { listen: listen.ip(), config, site, endpoint: OnceLock::new() }
     }
 
     /// Whether the listening socket cannot send to `addr`. (One on `[::]` sends to both families.)
@@ -38,7 +38,7 @@ impl DualStack {
             return Ok(endpoint);
         }
         let socket = TokioRuntime.wrap_udp_socket(quic::socket(SocketAddr::new(any, 0))?)?;
-        let socket = self.far.clone().map_or_else(|| socket.clone(), |far| far.node(socket.clone()));
+        let socket = self.site.clone().map_or_else(|| socket.clone(), |site| site.node(socket.clone()));
         let endpoint = Endpoint::new_with_abstract_socket(self.config.clone(), None, socket, Arc::new(TokioRuntime))?;
         Ok(self.endpoint.get_or_init(|| endpoint))
     }

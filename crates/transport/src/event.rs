@@ -114,8 +114,12 @@ pub struct EventReceiver {
 
 /// Creates a queue of at most `limit` bytes.
 pub(crate) fn event_queue(limit: usize) -> (Arc<Inbox>, EventReceiver) {
-    let inbox =
-        Arc::new(Inbox { queue: Mutex::default(), ready: Notify::new(), room: Notify::new(), limit: limit.max(EVENT_OVERHEAD) });
+    let inbox = Arc::new(Inbox {
+        queue: Mutex::default(),
+        ready: Notify::new(),
+        room: Notify::new(),
+        limit: limit.max(EVENT_OVERHEAD),
+    });
     (inbox.clone(), EventReceiver { inbox })
 }
 

@@ -15,44 +15,44 @@
 
 mod accept;
 mod address;
-mod tls_alert;
 mod alpn;
-mod client;
 mod cert_clock;
-mod close;
 mod cert_names;
+mod client;
+mod close;
 mod config;
 mod connection;
 mod dial;
-mod event;
-pub mod wan_socket;
+mod dns;
+mod dual_stack;
 pub mod echo_baseline;
+mod event;
+pub mod file_mode;
 mod frame;
+mod happy_eyeballs;
 pub mod identity;
 pub mod key_file;
-mod dns;
-pub mod file_mode;
 mod node;
-mod dual_stack;
 mod outbox;
 mod peer;
 mod quic;
-mod happy_eyeballs;
 mod stats;
+mod tls_alert;
 pub mod wan;
+pub mod wan_socket;
 
 pub use address::{Address, AddressError};
+pub use cert_names::draw_cluster_id;
 pub use client::{
     ClientConnection, ClientEndpoint, ClientReceiver, ClientSendError, ClientSender, ClientTuning, ConnectError,
 };
 pub use close::{CloseCode, Closed};
-pub use cert_names::draw_cluster_id;
 pub use config::{Limits, TransportConfig, Tuning};
+pub use dns::look_up;
 pub use event::{ConnId, Event, EventReceiver};
-pub use wan_socket::Far;
 pub use identity::{ClusterCa, ClusterCert, IdentityError, NodeIdentity};
 pub use key_file::KeyFileError;
-pub use dns::look_up;
 pub use node::{PeerStatus, SendClientError, SendError, Transport, TransportError};
 pub use placement::{ClusterId, ClusterIdError};
 pub use stats::Stats;
+pub use wan_socket::WanSite;

@@ -10,7 +10,7 @@
 use crate::address::Address;
 use crate::alpn::{self, Protocol};
 use crate::close::{CloseCode, Closed, close};
-use crate::connection::{MAX_BULK_STREAMS, Link, Session, open};
+use crate::connection::{Link, MAX_BULK_STREAMS, Session, open};
 use crate::dial::connect;
 use crate::event::{Event, ReceiverDropped, Source};
 use crate::identity::key_id;

@@ -236,4 +236,3 @@ pub(crate) fn peer_certificate(connection: &quinn::Connection) -> Option<rustls:
     let chain = connection.peer_identity()?.downcast::<Vec<rustls::pki_types::CertificateDer<'static>>>().ok()?;
     chain.into_iter().next()
 }
-

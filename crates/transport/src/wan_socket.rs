@@ -77,12 +77,12 @@ pub fn read(path: &Path) -> Result<Wan, WanError> {
 
 /// A site in an emulated network. Clones share the network's description, which is reloaded when its file changes.
 #[derive(Clone, Debug)]
-pub struct Far {
+pub struct WanSite {
     region: RegionName,
     wan: Arc<RwLock<Wan>>,
 }
 
-impl Far {
+impl WanSite {
     /// A site in `region`. Must be called inside a tokio runtime, where a task then reloads the file.
     pub fn new(path: &Path, region: &str) -> Result<Self, WanError> {
         let (wan, region) = (read(path)?, region.parse()?);
@@ -230,7 +230,7 @@ impl Incoming {
 
 #[derive(Debug)]
 struct WanSocket {
-    far: Far,
+    site: WanSite,
     inner: Arc<dyn AsyncUdpSocket>,
     paths: Mutex<Paths>,
     outgoing: mpsc::Sender<(Instant, Outgoing)>,
@@ -242,10 +242,10 @@ fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
 }
 
 impl WanSocket {
-    fn new(far: Far, inner: Arc<dyn AsyncUdpSocket>, incoming: Option<Mutex<Incoming>>) -> Self {
+    fn new(site: WanSite, inner: Arc<dyn AsyncUdpSocket>, incoming: Option<Mutex<Incoming>>) -> Self {
         let (outgoing, receiver) = mpsc::channel(MAX_IN_FLIGHT);
         tokio::spawn(deliver(inner.clone(), receiver));
-        Self { far, inner, paths: Mutex::default(), outgoing, incoming }
+        Self { site, inner, paths: Mutex::default(), outgoing, incoming }
     }
 
     /// Moves datagrams from the real socket into the delay queue.
@@ -261,7 +261,7 @@ impl WanSocket {
                 Poll::Ready(Ok(_)) => {}
             }
             let ([meta], now) = (meta, Instant::now());
-            let line = self.far.line(meta.addr);
+            let line = self.site.line(meta.addr);
             // The kernel may have joined several datagrams.
             for datagram in buffer[..meta.len].chunks(meta.stride.max(1)) {
                 let len = datagram.len();
@@ -282,7 +282,7 @@ impl AsyncUdpSocket for WanSocket {
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
-        let Some(line) = self.far.line(transmit.destination) else { return self.inner.try_send(transmit) };
+        let Some(line) = self.site.line(transmit.destination) else { return self.inner.try_send(transmit) };
         let now = Instant::now();
         let due = lock(&self.paths).schedule(now, transmit.destination, &line, transmit.contents.len());
         let Some(due) = due else { return Ok(()) };
@@ -377,7 +377,13 @@ mod tests {
     const HERE: SocketAddr = SocketAddr::new(IpAddr::V4(std::net::Ipv4Addr::LOCALHOST), 7);
 
     fn line() -> NetworkPath {
-        NetworkPath { cut: false, delay: Duration::from_millis(50), jitter: Duration::ZERO, loss: 0.0, bytes_per_s: None }
+        NetworkPath {
+            cut: false,
+            delay: Duration::from_millis(50),
+            jitter: Duration::ZERO,
+            loss: 0.0,
+            bytes_per_s: None,
+        }
     }
 
     #[test]

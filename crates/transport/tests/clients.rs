@@ -14,7 +14,7 @@ use transport::{
 };
 
 #[tokio::test]
-async fn a_client_and_a_node_talk_and_each_hears_why_the_other_goes() {
+async fn a_client_and_a_node_exchange_frames_and_close_reasons() {
     let ca = authority();
     let (node, mut events, addr) = bind(config(&ca, N1, &[]));
     let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
@@ -194,7 +194,7 @@ fn overfill(node: &Transport, conn: ConnId) {
 }
 
 #[tokio::test]
-async fn a_client_that_never_reads_does_not_keep_its_place_when_it_is_to_go() {
+async fn a_graceful_close_ends_even_if_the_client_never_reads() {
     let ca = authority();
     let mut settings = config(&ca, N1, &[]);
     settings.limits.client_queue = 64 << 20;
@@ -247,7 +247,7 @@ async fn a_client_that_wants_to_hear_nothing_more_is_disconnected() {
 }
 
 #[tokio::test]
-async fn a_client_too_many_is_refused_in_words() {
+async fn a_client_over_the_limit_is_refused_with_a_reason() {
     let ca = authority();
     let mut settings = config(&ca, N1, &[]);
     settings.limits.clients = 1;

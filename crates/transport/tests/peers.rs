@@ -84,7 +84,7 @@ async fn n3_at_the_address_of_n1_is_not_taken_for_n1() {
 }
 
 #[tokio::test]
-async fn a_node_that_was_removed_is_refused_in_words() {
+async fn a_removed_node_is_refused_with_a_reason() {
     let ca = authority();
     let (one, mut at_one, addr) = bind(config(&ca, N1, &[(N2, unused())]));
     one.remove_peer(N3);
@@ -170,7 +170,7 @@ async fn a_higher_peer_that_restarts_replaces_its_old_connection() {
 }
 
 #[tokio::test]
-async fn a_twin_at_another_address_is_refused_while_the_first_node_is_alive() {
+async fn a_duplicate_node_id_is_refused_while_the_first_process_is_alive() {
     let ca = authority();
     let (_one, mut at_one, addr) = bind(config(&ca, N1, &[(N2, unused())]));
     let (_first, _at_first, first_addr) = bind(config(&ca, N2, &[(N1, addr)]));
@@ -306,7 +306,7 @@ async fn bind_soon(config: &TransportConfig) -> (Transport, transport::EventRece
 }
 
 #[tokio::test]
-async fn a_peer_that_comes_back_at_another_address_is_found_by_its_own_word() {
+async fn a_peer_that_moves_is_found_at_the_address_it_dials_from() {
     let ca = authority();
     let (_two, mut at_two, second) = bind(config(&ca, N2, &[(N1, unused())]));
     // n2 does not know where n1 is, so n1, which usually waits for n2 to call, has to call in the end.

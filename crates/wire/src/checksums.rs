@@ -1,4 +1,4 @@
-//! Checksums of what replicas hold: two replicas that have applied the same slots have the same checksum.
+//! Rolling checksums of shard state. Replicas that have applied the same slots have the same checksum.
 
 use paxos::{NodeId, Slot};
 use placement::ShardId;

@@ -5,9 +5,9 @@
 
 use crate::checksums::ReplicaChecksums;
 use crate::codec::{self, CodecError};
-use crate::rows::Rows;
+use crate::field_rows::Rows;
 use crate::{
-    DirectoryAnswer, DirectoryAsk, Holdings, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport, rows,
+    DirectoryAnswer, DirectoryAsk, Holdings, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport, field_rows,
 };
 use paxos::{Ballot, NodeId, Slot};
 use placement::{Layout, Level, ReadLevels, ShardId, ShardMap};
@@ -89,10 +89,10 @@ pub struct Welcome {
     /// The nodes that were removed from the cluster.
     #[serde(default)]
     pub removed: Vec<NodeId>,
-    /// A long map in short, from which the client derives the rows. It looks up those that have changed.
+    /// The compact form of a large map, from which the client derives the rows. It looks up those that have changed.
     #[serde(default)]
     pub layout: Option<Layout>,
-    /// The shards that have ended. (Another node may not know that yet.)
+    /// The merged shards. Other nodes may not know of them yet.
     #[serde(default)]
     pub ended: Vec<ShardId>,
 }
@@ -113,7 +113,7 @@ impl fmt::Debug for ClientId {
 #[serde(transparent)]
 pub struct RequestNo(pub u64);
 
-/// A command, with what makes sure that it takes effect exactly once however often it is sent.
+/// A command with its idempotency key, so that it takes effect exactly once however often it is sent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The client that sends it.
@@ -139,7 +139,7 @@ impl Envelope {
     }
 }
 
-/// What makes sure that a request takes effect exactly once however often it is sent; see [`Envelope`].
+/// A request's idempotency key, deadline and player; see [`Envelope`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Ticket {
     /// The client that sends it.
@@ -163,22 +163,22 @@ pub enum Query {
     /// One field.
     Field(FieldId),
     /// Several fields, at most [`MAX_FIELDS`], in one query.
-    Fields(#[serde(with = "rows::ids")] Vec<FieldId>),
+    Fields(#[serde(with = "field_rows::ids")] Vec<FieldId>),
     /// The fields in this rectangle that have an owner, as far as the shard holds them.
     View(Rect),
     /// A player; asked of the player's own shard.
     Player(PlayerName),
     /// What a player has on this shard's land.
     Holdings(PlayerName),
-    /// The same, with every payment that is on its way from there named.
+    /// Like [`Query::Holdings`], but lists each pending payment to the player.
     Dues(PlayerName),
-    /// A player's wallet, and how much of what other shards owed the player has not come there yet; asked of the player's own shard.
+    /// A player's wallet, and how much of these pending payments has not been credited yet; asked of the player's own shard.
     Purse(PlayerName, Vec<Due>),
-    /// The places on the shard's land where a player has fields.
+    /// The chunks of the shard in which a player has fields.
     Estate(PlayerName),
     /// How many fields each owner has in each cell of this block, as far as the shard holds them.
     Census(Block),
-    /// The trades that a player has a part in; asked of the player's own shard.
+    /// The trades that a player is party to; asked of the player's own shard.
     Trades(PlayerName),
     /// What has changed in this rectangle. A watch is a series of such queries.
     Changes {
@@ -212,7 +212,7 @@ pub enum Reply {
     Estate(Vec<(ChunkId, u16)>),
     /// The cells that contain owned fields, by their place in the block.
     Census(Vec<(u16, Census)>),
-    /// The trades, by their names.
+    /// The trades, by id.
     Trades(Vec<Trade>),
     /// The fields that have changed or, if the replica no longer remembers that, all that ever have. By packed id.
     Changes(Rows),
@@ -262,7 +262,7 @@ pub enum RequestBody {
     Purchase {
         /// The shard.
         shard: ShardId,
-        /// Makes sure that it takes effect once.
+        /// The idempotency key.
         ticket: Ticket,
         /// The purchase.
         purchase: Purchase,
@@ -277,12 +277,12 @@ pub enum RequestBody {
         level: Level,
         /// For [`Level::Session`]: the replica must have applied everything up to this slot.
         after: Slot,
-        /// Likewise: it must know that these shards have ended, which the session has seen and whose land it has.
+        /// For [`Level::Session`]: merged shards that the session has seen. The replica must have applied their merges.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         past: Vec<ShardId>,
     },
-    /// Reads a shard's part of something that lies in several shards. If the shard does not end where the client believes,
-    /// it refuses: the parts together would show too little or too much.
+    /// One shard's part of a scatter-gather read. The shard refuses if its range does not end where the client believes, since the parts
+    /// would then overlap or leave a gap.
     Gather {
         /// The shard to read from.
         shard: ShardId,
@@ -294,7 +294,7 @@ pub enum RequestBody {
         level: Level,
         /// As in [`RequestBody::Read`].
         after: Slot,
-        /// Likewise.
+        /// As in [`RequestBody::Read`].
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         past: Vec<ShardId>,
     },
@@ -324,7 +324,7 @@ pub enum RequestBody {
     Bargain {
         /// The shard.
         shard: ShardId,
-        /// Makes sure that it takes effect once.
+        /// The idempotency key.
         ticket: Ticket,
         /// What the player wants.
         bargain: Box<Bargain>,
@@ -358,13 +358,23 @@ impl RequestBody {
             Self::Read { shard, query, level, .. } | Self::Gather { shard, query, level, .. } => {
                 Some((*shard, query, *level))
             }
-            _ => None,
+            Self::Command { .. }
+            | Self::Purchase { .. }
+            | Self::Bargain { .. }
+            | Self::Change { .. }
+            | Self::Node
+            | Self::Shards
+            | Self::Upgrade(_)
+            | Self::Checksums
+            | Self::Holdings(_)
+            | Self::Directory(_)
+            | Self::Locate(_) => None,
         }
     }
 }
 
 impl Query {
-    /// Whether this may lie in several shards, each of which answers for its part.
+    /// Whether this is a scatter-gather query, which each shard answers for its own range.
     pub fn is_gathered(&self) -> bool {
         match self {
             Self::View(_)
@@ -379,10 +389,18 @@ impl Query {
 
     /// Whether this is about a player's acorns or trades.
     pub fn is_about_a_player(&self) -> bool {
-        matches!(self, Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(_) | Self::Trades(_))
+        match self {
+            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(_) | Self::Trades(_) => true,
+            Self::Field(_)
+            | Self::Fields(_)
+            | Self::View(_)
+            | Self::Estate(_)
+            | Self::Census(_)
+            | Self::Changes { .. } => false,
+        }
     }
 
-    /// What a program of this feature level is asked instead.
+    /// The closest query that a program of this feature level understands.
     #[must_use]
     pub fn for_level(self, level: FeatureLevel) -> Self {
         match self {
@@ -419,7 +437,7 @@ pub enum AnswerBody {
         /// How fresh the answer is, and where it comes from.
         receipt: Receipt,
     },
-    /// A command in which other shards have a part, such as a trade, was decided by all of them: nothing can undo it.
+    /// A cross-shard command, such as a trade, was committed by every participant.
     Settled {
         /// The trade.
         outcome: Outcome,
@@ -451,7 +469,7 @@ pub enum AnswerBody {
     Directory(Box<DirectoryAnswer>),
     /// Answers [`RequestBody::Locate`].
     Located(Box<Located>),
-    /// Sent unasked: the default read levels, as of this version of the roster.
+    /// Pushed by the node: the default read levels, as of this version of the cluster metadata.
     ReadLevels(u64, Box<ReadLevels>),
 }
 
@@ -529,20 +547,23 @@ pub enum Refusal {
     },
     /// The node's disk is full, and it knows no other node that could take over the decision. Not applied.
     DiskFull,
-    /// The leader's lease, which had made the answer true, ran out before the answer left.
+    /// The lease under which the answer was computed expired before the answer was sent.
     LeaseExpired,
-    /// Something that was asked for is being traded, and it is yet to be seen whether that takes place.
+    /// The data has an intent of a trade whose outcome is not known yet.
     BeingTraded,
 }
 
 impl Refusal {
-    /// The same in the words of the first feature level, for clients that read no other.
+    /// The closest refusal of the first feature level, for clients that read no other.
     #[must_use]
     pub fn plain(&self) -> Self {
         match self {
             Self::LeaseExpired => Self::NotLeader { leader: None },
             Self::BeingTraded => Self::Overloaded { retry_after_ms: 50 },
-            known => known.clone(),
+            first => {
+                debug_assert_eq!(first.since(), FeatureLevel::FIRST, "a later refusal needs a fallback");
+                first.clone()
+            }
         }
     }
 }

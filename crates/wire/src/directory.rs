@@ -1,4 +1,4 @@
-//! What operators ask of the directory, and what they are told.
+//! Operators' requests to the cluster directory, and its answers.
 
 use crate::PolicyReport;
 use paxos::NodeId;
@@ -32,15 +32,15 @@ pub enum DirectoryAsk {
     Merge(ShardId, ShardId),
     /// Takes a node back into service.
     Undrain(NodeId),
-    /// Pauses a job, or lets it go on.
+    /// Pauses or resumes a job.
     Pause(JobId, bool),
-    /// Shows what a job to even out the nodes would do.
+    /// Plans a rebalance without starting it.
     Plan,
-    /// Asks why a shard is where it is.
+    /// Explains a shard's placement.
     Why(ShardId),
     /// Moves a replica of a shard from the first node to the second.
     Move(ShardId, NodeId, NodeId),
-    /// Has the leader of a shard stay in the region of this node.
+    /// Pins a shard's home to the region of this node.
     Home(ShardId, NodeId),
     /// Lists the regions.
     Regions,
@@ -64,19 +64,19 @@ pub enum DirectoryAsk {
 pub enum DirectoryAnswer {
     /// The jobs, by number.
     Jobs(Vec<JobReport>),
-    /// It is done, or begun as this job.
+    /// The request is complete, or has started this job.
     Done(Option<JobId>),
     /// What would move.
     Plan(Plan),
-    /// Why a shard is where it is.
+    /// The explanation of a shard's placement.
     Why(Why),
     /// The regions, by name.
     Regions(Vec<RegionReport>),
-    /// The rules that every shard has or will have, by their version.
+    /// The rollout state of the rule book.
     Rules {
         /// The version.
         version: u32,
-        /// How many shards still have earlier ones, or have no leader who could tell.
+        /// How many shards still have an earlier version, or have no leader to report one.
         behind: u32,
     },
     /// The policy in force.
@@ -88,19 +88,19 @@ pub enum DirectoryAnswer {
 pub struct RegionReport {
     /// Its name.
     pub region: String,
-    /// The nodes that stand there.
+    /// The nodes in the region.
     pub nodes: Vec<NodeId>,
     /// How many shards they lead.
     pub leads: u32,
     /// How many shards have their home there.
     pub homes: u32,
-    /// The time to each other region and back, in microseconds, as far as it was measured.
+    /// The measured round-trip time to each other region, in microseconds.
     pub round_trips: Vec<(String, u64)>,
-    /// How old what its replicas show can be, in milliseconds, by the region from where it is led.
+    /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
 }
 
-/// How far a job has come.
+/// A job's progress.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct JobReport {
     /// The job.
@@ -109,7 +109,7 @@ pub struct JobReport {
     pub task: Task,
     /// Its state.
     pub state: JobState,
-    /// How many shards are done, and below it of how many.
+    /// How many shards are done.
     pub done: u32,
     /// How many shards were concerned when the job began.
     pub of: u32,
@@ -122,18 +122,18 @@ pub struct JobReport {
 /// The state of a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum JobState {
-    /// The job gets on.
+    /// The job is making progress.
     Running,
     /// The job waits for something.
     Waiting,
-    /// The job has achieved what it was for.
+    /// The job succeeded.
     Done,
-    /// The job was called off.
+    /// The job was cancelled or is impossible.
     Failed,
 }
 
 impl JobState {
-    /// The word for scripts.
+    /// The label for scripts.
     pub fn word(self) -> &'static str {
         match self {
             Self::Running => "running",
@@ -144,12 +144,12 @@ impl JobState {
     }
 }
 
-/// Why a shard is where it is.
+/// The explanation of a shard's placement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Why {
     /// The shard as its leader reports it; `None` if no leader does.
     pub view: Option<ShardView>,
-    /// What its quorums survive, if it has a leader.
+    /// The failures that its quorum system tolerates, if it has a leader.
     pub survives: Option<Survival>,
     /// Where its leader should be, if that was chosen.
     pub home: Option<Home>,

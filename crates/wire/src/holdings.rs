@@ -1,4 +1,4 @@
-//! What a player owns, as far as shards and nodes can say.
+//! Partial sums of a player's fields and pending acorns, per shard and per node.
 
 use placement::ShardId;
 use serde::{Deserialize, Serialize};

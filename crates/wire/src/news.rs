@@ -1,16 +1,15 @@
-//! What a node's replicas tell the node's own gateway: how the land that is being viewed changes, as they apply the
-//! changes.
+//! Change events that a node's replicas send to its own gateway, for the land that is being viewed.
 
 use paxos::Slot;
 use placement::ShardId;
 use world::{FieldId, FieldView, Shift};
 
-/// What one shard's replica has applied since its last news, as far as it concerns land that is being viewed.
+/// The viewed changes that one replica has applied since its previous event.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct News {
     /// The shard.
     pub shard: ShardId,
-    /// The news covers everything up to this slot.
+    /// The event covers everything up to this slot.
     pub slot: Slot,
     /// The changes; `None` if there were more than the replica remembers, in which case viewers must load their view
     /// again.
@@ -22,6 +21,6 @@ pub struct News {
 pub struct Changes {
     /// Changed fields in chunks that are being viewed, as they are now. Each appears once.
     pub fields: Vec<FieldView>,
-    /// Fields that were gained or lost in blocks that are being viewed from afar, in order.
+    /// Fields that were gained or lost in blocks that are being viewed zoomed out, in order.
     pub shifts: Vec<(FieldId, Shift)>,
 }

@@ -18,11 +18,11 @@ use world::{Bucket, Errand, Millis, PlayerName, Report};
 pub enum ShardChange {
     /// Its members, or who leads it.
     Members(Change),
-    /// Which sets of its present voters decide. Majorities decide again as soon as other nodes vote.
+    /// Its quorum system. The shard reverts to majorities when its voters change.
     Quorum(Box<QuorumSystem>),
-    /// Its end, from this bucket on, becomes a shard of its own.
+    /// Splits off a child shard that begins at this bucket.
     Split(Bucket),
-    /// It changes no more, until the shard before it holds what it has.
+    /// Freezes the shard until it is merged into its left neighbour.
     Freeze,
 }
 
@@ -32,11 +32,11 @@ impl From<Change> for ShardChange {
     }
 }
 
-/// Everything that one node has to tell another in one turn.
+/// One node's messages to another in one turn.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Frame {
-    /// The epoch under which the sender now supports the receiver. For each acknowledgement in the frame, the sender's
-    /// replica follows the acknowledged ballot at this moment.
+    /// The epoch of the sender's current lease grant to the receiver. For each acknowledgement in the frame, the sender's replica follows
+    /// the acknowledged ballot at this moment.
     pub epoch: Epoch,
     /// The incarnation of the sender's disk.
     pub incarnation: Incarnation,
@@ -61,9 +61,8 @@ impl Frame {
     }
 }
 
-/// Numbers the promises of support that one node has made to another; ending a promise begins a new epoch. The
-/// supporting node counts the epochs. The high half is the number of its start, so that no epoch is repeated after a
-/// restart.
+/// Numbers one node's lease grants to another; revoking a grant starts a new epoch. The grantor counts the epochs. The high 32 bits are its
+/// boot count, so that no epoch repeats after a restart.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Epoch(pub u64);
@@ -80,9 +79,9 @@ pub enum PeerMessage {
         /// The replica's message.
         message: Message,
     },
-    /// Asks whether the receiver is alive.
+    /// A heartbeat.
     Probe(Probe),
-    /// Answers a [`Probe`], with what the sender promises and knows.
+    /// The reply to a heartbeat, with a lease grant and commit watermarks.
     Heard(Heard),
     /// The members of a shard, for nodes that are not members but may be asked about it.
     Members {
@@ -97,10 +96,10 @@ pub enum PeerMessage {
         shard: ShardId,
         /// The number of the configuration.
         number: u64,
-        /// The number of the sender's current start.
+        /// The sender's boot count.
         boot: u64,
     },
-    /// Asks for the next part of the receiver's checkpoint of a shard.
+    /// Requests the next part of a snapshot of a shard.
     Pull {
         /// The shard.
         shard: ShardId,
@@ -141,35 +140,34 @@ pub enum PeerMessage {
     },
     /// Which program the sender runs, and the feature level of its data.
     Standing(Box<Standing>),
-    /// The sender's current start, and how far its log has grown. The receiver remembers it.
+    /// The sender's current boot and the end of its log, for rollback detection.
     Started(Start),
     /// Checksums of the shards that the sender leads, which the receiver compares with its own.
     Checksums(Vec<(ShardId, Checksum)>),
-    /// How the cluster began.
+    /// The cluster's bootstrap parameters.
     Origin {
         /// The founding data, as the sender has it.
         founding: Founding,
-        /// Whether the sender is certain; if not, it only has this from a file.
+        /// Whether the parameters are confirmed, rather than only read from a configuration file.
         certain: bool,
         /// Whether the sender asks for the receiver's version.
         asks: bool,
     },
-    /// What the sender remembers of the receiver's starts. If the receiver's disk does not remember them, it was set
-    /// back to an older copy.
+    /// The receiver's boots that the sender remembers. If the receiver's own history lacks them, its disk was rolled back.
     Remembered {
-        /// The starts that the receiver reported earlier.
+        /// The boots that the receiver reported earlier.
         lives: Lives,
-        /// Whether it is certain that the sender's own disk was not set back.
+        /// Whether it is certain that the sender's own disk was not rolled back.
         sure: bool,
     },
-    /// The sender looks after the directory, and asks where the receiver is and what it leads.
+    /// The controller's status poll: asks for the receiver's location and the shards it leads.
     Survey,
-    /// Answers [`PeerMessage::Survey`].
+    /// The reply to a status poll.
     Surveyed(Box<Surveyed>),
-    /// Which nodes belong to the cluster.
+    /// The cluster metadata.
     Roster(Box<Roster>),
-    /// Asks the leader of a shard for a change that was planned while the shard had this configuration. In a later one
-    /// the plan is overtaken, and the receiver does nothing.
+    /// Asks a shard's leader for a change that was planned against this configuration. It is ignored if the configuration has changed
+    /// since.
     Change {
         /// The shard.
         shard: ShardId,
@@ -191,7 +189,7 @@ pub enum PeerMessage {
     Report {
         /// The shard that sent the errand.
         to: ShardId,
-        /// What became of it.
+        /// The errand's outcome.
         report: Box<Report>,
         /// Where it was decided.
         receipt: Receipt,
@@ -204,7 +202,7 @@ pub enum PeerMessage {
     Health(Box<Health>),
 }
 
-/// What a node has measured of its own ability to decide.
+/// A node's own assessment of whether it can commit writes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Health {
     /// Whether its disk takes writes.
@@ -219,14 +217,14 @@ pub struct Health {
     pub acknowledged: Option<u64>,
 }
 
-/// What a node tells the one that looks after the directory.
+/// A node's status report to the controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Surveyed {
-    /// Where the node is found.
+    /// The node's addresses and region.
     pub location: Location,
-    /// The version of the roster that it knows.
+    /// The version of its cluster metadata.
     pub roster: u64,
-    /// Whether its disk may have been set back. Then it counts as absent, and reports only which roster it knows.
+    /// Whether its disk may have been rolled back. It then counts as down, and reports only its metadata version.
     pub in_doubt: bool,
     /// How many replicas it has.
     pub replicas: u32,
@@ -234,28 +232,28 @@ pub struct Surveyed {
     pub by_hand: Millis,
     /// The shards that it leads.
     pub leads: Vec<ShardView>,
-    /// The time to each other region and back, in microseconds.
+    /// The round-trip time to each other region, in microseconds.
     pub round_trips: Vec<(String, u64)>,
-    /// What clients have asked for since the last report.
+    /// Client load since the last report.
     pub demand: Vec<Asked>,
-    /// How old what its replicas show can be, in milliseconds, by the region from where it is led.
+    /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
 }
 
-/// What clients near one node have asked of one shard.
+/// The load on one shard from the clients near one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Asked {
     /// The shard.
     pub shard: ShardId,
     /// The node.
     pub near: NodeId,
-    /// How often they asked for what only the leader can answer.
+    /// The number of requests that only the leader can answer.
     pub decisions: u32,
-    /// How often any replica could answer.
+    /// The number of reads that any replica can answer.
     pub looks: u32,
 }
 
-/// A part of a checkpoint.
+/// One part of a snapshot transfer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PartOf {
     /// The shard.
@@ -277,9 +275,9 @@ pub struct PartOf {
 pub struct Probe {
     /// The number of the probe, counted by the sender.
     pub seq: u64,
-    /// What the sender says about itself.
+    /// The heartbeat header.
     pub word: Word,
-    /// The sender knows the receiver's [`Cover`] up to this version.
+    /// The version of the receiver's commit watermarks that the sender has.
     pub known: u64,
     /// Ballots under which the sender led and never will again. They are repeated until a probe that contained them is
     /// answered.
@@ -290,24 +288,23 @@ pub struct Probe {
 
 /// The answer to a [`Probe`].
 ///
-/// It is a promise: for the time of support, counted from now, the sender will not leave a ballot of the prober's that
-/// it follows for another node's ballot, as long as it names this epoch. And it passes on knowledge: for every shard
-/// that the sender leads under a valid lease, the slot up to which it is chosen at this moment.
+/// It is a lease grant: for `length` from now, and as long as it names this epoch, the sender will not leave a ballot of the prober that it
+/// follows for another node's. It also carries the commit watermark of every shard that the sender leads under a valid lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Heard {
     /// The number of the probe that this answers.
     pub seq: u64,
-    /// What the sender says about itself.
+    /// The heartbeat header.
     pub word: Word,
-    /// The epoch under which the sender supports the prober.
+    /// The epoch of the lease grant.
     pub epoch: Epoch,
-    /// How long the support lasts, in microseconds of the sender's clock, counted from this answer.
+    /// The length of the lease grant from this reply on, in microseconds of the sender's clock.
     pub length: u64,
-    /// The shards that the sender leads.
+    /// The commit watermarks of the shards that the sender leads.
     pub cover: Cover,
 }
 
-/// The shards that a node leads under a valid lease, as a difference from an earlier version.
+/// The commit watermarks of the shards that a node leads under a valid lease, as a delta from an earlier version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Cover {
     /// This contains everything that changed after this version.
@@ -318,14 +315,14 @@ pub struct Cover {
     pub changed: Vec<(ShardId, Option<Slot>)>,
 }
 
-/// What a node says about itself in every probe and answer.
+/// The header of every heartbeat and heartbeat reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Word {
-    /// Counts these statements of the sender, so that one that arrives late does not count as new.
+    /// A sequence number, so that a delayed header is not taken for a new one.
     pub number: u64,
     /// The sender's wall clock.
     pub wall: Millis,
-    /// The number of the sender's start. If it changes, the sender no longer leads any shard that it led before.
+    /// The sender's boot count. If it changes, the sender no longer leads any shard that it led before.
     pub boot: u64,
     /// The nodes that recently answered the sender's own probes.
     pub hears: Vec<NodeId>,

@@ -30,11 +30,11 @@ pub enum PolicySource {
     Files,
     /// `admin policy apply`.
     Operator,
-    /// The nodes have never all been heard with the same files, so the defaults apply.
+    /// The nodes have never all reported the same files, so the defaults apply.
     Defaults,
 }
 
-/// The shards that do not meet the policy, by requirement. Shards without a leader are not judged.
+/// The shards that do not meet the policy, by requirement. Shards without a leader are not checked.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Unmet {
     /// Shards with another number of voters than the policy names; if it names none, with fewer than at founding.
@@ -46,7 +46,7 @@ pub struct Unmet {
 }
 
 impl Unmet {
-    /// Each requirement's word for scripts and metrics, with its shards.
+    /// Each requirement's label for scripts and metrics, with its shards.
     pub fn by_requirement(&self) -> [(&'static str, &[ShardId]); 3] {
         [("replicas", &self.replicas), ("spread", &self.spread), ("home", &self.home)]
     }

@@ -1,5 +1,4 @@
-//! What a client has seen and written, so that any replica can tell whether it has applied enough to answer that
-//! client.
+//! Session tokens: the slots that a client has seen, so that any replica can tell whether it is fresh enough to answer.
 //!
 //! One slot for each shard is all it takes for the four guarantees of Terry et al. (*Session Guarantees for Weakly
 //! Consistent Replicated Data*, 1994). Reads show the session's own writes and never go back in time, because a replica
@@ -18,7 +17,7 @@ use world::Bucket;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The prefix of the text form, which includes its version.
-const MARK: &str = "ice1-";
+const PREFIX: &str = "ice1-";
 
 /// A session's token: the slot that the session has reached in each shard.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -31,7 +30,7 @@ pub struct Session {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotASession {
     /// The text does not begin with the prefix.
-    #[error("a session begins with '{MARK}'")]
+    #[error("a session begins with '{PREFIX}'")]
     Mark,
     /// The rest of the text cannot be read.
     #[error("the session's text is damaged or cut off")]
@@ -50,9 +49,14 @@ impl Session {
         self.slots.get(&shard).copied().unwrap_or_default()
     }
 
-    /// The shards of which the session has seen anything and that were split off from others.
-    pub fn halves(&self) -> impl Iterator<Item = ShardId> + '_ {
+    /// The child shards that the session has seen.
+    pub fn child_shards(&self) -> impl Iterator<Item = ShardId> + '_ {
         self.slots.range(ShardId::split_off(Bucket(0), 0)..).map(|(shard, _)| *shard)
+    }
+
+    /// The former name of [`Self::child_shards`].
+    pub fn halves(&self) -> impl Iterator<Item = ShardId> + '_ {
+        self.child_shards()
     }
 
     /// Forgets shards until the session knows of at most `most`, but none of those that `stay`.
@@ -82,8 +86,8 @@ impl Session {
 impl fmt::Display for Session {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut bytes = codec::encode(self).to_vec();
-        bytes.extend_from_slice(&check(&bytes));
-        write!(f, "{MARK}{}", URL_SAFE_NO_PAD.encode(bytes))
+        bytes.extend_from_slice(&checksum(&bytes));
+        write!(f, "{PREFIX}{}", URL_SAFE_NO_PAD.encode(bytes))
     }
 }
 
@@ -91,17 +95,17 @@ impl FromStr for Session {
     type Err = NotASession;
 
     fn from_str(text: &str) -> Result<Self, NotASession> {
-        let letters = text.trim().strip_prefix(MARK).ok_or(NotASession::Mark)?;
+        let letters = text.trim().strip_prefix(PREFIX).ok_or(NotASession::Mark)?;
         let bytes = URL_SAFE_NO_PAD.decode(letters).map_err(|_| NotASession::Damaged)?;
         let (body, sum) = bytes.split_last_chunk().ok_or(NotASession::Damaged)?;
-        if check(body) != *sum {
+        if checksum(body) != *sum {
             return Err(NotASession::Damaged);
         }
         codec::decode("session", body).map_err(|_| NotASession::Damaged)
     }
 }
 
-fn check(bytes: &[u8]) -> [u8; 4] {
+fn checksum(bytes: &[u8]) -> [u8; 4] {
     let [a, b, c, d, ..] = xxh3_64(bytes).to_le_bytes();
     [a, b, c, d]
 }
@@ -146,7 +150,7 @@ mod tests {
         ] {
             let text = session.to_string();
             assert_eq!(text.parse(), Ok(session.clone()), "{text}");
-            assert!(text.len() <= MARK.len() + 16 + session.shards() * 19, "{} letters", text.len());
+            assert!(text.len() <= PREFIX.len() + 16 + session.shards() * 19, "{} letters", text.len());
         }
         let usual = session(&(1..=64).map(|shard| (shard, 1_000_000)).collect::<Vec<_>>()).to_string();
         assert!(usual.len() < 560, "64 shards with a million slots each: {} letters", usual.len());
@@ -156,10 +160,10 @@ mod tests {
     fn text_that_is_not_a_session_is_refused_and_nothing_panics() {
         let good = session(&[(1, 300), (9, 5)]).to_string();
         assert_eq!("hello".parse::<Session>(), Err(NotASession::Mark));
-        for cut in MARK.len()..good.len() {
+        for cut in PREFIX.len()..good.len() {
             assert_eq!(good[..cut].parse::<Session>(), Err(NotASession::Damaged), "{}", &good[..cut]);
         }
-        for at in MARK.len()..good.len() {
+        for at in PREFIX.len()..good.len() {
             let mut bad = good.clone().into_bytes();
             bad[at] = if bad[at] == b'A' { b'w' } else { b'A' };
             assert_eq!(String::from_utf8(bad).unwrap().parse::<Session>(), Err(NotASession::Damaged));

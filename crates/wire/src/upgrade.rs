@@ -1,10 +1,10 @@
-//! What nodes tell each other, and operators, about the programs they run.
+//! Rolling upgrades: the versions and feature levels that nodes report to each other and to operators.
 
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
 use world::FeatureLevel;
 
-/// What a node says about its program and its data.
+/// A node's program version and feature levels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Standing {
     /// The version of its program, for people.
@@ -52,8 +52,7 @@ pub struct UpgradeReport {
     pub target: FeatureLevel,
     /// Whether the cluster stays at its level until an operator raises it.
     pub held: bool,
-    /// In how many milliseconds the cluster will raise its own level, provided that until then every node is heard from
-    /// and able.
+    /// The milliseconds until the cluster raises its level automatically, provided that every node stays reachable and reads that level.
     pub due_ms: Option<u64>,
     /// All nodes, in order.
     pub nodes: Vec<NodeLevel>,

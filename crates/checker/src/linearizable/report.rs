@@ -45,7 +45,7 @@ pub(super) fn violation<Op: Display, Ret: Display, State: Display>(
     let known = |index: &usize| answered(&operations[*index], until).is_some();
     let relevant = |index: &usize| operations[*index].invoked <= until && !operations[*index].withdrawn;
     let is_culprit = |index: &usize| answered(&operations[*index], until) == Some(until);
-    let culprits = (0..operations.len()).filter(is_culprit).map(|index| tell(&operations[index], until));
+    let culprits = (0..operations.len()).filter(is_culprit).map(|index| describe(&operations[index], until));
     let mut rest: Vec<usize> = (0..operations.len()).filter(relevant).filter(|i| !stuck.order.contains(i)).collect();
     rest.sort_by_key(|&index| operations[index].invoked);
     let recent = &stuck.order[stuck.order.len().saturating_sub(CONTEXT)..];
@@ -60,7 +60,7 @@ pub(super) fn violation<Op: Display, Ret: Display, State: Display>(
     }
 }
 
-fn tell<Op: Display, Ret: Display>(operation: &Operation<Op, Ret>, until: At) -> String {
+fn describe<Op: Display, Ret: Display>(operation: &Operation<Op, Ret>, until: At) -> String {
     let Operation { client, op, invoked, .. } = operation;
     match &operation.returned {
         Some((at, ret)) if *at <= until => format!("client {client}: {op} -> {ret} ({}..{})", invoked.0, at.0),
@@ -89,7 +89,7 @@ fn draw<Op: Display, Ret: Display>(
             Some(_) => write!(line, "{}|{}", "-".repeat(end - column(from)), " ".repeat(width - end)),
             None => write!(line, "{} ", "-".repeat(end - column(from))),
         };
-        let _ = write!(line, "  {}", tell(&operations[index], until));
+        let _ = write!(line, "  {}", describe(&operations[index], until));
         line
     };
     shown.iter().map(line).collect()

@@ -1,4 +1,4 @@
-//! The search for an order.
+//! The backtracking search for a linearization (Wing and Gong, with Lowe's memoization).
 
 use super::Model;
 use crate::history::{At, Operation};
@@ -24,13 +24,13 @@ struct Event {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Kind {
-    Ends,
+    Sentinel,
     Invoke { answer: Option<usize> },
     Return,
 }
 
 /// The position of the sentinel that comes before the first event and after the last.
-const ENDS: usize = 0;
+const SENTINEL: usize = 0;
 
 /// The events of operations that have not been ordered yet, by time. Taking an operation out, and putting the last one
 /// back, each cost only a few writes.
@@ -52,8 +52,8 @@ impl Timeline {
         }
         points.sort_unstable();
         let count = points.len();
-        let mut events = vec![Event { operation: usize::MAX, kind: Kind::Ends, previous: count, next: 1 }];
-        let mut invoked_at = vec![ENDS; operations.len()];
+        let mut events = vec![Event { operation: usize::MAX, kind: Kind::Sentinel, previous: count, next: 1 }];
+        let mut invoked_at = vec![SENTINEL; operations.len()];
         for (position, (_, returns, operation)) in (1..).zip(points) {
             let kind = if returns {
                 events[invoked_at[operation]].kind = Kind::Invoke { answer: Some(position) };
@@ -64,7 +64,7 @@ impl Timeline {
             };
             events.push(Event { operation, kind, previous: position - 1, next: position + 1 });
         }
-        events[count].next = ENDS;
+        events[count].next = SENTINEL;
         Self(events)
     }
 
@@ -129,7 +129,7 @@ pub(super) fn search<M: Model>(
     let mut left = operations.iter().filter(|operation| answered(operation, until).is_some()).count();
     let mut state = model.initial();
     let mut ordered = Set(vec![0; operations.len().div_ceil(64)]);
-    let mut met: BTreeSet<(Set, M::State)> = BTreeSet::new();
+    let mut visited: BTreeSet<(Set, M::State)> = BTreeSet::new();
     let mut path: Vec<Taken<M::State>> = vec![];
     let mut best: Option<(usize, Stuck<M::State>)> = None;
     let step = |state: &M::State, index: usize| {
@@ -140,13 +140,13 @@ pub(super) fn search<M: Model>(
         // An open operation that does not change the state is better left for later.
         (ret.is_some() || !same).then_some((next, same))
     };
-    // Where the search continues; `ENDS` means from the beginning, after a step forward.
-    let mut at = ENDS;
+    // Where the search continues; `SENTINEL` means from the beginning, after a step forward.
+    let mut at = SENTINEL;
     loop {
         if left == 0 {
             return Ok(());
         }
-        if at == ENDS {
+        if at == SENTINEL {
             if let Some(free) = first_free(&timeline, |index| step(&state, index).is_some_and(|(_, same)| same)) {
                 timeline.take(free);
                 ordered.flip(timeline.0[free].operation);
@@ -154,17 +154,17 @@ pub(super) fn search<M: Model>(
                 left -= 1;
                 continue;
             }
-            at = timeline.0[ENDS].next;
+            at = timeline.0[SENTINEL].next;
         }
         let event = timeline.0[at];
         if let Kind::Invoke { answer } = event.kind {
             if let Some((next, _)) = step(&state, event.operation) {
                 ordered.flip(event.operation);
-                if met.insert((ordered.clone(), next.clone())) {
+                if visited.insert((ordered.clone(), next.clone())) {
                     timeline.take(at);
                     path.push(Taken { at, before: std::mem::replace(&mut state, next), free: false });
                     left -= usize::from(answer.is_some());
-                    at = ENDS;
+                    at = SENTINEL;
                     continue;
                 }
                 ordered.flip(event.operation);
@@ -197,13 +197,13 @@ pub(super) fn search<M: Model>(
 
 /// The first answered operation that may come next, fits, and does not change the state.
 fn first_free(timeline: &Timeline, fits: impl Fn(usize) -> bool) -> Option<usize> {
-    let mut at = timeline.0[ENDS].next;
+    let mut at = timeline.0[SENTINEL].next;
     loop {
         let event = timeline.0[at];
         match event.kind {
             Kind::Invoke { answer: Some(_) } if fits(event.operation) => return Some(at),
             Kind::Invoke { .. } => at = event.next,
-            Kind::Return | Kind::Ends => return None,
+            Kind::Return | Kind::Sentinel => return None,
         }
     }
 }

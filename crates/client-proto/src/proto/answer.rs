@@ -4,27 +4,27 @@
 //! node and has not been answered yet. So duplicates, and answers to operations that have ended, change nothing.
 
 use super::ClientProto;
-use crate::bunch::is_bunch;
-use crate::op::{Applied, Failure, Reason, Success};
-use crate::parts::{Body, Part, Place};
+use crate::api::{Applied, Failure, Reason, Success};
+use crate::parts::{Body, Part, Target};
+use crate::read_batches::is_batch;
+use crate::scatter_gather::{self, ShardReply};
 use crate::slab::Key;
-use crate::split::{self, Told};
 use crate::timers::Now;
 use paxos::NodeId;
 use wire::{Answer, AnswerBody, Receipt, Refusal};
 use world::{Bucket, Millis};
 
 /// The year 3000: no shard applies a command whose deadline is so far ahead.
-const FUTURE: Millis = Millis(32_503_680_000_000);
+const FAR_FUTURE: Millis = Millis(32_503_680_000_000);
 
 impl ClientProto {
     /// Handles the answers that `node` sent.
     pub fn handle_answers(&mut self, now: Now, node: NodeId, answers: Vec<Answer>) {
-        self.at(now);
+        self.advance_clock(now);
         self.hear(node);
         for answer in answers {
-            if is_bunch(answer.id) {
-                self.answer_bunch(node, answer);
+            if is_batch(answer.id) {
+                self.answer_batch(node, answer);
             } else {
                 self.answer(node, answer);
             }
@@ -35,6 +35,7 @@ impl ClientProto {
         match answer.body {
             AnswerBody::Located(located) => return self.located(*located),
             AnswerBody::ReadLevels(version, levels) => return self.routes.set_read_levels(version, *levels),
+            // The match below names every other answer.
             _ => {}
         }
         let Some((key, part, sent)) = self.parts.answered(answer.id, node) else { return };
@@ -42,34 +43,38 @@ impl ClientProto {
         let learns = is_current && part.asks_leader();
         match answer.body {
             AnswerBody::Applied { outcome, receipt } if part.is_command() => {
-                let (op, place) = (part.op, part.place);
-                self.decided(node, place, learns, &[receipt]);
+                let (op, target) = (part.op, part.target);
+                self.decided(node, target, learns, &[receipt]);
                 self.finish(op, Ok(Success::Command { outcome, receipt }));
             }
             AnswerBody::Settled { outcome, receipts } if part.is_command() => {
-                let (op, place) = (part.op, part.place);
-                self.decided(node, place, learns, &receipts);
+                let (op, target) = (part.op, part.target);
+                self.decided(node, target, learns, &receipts);
                 self.finish(op, Ok(Success::Settled { outcome, receipts }));
             }
             AnswerBody::Read { reply, receipt } => {
-                let told = if let Body::Read { query, .. } = &part.body { split::told(query, reply) } else { None };
-                let Some(told) = told else { return self.nonsense(key, node, is_current) };
+                let unpacked = if let Body::Read { query, .. } = &part.body {
+                    scatter_gather::unpack_reply(query, reply)
+                } else {
+                    None
+                };
+                let Some(unpacked) = unpacked else { return self.mismatched_answer(key, node, is_current) };
                 self.session.saw(receipt.shard, receipt.slot);
-                if let (split::Told::Fields(_), Place::Bucket(bucket)) = (&told, part.place) {
+                if let (scatter_gather::ShardReply::Fields(_), Target::Bucket(bucket)) = (&unpacked, part.target) {
                     self.routes.shows(bucket, receipt.shard, receipt.slot);
                 }
-                match (sent, part.place) {
-                    (Some(_), Place::Bucket(bucket)) if learns => {
+                match (sent, part.target) {
+                    (Some(_), Target::Bucket(bucket)) if learns => {
                         self.routes.leads(bucket, receipt.node);
-                        self.hedges.earn();
+                        self.retry_budget.earn();
                     }
                     (Some(sent), _) if !part.waits() => {
                         self.nodes.measured(node, self.now.since(sent));
-                        self.hedges.earn();
+                        self.retry_budget.earn();
                     }
                     _ => {}
                 }
-                self.gather(key, told, receipt);
+                self.gather(key, unpacked, receipt);
             }
             AnswerBody::Changed if matches!(part.body, Body::Change(_)) => {
                 let op = part.op;
@@ -101,49 +106,59 @@ impl ClientProto {
             }
             AnswerBody::Refused(refusal) if is_current => self.refused(key, node, refusal),
             AnswerBody::Refused(refusal) => self.refused_late(key, &refusal),
-            _ => self.nonsense(key, node, is_current),
+            AnswerBody::Applied { .. }
+            | AnswerBody::Settled { .. }
+            | AnswerBody::Changed
+            | AnswerBody::Directory(_)
+            | AnswerBody::Node(_)
+            | AnswerBody::Shards(_)
+            | AnswerBody::Upgrade(_)
+            | AnswerBody::Checksums(_)
+            | AnswerBody::Holdings(_)
+            | AnswerBody::Located(_)
+            | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }
     }
 
-    /// `node` has answered a command. If the attempt was current, it leads the shard that was asked.
-    fn decided(&mut self, node: NodeId, place: Place, learns: bool, receipts: &[Receipt]) {
+    /// Records a command's receipts and, if `learns`, that `node` leads the shard.
+    fn decided(&mut self, node: NodeId, target: Target, learns: bool, receipts: &[Receipt]) {
         for receipt in receipts {
             self.session.saw(receipt.shard, receipt.slot);
         }
-        if let (true, Place::Bucket(bucket)) = (learns, place) {
+        if let (true, Target::Bucket(bucket)) = (learns, target) {
             self.routes.leads(bucket, node);
-            self.hedges.earn();
+            self.retry_budget.earn();
         }
     }
 
     /// Handles an answer that does not fit the request. The node that sent it may have done anything.
-    fn nonsense(&mut self, key: Key, node: NodeId, is_current: bool) {
+    fn mismatched_answer(&mut self, key: Key, node: NodeId, is_current: bool) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
-        part.past.lose_track();
-        part.past.avoid(node);
+        part.retries.mark_outcome_unknown();
+        part.retries.avoid(node);
         if is_current {
-            self.stumble(key, Reason::Timeout, 0);
+            self.back_off(key, Reason::Timeout, 0);
         }
     }
 
-    fn gather(&mut self, key: Key, told: Told, receipt: Receipt) {
+    fn gather(&mut self, key: Key, unpacked: ShardReply, receipt: Receipt) {
         let op = self.parts.get(key).expect("the caller has seen it").op;
         let success = if let Some(gathering) = self.operations.gathering(op) {
             self.parts.remove(key);
-            let success = gathering.add(told, receipt);
-            let seed = self.seed.expect("whoever asks has been welcomed");
-            if let Some((place, body)) = gathering.wallet(seed, &self.routes) {
-                let part = Part::new(op, place, gathering.asked().2, body);
+            let success = gathering.add(unpacked, receipt);
+            let seed = self.seed.expect("operations start only after a welcome");
+            if let Some((target, body)) = gathering.wallet(seed, &self.routes) {
+                let part = Part::new(op, target, gathering.asked().2, body);
                 return gathering.wait_for_wallet(self.parts.add(part));
             }
-            if let Some(looks) = success.as_ref().and_then(|success| gathering.looks_again(success))
+            if let Some(rounds) = success.as_ref().and_then(|success| gathering.needs_reread(success))
                 && let Some(Success::View { fields, .. }) = success
             {
-                return self.look_again(op, Some((fields, looks)));
+                return self.reread(op, Some((fields, rounds)));
             }
             success
         } else {
-            split::single(told, receipt)
+            scatter_gather::single(unpacked, receipt)
         };
         if let Some(success) = success {
             self.finish(op, Ok(success));
@@ -169,33 +184,33 @@ impl ClientProto {
             }
             Refusal::LeaseExpired => self.follow(key, node, None, Reason::LeaseExpired),
             Refusal::Deposed => {
-                part.past.lose_track();
+                part.retries.mark_outcome_unknown();
                 self.follow(key, node, None, Reason::NoLeader);
             }
             Refusal::Overloaded { retry_after_ms } => {
                 let at_least = retry_after_ms.min(self.options.request_timeout_ms());
-                part.past.asked_to_wait(at_least);
+                part.retries.asked_to_wait(at_least);
                 self.overloads += 1;
-                self.stumble(key, Reason::Overloaded, at_least);
+                self.back_off(key, Reason::Overloaded, at_least);
             }
             Refusal::NoQuorum { missing } => {
-                part.past.cut_off(node, missing);
-                self.leads_not(key, node);
+                part.retries.cut_off(node, missing);
+                self.clear_leader(key, node);
                 if self.is_cut_off(key) {
                     return self.give_up(key, Reason::NoQuorum);
                 }
-                self.stumble(key, Reason::NoQuorum, 0);
+                self.back_off(key, Reason::NoQuorum, 0);
             }
             Refusal::DiskFull => {
-                part.past.disk_full(node);
-                self.leads_not(key, node);
-                self.stumble(key, Reason::DiskFull, 0);
+                part.retries.disk_full(node);
+                self.clear_leader(key, node);
+                self.back_off(key, Reason::DiskFull, 0);
             }
             Refusal::TooStale { .. } => self.try_leader(key, node, Reason::TooStale),
             Refusal::Behind { .. } => self.try_leader(key, node, Reason::Behind),
-            Refusal::BeingTraded => self.stumble(key, Reason::BeingTraded, 0),
+            Refusal::BeingTraded => self.back_off(key, Reason::BeingTraded, 0),
             Refusal::CatchingUp { slots } => self.give_up(key, Reason::CatchingUp(slots)),
-            Refusal::ChangeUnderWay => self.stumble(key, Reason::ChangeUnderWay, 0),
+            Refusal::ChangeUnderWay => self.back_off(key, Reason::ChangeUnderWay, 0),
             Refusal::NotAllowed { .. } if part.applied() == Applied::Unknown => self.give_up(key, Reason::NotAllowed),
             Refusal::NotAllowed { reason } => self.finish(op, Err(Failure::NotAllowed { reason })),
             Refusal::Invalid { .. } if part.applied() == Applied::Unknown => self.give_up(key, Reason::Invalid),
@@ -203,29 +218,29 @@ impl ClientProto {
                 self.finish(op, Err(Failure::Invalid { reason }));
             }
             Refusal::TooFarAhead { log_time } if part.applied() == Applied::No && is_command => {
-                let (asked, is_given) = (part.past.asks_time, part.is_given());
-                part.past.ask_time(false);
+                let (asked, is_given) = (part.retries.asks_time, part.is_given());
+                part.retries.ask_time(false);
                 self.learn_time(key, log_time);
                 match is_given {
                     // The client that numbered this command may have had it applied earlier, at another time. That
                     // cannot be known here.
                     true if asked => self.give_up(key, Reason::Forgotten),
-                    true => self.date(key, None),
-                    false => self.date_again(key),
+                    true => self.set_deadline(key, None),
+                    false => self.renumber_and_retry(key),
                 }
             }
             // The command was sent only once, so it was never applied. Its deadline must be far behind a log that has
             // run ahead. A command dated far in the future is refused with the log's time, so send one to learn it.
-            Refusal::Forgotten if is_command && part.applied() == Applied::No && !part.past.asks_time => {
-                part.past.ask_time(true);
-                self.date(key, Some(FUTURE));
+            Refusal::Forgotten if is_command && part.applied() == Applied::No && !part.retries.asks_time => {
+                part.retries.ask_time(true);
+                self.set_deadline(key, Some(FAR_FUTURE));
             }
             Refusal::Expired { .. } | Refusal::Forgotten if is_command => self.refused_late(key, &refusal),
             Refusal::TooFarAhead { log_time } => {
                 self.learn_time(key, log_time);
-                self.stumble(key, Reason::Timeout, 0);
+                self.back_off(key, Reason::Timeout, 0);
             }
-            Refusal::Expired { .. } | Refusal::Forgotten => self.stumble(key, Reason::Timeout, 0),
+            Refusal::Expired { .. } | Refusal::Forgotten => self.back_off(key, Reason::Timeout, 0),
         }
     }
 
@@ -235,47 +250,63 @@ impl ClientProto {
         match refusal {
             &Refusal::Expired { log_time } if part.is_command() => {
                 // This holds for the number as such, whichever attempts are still open.
-                part.past.settle_all();
+                part.retries.resolve_all();
                 self.learn_time(key, log_time);
-                self.date_again(key);
+                self.renumber_and_retry(key);
             }
             Refusal::Forgotten if part.is_command() => {
-                part.past.lose_track();
+                part.retries.mark_outcome_unknown();
                 if let Some(bucket) = self.bucket(key) {
                     // If that is too late, the next refusal tells the log's time.
-                    self.routes.is_further_ahead(bucket);
+                    self.routes.grow_log_skew(bucket);
                 }
                 self.give_up(key, Reason::Forgotten);
             }
-            Refusal::Deposed => part.past.lose_track(),
-            // Only this attempt is settled; the one under way goes on.
-            _ => {}
+            Refusal::Deposed => part.retries.mark_outcome_unknown(),
+            // Only this attempt is resolved; the one under way goes on.
+            Refusal::NotLeader { .. }
+            | Refusal::Moved { .. }
+            | Refusal::Overloaded { .. }
+            | Refusal::NoQuorum { .. }
+            | Refusal::Expired { .. }
+            | Refusal::TooFarAhead { .. }
+            | Refusal::Forgotten
+            | Refusal::TooStale { .. }
+            | Refusal::CannotChange { .. }
+            | Refusal::CatchingUp { .. }
+            | Refusal::ChangeUnderWay
+            | Refusal::Behind { .. }
+            | Refusal::NotAllowed { .. }
+            | Refusal::Invalid { .. }
+            | Refusal::DiskFull
+            | Refusal::LeaseExpired
+            | Refusal::BeingTraded => {}
         }
     }
 
     /// With its deadline, this command's number will never be applied, so the command is sent again under a new one.
-    fn date_again(&mut self, key: Key) {
+    fn renumber_and_retry(&mut self, key: Key) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
         if part.is_given() {
             return self.give_up(key, Reason::Expired);
         }
         part.body.renumber(self.operations.renumber(part.op));
-        self.date(key, None);
+        self.set_deadline(key, None);
     }
 
     /// Gives the command another deadline, either this one or the usual one. The command keeps its number.
-    fn date(&mut self, key: Key, at: Option<Millis>) {
+    fn set_deadline(&mut self, key: Key, at: Option<Millis>) {
         let Some(bucket) = self.bucket(key) else { return };
         let usual = self.deadline(bucket);
-        self.parts.get_mut(key).expect("seen just now").body.date(at.unwrap_or(usual));
-        self.stumble(key, Reason::Expired, 0);
+        self.parts.get_mut(key).expect("seen just now").body.set_deadline(at.unwrap_or(usual));
+        self.back_off(key, Reason::Expired, 0);
     }
 
     /// Notes what the clock of the shard's log shows.
     fn learn_time(&mut self, key: Key, log_time: Millis) {
         if let Some(bucket) = self.bucket(key) {
             let ahead = i128::from(log_time.0) - i128::from(self.nodes.time(self.now).0);
-            self.routes.is_ahead(bucket, i64::try_from(ahead).unwrap_or(0));
+            self.routes.set_log_skew(bucket, i64::try_from(ahead).unwrap_or(0));
         }
     }
 
@@ -286,46 +317,46 @@ impl ClientProto {
 
     /// The bucket that a part is about.
     fn bucket(&self, key: Key) -> Option<Bucket> {
-        match self.parts.get(key)?.place {
-            Place::Bucket(bucket) => Some(bucket),
-            Place::Node(_) => None,
+        match self.parts.get(key)?.target {
+            Target::Bucket(bucket) => Some(bucket),
+            Target::Node(_) => None,
         }
     }
 
-    /// `node` says that it does not lead, and perhaps who does. `otherwise` is why there is no answer if that helps nobody.
+    /// Follows a redirect from `node`. Without a usable hint, backs off and records `otherwise` as the reason.
     fn follow(&mut self, key: Key, node: NodeId, hint: Option<NodeId>, otherwise: Reason) {
-        self.leads_not(key, node);
+        self.clear_leader(key, node);
         let hint = hint.filter(|hint| *hint != node);
         let part = self.parts.get_mut(key).expect("the caller has seen it");
-        if let (Some(hint), Place::Bucket(bucket)) = (hint, part.place) {
+        if let (Some(hint), Target::Bucket(bucket)) = (hint, part.target) {
             self.routes.leads(bucket, hint);
         }
-        part.past.not_cut_off(node);
+        part.retries.not_cut_off(node);
         // The followers of a leader that has just fallen silent still name it for a while, so going back to it would be
         // of no use.
-        let hint = hint.filter(|hint| self.nodes.is_well(*hint) && part.only.is_none());
-        if hint.is_some_and(|hint| part.past.follow(hint)) {
+        let hint = hint.filter(|hint| self.nodes.is_responsive(*hint) && part.only.is_none());
+        if hint.is_some_and(|hint| part.retries.follow(hint)) {
             self.parts.make_ready(key);
         } else {
-            self.stumble(key, otherwise, 0);
+            self.back_off(key, otherwise, 0);
         }
     }
 
-    /// Handles the answer of a replica that cannot prove enough. The leader can, if any node can.
+    /// Retries at the leader after a replica could not prove that it is fresh enough.
     fn try_leader(&mut self, key: Key, node: NodeId, reason: Reason) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
         if part.only.is_some() {
             return self.give_up(key, reason);
         }
-        let Place::Bucket(bucket) = part.place else { return };
+        let Target::Bucket(bucket) = part.target else { return };
         let leader = self.routes.row(bucket).leader.filter(|leader| *leader != node);
-        let leader = leader.filter(|leader| self.nodes.is_well(*leader));
-        part.past.avoid(node);
-        part.past.note(reason);
-        if leader.is_some_and(|leader| part.past.follow(leader)) {
+        let leader = leader.filter(|leader| self.nodes.is_responsive(*leader));
+        part.retries.avoid(node);
+        part.retries.note(reason);
+        if leader.is_some_and(|leader| part.retries.follow(leader)) {
             self.parts.make_ready(key);
         } else {
-            self.stumble(key, reason, 0);
+            self.back_off(key, reason, 0);
         }
     }
 
@@ -334,30 +365,30 @@ impl ClientProto {
     /// goes for a command with an open attempt, whose outcome may still be reported.)
     fn is_cut_off(&self, key: Key) -> bool {
         let Some(part) = self.parts.get(key) else { return false };
-        let Place::Bucket(bucket) = part.place else { return false };
-        let gone = |node: NodeId| !self.nodes.is_well(node) && !self.nodes.are_coming(self.now);
-        let knows = |node: &NodeId| part.past.cut_off.contains(node) || gone(*node);
+        let Target::Bucket(bucket) = part.target else { return false };
+        let gone = |node: NodeId| !self.nodes.is_responsive(node) && !self.nodes.others_may_connect(self.now);
+        let knows = |node: &NodeId| part.retries.cut_off.contains(node) || gone(*node);
         part.applied() == Applied::No && (part.only.is_some() || self.routes.row(bucket).voters.iter().all(knows))
     }
 
     /// Tries again after a pause. (A report is asked for only once.)
-    fn stumble(&mut self, key: Key, reason: Reason, at_least_ms: u64) {
+    fn back_off(&mut self, key: Key, reason: Reason, at_least_ms: u64) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
         if part.is_report() {
             self.give_up(key, reason);
             return;
         }
-        part.past.note(reason);
-        let (place, only) = (part.place, part.only);
-        let is_well = |node: &NodeId| self.nodes.is_well(*node);
+        part.retries.note(reason);
+        let (target, only) = (part.target, part.only);
+        let is_responsive = |node: &NodeId| self.nodes.is_responsive(*node);
         let for_connection = only.is_none()
-            && matches!(place, Place::Bucket(bucket) if !self.routes.row(bucket).voters.iter().any(is_well));
+            && matches!(target, Target::Bucket(bucket) if !self.routes.row(bucket).voters.iter().any(is_responsive));
         self.pause(key, at_least_ms, for_connection);
     }
 
-    fn leads_not(&mut self, key: Key, node: NodeId) {
+    fn clear_leader(&mut self, key: Key, node: NodeId) {
         if let Some(bucket) = self.bucket(key) {
-            self.routes.leads_not(bucket, node);
+            self.routes.clear_leader(bucket, node);
         }
     }
 }

@@ -1,8 +1,8 @@
-//! How a part is sent: to which node, when it is sent again, and when it is given up.
+//! Attempts: chooses the node for a part, builds the request, and handles time-outs.
 
 use super::ClientProto;
-use crate::op::{Applied, Failure, Reason, wants_leader};
-use crate::parts::{Attempt, Body, Part, Place, Progress, Wish};
+use crate::api::{Applied, Failure, Reason, wants_leader};
+use crate::parts::{Attempt, Body, Mutation, Part, Progress, Target};
 use crate::slab::Key;
 use crate::timers::Now;
 use paxos::{NodeId, Slot};
@@ -14,7 +14,7 @@ use world::{Bucket, FeatureLevel};
 
 /// One read in this many goes to a replica chosen at random, unless that replica was asked recently: measured latencies
 /// must not get out of date.
-const EXPLORE: u64 = 64;
+const EXPLORE_ONE_IN: u64 = 64;
 /// How soon a failure suggests trying again, at most, if no node asked for a pause.
 const RETRY_AFTER: Duration = Duration::from_millis(300);
 
@@ -22,16 +22,16 @@ impl ClientProto {
     /// The next request to send, and to which node.
     pub fn poll_transmit(&mut self) -> Option<(NodeId, Request)> {
         while let Some(key) = self.parts.next_ready() {
-            let hint = self.parts.get_mut(key).and_then(|part| part.past.take_hint());
+            let hint = self.parts.get_mut(key).and_then(|part| part.retries.take_hint());
             let hint = hint.filter(|node| self.nodes.is_connected(*node));
             match hint.or_else(|| self.choose(key)) {
                 Some(node) if !self.is_understood(key, node) => {}
-                Some(node) if self.bunch(key, node) => {}
+                Some(node) if self.batch(key, node) => {}
                 Some(node) => return Some((node, self.send(key, node))),
-                None => self.no_one_to_ask(key),
+                None => self.no_node_connected(key),
             }
         }
-        self.send_bunch().or_else(|| self.send_lookup()).or_else(|| self.send_probe())
+        self.send_batch().or_else(|| self.send_lookup()).or_else(|| self.send_probe())
     }
 
     /// Whether the program of `node` knows what the part asks for. If not, the operation ends, because it needs a newer
@@ -55,15 +55,15 @@ impl ClientProto {
 
     /// Handles everything that is due at `now`.
     pub fn handle_timeout(&mut self, now: Now) {
-        self.at(now);
+        self.advance_clock(now);
         while let Some(op) = self.operations.next_timed_out(self.now) {
-            self.ran_out(op);
+            self.operation_timed_out(op);
         }
-        while let Some(attempt) = self.parts.next_look(self.now) {
-            self.look_timed_out(attempt);
+        while let Some(attempt) = self.parts.next_hedge(self.now) {
+            self.hedge_timed_out(attempt);
         }
-        while let Some(attempt) = self.parts.next_hurried(self.now) {
-            self.ask_again(attempt);
+        while let Some(attempt) = self.parts.next_early_retry(self.now) {
+            self.retry_early(attempt);
         }
         while let Some(attempt) = self.parts.next_timed_out(self.now) {
             self.attempt_timed_out(attempt);
@@ -74,16 +74,16 @@ impl ClientProto {
 
     /// Sends the part again after a pause of at least `at_least_ms`.
     pub(super) fn pause(&mut self, key: Key, at_least_ms: u64, for_connection: bool) {
-        let past = &mut self.parts.get_mut(key).expect("the caller has seen it").past;
-        let longest = (self.options.min_backoff * (1 << past.pause().min(16))).min(self.options.max_backoff);
+        let retries = &mut self.parts.get_mut(key).expect("the caller has seen it").retries;
+        let longest = (self.options.min_backoff * (1 << retries.pause().min(16))).min(self.options.max_backoff);
         // Clients that were all told to come back after the same time must not come back at the same moment.
-        let until = self.now.plus(Duration::from_millis(at_least_ms) + self.drawn(longest));
+        let until = self.now.plus(Duration::from_millis(at_least_ms) + self.jittered(longest));
         self.parts.pause(key, until, for_connection);
     }
 
     /// Handles the loss of the connection to `node`: whatever was under way there is sent elsewhere.
-    pub(super) fn lose(&mut self, node: NodeId) {
-        self.bunches.disconnected(node);
+    pub(super) fn fail_over(&mut self, node: NodeId) {
+        self.batches.disconnected(node);
         for key in self.parts.disconnected(node) {
             if self.parts.get(key).is_some_and(Part::is_report) {
                 self.give_up(key, Reason::NotConnected);
@@ -101,45 +101,44 @@ impl ClientProto {
             applied: part.applied(),
             reason,
             missing: self.missing(part, reason),
-            retry_after_ms: if reason == Reason::Overloaded { part.past.retry_after_ms } else { usual },
+            retry_after_ms: if reason == Reason::Overloaded { part.retries.retry_after_ms } else { usual },
         };
         self.finish(part.op, Err(failure));
     }
 
     /// When to try again after a failure. Clients that fail at the same moment must not all come back at the same moment.
     fn retry_after_ms(&mut self) -> u64 {
-        u64::try_from(self.drawn(RETRY_AFTER).as_millis()).expect("less than a second")
+        u64::try_from(self.jittered(RETRY_AFTER).as_millis()).expect("less than a second")
     }
 
     /// Handles the case that no node which could answer is connected.
-    fn no_one_to_ask(&mut self, key: Key) {
+    fn no_node_connected(&mut self, key: Key) {
         let part = self.parts.get_mut(key).expect("the caller has seen it");
-        part.past.note(Reason::NotConnected);
+        part.retries.note(Reason::NotConnected);
         if part.is_report() {
             self.give_up(key, Reason::NotConnected);
         } else {
             // All nodes that had the shard may have left.
-            if let Some(other) = self.nodes.any_well() {
+            if let Some(other) = self.nodes.any_responsive() {
                 self.look_up(other, key);
             }
             self.pause(key, 0, true);
         }
     }
 
-    /// One replica has not answered a read at once, so another is asked. This says little about the first node, which
-    /// may just be busy, but for now others count as nearer.
-    fn look_timed_out(&mut self, Attempt { part: key, label, node, .. }: Attempt) {
+    /// Hedges a read that a replica has not answered promptly. The replica may just be busy, but its latency estimate is raised.
+    fn hedge_timed_out(&mut self, Attempt { part: key, label, node, .. }: Attempt) {
         let part = self.parts.get_mut(key).expect("it is under way");
-        let Place::Bucket(bucket) = part.place else { return };
+        let Target::Bucket(bucket) = part.target else { return };
         self.nodes.measured(node, self.options.look_timeout);
         let mut voters = self.routes.row(bucket).voters.iter();
-        let again = voters.any(|other| *other != node && self.nodes.is_well(*other)) && self.hedges.spend();
-        part.past.looked();
+        let again = voters.any(|other| *other != node && self.nodes.is_responsive(*other)) && self.retry_budget.spend();
+        part.retries.hedged();
         if again {
-            part.past.hedge(label, node);
+            part.retries.hedge(label, node);
             self.parts.make_ready(key);
         } else {
-            self.parts.wait_on(label, self.now, &self.options);
+            self.parts.arm_attempt_timeout(label, self.now, &self.options);
         }
     }
 
@@ -150,28 +149,28 @@ impl ClientProto {
         if part.is_report() {
             self.give_up(key, Reason::Timeout);
         } else {
-            part.past.timed_out(label, node);
+            part.retries.timed_out(label, node);
             self.parts.make_ready(key);
         }
     }
 
     /// The operation has timed out.
-    fn ran_out(&mut self, op: Key) {
+    fn operation_timed_out(&mut self, op: Key) {
         let mut applied = Applied::No;
         let mut reason = Reason::Timeout;
         let mut worst = 0;
         let mut missing = Vec::new();
         let mut retry_after_ms = self.retry_after_ms();
         for part in self.operations.parts(op).iter().filter_map(|key| self.parts.get(*key)) {
-            let why = part.past.trouble.unwrap_or(Reason::Timeout);
+            let why = part.retries.last_failure.unwrap_or(Reason::Timeout);
             if part.applied() == Applied::Unknown {
                 applied = Applied::Unknown;
             }
-            if weight(why) > worst {
-                (worst, reason) = (weight(why), why);
+            if precedence(why) > worst {
+                (worst, reason) = (precedence(why), why);
             }
             if why == Reason::Overloaded {
-                retry_after_ms = retry_after_ms.max(part.past.retry_after_ms);
+                retry_after_ms = retry_after_ms.max(part.retries.retry_after_ms);
             }
             missing.extend(self.missing(part, why));
         }
@@ -183,7 +182,7 @@ impl ClientProto {
     /// The nodes that should have answered `part` and did not.
     fn missing(&self, part: &Part, reason: Reason) -> Vec<NodeId> {
         if reason == Reason::DiskFull {
-            return part.past.missing.clone();
+            return part.retries.missing.clone();
         }
         let silent = matches!(
             reason,
@@ -192,18 +191,18 @@ impl ClientProto {
         if !silent {
             return Vec::new();
         }
-        let mut missing = part.past.missing.clone();
-        let asked = match part.place {
-            Place::Node(node) => vec![node],
-            Place::Bucket(_) if part.only.is_some() => part.only.into_iter().collect(),
-            Place::Bucket(bucket) => self.routes.row(bucket).voters.clone(),
+        let mut missing = part.retries.missing.clone();
+        let asked = match part.target {
+            Target::Node(node) => vec![node],
+            Target::Bucket(_) if part.only.is_some() => part.only.into_iter().collect(),
+            Target::Bucket(bucket) => self.routes.row(bucket).voters.clone(),
         };
-        missing.extend(asked.into_iter().filter(|node| !self.nodes.is_well(*node)));
+        missing.extend(asked.into_iter().filter(|node| !self.nodes.is_responsive(*node)));
         if reason == Reason::Timeout {
-            let flying = if let Progress::Flying { node, .. } = part.progress() { Some(node) } else { None };
-            let asked = part.past.open.iter().map(|(_, node)| *node).chain(flying);
-            // (One that is well may wait for others, as when something is paid for whose shard is gone.)
-            missing.extend(asked.filter(|node| !self.nodes.is_well(*node)));
+            let flying = if let Progress::InFlight { node, .. } = part.progress() { Some(node) } else { None };
+            let asked = part.retries.open.iter().map(|(_, node)| *node).chain(flying);
+            // A responsive node is not missing: it may itself be waiting for another shard.
+            missing.extend(asked.filter(|node| !self.nodes.is_responsive(*node)));
         }
         missing.sort_unstable();
         missing.dedup();
@@ -214,9 +213,9 @@ impl ClientProto {
     fn choose(&mut self, key: Key) -> Option<NodeId> {
         self.choose_replica(key).or_else(|| {
             let part = self.parts.get(key)?;
-            let was_without = matches!(part.past.trouble, Some(Reason::NotConnected | Reason::NoQuorum));
+            let was_without = matches!(part.retries.last_failure, Some(Reason::NotConnected | Reason::NoQuorum));
             // Any node knows whether it makes sense to wait for those that could decide.
-            self.nodes.any_well().filter(|_| was_without && part.only.is_none() && part.asks_leader())
+            self.nodes.any_responsive().filter(|_| was_without && part.only.is_none() && part.asks_leader())
         })
     }
 
@@ -225,42 +224,47 @@ impl ClientProto {
         if let Some(only) = part.only {
             return Some(only).filter(|node| self.nodes.is_connected(*node));
         }
-        let Place::Bucket(bucket) = part.place else { return None };
+        let Target::Bucket(bucket) = part.target else { return None };
         let row = self.routes.row(bucket);
         let any_replica = matches!(part.body, Body::Read { level, .. } if !wants_leader(level));
         if any_replica {
             let replicas = || row.voters.iter().chain(&row.standbys).copied();
-            let home =
-                self.options.home.filter(|home| replicas().any(|node| node == *home) && Some(*home) != part.past.avoid);
-            if let Some(home) = home.filter(|home| self.nodes.is_well(*home)) {
+            let home = self
+                .options
+                .home
+                .filter(|home| replicas().any(|node| node == *home) && Some(*home) != part.retries.avoid);
+            if let Some(home) = home.filter(|home| self.nodes.is_responsive(*home)) {
                 return Some(home);
             }
             let lot = self.rng.next_u64();
             let nth = usize::try_from(lot >> 32).expect("32 bits") % (row.voters.len() + row.standbys.len());
             let picked = replicas().nth(nth)?;
-            if lot.is_multiple_of(EXPLORE) && Some(picked) != part.past.avoid && self.nodes.explores(self.now, picked) {
+            if lot.is_multiple_of(EXPLORE_ONE_IN)
+                && Some(picked) != part.retries.avoid
+                && self.nodes.should_measure(self.now, picked)
+            {
                 return Some(picked);
             }
-            let avoid = part.past.avoid;
+            let avoid = part.retries.avoid;
             // The first voter is usually the leader, so reads that need not be fresh prefer the other replicas, and all others prefer it.
             let nearest = match part.body {
                 Body::Read { level: Level::Eventual, .. } => self.nodes.nearest(&replicas().rev(), avoid),
                 _ => self.nodes.nearest(&replicas(), avoid),
             };
             if let Some(node) = nearest.filter(|node| self.nodes.is_far(*node)) {
-                self.look_nearer(node, key);
+                self.look_up_nearer_replicas(node, key);
             }
             return nearest;
         }
-        let well = |node: &NodeId| self.nodes.is_well(*node) && Some(*node) != part.past.avoid;
-        if let Some(leader) = row.leader.filter(well) {
+        let usable = |node: &NodeId| self.nodes.is_responsive(*node) && Some(*node) != part.retries.avoid;
+        if let Some(leader) = row.leader.filter(usable) {
             return Some(leader);
         }
         // This goes round the voters, starting after the one asked last.
-        let last = part.past.avoid.and_then(|avoid| row.voters.iter().position(|voter| *voter == avoid));
+        let last = part.retries.avoid.and_then(|avoid| row.voters.iter().position(|voter| *voter == avoid));
         let from = last.map_or(0, |last| last + 1);
         let round = || row.voters.iter().cycle().skip(from).take(row.voters.len()).copied();
-        round().find(well).or_else(|| round().find(|node| self.nodes.is_connected(*node)))
+        round().find(usable).or_else(|| round().find(|node| self.nodes.is_connected(*node)))
     }
 
     /// The slot up to which the answer to a query at `level` must have applied.
@@ -268,39 +272,39 @@ impl ClientProto {
         if level == Level::Session { self.session.slot(shard) } else { Slot::ZERO }
     }
 
-    /// The shards that the session has seen and whose land the shard of `bucket` has by now, as far as this client knows. A replica that
-    /// has not heard of their end may have missed even their beginning.
-    pub(super) fn past(&self, bucket: Bucket, level: Level) -> Vec<ShardId> {
+    /// The child shards that the session has seen and that were since merged into the shard of `bucket`. A replica that does not know of
+    /// the merge may have missed the split too.
+    pub(super) fn merged_shards_seen(&self, bucket: Bucket, level: Level) -> Vec<ShardId> {
         if level != Level::Session {
             return Vec::new();
         }
         let row = self.routes.row(bucket);
-        let is_there = |half: &ShardId| {
-            *half != row.shard && half.begins().is_some_and(|first| (row.first..=bucket).contains(&first))
+        let is_there = |child: &ShardId| {
+            *child != row.shard && child.begins().is_some_and(|first| (row.first..=bucket).contains(&first))
         };
-        self.session.halves().filter(is_there).collect()
+        self.session.child_shards().filter(is_there).collect()
     }
 
     pub(super) fn send(&mut self, key: Key, node: NodeId) -> Request {
-        let label = self.parts.fly(key, node, self.now, &self.options);
+        let label = self.parts.start_attempt(key, node, self.now, &self.options);
         let part = self.parts.get(key).expect("the caller has seen it");
-        let shard = match part.place {
-            Place::Bucket(bucket) => Some(self.routes.row(bucket).shard),
-            Place::Node(_) => None,
+        let shard = match part.target {
+            Target::Bucket(bucket) => Some(self.routes.row(bucket).shard),
+            Target::Node(_) => None,
         };
         let body = match (&part.body, shard) {
-            (&Body::Command { number, given, deadline, player, ref wish }, Some(shard)) => {
+            (&Body::Command { number, given, deadline, player, ref mutation }, Some(shard)) => {
                 let (client, floor) = given.map_or((self.client, self.floor()), |given| (given.client, given.floor));
-                match wish.clone() {
-                    Wish::Do(command) => {
+                match mutation.clone() {
+                    Mutation::Do(command) => {
                         let envelope = Envelope { client, number, floor, deadline, player, command };
                         RequestBody::Command { shard, envelope }
                     }
-                    Wish::Bargain(bargain) => {
+                    Mutation::Bargain(bargain) => {
                         let ticket = Ticket { client, number, floor, deadline, player };
                         RequestBody::Bargain { shard, ticket, bargain }
                     }
-                    Wish::Purchase(purchase) => {
+                    Mutation::Purchase(purchase) => {
                         let ticket = Ticket { client, number, floor, deadline, player };
                         RequestBody::Purchase { shard, ticket, purchase }
                     }
@@ -309,17 +313,17 @@ impl ClientProto {
             (&Body::Read { ref query, level }, Some(shard))
                 if query.is_gathered() && self.nodes.reads(node) >= FeatureLevel::LEVELLED =>
             {
-                let last = match part.place {
-                    Place::Bucket(bucket) => self.routes.last(bucket),
-                    Place::Node(_) => unreachable!("it has a shard"),
+                let last = match part.target {
+                    Target::Bucket(bucket) => self.routes.last(bucket),
+                    Target::Node(_) => unreachable!("it has a shard"),
                 };
-                let (after, past) = (self.seen(shard, level), self.past(last, level));
+                let (after, past) = (self.seen(shard, level), self.merged_shards_seen(last, level));
                 RequestBody::Gather { shard, last, query: query.clone(), level, after, past }
             }
             (&Body::Read { ref query, level }, Some(shard)) => {
-                let past = match part.place {
-                    Place::Bucket(bucket) => self.past(bucket, level),
-                    Place::Node(_) => Vec::new(),
+                let past = match part.target {
+                    Target::Bucket(bucket) => self.merged_shards_seen(bucket, level),
+                    Target::Node(_) => Vec::new(),
                 };
                 let query = query.clone().for_level(self.nodes.reads(node));
                 RequestBody::Read { shard, query, level, after: self.seen(shard, level), past }
@@ -338,7 +342,7 @@ impl ClientProto {
 }
 
 /// Ranks reasons: of several, the highest explains the most.
-fn weight(reason: Reason) -> u32 {
+fn precedence(reason: Reason) -> u32 {
     match reason {
         Reason::DiskFull => 6,
         Reason::NoQuorum => 5,

@@ -1,4 +1,4 @@
-//! The state machine: what the embedder calls, and what follows from it.
+//! [`ClientProto`]: the embedder's calls that start operations and report connections.
 //!
 //! Every piece of state has one owner, which knows nothing of the others; only this module and its submodules know them
 //! all.
@@ -7,35 +7,35 @@
 //! |---|---|
 //! | `attempt` | how a part is sent: to which node, when it is sent again, and when it is given up |
 //! | `answer` | what a node's answer means |
-//! | `bunching` | reads that are sent together |
-//! | `locating` | where shards are that have moved |
-//! | `silence` | what happens while nodes are silent, and when one of them speaks again |
+//! | `batching` | batched single-field reads |
+//! | `shard_lookup` | lookups of shards that have moved |
+//! | `probing` | probes of unresponsive nodes, and prompt retries when they recover |
 
 mod answer;
 mod attempt;
-mod bunching;
-mod locating;
-mod silence;
+mod batching;
+mod probing;
+mod shard_lookup;
 
-use crate::bunch::Bunches;
-use crate::hedging::Hedges;
+use crate::api::{Failure, Given, OpId, Read, Reason, StartError, Success};
 use crate::nodes::{Nodes, WelcomeError};
-use crate::op::{Failure, Given, OpId, Read, Reason, StartError, Success};
-use crate::operations::{Asked, Operations};
+use crate::operations::{OpParts, Operations};
 use crate::options::Options;
-use crate::parts::{Body, Part, Parts, Place, Wish};
+use crate::packed_fields::PackedFields;
+use crate::parts::{Body, Mutation, Part, Parts, Target};
+use crate::read_batches::ReadBatches;
+use crate::retry_budget::RetryBudget;
 use crate::routes::Routes;
-use crate::shown::Shown;
+use crate::scatter_gather::{self, Gather, Split};
 use crate::slab::Key;
-use crate::split::{self, Gathering, Split};
 use crate::timers::Now;
-use locating::Lookups;
-pub use locating::Told;
 use paxos::NodeId;
 use placement::{Layout, ShardId, directory};
+use probing::Probes;
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
-use silence::Probes;
+pub use shard_lookup::ClusterUpdates;
+use shard_lookup::Lookups;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::{Change, ClientId, DirectoryAsk, Level, RequestNo, Session, UpgradeOrder, Welcome};
@@ -60,8 +60,8 @@ pub struct ClientProto {
     operations: Operations,
     parts: Parts,
     session: Session,
-    bunches: Bunches,
-    hedges: Hedges,
+    batches: ReadBatches,
+    retry_budget: RetryBudget,
     probes: Probes,
     lookups: Lookups,
     /// The number of attempts refused because a queue was full.
@@ -72,10 +72,10 @@ impl ClientProto {
     /// Creates a client without any requests. `client` must never have been used before, because its command numbers
     /// start at 1.
     pub fn new(client: ClientId, rng_seed: u64, options: Options) -> Self {
-        let options = options.in_range();
+        let options = options.clamped();
         Self {
             client,
-            hedges: Hedges::new(options.max_in_flight),
+            retry_budget: RetryBudget::new(options.max_in_flight),
             options,
             rng: Xoshiro256PlusPlus::seed_from_u64(rng_seed),
             now: Now(0),
@@ -85,7 +85,7 @@ impl ClientProto {
             operations: Operations::new(),
             parts: Parts::new(),
             session: Session::default(),
-            bunches: Bunches::default(),
+            batches: ReadBatches::default(),
             probes: Probes::default(),
             lookups: Lookups::default(),
             overloads: 0,
@@ -94,46 +94,46 @@ impl ClientProto {
 
     /// Notes that `node` has greeted a connection, which accepts requests from now on.
     pub fn handle_welcome(&mut self, now: Now, node: NodeId, welcome: &Welcome) -> Result<(), WelcomeError> {
-        self.at(now);
+        self.advance_clock(now);
         if welcome.node != node {
             return Err(WelcomeError::OtherNode { expected: node, got: welcome.node });
         }
         if let Some(expected) = self.seed.filter(|seed| *seed != welcome.seed) {
             return Err(WelcomeError::OtherWorld { node, expected, got: welcome.seed });
         }
-        let reshaped = self.routes.end(&welcome.ended);
-        let is_news = self.seed.is_none() || welcome.layout.is_none() && self.routes.is_news(&welcome.map);
-        if is_news {
+        let ranges_changed = self.routes.end(&welcome.ended);
+        let is_newer = self.seed.is_none() || welcome.layout.is_none() && self.routes.is_newer(&welcome.map);
+        if is_newer {
             let derived = welcome.layout.as_ref().map(Layout::map).transpose()?;
             self.routes = Routes::new(derived.as_ref().unwrap_or(&welcome.map), &self.routes)?;
             self.seed = Some(welcome.seed);
         }
-        if reshaped || is_news {
-            self.split_again();
+        if ranges_changed || is_newer {
+            self.rescatter();
         }
         if self.nodes.is_connected(node) {
             // If there was an older connection whose loss has not been reported, everything on it is lost.
-            self.lose(node);
+            self.fail_over(node);
         }
         self.nodes.welcomed(self.now, node, welcome.time, welcome.reads);
         self.parts.connected();
         if self.nodes.is_any_silent() {
-            self.ask_again_soon();
+            self.schedule_early_retries();
         }
         Ok(())
     }
 
     /// Notes that the connection to `node` is gone, and with it every answer still expected over it.
     pub fn handle_disconnected(&mut self, now: Now, node: NodeId) {
-        self.at(now);
+        self.advance_clock(now);
         self.nodes.disconnected(self.now, node);
         self.routes.forget_leader(node);
-        self.lose(node);
+        self.fail_over(node);
     }
 
     /// Starts a command of `player`.
     pub fn start_command(&mut self, now: Now, player: PlayerName, command: Command) -> Result<OpId, StartError> {
-        self.start_wish(now, player, Wish::Do(command), None)
+        self.start_mutation(now, player, Mutation::Do(command), None)
     }
 
     /// Starts a command of `player` on behalf of another client, which has numbered it itself. If that client repeats
@@ -147,10 +147,10 @@ impl ClientProto {
         number: RequestNo,
         given: Given,
     ) -> Result<OpId, StartError> {
-        self.start_wish(now, player, Wish::Do(command), Some((number, given)))
+        self.start_mutation(now, player, Mutation::Do(command), Some((number, given)))
     }
 
-    /// Starts what `player` wants concerning trades, perhaps on behalf of another client, as [`Self::start_given`] does.
+    /// Starts a trade command of `player`, perhaps on behalf of another client, as [`Self::start_given`] does.
     pub fn start_bargain(
         &mut self,
         now: Now,
@@ -158,7 +158,7 @@ impl ClientProto {
         bargain: Box<Bargain>,
         given: Option<(RequestNo, Given)>,
     ) -> Result<OpId, StartError> {
-        self.start_wish(now, player, Wish::Bargain(bargain), given)
+        self.start_mutation(now, player, Mutation::Bargain(bargain), given)
     }
 
     /// Starts a purchase of `player`, perhaps on behalf of another client, as [`Self::start_given`] does.
@@ -169,30 +169,30 @@ impl ClientProto {
         purchase: Purchase,
         given: Option<(RequestNo, Given)>,
     ) -> Result<OpId, StartError> {
-        self.start_wish(now, player, Wish::Purchase(purchase), given)
+        self.start_mutation(now, player, Mutation::Purchase(purchase), given)
     }
 
-    fn start_wish(
+    fn start_mutation(
         &mut self,
         now: Now,
         player: PlayerName,
-        wish: Wish,
+        mutation: Mutation,
         given: Option<(RequestNo, Given)>,
     ) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         let seed = self.admit(1)?;
-        let bucket = bucket_of(seed, &player, &wish);
+        let bucket = bucket_of(seed, &player, &mutation);
         let deadline = self.deadline(bucket);
-        let body = |number, given| Body::Command { number, given, deadline, player, wish };
+        let body = |number, given| Body::Command { number, given, deadline, player, mutation };
         if let Some((number, given)) = given {
-            return Ok(self.begin_one(None, Place::Bucket(bucket), None, body(number, Some(given))));
+            return Ok(self.begin_one(None, Target::Bucket(bucket), None, body(number, Some(given))));
         }
         let numbers = self.operations.window().len();
         if numbers >= self.options.max_window {
             return Err(StartError::WindowFull { numbers, max: self.options.max_window });
         }
         let number = self.operations.next_number();
-        Ok(self.begin_one(Some(number), Place::Bucket(bucket), None, body(number, None)))
+        Ok(self.begin_one(Some(number), Target::Bucket(bucket), None, body(number, None)))
     }
 
     /// Starts a read. If `level` is `None`, each part uses the default level of its shard. If `from` is given, only
@@ -204,13 +204,13 @@ impl ClientProto {
         level: Option<Level>,
         from: Option<NodeId>,
     ) -> Result<OpId, StartError> {
-        self.at(now);
-        let seed = self.admit(split::parts(&self.routes, read))?;
-        match split::split(seed, &self.routes, read, level, self.options.watch_for()) {
-            Split::One(place, body) => Ok(self.begin_one(None, place, from, body)),
+        self.advance_clock(now);
+        let seed = self.admit(scatter_gather::parts(&self.routes, read))?;
+        match scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait()) {
+            Split::One(target, body) => Ok(self.begin_one(None, target, from, body)),
             Split::Many(pieces) => {
                 let gathering = self.gather_from(self.operations.next_key(), (read, level, from), pieces);
-                Ok(self.begin(None, Asked::Many(Box::new(gathering))))
+                Ok(self.begin(None, OpParts::Many(Box::new(gathering))))
             }
             Split::NoSuchShard(shard) => Err(StartError::NoSuchShard(shard)),
             Split::NotThere(shard) => Err(StartError::NotThere(shard)),
@@ -219,56 +219,56 @@ impl ClientProto {
 
     /// Starts a change of the members of `shard`. Repeating it has no further effect.
     pub fn start_change(&mut self, now: Now, shard: ShardId, change: Change) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
         let bucket = self.routes.rows().iter().find(|row| row.shard == shard).map(|row| row.first);
         let bucket = bucket.ok_or(StartError::NoSuchShard(shard))?;
-        Ok(self.begin_one(None, Place::Bucket(bucket), None, Body::Change(change)))
+        Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Change(change)))
     }
 
     /// Asks the directory, through the leader of the shard that holds it. Repeating a request has no further effect.
     pub fn start_directory(&mut self, now: Now, ask: DirectoryAsk) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Bucket(directory::HOME), None, Body::Directory(ask)))
+        Ok(self.begin_one(None, Target::Bucket(directory::HOME), None, Body::Directory(ask)))
     }
 
     /// Asks a node for a report about itself. There is only one attempt: it fails if the node is not connected or does
     /// not answer soon.
     pub fn start_node_report(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Node(node), Some(node), Body::Node))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Node))
     }
 
     /// Asks a node about its replicas. There is only one attempt, as for [`ClientProto::start_node_report`].
     pub fn start_shards_report(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Node(node), Some(node), Body::Shards))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Shards))
     }
 
     /// Asks a node about the cluster's feature level, or for a change of it. There is only one attempt, as for
     /// [`ClientProto::start_node_report`].
     pub fn start_upgrade(&mut self, now: Now, node: NodeId, order: UpgradeOrder) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Node(node), Some(node), Body::Upgrade(order)))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Upgrade(order)))
     }
 
     /// Asks a node for its replicas' checksums. There is only one attempt, as for [`ClientProto::start_node_report`].
     pub fn start_checksums(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Node(node), Some(node), Body::Checksums))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Checksums))
     }
 
     /// Asks a node what a player has on the land of the shards that it leads. There is only one attempt, as for
     /// [`ClientProto::start_node_report`].
     pub fn start_holdings(&mut self, now: Now, node: NodeId, player: PlayerName) -> Result<OpId, StartError> {
-        self.at(now);
+        self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Place::Node(node), Some(node), Body::Holdings(player)))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Holdings(player)))
     }
 
     /// Returns an operation that has ended, and its outcome. The operation counts as under way until then.
@@ -288,7 +288,7 @@ impl ClientProto {
         self.operations.number(op)
     }
 
-    /// The first bucket of each shard that was never split off from another. These shards never end, and begin where they always did.
+    /// The first bucket of each initial shard. These shards are never merged away, and their first bucket never changes.
     pub fn founders(&self) -> BTreeMap<ShardId, Bucket> {
         let founders = self.routes.rows().iter().filter(|row| row.shard.begins().is_none());
         founders.map(|row| (row.shard, row.first)).collect()
@@ -337,12 +337,12 @@ impl ClientProto {
         time.plus(self.options.request_timeout_ms())
     }
 
-    fn at(&mut self, now: Now) {
+    fn advance_clock(&mut self, now: Now) {
         self.now = self.now.max(now);
     }
 
     /// A random time between half of `longest` and all of it.
-    fn drawn(&mut self, longest: Duration) -> Duration {
+    fn jittered(&mut self, longest: Duration) -> Duration {
         let longest = u64::try_from(longest.as_micros()).expect("at most 100 s");
         Duration::from_micros(longest - self.rng.next_u64() % (longest / 2 + 1))
     }
@@ -354,52 +354,51 @@ impl ClientProto {
         if in_flight >= max || crowded { Err(StartError::TooMany { in_flight, max }) } else { Ok(seed) }
     }
 
-    fn begin_one(&mut self, number: Option<RequestNo>, place: Place, only: Option<NodeId>, body: Body) -> OpId {
-        let part = self.parts.add(Part::new(self.operations.next_key(), place, only, body));
-        self.begin(number, Asked::One(part))
+    fn begin_one(&mut self, number: Option<RequestNo>, target: Target, only: Option<NodeId>, body: Body) -> OpId {
+        let part = self.parts.add(Part::new(self.operations.next_key(), target, only, body));
+        self.begin(number, OpParts::One(part))
     }
 
-    fn begin(&mut self, number: Option<RequestNo>, asked: Asked) -> OpId {
+    fn begin(&mut self, number: Option<RequestNo>, asked: OpParts) -> OpId {
         self.operations.begin(number, asked, self.now.plus(self.options.request_timeout))
     }
 
-    /// Begins reads of several shards anew after the map has changed, because the old parts no longer cover what was
-    /// asked for.
-    fn split_again(&mut self) {
+    /// Restarts scatter-gather reads after the map has changed, because the old parts no longer cover the read.
+    fn rescatter(&mut self) {
         for key in self.operations.under_way() {
-            let before = self.operations.gathering(key).and_then(Gathering::take_before);
-            self.look_again(key, before);
+            let before = self.operations.gathering(key).and_then(Gather::take_before);
+            self.reread(key, before);
         }
     }
 
-    /// Asks all shards that a read is about once more. `before` is what the last look has shown, and how many there were, if that matters.
-    fn look_again(&mut self, key: Key, before: Option<(Shown, u32)>) {
-        let seed = self.seed.expect("whoever asks has been welcomed");
+    /// Repeats a scatter-gather read. `before` is the previous round's result and the number of rounds, if the results must be compared.
+    fn reread(&mut self, key: Key, before: Option<(PackedFields, u32)>) {
+        let seed = self.seed.expect("operations start only after a welcome");
         let Some(asked) = self.operations.gathering(key).map(|gathering| gathering.asked()) else { return };
         let (read, level, _) = asked;
-        let split = split::split(seed, &self.routes, read, level, self.options.watch_for());
+        let split = scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait());
         let Split::Many(pieces) = split else { return };
         self.drop_parts(key);
-        let looks = before.as_ref().map_or(0, |(_, looks)| *looks);
+        let rounds = before.as_ref().map_or(0, |(_, rounds)| *rounds);
         let gathering = self.gather_from(key, asked, pieces).after(before);
-        if looks >= split::FEW_LOOKS {
+        if rounds >= scatter_gather::REREADS_BEFORE_BACKOFF {
             for part in gathering.parts() {
-                self.parts.get_mut(*part).expect("added just now").past.note(Reason::BeingTraded);
+                self.parts.get_mut(*part).expect("added just now").retries.note(Reason::BeingTraded);
                 self.pause(*part, 0, false);
             }
         }
-        self.operations.ask_anew(key, Asked::Many(Box::new(gathering)));
+        self.operations.replace_parts(key, OpParts::Many(Box::new(gathering)));
     }
 
     fn gather_from(
         &mut self,
         op: Key,
         asked: (Read, Option<Level>, Option<NodeId>),
-        pieces: Vec<(Place, Body)>,
-    ) -> Gathering {
-        let whole = split::is_whole(asked.0, &pieces);
-        let parts = pieces.into_iter().map(|(place, body)| self.parts.add(Part::new(op, place, asked.2, body)));
-        Gathering::new(asked, whole, parts.collect())
+        pieces: Vec<(Target, Body)>,
+    ) -> Gather {
+        let whole = scatter_gather::needs_atomic_view(asked.0, &pieces);
+        let parts = pieces.into_iter().map(|(target, body)| self.parts.add(Part::new(op, target, asked.2, body)));
+        Gather::new(asked, whole, parts.collect())
     }
 
     /// Ends an operation, and forgets what is left of its parts.
@@ -416,11 +415,11 @@ impl ClientProto {
 }
 
 /// The bucket of the shard that a command is for.
-fn bucket_of(seed: WorldSeed, player: &PlayerName, wish: &Wish) -> Bucket {
-    match wish {
-        Wish::Do(command) => {
+fn bucket_of(seed: WorldSeed, player: &PlayerName, mutation: &Mutation) -> Bucket {
+    match mutation {
+        Mutation::Do(command) => {
             command.chunk().map_or_else(|| Bucket::of_player(seed, player), |chunk| Bucket::of_chunk(seed, chunk))
         }
-        Wish::Bargain(_) | Wish::Purchase(_) => Bucket::of_player(seed, player),
+        Mutation::Bargain(_) | Mutation::Purchase(_) => Bucket::of_player(seed, player),
     }
 }

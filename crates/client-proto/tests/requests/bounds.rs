@@ -1,4 +1,6 @@
-use crate::play::*;
+//! The limits on operations in flight, parts and the command window.
+
+use crate::harness::*;
 use client_proto::{Options, Read, StartError};
 use wire::Level;
 use world::{CharacterId, Command};

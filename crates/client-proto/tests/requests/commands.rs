@@ -1,4 +1,6 @@
-use crate::play::*;
+//! Commands: numbering, retries and deadlines.
+
+use crate::harness::*;
 use client_proto::{Options, Success};
 use placement::ShardId;
 use std::time::Duration;

@@ -1,12 +1,12 @@
 //! Requests under faults, simulated call by call: there is no clock and no network.
 #![allow(clippy::unwrap_used, reason = "a test that cannot go on fails")]
 
-mod behind;
+mod batches;
 mod bounds;
-mod bunches;
 mod commands;
+mod harness;
 mod moved;
-mod play;
+mod on_behalf;
 mod reads;
 mod routing;
 mod silence;

@@ -1,6 +1,6 @@
 //! Shards move to nodes that the client has never heard of.
 
-use crate::play::*;
+use crate::harness::*;
 use client_proto::{Applied, Failure, Options, Reason};
 use paxos::NodeId;
 use placement::{Founding, Layout, ShardInfo};

@@ -1,4 +1,6 @@
-use crate::play::*;
+//! Reads: levels, scatter-gather and hedging.
+
+use crate::harness::*;
 use client_proto::{Applied, Failure, Read, Reason, Success};
 use std::collections::BTreeSet;
 use wire::Rows;
@@ -124,7 +126,7 @@ fn nodes_of_the_first_release_are_asked_for_a_player_in_their_own_words() {
 }
 
 #[test]
-fn a_wallet_is_one_question_to_the_players_shard() {
+fn a_wallet_is_one_query_to_the_players_shard() {
     let mut play = Play::new(4);
     play.read(Read::Wallet(scrat()), Some(Level::Strong), None).unwrap();
     let sent = play.one_sent();
@@ -149,7 +151,7 @@ fn a_strong_read_finds_its_leader_and_an_answer_of_another_kind_is_not_taken() {
 }
 
 #[test]
-fn a_look_that_takes_long_is_asked_of_another_replica_and_whoever_answers_first_is_believed() {
+fn an_eventual_read_that_takes_long_is_asked_of_another_replica_and_whoever_answers_first_is_believed() {
     let mut play = Play::new(1);
     let field = FieldId::new(640, 640).unwrap();
     let look = u64::try_from(client_proto::Options::default().look_timeout.as_millis()).unwrap();
@@ -208,7 +210,7 @@ fn where_every_replica_is_slow_few_reads_are_asked_twice() {
 }
 
 #[test]
-fn a_look_that_only_one_node_can_answer_is_asked_once() {
+fn an_eventual_read_that_only_one_node_can_answer_is_asked_once() {
     let mut play = Play::new(1);
     let rect = Rect::new(FieldId::new(640, 640).unwrap(), 1, 1).unwrap();
     play.disconnect(N1);

@@ -1,4 +1,6 @@
-use crate::play::*;
+//! Finding leaders and shards from hints and maps.
+
+use crate::harness::*;
 use client_proto::{Read, WelcomeError};
 use std::collections::VecDeque;
 use wire::{Level, Refusal, RequestBody};

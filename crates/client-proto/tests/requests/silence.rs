@@ -1,7 +1,6 @@
-//! All nodes say nothing for a while, as if they stood still, and then they answer again. What they were asked meanwhile is
-//! lost.
+//! Outages: all nodes drop requests for a while, and then answer again.
 
-use crate::play::*;
+use crate::harness::*;
 use client_proto::Now;
 use std::collections::BTreeMap;
 use std::time::Duration;

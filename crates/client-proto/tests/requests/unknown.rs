@@ -1,4 +1,6 @@
-use crate::play::*;
+//! When a failed command counts as not applied, and when its outcome is unknown.
+
+use crate::harness::*;
 use client_proto::{Applied, Failure, Reason};
 use wire::Refusal;
 use world::Millis;
@@ -81,7 +83,7 @@ fn one_attempt_without_an_answer_makes_all_later_refusals_worth_nothing() {
 }
 
 #[test]
-fn a_late_refusal_of_the_open_attempt_settles_it() {
+fn a_late_refusal_of_the_open_attempt_resolves_it() {
     let mut play = one_claim();
     let first = play.one_sent();
     let second = play.next_sent();
@@ -202,7 +204,7 @@ fn a_command_that_was_sent_but_once_and_is_forgotten_asks_what_time_it_is_there_
 }
 
 #[test]
-fn forgotten_settles_nothing_where_an_attempt_is_open() {
+fn forgotten_resolves_nothing_where_an_attempt_is_open() {
     let mut play = one_claim();
     play.one_sent();
     let sent = play.next_sent();

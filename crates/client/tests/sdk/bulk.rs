@@ -1,3 +1,5 @@
+//! Pipelines and many concurrent calls.
+
 use crate::nodes::*;
 use client::{Client, Options, RequestOptions, Success};
 use std::collections::BTreeSet;

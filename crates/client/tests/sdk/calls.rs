@@ -1,3 +1,5 @@
+//! Single commands and reads.
+
 use crate::nodes::*;
 use client::{Applied, Client, Error, NodeState, Options, ReadOptions, Reason};
 use paxos::NodeId;

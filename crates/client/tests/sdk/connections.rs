@@ -1,3 +1,5 @@
+//! Connecting, refusals and reconnecting.
+
 use crate::nodes::*;
 use auth::TokenKey;
 use client::{Client, ConnectError, Error, Options, Profile, RequestOptions};

@@ -1,3 +1,5 @@
+//! Loading and saving profiles.
+
 use crate::nodes::*;
 use client::{Profile, ProfileError};
 use std::os::unix::fs::PermissionsExt;

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::Far;
+use transport::WanSite;
 
 /// The interval between two attempts to find the cluster.
 const PAUSE: Duration = Duration::from_millis(100);
@@ -27,7 +27,7 @@ pub struct Address {
     /// The directory with the node's keys.
     pub keys: PathBuf,
     /// Where the node stands in an emulated network.
-    pub far: Option<Far>,
+    pub far: Option<WanSite>,
 }
 
 /// The connection to the cluster. Clones share the client.
@@ -43,7 +43,7 @@ pub struct Link {
 struct Way {
     profile: Profile,
     options: Options,
-    far: Option<Far>,
+    far: Option<WanSite>,
 }
 
 impl Link {

@@ -10,8 +10,8 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
-use transport::wan_socket;
 use transport::wan::{Trouble, Wan, WanFile};
+use transport::wan_socket;
 
 /// The file that nodes and clients follow, in the cluster's folder.
 pub const FILE: &str = "wan.toml";

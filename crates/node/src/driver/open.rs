@@ -26,7 +26,7 @@ use std::time::Duration;
 use storage::{DataDir, DataError, Incarnation, LogOptions, Pages, StoreOptions, Stores};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use transport::{Address, Far, Limits, NodeIdentity, Transport, TransportConfig, Tuning};
+use transport::{Address, Limits, NodeIdentity, Transport, TransportConfig, Tuning, WanSite};
 use wire::{Hold, NodeFigures, NodeReport, codec};
 use world::FeatureLevel;
 
@@ -127,7 +127,7 @@ impl Node {
             let from_roster = || roster.nodes.get(&node).and_then(|location| location.quic.parse().ok());
             config.address(node).cloned().or_else(from_roster)
         };
-        let far = config.wan.as_ref().map(|wan| Far::new(wan, &config.region)).transpose()?;
+        let far = config.wan.as_ref().map(|wan| WanSite::new(wan, &config.region)).transpose()?;
         let (transport, events) = Transport::bind(TransportConfig {
             identity,
             listen: config.listen,

@@ -1,4 +1,4 @@
-//! The acceptor's and the learner's half: promises, votes and watermarks.
+//! The acceptor and learner roles: promises, votes and watermarks.
 
 use super::{Entry, Following, Replica, Role};
 use crate::{Accepted, Ballot, Liveness, Message, NodeId, Record, Run, Slot, Value};
@@ -145,7 +145,7 @@ impl Replica {
 
     /// Tells the leader how far this voter has come, once that is durable.
     pub(super) fn acknowledge(&mut self, gap: bool) {
-        // After the watermark of a stop, this replica no longer follows a leader.
+        // After the watermark of a configuration change, this replica no longer follows a leader.
         let Some(Following { ballot, through, .. }) = self.following else { return };
         if ballot == self.promised {
             let ack = Message::Ack { ballot, through, chosen: self.chosen, safe: self.safe, gap };

@@ -5,7 +5,7 @@ use crate::{Accepted, Ballot, Liveness, Message, NodeId, Record, Slot, Value};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A pre-vote that a voter declined is repeated this many times.
-const REPEATS: u32 = 4;
+const PRE_VOTE_RETRIES: u32 = 4;
 
 /// A pre-vote under way: the node asks the voters before it raises its ballot.
 #[derive(Clone, Debug)]
@@ -14,7 +14,7 @@ pub(super) struct PreVote {
     yes: BTreeSet<NodeId>,
     /// Whether a voter has declined because it follows a healthy leader.
     declined: bool,
-    /// How often the question was repeated.
+    /// How often the pre-vote was repeated.
     repeated: u32,
 }
 
@@ -82,7 +82,7 @@ impl Replica {
             Some(0) => {}
         }
         // What the successor holds is chosen. If it did not know that, it would have to ask before it can lead.
-        self.introduce(to);
+        self.send_watermark(to);
         self.role = Role::Follower;
         self.following = None;
         self.send(to, Message::TakeOver { ballot });
@@ -99,7 +99,7 @@ impl Replica {
     /// If this replica leads, [`Replica::lag`] knows nothing of `node` until that acknowledges something again: its disk
     /// may be an older copy, or empty.
     pub fn forget_leader(&mut self, node: NodeId) -> bool {
-        self.doubt(node);
+        self.mark_restarted(node);
         let followed = self.following.is_some_and(|following| following.ballot.node == node);
         if followed {
             self.following = None;
@@ -109,7 +109,7 @@ impl Replica {
 
     pub(super) fn on_pre_vote(&mut self, from: NodeId, ballot: Ballot, liveness: &dyn Liveness) {
         if !self.quorum().contains(from) {
-            return self.introduce(from);
+            return self.send_watermark(from);
         }
         let leader = self.leader().filter(|leader| leader.node != from && liveness.healthy(leader.node, self.quorum()));
         let leader = leader.or_else(|| (!self.may_leave(from, liveness)).then_some(self.promised));
@@ -117,7 +117,7 @@ impl Replica {
         self.send(from, Message::PreVoted { ballot, promised, leader });
         if leader.is_some_and(|leader| leader.node == self.me) {
             // The asker does not know this leader: perhaps it has just started, and an idle leader would never send it a message.
-            self.introduce(from);
+            self.send_watermark(from);
         }
     }
 
@@ -170,7 +170,7 @@ impl Replica {
                 self.following = None;
             }
             Role::Leader(leadership) if leadership.ballot == ballot => self.stand_again(),
-            _ => {}
+            Role::Follower | Role::PreVoting(_) | Role::Candidate(_) | Role::Leader(_) => {}
         }
     }
 
@@ -180,7 +180,7 @@ impl Replica {
         let (ballot, released, missing): (Ballot, Option<Ballot>, Vec<NodeId>) = match &mut self.role {
             // A voter that declines may simply not have noticed yet that the leader is gone. After a while the candidate
             // believes it, and the host's back-off decides when to ask again.
-            Role::PreVoting(pre_vote) if pre_vote.declined && pre_vote.repeated >= REPEATS => {
+            Role::PreVoting(pre_vote) if pre_vote.declined && pre_vote.repeated >= PRE_VOTE_RETRIES => {
                 self.role = Role::Follower;
                 return;
             }
@@ -213,7 +213,7 @@ impl Replica {
         }
     }
 
-    /// Stands for election, unless this voter itself has promised a leader's node to join nobody else yet.
+    /// Stands for election, unless this voter is still bound by a lease grant to a leader.
     fn stand(&mut self, released: Option<Ballot>, liveness: &mut dyn Liveness) {
         if self.may_leave(self.me, liveness) {
             self.leave(self.me, liveness);
@@ -259,17 +259,16 @@ impl Replica {
         }
         let (ballot, start) = (candidacy.ballot, self.chosen.next());
         let mut open = self.open_slots(candidacy);
-        if let Some(stop) = open.iter().position(|value| matches!(value, Value::Stop(_))) {
-            open.truncate(stop + 1);
+        if let Some(change) = open.iter().position(|value| matches!(value, Value::Stop(_))) {
+            open.truncate(change + 1);
         }
         self.role = Role::Leader(Leadership::new(ballot, start, &self.peers()));
         self.catchup = None;
-        // The leader proposes what phase 1 reported, with the gaps filled, and behind it a value of its own: once that
-        // value is chosen, everything before it is chosen too. Behind a stop nothing may be proposed, and nothing needs
-        // to be.
+        // The leader proposes what phase 1 reported, with the gaps filled, and then a no-op of its own: once that is chosen, everything
+        // before it is chosen too. After a configuration change nothing may be proposed, and nothing needs to be.
         if let Some(Value::Stop(_)) = open.last() {
             self.propose_all(open);
-            self.note_stop();
+            self.mark_reconfiguring();
         } else {
             open.push(Value::Noop);
             self.propose_all(open);

@@ -1,18 +1,17 @@
-//! What this replica lacks, and which peer it asks for it.
+//! Catch-up: fetches chosen values that this replica lacks from peers, and serves them to peers.
 //!
-//! Chosen values are the same in every configuration, so replicas ask for them and hand them out across configurations.
-//! A replica asks in two cases: it has heard that more is chosen than it holds (a *catch-up*), or it no longer takes
-//! part, or not yet (an *inquiry*, which goes round the members it knows). After a snapshot, the peer that gave it is
-//! asked first, and with patience: its log goes on where the snapshot ends, while another peer's may begin later and
-//! cost a second snapshot.
+//! Chosen values are the same in every configuration, so replicas exchange them across configurations. A replica fetches when it has heard
+//! that more is chosen than it holds (a *catch-up*), or when it is not a member, or not yet (an *inquiry*, which polls the known members in
+//! turn). After a snapshot, its source is asked first and retried longer: its log continues where the snapshot ends, while another peer's
+//! may begin later and cost a second snapshot.
 
 use super::{Effect, Entry, Replica, Role};
 use crate::{Ballot, Message, NodeId, Record, Slot, Value};
 
 /// One message of a catch-up carries about this many bytes.
 const LEARN_BYTES: usize = 256 << 10;
-/// How often the giver of a snapshot is asked again in vain before another peer is: it may be reading from its disk.
-const GIVER_WAITS: u32 = 8;
+/// How often a snapshot's source is retried without progress before another peer is asked. It may be reading from disk.
+const SNAPSHOT_SOURCE_RETRIES: u32 = 8;
 
 /// A catch-up under way.
 #[derive(Clone, Copy, Debug)]
@@ -20,10 +19,10 @@ pub(super) struct Catchup {
     /// The peer that is asked.
     from: NodeId,
     /// The peer that last said that there is more. It may belong to a configuration that is not known here.
-    guide: NodeId,
+    informant: NodeId,
     /// The last slot that is known to be chosen somewhere.
     pub target: Slot,
-    patience: Patience,
+    stalls: StallCounter,
 }
 
 /// The inquiries of a replica that no longer takes part, or not yet.
@@ -31,33 +30,33 @@ pub(super) struct Catchup {
 pub(super) struct Inquiry {
     /// How many there were: the members are asked in turn.
     turn: usize,
-    patience: Patience,
+    stalls: StallCounter,
 }
 
-/// Counts how many checks in a row found no more chosen here than the check before.
+/// Counts consecutive checks without progress.
 #[derive(Clone, Copy, Debug, Default)]
-struct Patience {
+struct StallCounter {
     chosen: Slot,
-    looks: u32,
+    stalled_checks: u32,
 }
 
-impl Patience {
+impl StallCounter {
     fn new(chosen: Slot) -> Self {
-        Self { chosen, looks: 0 }
+        Self { chosen, stalled_checks: 0 }
     }
 
-    /// Checks once more; returns how many checks in a row have now been in vain.
-    fn look(&mut self, chosen: Slot) -> u32 {
-        self.looks = if self.chosen == chosen { self.looks + 1 } else { 0 };
+    /// Returns how many consecutive checks, including this one, found no progress.
+    fn check(&mut self, chosen: Slot) -> u32 {
+        self.stalled_checks = if self.chosen == chosen { self.stalled_checks + 1 } else { 0 };
         self.chosen = chosen;
-        self.looks
+        self.stalled_checks
     }
 }
 
 impl Replica {
     /// Whether there is anything to ask for at the next retry.
     pub(super) fn wants_more(&self) -> bool {
-        self.catchup.is_some() || self.asks_on()
+        self.catchup.is_some() || self.needs_inquiry()
     }
 
     /// Asks `from` for what is chosen up to `target`, unless that is here or a peer was already asked for it.
@@ -66,12 +65,12 @@ impl Replica {
             return;
         }
         if let Some(catchup) = self.catchup.as_mut().filter(|catchup| target <= catchup.target) {
-            catchup.guide = from;
+            catchup.informant = from;
             return;
         }
         let asked = self.source.unwrap_or(from);
-        let patience = Patience::new(self.chosen);
-        let before = self.catchup.replace(Catchup { from: asked, guide: from, target, patience });
+        let stalls = StallCounter::new(self.chosen);
+        let before = self.catchup.replace(Catchup { from: asked, informant: from, target, stalls });
         if before.is_none() {
             self.ask(asked);
         }
@@ -81,13 +80,13 @@ impl Replica {
     /// living member or the peer that said there is more.
     pub(super) fn retry_catchup(&mut self, alive: &dyn Fn(NodeId) -> bool) {
         let Some(mut catchup) = self.catchup else { return };
-        let in_vain = catchup.patience.look(self.chosen);
-        let allowed = if self.source == Some(catchup.from) { GIVER_WAITS } else { 0 };
-        if in_vain > allowed || !alive(catchup.from) {
+        let stalled = catchup.stalls.check(self.chosen);
+        let allowed = if self.source == Some(catchup.from) { SNAPSHOT_SOURCE_RETRIES } else { 0 };
+        if stalled > allowed || !alive(catchup.from) {
             self.source = None;
             let mut members: Vec<NodeId> = self.configuration.members().collect();
-            if !members.contains(&catchup.guide) {
-                members.push(catchup.guide);
+            if !members.contains(&catchup.informant) {
+                members.push(catchup.informant);
             }
             let at = members.iter().position(|&node| node == catchup.from).unwrap_or(0);
             let mut others = members.iter().cycle().skip(at + 1).take(members.len());
@@ -101,21 +100,21 @@ impl Replica {
         self.ask(catchup.from);
     }
 
-    /// A former member asks whether it is still needed, a future one for what it must know. Every other question goes
-    /// to the giver of its snapshot, if there is one, and the rest to the members.
+    /// A former member asks whether it is still needed, a future one for the slots it lacks. Every second fetch goes to the source of its
+    /// snapshot, if there is one, and the rest to the members.
     pub(super) fn inquire(&mut self, alive: &dyn Fn(NodeId) -> bool) {
-        if !self.asks_on() {
+        if !self.needs_inquiry() {
             return;
         }
         let turn = self.inquiry.turn;
         self.inquiry.turn = turn.wrapping_add(1);
-        // (This replica does not wait for the giver forever: it may have left.)
-        let in_vain = self.inquiry.patience.look(self.chosen);
-        if in_vain > 2 * GIVER_WAITS || self.source.is_some_and(|giver| !alive(giver)) {
+        // Give up on the source eventually: it may have left.
+        let stalled = self.inquiry.stalls.check(self.chosen);
+        if stalled > 2 * SNAPSHOT_SOURCE_RETRIES || self.source.is_some_and(|source_peer| !alive(source_peer)) {
             self.source = None;
         }
         let nth = match self.source {
-            Some(giver) if turn.is_multiple_of(2) => return self.ask(giver),
+            Some(source_peer) if turn.is_multiple_of(2) => return self.ask(source_peer),
             Some(_) => turn / 2,
             None => turn,
         };
@@ -133,8 +132,8 @@ impl Replica {
     }
 
     /// Whether this replica no longer takes part, or not yet, and must ask for what follows.
-    fn asks_on(&self) -> bool {
-        !self.has_joined() || !self.is_member() && !self.beyond_stop
+    fn needs_inquiry(&self) -> bool {
+        !self.has_joined() || !self.is_member() && !self.chosen_past_change
     }
 
     pub(super) fn on_fetch(&mut self, from: NodeId, after: Slot) {
@@ -185,7 +184,7 @@ impl Replica {
             self.advance_chosen(slot);
         }
         if self.chosen == before {
-            // A repetition: the first copy has already led to the next question.
+            // A repetition: the first copy has already led to the next fetch.
             return;
         }
         if chosen > self.chosen {
@@ -210,12 +209,12 @@ impl Replica {
             return;
         }
         // A replica trims only what is chosen, so more is chosen than this one holds.
-        self.beyond_stop = true;
+        self.chosen_past_change = true;
         // Only the peer that is being asked now counts. An answer from one that was asked before may arrive when
         // another peer's log is already filling the gap.
         let asked = match self.catchup {
             Some(catchup) => catchup.from == from,
-            None => !self.has_joined() && self.source.is_none_or(|giver| giver == from),
+            None => !self.has_joined() && self.source.is_none_or(|source_peer| source_peer == from),
         };
         if asked {
             self.effects.push_back(Effect::WantSnapshot { from });
@@ -232,7 +231,7 @@ impl Replica {
     }
 
     pub(super) fn hear_of(&mut self, from: NodeId, number: u64) {
-        self.heard_of = self.heard_of.max(number);
+        self.highest_configuration = self.highest_configuration.max(number);
         let target = self.chosen.next();
         self.fall_behind(from, target);
     }
@@ -241,7 +240,7 @@ impl Replica {
     /// configuration: everything up to `chosen` is chosen.
     pub(super) fn on_ahead(&mut self, from: NodeId, configuration: u64, chosen: Slot) {
         if configuration > self.configuration.number {
-            self.heard_of = self.heard_of.max(configuration);
+            self.highest_configuration = self.highest_configuration.max(configuration);
             self.fall_behind(from, chosen);
         } else if !self.is_leader() {
             // A late answer: this replica has entered that configuration since. What it has promised there stands.

@@ -1,4 +1,4 @@
-//! The leader's part: proposals, votes, watermarks, retransmission, and reads confirmed by a quorum.
+//! The leader role: proposals, votes, watermarks, retransmission, and reads confirmed by a quorum.
 
 use super::{Effect, Entry, NotLeader, ReadTicket, Replica, Role, Token};
 use crate::{Ballot, Message, NodeId, Record, Run, Slot, Value};
@@ -16,11 +16,11 @@ pub(super) struct Leadership {
     /// The next slot to propose at.
     pub next: Slot,
     /// The slot of the no-op behind everything that phase 1 reported. Until the no-op is chosen, the leader answers no read.
-    proof: Slot,
+    first_noop: Slot,
     /// Whether the last value proposed ends the configuration.
-    pub stopping: bool,
+    pub reconfiguring: bool,
     /// The slot of that value.
-    pub stop_at: Slot,
+    pub change_at: Slot,
     peers: BTreeMap<NodeId, Peer>,
     /// The leader's own accepts on their way to the disk.
     unsynced: VecDeque<(Token, Slot)>,
@@ -41,8 +41,8 @@ pub(super) struct Peer {
     /// The voter would still know after a crash that everything up to this slot is chosen.
     safe: Slot,
     /// The watermark that the voter was last told.
-    pub told: Slot,
-    /// The value of `acked` when the last retry looked.
+    pub sent_watermark: Slot,
+    /// The value of `acked` at the last retry.
     seen: Option<Slot>,
     /// After the voter reported a gap, everything after this slot was sent again (so that a run of gaps costs one repetition).
     rewound: Option<Slot>,
@@ -51,7 +51,7 @@ pub(super) struct Peer {
 /// What an acknowledgement says about the chosen part of the log: how far its sender holds it, and how far its sender
 /// would still know after a crash that it is chosen.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Held {
+pub(super) struct AckedPrefix {
     pub chosen: Slot,
     pub safe: Slot,
 }
@@ -74,7 +74,7 @@ impl Leadership {
             acked: start.prev(),
             chosen: Slot::ZERO,
             safe: Slot::ZERO,
-            told: Slot::ZERO,
+            sent_watermark: Slot::ZERO,
             seen: None,
             rewound: None,
         };
@@ -82,9 +82,9 @@ impl Leadership {
             ballot,
             start,
             next: start,
-            proof: start,
-            stopping: false,
-            stop_at: Slot::ZERO,
+            first_noop: start,
+            reconfiguring: false,
+            change_at: Slot::ZERO,
             peers: peers.iter().map(|&node| (node, peer)).collect(),
             unsynced: VecDeque::new(),
             synced: start.prev(),
@@ -143,7 +143,7 @@ impl Replica {
     /// lease or a confirmation.
     pub fn read_index(&self) -> Option<Slot> {
         match &self.role {
-            Role::Leader(leadership) => Some(self.chosen.max(leadership.proof)),
+            Role::Leader(leadership) => Some(self.chosen.max(leadership.first_noop)),
             _ => None,
         }
     }
@@ -151,7 +151,7 @@ impl Replica {
     /// The slot up to which former leaders may have left something, if this replica leads.
     pub fn inherited(&self) -> Option<Slot> {
         match &self.role {
-            Role::Leader(leadership) => Some(leadership.proof),
+            Role::Leader(leadership) => Some(leadership.first_noop),
             _ => None,
         }
     }
@@ -163,19 +163,19 @@ impl Replica {
 
     /// Tells `node` who leads; `node` answers with an acknowledgement.
     pub fn remind(&mut self, node: NodeId) {
-        self.introduce(node);
+        self.send_watermark(node);
     }
 
     /// Begins a linearizable read: it may be answered once its round is confirmed and its slot is applied. Nothing is
-    /// sent before [`Replica::ask_confirmation`], so that all reads of one turn share one question.
+    /// sent before [`Replica::ask_confirmation`], so that all reads of one turn share one round.
     pub fn begin_read(&mut self) -> Result<ReadTicket, NotLeader> {
         let chosen = self.chosen;
         let Role::Leader(leadership) = &mut self.role else { return Err(NotLeader) };
         leadership.reads.asked = leadership.reads.sent + 1;
-        Ok(ReadTicket { round: leadership.reads.asked, index: chosen.max(leadership.proof) })
+        Ok(ReadTicket { round: leadership.reads.asked, index: chosen.max(leadership.first_noop) })
     }
 
-    /// Asks the voters to confirm the ballot, if a read began since the last question; returns whether it asked them.
+    /// Asks the voters to confirm the ballot, if a read began since the last round; returns whether it asked them.
     pub fn ask_confirmation(&mut self) -> bool {
         let Role::Leader(leadership) = &mut self.role else { return false };
         let asks = leadership.reads.asked > leadership.reads.sent;
@@ -193,12 +193,12 @@ impl Replica {
     /// Whether some living voter has not been told the watermark.
     pub fn wants_flush(&self, alive: &dyn Fn(NodeId) -> bool) -> bool {
         let Role::Leader(leadership) = &self.role else { return false };
-        leadership.peers.iter().any(|(&node, peer)| peer.told < self.chosen && alive(node))
+        leadership.peers.iter().any(|(&node, peer)| peer.sent_watermark < self.chosen && alive(node))
     }
 
     /// Tells the watermark to every living voter that has not learned it from an Accept.
     pub fn flush_watermark(&mut self, alive: &dyn Fn(NodeId) -> bool) {
-        self.tell(|peer, chosen| peer.told < chosen, alive);
+        self.broadcast_watermark(|peer, chosen| peer.sent_watermark < chosen, alive);
     }
 
     /// Whether [`Replica::handle_retry`] has anything to repeat to a living voter.
@@ -228,7 +228,7 @@ impl Replica {
             let mut behind = Vec::new();
             for (&node, peer) in leadership.peers.iter_mut().filter(|(node, _)| alive(**node)) {
                 peer.rewound = None;
-                // Recent messages are still under way: only a voter that has not moved since the last look has lost something.
+                // Recent messages are still under way: only a voter that has not moved since the last retry has lost something.
                 let moved = peer.seen != Some(peer.acked);
                 peer.seen = Some(peer.acked);
                 if peer.acked < last && !moved {
@@ -238,8 +238,8 @@ impl Replica {
             for (node, acked) in behind {
                 self.resend(node, acked);
             }
-            // (If there is nothing to repeat, one that has restarted says only then what it has.)
-            self.tell(|peer, chosen| peer.chosen < chosen || !peer.heard && peer.acked >= last, alive);
+            // A restarted voter with nothing to resend reports its state only in reply to a watermark.
+            self.broadcast_watermark(|peer, chosen| peer.chosen < chosen || !peer.heard && peer.acked >= last, alive);
             if let Role::Leader(leadership) = &self.role
                 && leadership.reads.confirmed < leadership.reads.sent
             {
@@ -252,7 +252,7 @@ impl Replica {
         self.check();
     }
 
-    pub(super) fn on_ack(&mut self, from: NodeId, ballot: Ballot, through: Slot, held: Held, gap: bool) {
+    pub(super) fn on_ack(&mut self, from: NodeId, ballot: Ballot, through: Slot, held: AckedPrefix, gap: bool) {
         let Role::Leader(leadership) = &mut self.role else { return };
         if leadership.ballot != ballot || through > leadership.last() {
             // An acknowledgement of another ballot counts for nothing here, nor does one of slots that were never proposed.
@@ -301,17 +301,17 @@ impl Replica {
         let (configuration, effects) = (self.configuration.number, &mut self.effects);
         let Role::Leader(leadership) = &mut self.role else { unreachable!("nothing above changes the role") };
         for (&to, peer) in &mut leadership.peers {
-            peer.told = chosen;
+            peer.sent_watermark = chosen;
             let message = Message::Accept { ballot, start, at, values: values.clone(), chosen, kept };
             effects.push_back(Effect::Send { to, configuration, message, after: None });
         }
         slot.prev()
     }
 
-    /// Begins to lead: the last slot proposed so far is the proof that reads wait for.
+    /// Begins to lead: reads wait for the last slot proposed so far.
     pub(super) fn open_leadership(&mut self) {
         if let Role::Leader(leadership) = &mut self.role {
-            leadership.proof = leadership.last();
+            leadership.first_noop = leadership.last();
         }
         self.count_votes();
     }
@@ -368,8 +368,8 @@ impl Replica {
         self.send(to, message);
     }
 
-    /// `node` has restarted, and may lack what it had.
-    pub(super) fn doubt(&mut self, node: NodeId) {
+    /// Forgets what `node` had acknowledged as current, because it has restarted.
+    pub(super) fn mark_restarted(&mut self, node: NodeId) {
         if let Role::Leader(leadership) = &mut self.role
             && let Some(peer) = leadership.peers.get_mut(&node)
         {
@@ -378,7 +378,7 @@ impl Replica {
     }
 
     /// Tells one voter who leads.
-    pub(super) fn introduce(&mut self, to: NodeId) {
+    pub(super) fn send_watermark(&mut self, to: NodeId) {
         let (chosen, kept) = (self.chosen, self.kept);
         if let Role::Leader(leadership) = &self.role {
             let (ballot, start) = (leadership.ballot, leadership.start);
@@ -386,18 +386,18 @@ impl Replica {
         }
     }
 
-    pub(super) fn tell(&mut self, needs: impl Fn(&Peer, Slot) -> bool, alive: &dyn Fn(NodeId) -> bool) {
+    pub(super) fn broadcast_watermark(&mut self, needs: impl Fn(&Peer, Slot) -> bool, alive: &dyn Fn(NodeId) -> bool) {
         let (chosen, kept) = (self.chosen, self.kept);
         let Role::Leader(leadership) = &mut self.role else { return };
         let (ballot, start) = (leadership.ballot, leadership.start);
-        let mut untold = Vec::new();
+        let mut recipients = Vec::new();
         for (&node, peer) in leadership.peers.iter_mut().filter(|(node, _)| alive(**node)) {
             if needs(peer, chosen) {
-                peer.told = chosen;
-                untold.push(node);
+                peer.sent_watermark = chosen;
+                recipients.push(node);
             }
         }
-        for node in untold {
+        for node in recipients {
             self.send(node, Message::Watermark { ballot, start, chosen, kept });
         }
     }

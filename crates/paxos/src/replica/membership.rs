@@ -1,25 +1,24 @@
-//! From one configuration to the next.
+//! Reconfiguration: the transition from one configuration to the next.
 //!
-//! * Nothing is proposed after a stop, nor proposed again: a value that phase 1 reports there was never chosen. Its
-//!   proposer had another value in the stop's slot, and a quorum that had accepted the later value would have reported
-//!   the other one too.
-//! * Proposing a stop ends the leader's lease. So once the stop is chosen, no replica answers alone in the old configuration.
-//! * A replica changes over when it knows that the stop is chosen. A leader stands again in the next configuration,
-//!   whose ballots are all above those of the one before. So no ballot leads in two configurations, and a value that
-//!   was accepted after a stop before the stop was known can be told by its ballot, and is not reported.
-//! * A voter of the next configuration holds everything through the stop, since only then does it know that it is a
-//!   voter. That the stop is chosen is in its log before anything that it promises there.
+//! * Nothing is proposed after a configuration change, nor proposed again: a value that phase 1 reports there was never chosen. Its
+//!   proposer had another value in the change's slot, and a quorum that had accepted the later value would have reported that one too.
+//! * Proposing a change ends the leader's lease. So once the change is chosen, no replica answers alone in the old configuration.
+//! * A replica switches when it knows that the change is chosen. A leader stands again in the next configuration, whose ballots are all
+//!   above those of the one before. So no ballot leads in two configurations, and a value accepted after a change that was not yet known is
+//!   recognized by its ballot, and is not reported.
+//! * A voter of the next configuration holds everything through the change, since only then does it know that it is a voter. Its log
+//!   records the change as chosen before any promise in that configuration.
 
 use super::{Replica, Role};
 use crate::{Ballot, Configuration, Message, NodeId, Run, Slot, Value};
 
-/// Why a stop was not proposed.
+/// Why a configuration change was not proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum StopError {
     /// This replica cannot propose anything.
     #[error("this replica does not lead")]
     NotLeader,
-    /// A stop has already been proposed: one change at a time.
+    /// Another change has already been proposed.
     #[error("another change of this shard is under way")]
     Stopping,
 }
@@ -29,13 +28,13 @@ impl Replica {
     /// next configuration has a leader.
     pub fn propose_stop(&mut self, next: Configuration) -> Result<Slot, StopError> {
         match &self.role {
-            Role::Leader(leadership) if leadership.stopping => return Err(StopError::Stopping),
+            Role::Leader(leadership) if leadership.reconfiguring => return Err(StopError::Stopping),
             Role::Leader(_) => {}
             _ => return Err(StopError::NotLeader),
         }
         let next = Configuration { number: self.configuration.number + 1, ..next };
         let slot = self.propose_all(Run::One([Value::Stop(Box::new(next))]));
-        self.note_stop();
+        self.mark_reconfiguring();
         self.check();
         Ok(slot)
     }
@@ -43,7 +42,7 @@ impl Replica {
     /// Whether [`Replica::propose`] would accept a value: this replica leads, and has not proposed the end of its
     /// configuration.
     pub fn accepts_proposals(&self) -> bool {
-        matches!(&self.role, Role::Leader(leadership) if !leadership.stopping)
+        matches!(&self.role, Role::Leader(leadership) if !leadership.reconfiguring)
     }
 
     /// Whether this replica is a voter or a standby.
@@ -70,11 +69,11 @@ impl Replica {
     /// Whether the configuration without this replica has chosen something. Then an accept quorum of it holds
     /// everything that this replica does, and no member needs this replica any more.
     pub fn is_dispensable(&self) -> bool {
-        self.has_joined() && !self.is_member() && self.beyond_stop
+        self.has_joined() && !self.is_member() && self.chosen_past_change
     }
 
     /// Notes that a snapshot of everything up to `slot`, from the node `from`, is in place and durable. `configuration`
-    /// governs the slots behind it, and was made by the stop at `since`. What this log holds up to `slot` no longer
+    /// governs the slots behind it, and was made by the change at `since`. What this log holds up to `slot` no longer
     /// counts. A leader that was elected while the snapshot was on its way stops leading: other voters have chosen what
     /// it counts as open, perhaps under a later ballot.
     pub fn install(&mut self, from: NodeId, slot: Slot, configuration: Configuration, since: Slot) {
@@ -89,7 +88,7 @@ impl Replica {
             self.role = Role::Follower;
             self.following = None;
         }
-        self.tail.cut(slot);
+        self.tail.truncate_through(slot);
         self.chosen = slot;
         self.safe = self.safe.max(slot);
         self.first = self.first.max(slot.next());
@@ -99,11 +98,11 @@ impl Replica {
         if configuration.number > self.configuration.number {
             self.enter(configuration);
         }
-        self.beyond_stop |= slot > since;
+        self.chosen_past_change |= slot > since;
         self.source = (from != self.me).then_some(from);
         if let Some(catchup) = self.catchup.take() {
-            // A snapshot from before the stop that this replica has heard of does not say what comes after it, as a log would.
-            let more = self.heard_of > self.configuration.number;
+            // A snapshot from before the change that this replica has heard of does not say what comes after it, as a log would.
+            let more = self.highest_configuration > self.configuration.number;
             self.fetch(from, if more { catchup.target.max(slot.next()) } else { catchup.target });
         }
         self.count_promises();
@@ -115,9 +114,9 @@ impl Replica {
         self.first = self.first.max(through.next());
     }
 
-    /// Whether `message` can be understood here. Ballots and votes belong to one configuration: a peer in an earlier
-    /// one is told that there is more, and a peer in a later one is asked for it.
-    pub(super) fn is_common_ground(&mut self, from: NodeId, configuration: u64, message: &Message) -> bool {
+    /// Whether `message` should be handled. Ballots and votes belong to one configuration: a peer in an earlier one is told to catch up,
+    /// and a peer in a later one is asked for the missing slots.
+    pub(super) fn admits(&mut self, from: NodeId, configuration: u64, message: &Message) -> bool {
         match message {
             // Messages about chosen values, which are the same in every configuration.
             Message::Fetch { .. } | Message::Learn { .. } | Message::Ahead { .. } | Message::Trimmed { .. } => true,
@@ -145,29 +144,29 @@ impl Replica {
         }
     }
 
-    /// Enters the next configuration, now that the stop of this one is chosen here.
+    /// Enters the next configuration, now that the change that ends this one is chosen here.
     pub(super) fn enter(&mut self, next: Configuration) {
         assert!(next.number > self.configuration.number, "configurations count up");
         let led = self.is_leader();
         if led {
             // So that the others enter the next configuration before they are asked to promise in it.
-            self.tell(|_, _| true, &|_| true);
+            self.broadcast_watermark(|_, _| true, &|_| true);
         }
         self.configuration = next;
         self.tail.forget_earlier(self.configuration.number, self.chosen);
         self.following = None;
-        self.beyond_stop = false;
+        self.chosen_past_change = false;
         self.role = Role::Follower;
         if led && self.votes() {
             self.stand_again();
         }
     }
 
-    /// Notes that the last value proposed is a stop.
-    pub(super) fn note_stop(&mut self) {
+    /// Notes that the last value proposed is a configuration change.
+    pub(super) fn mark_reconfiguring(&mut self) {
         if let Role::Leader(leadership) = &mut self.role {
-            leadership.stopping = true;
-            leadership.stop_at = leadership.next.prev();
+            leadership.reconfiguring = true;
+            leadership.change_at = leadership.next.prev();
         }
     }
 
@@ -175,7 +174,7 @@ impl Replica {
     /// configuration.
     pub fn may_lease(&self) -> Option<Ballot> {
         match &self.role {
-            Role::Leader(leadership) if !leadership.stopping => Some(leadership.ballot),
+            Role::Leader(leadership) if !leadership.reconfiguring => Some(leadership.ballot),
             _ => None,
         }
     }

@@ -8,7 +8,7 @@
 //! * **Promises tell what is chosen.** A candidate proposes nothing at or below the highest watermark that its promises
 //!   show: it fetches those slots first.
 //! * **Acks are cumulative and name their ballot**: each slot from the ballot's first through `through` is durably
-//!   accepted here under this ballot, or durably known here to be chosen. (The second half cannot mislead a leader that
+//!   accepted here under this ballot, or durably known here to be chosen. (The second case cannot mislead a leader that
 //!   counts acks to find out what is chosen: what is chosen is chosen. It spares a lagging voter from voting again on
 //!   history.)
 //! * **Watermarks name their ballot**: a replica counts a slot below the watermark as chosen only if it accepted the
@@ -32,7 +32,7 @@ use crate::{Ballot, Configuration, Liveness, Message, NodeId, QuorumSystem, Reco
 use acceptor::Marks;
 use candidate::{Candidacy, PreVote};
 use catchup::{Catchup, Inquiry};
-use leader::{Held, Leadership};
+use leader::{AckedPrefix, Leadership};
 use std::collections::VecDeque;
 use tail::{Entry, Tail};
 
@@ -138,7 +138,7 @@ struct Following {
     through: Slot,
 }
 
-/// One replica. The module says what it guarantees, the crate what it needs from its embedder.
+/// One replica of a Multi-Paxos log. See the module for its guarantees, and the crate for what it needs from its embedder.
 #[derive(Clone, Debug)]
 pub struct Replica {
     me: NodeId,
@@ -154,18 +154,18 @@ pub struct Replica {
     /// After a restart, this replica would still know that everything up to here is chosen.
     safe: Slot,
     /// Records on their way to the disk, each with the slot up to which a restart would then know everything to be chosen.
-    saving: VecDeque<(Token, Slot)>,
+    unsynced_watermarks: VecDeque<(Token, Slot)>,
     /// Peers cannot be served slots before this one, not even from the disk.
     first: Slot,
     /// This replica takes part in no configuration before the one of this number.
     floor: u64,
-    /// Whether anything after the stop that this configuration began with is chosen.
-    beyond_stop: bool,
-    /// The peer whose snapshot was installed last, until what follows it is here: its log goes on from there, others'
-    /// may not.
+    /// Whether any slot is chosen after the change that began this configuration.
+    chosen_past_change: bool,
+    /// The source of the last installed snapshot, until the slots after it have arrived. Its log continues from the snapshot, while other
+    /// peers' logs may not.
     source: Option<NodeId>,
     /// The highest configuration number heard of.
-    heard_of: u64,
+    highest_configuration: u64,
     inquiry: Inquiry,
     following: Option<Following>,
     /// A ballot whose leader has said that it no longer holds it.
@@ -204,12 +204,12 @@ impl Replica {
             delivered: recovered.applied,
             kept: Slot::ZERO,
             safe: chosen,
-            saving: VecDeque::new(),
+            unsynced_watermarks: VecDeque::new(),
             first: recovered.first,
             floor: recovered.floor,
-            beyond_stop: chosen > since,
+            chosen_past_change: chosen > since,
             source: None,
-            heard_of: 0,
+            highest_configuration: 0,
             inquiry: Inquiry::default(),
             following: None,
             released: None,
@@ -223,13 +223,13 @@ impl Replica {
 
     /// Handles a peer's message, sent in the configuration of this number.
     pub fn handle_message(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
-        if self.is_common_ground(from, configuration, &message) {
-            self.take(from, configuration, message, liveness);
+        if self.admits(from, configuration, &message) {
+            self.dispatch(from, configuration, message, liveness);
         }
         self.check();
     }
 
-    fn take(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
+    fn dispatch(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
         match message {
             Message::PreVote { ballot } => self.on_pre_vote(from, ballot, liveness),
             Message::PreVoted { ballot, promised, leader } => {
@@ -244,7 +244,7 @@ impl Replica {
                 self.on_accept(from, ballot, start, at, values, Marks { chosen, kept });
             }
             Message::Ack { ballot, through, chosen, safe, gap } => {
-                self.on_ack(from, ballot, through, Held { chosen, safe }, gap);
+                self.on_ack(from, ballot, through, AckedPrefix { chosen, safe }, gap);
             }
             Message::Refuse { ballot, promised } => self.on_refuse(ballot, promised),
             Message::Watermark { ballot, start, chosen, kept } => {
@@ -263,7 +263,7 @@ impl Replica {
     pub fn handle_persisted(&mut self, token: Token) {
         assert!(token <= self.appended, "token {token:?} was never given out");
         self.durable = self.durable.max(token);
-        while let Some((_, safe)) = self.saving.pop_front_if(|&mut (token, _)| token <= self.durable) {
+        while let Some((_, safe)) = self.unsynced_watermarks.pop_front_if(|&mut (token, _)| token <= self.durable) {
             self.safe = self.safe.max(safe);
         }
         self.update_kept();
@@ -351,7 +351,7 @@ impl Replica {
             || !liveness.protects(self.promised, self.is_following())
     }
 
-    /// Ends what this node has promised to the node of the promised ballot, now that it joins another node's.
+    /// Revokes this node's lease grant to the owner of the promised ballot, now that it joins another node's.
     fn leave(&self, candidate: NodeId, liveness: &mut dyn Liveness) {
         let owner = self.promised.node;
         if self.is_following() && owner != candidate && self.released_by().is_none() {
@@ -401,7 +401,7 @@ impl Replica {
             Record::Accept { chosen, .. } => *chosen,
             Record::Learn { slot, .. } => *slot,
         };
-        self.saving.push_back((token, chosen));
+        self.unsynced_watermarks.push_back((token, chosen));
         self.effects.push_back(Effect::Persist { record, token });
         token
     }
@@ -432,15 +432,15 @@ impl Replica {
     fn advance_chosen(&mut self, to: Slot) {
         if to > self.chosen {
             let before = std::mem::replace(&mut self.chosen, to);
-            let stop = self.tail.stop_between(before, to);
-            self.beyond_stop = true;
+            let change = self.tail.change_between(before, to);
+            self.chosen_past_change = true;
             if let Some(following) = &mut self.following {
                 following.through = following.through.max(to);
             }
             if self.catchup.is_some_and(|catchup| catchup.target <= to) {
                 (self.catchup, self.source) = (None, None);
             }
-            if let Some((slot, learned, next)) = stop {
+            if let Some((slot, learned, next)) = change {
                 if !learned {
                     // This comes before anything of the next configuration: a voter that promises there must know, even
                     // after a crash, that it has entered it.
@@ -472,7 +472,10 @@ impl Replica {
                 leadership.start,
                 self.chosen
             );
-            assert!(!leadership.stopping || leadership.next == leadership.stop_at.next(), "proposed behind a stop");
+            assert!(
+                !leadership.reconfiguring || leadership.next == leadership.change_at.next(),
+                "proposed after a configuration change"
+            );
             assert!(self.chosen < leadership.next, "chosen {} beyond the last proposal", self.chosen);
         }
     }

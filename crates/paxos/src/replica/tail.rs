@@ -4,12 +4,12 @@ use crate::{Ballot, Configuration, Slot, Value};
 use std::collections::VecDeque;
 
 /// Delivered entries are kept up to about this many bytes, so that a peer that lags a little is served without the disk.
-const BUDGET: usize = 128 << 10;
+const CACHE_BYTES: usize = 128 << 10;
 /// Beyond this many bytes no more entries are taken: the embedder is behind in applying them, and what is not taken is
 /// sent again. A multiple of what one leader has under way.
-const MOST: usize = 64 << 20;
+const MAX_BYTES: usize = 64 << 20;
 /// An empty tail keeps room for at most this many entries. A node has thousands of shards, most of them idle.
-const ROOM: usize = 64;
+const IDLE_CAPACITY: usize = 64;
 /// What an entry costs besides its payload, in bytes.
 const OVERHEAD: usize = 64;
 
@@ -32,17 +32,17 @@ pub(super) struct Tail {
 impl Tail {
     pub fn insert(&mut self, slot: Slot, entry: Entry) {
         self.bytes += entry.value.len() + OVERHEAD;
-        match self.place(slot) {
-            Ok(place) => {
-                let old = std::mem::replace(&mut self.entries[place].1, entry);
+        match self.search(slot) {
+            Ok(index) => {
+                let old = std::mem::replace(&mut self.entries[index].1, entry);
                 self.bytes -= old.value.len() + OVERHEAD;
             }
-            Err(place) => self.entries.insert(place, (slot, entry)),
+            Err(index) => self.entries.insert(index, (slot, entry)),
         }
     }
 
     /// Where `slot` is, or would go.
-    fn place(&self, slot: Slot) -> Result<usize, usize> {
+    fn search(&self, slot: Slot) -> Result<usize, usize> {
         let first = self.entries.front().map_or(slot, |(first, _)| *first);
         let guess = slot.0.checked_sub(first.0).and_then(|ahead| usize::try_from(ahead).ok());
         match guess {
@@ -53,13 +53,13 @@ impl Tail {
 
     /// Entries from `slot` on.
     fn from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &Entry)> {
-        let (Ok(place) | Err(place)) = self.place(slot);
-        self.entries.range(place..).map(|(slot, entry)| (*slot, entry))
+        let (Ok(index) | Err(index)) = self.search(slot);
+        self.entries.range(index..).map(|(slot, entry)| (*slot, entry))
     }
 
     /// Whether it holds as much as it may.
     pub fn is_full(&self) -> bool {
-        self.bytes > MOST
+        self.bytes > MAX_BYTES
     }
 
     /// Whether there is room for `slot`. Up to the last entry there always is: those slots must be chosen and delivered
@@ -69,12 +69,12 @@ impl Tail {
     }
 
     pub fn get(&self, slot: Slot) -> Option<&Entry> {
-        self.place(slot).ok().map(|place| &self.entries[place].1)
+        self.search(slot).ok().map(|index| &self.entries[index].1)
     }
 
-    /// The stop among these slots, if there is one: its slot, whether it was learned, and the configuration it names.
-    /// (There is at most one, since nothing is proposed after a stop.)
-    pub fn stop_between(&self, after: Slot, through: Slot) -> Option<(Slot, bool, Box<Configuration>)> {
+    /// The configuration change among these slots, if there is one: its slot, whether it was learned, and the configuration it names.
+    /// (There is at most one, since nothing is proposed after a change.)
+    pub fn change_between(&self, after: Slot, through: Slot) -> Option<(Slot, bool, Box<Configuration>)> {
         let mut between = self.after(after).take_while(|(slot, _)| *slot <= through);
         between.find_map(|(slot, entry)| match &entry.value {
             Value::Stop(next) => Some((slot, entry.ballot == Ballot::ZERO, next.clone())),
@@ -103,7 +103,7 @@ impl Tail {
     }
 
     /// Forgets what was accepted in a configuration before the one of this number and is not chosen: it lies after the
-    /// stop that ended that configuration, and never will be chosen.
+    /// change that ended that configuration, and never will be chosen.
     pub fn forget_earlier(&mut self, configuration: u64, chosen: Slot) {
         let bytes = &mut self.bytes;
         self.entries.retain(|(slot, entry)| {
@@ -116,13 +116,13 @@ impl Tail {
     }
 
     /// Forgets everything up to `through`: a snapshot holds it.
-    pub fn cut(&mut self, through: Slot) {
+    pub fn truncate_through(&mut self, through: Slot) {
         self.forget_first(|slot, _| slot <= through);
     }
 
     /// Forgets delivered entries: all that every voter holds, and the oldest of the others while over budget.
     pub fn forget(&mut self, delivered: Slot, kept: Slot) {
-        self.forget_first(|slot, bytes| slot <= delivered && (slot <= kept || bytes > BUDGET));
+        self.forget_first(|slot, bytes| slot <= delivered && (slot <= kept || bytes > CACHE_BYTES));
     }
 
     /// Forgets entries from the front as long as `may_go` allows it, given an entry's slot and the size of all entries.
@@ -131,7 +131,7 @@ impl Tail {
         while let Some((_, entry)) = self.entries.pop_front_if(|(slot, _)| may_go(*slot, *bytes)) {
             *bytes -= entry.value.len() + OVERHEAD;
         }
-        if self.entries.is_empty() && self.entries.capacity() > ROOM {
+        if self.entries.is_empty() && self.entries.capacity() > IDLE_CAPACITY {
             self.entries = VecDeque::new();
         }
     }
@@ -241,14 +241,14 @@ mod tests {
     #[test]
     fn snapshot_takes_the_place_of_everything_it_holds() {
         let mut tail = tail([costing(100), Value::Noop, costing(300)]);
-        tail.cut(Slot(2));
+        tail.truncate_through(Slot(2));
         assert_eq!(slots(&tail), [3]);
-        tail.cut(Slot(9));
+        tail.truncate_through(Slot(9));
         assert_eq!(slots(&tail), []);
     }
 
     #[test]
-    fn values_accepted_behind_a_stop_are_forgotten_unless_they_are_chosen() {
+    fn values_accepted_after_a_configuration_change_are_forgotten_unless_chosen() {
         let mut tail = tail([costing(100), costing(200), costing(300)]);
         tail.insert(Slot(4), accepted_in(1, costing(400)));
         tail.forget_earlier(1, Slot(2));
@@ -256,12 +256,12 @@ mod tests {
     }
 
     #[test]
-    fn stop_is_found_between_two_slots_and_whether_it_was_learned() {
+    fn a_configuration_change_is_found_between_two_slots() {
         let next = Configuration::first(QuorumSystem::majority([NodeId(1)]).expect("one voter"));
         let stop = || Value::Stop(Box::new(next.clone()));
         let mut tail = tail([Value::Noop, stop(), costing(100)]);
         let found = |tail: &Tail, after, through| {
-            tail.stop_between(Slot(after), Slot(through)).map(|(slot, learned, _)| (slot.0, learned))
+            tail.change_between(Slot(after), Slot(through)).map(|(slot, learned, _)| (slot.0, learned))
         };
         assert_eq!([found(&tail, 0, 1), found(&tail, 1, 2), found(&tail, 2, 3)], [None, Some((2, false)), None]);
         tail.insert(Slot(2), Entry { ballot: Ballot::ZERO, value: stop() });

@@ -1,4 +1,4 @@
-//! The memory of Paxos: what was promised, and what was accepted.
+//! The single-decree acceptor: remembers its highest promise and its last accepted proposal.
 
 use super::{Message, Proposal};
 use crate::Ballot;
@@ -66,7 +66,7 @@ impl<V: Clone + Eq> Acceptor<V> {
     /// as well; that implies the promise.
     ///
     /// # Panics
-    /// If two values come under one ballot: a proposer has broken its word (or come back without its durable ballot),
+    /// If two values come under one ballot: a proposer has violated the protocol (or come back without its durable ballot),
     /// and to accept either would risk two chosen values.
     pub fn handle_accept(&mut self, proposal: Proposal<V>) -> Answer<V> {
         if proposal.ballot < self.state.promised {

@@ -1,4 +1,4 @@
-//! The knowledge of Paxos: which value an accept quorum has accepted.
+//! The single-decree learner: finds out which value an accept quorum has accepted.
 
 use super::Proposal;
 use crate::{Ballot, NodeId, QuorumSystem};
@@ -7,7 +7,7 @@ use std::{
     fmt,
 };
 
-/// Two values where Paxos allows one: an acceptor forgot, a proposer broke its word, or two quorums missed each other.
+/// Two values where Paxos allows one: an acceptor forgot, a proposer violated the protocol, or two quorums missed each other.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Disagreement<V> {
     /// What was chosen, or accepted under the same ballot.

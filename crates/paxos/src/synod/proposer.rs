@@ -1,4 +1,4 @@
-//! The will of Paxos: opens a ballot, asks what may have been chosen, proposes.
+//! The single-decree proposer: opens a ballot, finds out what may have been chosen, and proposes.
 
 use super::{Message, Proposal};
 use crate::{Ballot, NodeId, QuorumSystem};
@@ -37,7 +37,7 @@ enum Phase<V> {
     /// Waits for promises.
     Preparing {
         ballot: Ballot,
-        wish: V,
+        preferred: V,
         promises: BTreeMap<NodeId, Option<Proposal<V>>>,
     },
     /// Has proposed; the ballot's value can never change.
@@ -51,23 +51,23 @@ impl<V: Clone + Eq> Proposer<V> {
     }
 
     /// Phase 1a: gives up what it was doing and opens a ballot above `above` and above all that it has used or heard
-    /// of, in order to propose `wish`.
-    pub fn prepare(&mut self, wish: V, above: Ballot) -> Prepare {
+    /// of, in order to propose `preferred`.
+    pub fn prepare(&mut self, preferred: V, above: Ballot) -> Prepare {
         let ballot = self.highest.max(above).next_for(self.node);
         self.highest = ballot;
-        self.phase = Phase::Preparing { ballot, wish, promises: BTreeMap::new() };
+        self.phase = Phase::Preparing { ballot, preferred, promises: BTreeMap::new() };
         Prepare { ballot }
     }
 
     /// Phase 2a, as soon as a prepare quorum has promised: the value of the highest proposal they report, or this
-    /// proposer's own wish if they report none. `None` while there is no quorum, and for promises that are late.
+    /// proposer's preferred value if they report none. `None` while there is no quorum, and for promises that are late.
     pub fn handle_promise(
         &mut self,
         from: NodeId,
         ballot: Ballot,
         accepted: Option<Proposal<V>>,
     ) -> Option<Proposal<V>> {
-        let Phase::Preparing { ballot: mine, wish, promises } = &mut self.phase else { return None };
+        let Phase::Preparing { ballot: mine, preferred, promises } = &mut self.phase else { return None };
         if ballot != *mine {
             return None;
         }
@@ -78,7 +78,7 @@ impl<V: Clone + Eq> Proposer<V> {
         // Only reports from voters count; the map may hold other nodes.
         let reported = promises.iter().filter(|&(&node, _)| self.quorums.contains(node));
         let highest = reported.filter_map(|(_, accepted)| accepted.as_ref()).max_by_key(|accepted| accepted.ballot);
-        let value = highest.map_or(&*wish, |accepted| &accepted.value).clone();
+        let value = highest.map_or(&*preferred, |accepted| &accepted.value).clone();
         let proposal = Proposal { ballot, value };
         self.phase = Phase::Proposed(proposal.clone());
         Some(proposal)
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn value_of_the_highest_reported_ballot_wins_over_the_own_wish_and_over_later_reports() {
+    fn the_value_of_the_highest_reported_ballot_wins() {
         let mut p1 = proposer(Ballot::ZERO);
         let mine = p1.prepare("Manny", ballot(6, 3)).ballot;
         assert_eq!(mine, ballot(7, 1));

@@ -1,4 +1,4 @@
-//! A replica with the disk it was promised: what an embedder must do, and what a crash takes.
+//! A test node: a replica with a simulated disk, driven as an embedder must, that can crash.
 
 use paxos::{
     Ballot, Configuration, Effect, Message, NodeId, QuorumSystem, Record, Recovered, Replica, Slot, Token, Value,

@@ -1,18 +1,18 @@
 //! Multi-Paxos replicas with disks and a network, in scenarios from the lectures and from failures known in the field.
-//! Each play in `plays/` holds every message that must be sent (`stage` explains the stage directions); `storm` and
-//! `weather` play at random.
+//! Each play in `plays/` holds every message that must be sent (`stage` explains the stage directions); `fuzzer` and
+//! `fuzz_tests` play at random.
 
-mod broken;
 mod direct;
 mod duel;
-mod happening;
+mod fuzz_events;
+mod fuzz_tests;
+mod fuzzer;
+mod injected_bugs;
 mod machine;
 mod observer;
 mod random;
-mod show;
 mod stage;
-mod storm;
-mod weather;
+mod transcript;
 
 use stage::{four_to_prepare_and_two_to_accept_of_five, majority_of, three_of_five, weight_two_for_n1_of_four};
 

@@ -24,7 +24,7 @@ pub enum Violation {
 
 impl fmt::Display for Violation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = crate::show::value;
+        let text = crate::transcript::value;
         match self {
             Self::TwoProposals { slot, ballot } => write!(f, "two values at {slot} under {ballot}"),
             Self::TwoChosen { slot, first, second } => write!(

@@ -38,7 +38,7 @@
 use crate::{
     machine::{Event, Loss, Machine},
     observer::Observer,
-    show,
+    transcript,
 };
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Liveness, Message, NodeId, QuorumSystem, Value};
@@ -47,7 +47,7 @@ use std::{
     fmt::Write as _,
 };
 
-struct Letter {
+struct InFlight {
     from: NodeId,
     to: NodeId,
     /// The configuration that the sender is in.
@@ -87,13 +87,13 @@ pub struct Stage {
     machines: BTreeMap<NodeId, Machine>,
     leading: BTreeSet<NodeId>,
     healthy: BTreeSet<NodeId>,
-    protecting: BTreeSet<NodeId>,
+    lease_grants: BTreeSet<NodeId>,
     stalled: BTreeSet<NodeId>,
     cut: BTreeSet<(NodeId, NodeId)>,
     /// For each node that wants a snapshot, the node that is to give it.
     snapshots: BTreeMap<NodeId, NodeId>,
-    flying: Vec<Letter>,
-    late: Vec<Letter>,
+    flying: Vec<InFlight>,
+    late: Vec<InFlight>,
     observer: Observer,
     quiet: bool,
     transcript: String,
@@ -129,7 +129,7 @@ impl Stage {
             machines: quorum.voters().iter().map(|&node| (node, Machine::new(node, quorum.clone()))).collect(),
             leading: BTreeSet::new(),
             healthy: BTreeSet::new(),
-            protecting: BTreeSet::new(),
+            lease_grants: BTreeSet::new(),
             stalled: BTreeSet::new(),
             cut: BTreeSet::new(),
             snapshots: BTreeMap::new(),
@@ -184,17 +184,17 @@ impl Stage {
             ["repeat", way @ ..] => {
                 let (chosen, rest) = self.split(&parse_way(way));
                 self.flying = rest;
-                for Letter { from, to, configuration, message } in chosen {
-                    self.flying.push(Letter { from, to, configuration, message: message.clone() });
-                    self.arrive(Letter { from, to, configuration, message });
+                for InFlight { from, to, configuration, message } in chosen {
+                    self.flying.push(InFlight { from, to, configuration, message: message.clone() });
+                    self.arrive(InFlight { from, to, configuration, message });
                 }
             }
             ["lose", way @ ..] => {
                 let (chosen, rest) = self.split(&parse_way(way));
                 self.flying = rest;
                 assert!(!chosen.is_empty(), "nothing to lose: {}", words.join(" "));
-                for Letter { from, to, message, .. } in chosen {
-                    self.tell_message(&format!("{from} -> {to} {} (lost)", show::message(&message)));
+                for InFlight { from, to, message, .. } in chosen {
+                    self.tell_message(&format!("{from} -> {to} {} (lost)", transcript::message(&message)));
                 }
             }
             ["delay", way @ ..] => {
@@ -225,14 +225,14 @@ impl Stage {
         let known = self.observer.shown();
         let machine = self.machines.get_mut(&node).expect("on stage");
         match action {
-            ["protects"] => drop(self.protecting.insert(node)),
-            ["lets", "go"] => drop(self.protecting.remove(&node)),
+            ["protects"] => drop(self.lease_grants.insert(node)),
+            ["lets", "go"] => drop(self.lease_grants.remove(&node)),
             ["healthy"] => drop(self.healthy.insert(node)),
             ["unhealthy"] => drop(self.healthy.remove(&node)),
             ["stall"] => drop(self.stalled.insert(node)),
             ["sync"] => drop(self.stalled.remove(&node)),
             ["crash"] => {
-                let lost: Vec<String> = machine.unsynced().map(show::record).collect();
+                let lost: Vec<String> = machine.unsynced().map(transcript::record).collect();
                 machine.crash(Loss::Unsynced { kept: 0 });
                 self.leading.remove(&node);
                 self.stalled.remove(&node);
@@ -266,7 +266,7 @@ impl Stage {
                     self.quiet |= kind.starts_with("pre-vote");
                     let (letters, rest) = self.split(&Way { from: None, to: None, kind: Some(kind) });
                     self.flying = rest;
-                    let ours = |letter: &Letter| {
+                    let ours = |letter: &InFlight| {
                         voters.iter().any(|voter| letter.to == parse(voter) || letter.from == parse(voter))
                             && (letter.from == node || letter.to == node)
                     };
@@ -288,8 +288,10 @@ impl Stage {
                 let replica = machine.replica_mut().expect("it is up");
                 match action {
                     ["campaign"] => {
-                        replica
-                            .campaign(&mut Seen { healthy: &self.healthy, protects: self.protecting.contains(&node) });
+                        replica.campaign(&mut Seen {
+                            healthy: &self.healthy,
+                            protects: self.lease_grants.contains(&node),
+                        });
                     }
                     ["transfer", to] => {
                         let result = replica.transfer(parse(to));
@@ -340,20 +342,20 @@ impl Stage {
         panic!("they never stop talking");
     }
 
-    fn split(&mut self, way: &Way<'_>) -> (Vec<Letter>, Vec<Letter>) {
+    fn split(&mut self, way: &Way<'_>) -> (Vec<InFlight>, Vec<InFlight>) {
         std::mem::take(&mut self.flying).into_iter().partition(|letter| {
             way.from.is_none_or(|from| from == letter.from)
                 && way.to.is_none_or(|to| to == letter.to)
-                && way.kind.is_none_or(|kind| show::message(&letter.message).split(' ').next() == Some(kind))
+                && way.kind.is_none_or(|kind| transcript::message(&letter.message).split(' ').next() == Some(kind))
         })
     }
 
-    fn arrive(&mut self, Letter { from, to, configuration, message }: Letter) {
-        let shown = show::message(&message);
+    fn arrive(&mut self, InFlight { from, to, configuration, message }: InFlight) {
+        let shown = transcript::message(&message);
         let Some(replica) = self.machines.get_mut(&to).and_then(Machine::replica_mut) else {
             return self.tell_message(&format!("{from} -> {to} {shown} (lost: {to} is down)"));
         };
-        let mut seen = Seen { healthy: &self.healthy, protects: self.protecting.contains(&to) };
+        let mut seen = Seen { healthy: &self.healthy, protects: self.lease_grants.contains(&to) };
         replica.handle_message(from, configuration, message, &mut seen);
 
         self.tell_message(&format!("{from} -> {to} {shown}"));
@@ -394,11 +396,11 @@ impl Stage {
                     let result = self.observer.sent(&message);
                     self.judge(result);
                     if !self.cut.contains(&(node, to)) {
-                        self.flying.push(Letter { from: node, to, configuration, message });
+                        self.flying.push(InFlight { from: node, to, configuration, message });
                     }
                 }
                 Event::Applied { slot, value } => {
-                    self.tell(&format!("{node} applies {slot}={}", show::value(&value)));
+                    self.tell(&format!("{node} applies {slot}={}", transcript::value(&value)));
                     let result = self.observer.applied(node, slot, &value);
                     self.judge(result);
                 }

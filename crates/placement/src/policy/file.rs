@@ -1,8 +1,8 @@
 //! Reads and writes policies as TOML.
 
 use super::{MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Seat, Survive};
-use crate::deciding::Deciding;
-use crate::record::ClusterPolicy;
+use crate::cluster_record::ClusterPolicy;
+use crate::quorum_policy::Deciding;
 use crate::region::{BadRegionName, RegionName};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -126,7 +126,7 @@ impl Source<'_> {
             let problem = format!("replicas = {}: write an odd number from 1 to {MAX_REPLICAS}", count.get_ref());
             return Err(self.error(count.span().start, problem));
         }
-        if let Some(quorum) = quorum.as_ref().filter(|quorum| !quorum.get_ref().is_possible()) {
+        if let Some(quorum) = quorum.as_ref().filter(|quorum| !quorum.get_ref().is_valid()) {
             let problem = format!("write {{ any = N }} or {{ home = N }} with N from 2 to {MAX_REPLICAS}");
             return Err(self.error(quorum.span().start, problem));
         }

@@ -1,7 +1,7 @@
 //! Policies as files, by shard, and under review.
 
 use super::*;
-use crate::record::ClusterPolicy;
+use crate::cluster_record::ClusterPolicy;
 
 fn book(text: &str) -> Result<PolicyBook, String> {
     PolicyBook::parse("map.toml", text, 4).map_err(|error| error.to_string())

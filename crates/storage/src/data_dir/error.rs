@@ -1,4 +1,4 @@
-//! Why a data directory was refused.
+//! The errors of a data directory.
 
 use crate::{LogError, PagesError, fsops};
 use paxos::NodeId;
@@ -103,7 +103,7 @@ pub enum DataError {
 }
 
 impl DataError {
-    /// The file that is damaged, missing or the wrong one, and the offset in it, if that is known.
+    /// The file that the error is about, and the offset in it if known.
     pub fn place(&self) -> Option<(&Path, Option<u64>)> {
         match self {
             Self::Damaged { file, offset, .. } | Self::Log(LogError::Damaged { file, offset, .. }) => {

@@ -1,5 +1,5 @@
-//! The file `FOUNDING`: how the cluster began. It determines which nodes vote on a shard until the shard's log says
-//! otherwise, so this must not depend on any file that a person edits.
+//! The file `FOUNDING`: the cluster's bootstrap parameters. They determine each shard's voters until the shard's log changes them, so they
+//! must not depend on a file that people edit.
 //!
 //! ```text
 //! icefarm founding 1
@@ -10,11 +10,11 @@
 //! checksum 89abcdef01234567
 //! ```
 
-use super::note::Note;
+use super::text_file::TextFile;
 use placement::Founding;
 use primitives::WorldSeed;
 
-impl Note for Founding {
+impl TextFile for Founding {
     fn render(&self) -> String {
         let nodes: Vec<String> = self.nodes.iter().map(ToString::to_string).collect();
         let (seed, shards, voters) = (self.seed.0, self.shards, self.voters);

@@ -1,8 +1,8 @@
 //! Inspects the data of a node that is not running: everything is read and checked, and nothing is changed.
 
+use super::boots::Boots;
 use super::peers::Peers;
-use super::starts::Starts;
-use super::{DataDir, DataError, Upgrade, hold, known_to, note};
+use super::{DataDir, DataError, Upgrade, lock_and_identify, read_checkpointed, text_file};
 use crate::log::{self, LogContents};
 use crate::{FilePages, Identity};
 use paxos::Recovered;
@@ -55,19 +55,19 @@ impl DataDir {
     /// Reads everything in the directory of a node that is not running: every frame and record of the log and every
     /// page. Also checks that log and pages fit together. Nothing is changed.
     pub fn inspect(path: &Path, mut progress: impl FnMut(Progress)) -> Result<Inspection, DataError> {
-        let (_lock, meta) = hold(path)?;
+        let (_lock, meta) = lock_and_identify(path)?;
         let meta = meta.ok_or_else(|| DataError::Empty { path: path.to_owned() })?;
         let identity = meta.identity;
-        note::read::<Peers>(&path.join("PEERS"))?;
-        note::read::<Upgrade>(&path.join("UPGRADE"))?;
-        note::read::<Founding>(&path.join("FOUNDING"))?;
-        note::read::<Roster<()>>(&path.join("ROSTER"))?;
-        Starts::read(path)?;
+        text_file::read::<Peers>(&path.join("PEERS"))?;
+        text_file::read::<Upgrade>(&path.join("UPGRADE"))?;
+        text_file::read::<Founding>(&path.join("FOUNDING"))?;
+        text_file::read::<Roster<()>>(&path.join("ROSTER"))?;
+        Boots::read(path)?;
         // The pages come first, because they say how much of the log must exist.
         let store = FilePages::open_to_read(&super::pages_path(path), identity, CACHE)?;
-        let (known, memberships) = known_to(&store)?;
-        let told = |done, of| progress(Progress::Log(done, of));
-        let (log, recovered) = log::read(&super::log_dir(path), identity, &known, told)?;
+        let (known, memberships) = read_checkpointed(&store)?;
+        let log_progress = |done, of| progress(Progress::Log(done, of));
+        let (log, recovered) = log::read(&super::log_dir(path), identity, &known, log_progress)?;
         let mut shards: BTreeMap<ShardId, InspectedShard> = BTreeMap::new();
         for (shard, recovered) in recovered {
             shards.entry(shard).or_default().recovered = Some(recovered);

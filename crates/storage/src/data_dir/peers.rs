@@ -7,7 +7,7 @@
 //! checksum 89abcdef01234567
 //! ```
 
-use super::note::Note;
+use super::text_file::TextFile;
 use paxos::{Incarnation, NodeId};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -18,19 +18,19 @@ const TITLE: &str = "icefarm peers 1\n";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Peers(pub BTreeMap<NodeId, Incarnation>);
 
-impl Note for Peers {
+impl TextFile for Peers {
     fn render(&self) -> String {
         let mut text = TITLE.to_owned();
-        for (node, life) in &self.0 {
-            let _ = writeln!(text, "{node} {life}");
+        for (node, incarnation) in &self.0 {
+            let _ = writeln!(text, "{node} {incarnation}");
         }
         text
     }
 
     fn parse(text: &str) -> Option<Self> {
         let parse = |line: &str| {
-            let (node, life) = line.split_once(' ')?;
-            Some((node.parse().ok()?, life.parse().ok()?))
+            let (node, incarnation) = line.split_once(' ')?;
+            Some((node.parse().ok()?, incarnation.parse().ok()?))
         };
         text.strip_prefix(TITLE)?.lines().map(parse).collect::<Option<_>>().map(Self)
     }

@@ -1,4 +1,4 @@
-//! The data directory has one holder and one owner, and is either intact or refused.
+//! Tests of the data directory: locking, ownership, damage and rollback detection.
 
 use super::*;
 use crate::scratch::Scratch;
@@ -191,7 +191,7 @@ fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release()
 }
 
 #[test]
-fn the_longest_support_of_earlier_lives_binds_until_it_is_outlived() {
+fn the_longest_lease_grant_of_earlier_boots_binds_until_it_expires() {
     let dir = Scratch::new();
     let second = Duration::from_secs(1);
     let life = |support: Duration| {
@@ -230,7 +230,7 @@ fn the_first_disk_met_of_each_node_is_remembered_and_a_damaged_memory_is_refused
 }
 
 #[test]
-fn an_inspection_finds_what_a_start_would_and_counts_no_boot() {
+fn an_inspection_finds_what_recovery_would_and_counts_no_boot() {
     let dir = used();
     let mut told = Vec::new();
     let found = DataDir::inspect(dir.path(), |progress| told.push(progress)).expect("sound");
@@ -300,9 +300,12 @@ fn a_start_that_finds_no_space_to_write_gives_the_reserve_up() {
     drop(data.open_stores(StoreOptions { reserve_bytes: 4096, ..options() }).expect("room"));
     let reserve = data.reserve().clone();
     let full = || LogError::Io { doing: "tidy up", path: dir.path().into(), source: io::ErrorKind::StorageFull.into() };
-    let opened = data.or_give_way(|| if reserve.is_held() { Err(full().into()) } else { Ok(()) });
+    let opened = data.retry_without_reserve(|| if reserve.is_held() { Err(full().into()) } else { Ok(()) });
     assert!(opened.is_ok() && !reserve.is_held());
-    assert!(data.or_give_way(|| Err::<(), _>(full().into())).is_err_and(|error| error.is_full()), "once only");
+    assert!(
+        data.retry_without_reserve(|| Err::<(), _>(full().into())).is_err_and(|error| error.is_full()),
+        "once only"
+    );
 }
 
 #[test]
@@ -328,7 +331,7 @@ fn copied_files_are_told_from_those_that_were_written_until_they_are_trusted_or_
 }
 
 #[test]
-fn an_interrupted_adoption_never_disowns_the_starts_that_follow() {
+fn an_interrupted_adoption_never_exempts_later_boots_from_checks() {
     for file in ["VERSION", "STARTS"] {
         let dir = used();
         // The new content of a file is prepared under this name.
@@ -347,7 +350,7 @@ fn an_interrupted_adoption_never_disowns_the_starts_that_follow() {
 }
 
 #[test]
-fn a_disk_that_is_given_up_is_an_empty_one_in_another_life_and_remembers_the_others() {
+fn a_reset_disk_is_empty_in_a_new_incarnation_and_remembers_peers_boots() {
     let dir = used();
     let mut data = open(&dir, 7).expect("ours");
     data.meet(NodeId(2), Incarnation(20)).expect("room");

@@ -1,5 +1,5 @@
-//! The file `UPGRADE`: what a node remembers of upgrades besides the directory's feature level. The first release does
-//! not know this file, so it can start on the directory and leaves the file as it is.
+//! The file `UPGRADE`: the node's upgrade state besides the directory's feature level. The first release does not know this file, so it can
+//! start on the directory and leaves the file alone.
 //!
 //! ```text
 //! icefarm upgrade 1
@@ -8,21 +8,19 @@
 //! checksum 89abcdef01234567
 //! ```
 
-use super::note::Note;
+use super::text_file::TextFile;
 use primitives::FeatureLevel;
 
-/// What a node remembers of upgrades. (The default describes directories made by the first release.)
+/// A node's upgrade state. The default describes directories made by the first release.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Upgrade {
-    /// The lowest feature level of the programs that ran in the cluster, as far as this node knows. To begin with, that of the program that
-    /// made the directory.
+    /// The lowest feature level of any program known to have run in the cluster. Initially, that of the program that made the directory.
     pub born: FeatureLevel,
-    /// Whether the cluster stays at its feature level until an operator raises it, preceded by how often that setting
-    /// was changed.
+    /// The version of the hold setting, and whether the cluster stays at its feature level until an operator raises it.
     pub hold: (u64, bool),
 }
 
-impl Note for Upgrade {
+impl TextFile for Upgrade {
     fn render(&self) -> String {
         let (number, on) = self.hold;
         let on = if on { "yes" } else { "no" };

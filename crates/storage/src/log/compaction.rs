@@ -1,4 +1,4 @@
-//! Dropping the oldest segments.
+//! Log compaction: rewrites the live records of the oldest segments, then drops those segments.
 //!
 //! The order makes this safe: first everything that is still needed, then the record that names the dropped segments,
 //! then a sync, then the removals, oldest first. A tail torn anywhere in between loses the record that names the
@@ -6,7 +6,7 @@
 
 use super::file::FileLog;
 use super::frame;
-use super::index::{Noted, Place};
+use super::index::{IndexEntry, RecordLocation};
 use super::record::{self, Content, MAX_OVERHEAD};
 use super::{Compaction, Laggard, Log, LogError};
 use paxos::{Ballot, Slot};
@@ -18,13 +18,15 @@ const FRAME: usize = 256 << 10;
 pub(super) fn compact(log: &mut FileLog, keep: u64, rewrite_bytes: u32) -> Result<Compaction, LogError> {
     let (mut needed, mut through) = (Vec::new(), 0);
     let mut left = log.stats().bytes;
-    // One segment after the other may be cheap, and all of them together more than the disk has room for: then nothing would be dropped.
+    // Bound the total too: segments that are cheap one by one may together need more space than the disk has, and then none would be
+    // dropped.
     let mut copied = 0;
     for segment in log.segments().sealed() {
         let pinned = log.index().pinned(segment.number);
         copied += usize::try_from(pinned).expect("within a segment");
-        let fits = || log.left() >= takes(log.index().states(segment.number).count(), copied);
-        let is_too_much = pinned > u64::from(rewrite_bytes) || pinned > 0 && log.segments().is_short() && !fits();
+        let fits = || log.left() >= rewrite_size(log.index().states(segment.number).count(), copied);
+        let is_too_much =
+            pinned > u64::from(rewrite_bytes) || pinned > 0 && log.segments().is_low_on_space() && !fits();
         if left <= keep || is_too_much {
             break;
         }
@@ -36,19 +38,19 @@ pub(super) fn compact(log: &mut FileLog, keep: u64, rewrite_bytes: u32) -> Resul
     if through == 0 {
         return Ok(done);
     }
-    keep_states(log, through, &mut done)?;
+    rewrite_states(log, through, &mut done)?;
     copy(log, &needed, &mut done)?;
     log.push_frame(MAX_OVERHEAD, true, |buffer, _| {
         record::encode_content(buffer, ShardId(0), Content::Dropped { through });
         Vec::new()
     })?;
-    log.write_out()?;
+    log.flush()?;
     (done.dropped_segments, done.freed_bytes) = log.drop_through(through)?;
     Ok(done)
 }
 
-/// How many bytes of a segment it takes at most to write so many states and so many bytes of records again, and to name what is dropped.
-fn takes(states: usize, copied: usize) -> usize {
+/// An upper bound on the bytes needed to rewrite `states` shard states and `copied` bytes of records, and to append the `Dropped` record.
+fn rewrite_size(states: usize, copied: usize) -> usize {
     let frames = copied / (FRAME / 2) + 1;
     frame::size(states * MAX_OVERHEAD) + copied + frames * frame::size(0) + frame::size(MAX_OVERHEAD) + frame::size(0)
 }
@@ -56,8 +58,8 @@ fn takes(states: usize, copied: usize) -> usize {
 pub(super) fn laggards(log: &FileLog) -> Vec<Laggard> {
     let Some(oldest) = log.segments().sealed().next() else { return Vec::new() };
     let mut laggards: Vec<Laggard> = Vec::new();
-    for (shard, slot, place) in log.index().needed(oldest.number) {
-        let bytes = u64::from(place.len);
+    for (shard, slot, location) in log.index().needed(oldest.number) {
+        let bytes = u64::from(location.len);
         match laggards.last_mut().filter(|last| last.shard == shard) {
             Some(last) => {
                 last.through = last.through.max(slot);
@@ -72,13 +74,13 @@ pub(super) fn laggards(log: &FileLog) -> Vec<Laggard> {
 
 /// Writes promise and watermark again for every shard whose newest record of either is in a segment about to be
 /// dropped.
-fn keep_states(log: &mut FileLog, through: u32, done: &mut Compaction) -> Result<(), LogError> {
+fn rewrite_states(log: &mut FileLog, through: u32, done: &mut Compaction) -> Result<(), LogError> {
     let states: Vec<(ShardId, Ballot, Slot)> = log.index().states(through).collect();
     for states in states.chunks(FRAME / MAX_OVERHEAD) {
         log.push_frame(states.len() * MAX_OVERHEAD, true, |buffer, _| {
             let keep = |&(shard, ballot, chosen): &(ShardId, Ballot, Slot)| {
                 done.rewritten_bytes += record::encode_content(buffer, shard, Content::Keep { ballot, chosen }) as u64;
-                Noted { shard, retires: false, ballot, chosen, slot: None }
+                IndexEntry { shard, retires: false, ballot, chosen, slot: None }
             };
             states.iter().map(keep).collect()
         })?;
@@ -88,37 +90,46 @@ fn keep_states(log: &mut FileLog, through: u32, done: &mut Compaction) -> Result
 }
 
 /// Writes the given slots' records again, byte for byte.
-fn copy(log: &mut FileLog, needed: &[(ShardId, Slot, Place)], done: &mut Compaction) -> Result<(), LogError> {
+fn copy(log: &mut FileLog, needed: &[(ShardId, Slot, RecordLocation)], done: &mut Compaction) -> Result<(), LogError> {
     let mut rest = needed;
     while !rest.is_empty() {
         let mut bytes = 0;
-        let fits = |(_, _, place): &&(ShardId, Slot, Place)| {
+        let fits = |(_, _, location): &&(ShardId, Slot, RecordLocation)| {
             let first = bytes == 0;
-            bytes += place.len as usize;
+            bytes += location.len as usize;
             first || bytes <= FRAME.min(log.max_frame() / 2)
         };
-        let (turn, after) = rest.split_at(rest.iter().take_while(fits).count());
+        let (batch, after) = rest.split_at(rest.iter().take_while(fits).count());
         rest = after;
-        let (mut records, mut one, mut noted) = (Vec::new(), Vec::new(), Vec::new());
-        for (shard, slot, place) in turn {
-            log.fetch(*shard, *slot, *place, &mut one)?;
+        let (mut records, mut one, mut entry) = (Vec::new(), Vec::new(), Vec::new());
+        for (shard, slot, location) in batch {
+            log.fetch(*shard, *slot, *location, &mut one)?;
             let (ballot, chosen) = match record::decode(&one).map(|found| found.content) {
                 Some(Content::Accept { ballot, chosen, .. }) => (ballot, chosen),
-                _ => (Ballot::ZERO, *slot),
+                Some(Content::Learn { .. }) => (Ballot::ZERO, *slot),
+                Some(Content::Promise(_) | Content::Retire | Content::Keep { .. } | Content::Dropped { .. }) | None => {
+                    unreachable!("`fetch` returns only records of slots")
+                }
             };
             let at = u32::try_from(records.len()).expect("within a segment");
-            noted.push(Noted { shard: *shard, retires: false, ballot, chosen, slot: Some((*slot, at, place.len)) });
+            entry.push(IndexEntry {
+                shard: *shard,
+                retires: false,
+                ballot,
+                chosen,
+                slot: Some((*slot, at, location.len)),
+            });
             records.extend_from_slice(&one);
         }
-        done.rewritten_records += turn.len() as u64;
+        done.rewritten_records += batch.len() as u64;
         done.rewritten_bytes += records.len() as u64;
         log.push_frame(records.len(), true, |buffer, begin| {
             let base = begin + u32::try_from(buffer.len()).expect("within a segment");
             buffer.extend_from_slice(&records);
-            for (_, at, _) in noted.iter_mut().filter_map(|noted| noted.slot.as_mut()) {
+            for (_, at, _) in entry.iter_mut().filter_map(|entry| entry.slot.as_mut()) {
                 *at += base;
             }
-            noted
+            entry
         })?;
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Why the log refused to do something.
+//! The errors of the log.
 
 use crate::{Identity, fsops};
 use paxos::Slot;

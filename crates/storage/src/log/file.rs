@@ -1,7 +1,7 @@
-//! The log in segment files.
+//! [`FileLog`]: appends, syncs and reads the log's segment files.
 
 use super::frame;
-use super::index::{Index, Noted, Place};
+use super::index::{Index, IndexEntry, RecordLocation};
 use super::record::{self, Content};
 use super::segment::{self, Disk, RealDisk};
 use super::segments::Segments;
@@ -57,7 +57,7 @@ impl FileLog {
     /// Sets the reserve that is given up when the disk is full.
     #[must_use]
     pub fn with_reserve(mut self, reserve: Reserve) -> Self {
-        self.segments.rely_on(reserve);
+        self.segments.set_reserve(reserve);
         self
     }
 
@@ -74,15 +74,14 @@ impl FileLog {
         Ok(Self::new(options, segments, Index::default(), segment::BEGIN))
     }
 
-    /// Goes on with a log whose active segment ends at `end`.
+    /// Resumes a log whose active segment ends at `end`.
     pub(super) fn resume(options: LogOptions, segments: Segments, index: Index, end: usize) -> Result<Self, LogError> {
         let mut log = Self::new(options, segments, index, u32::try_from(end).expect("within a segment"));
-        // This empty frame knows everything before it to be on disk: from now on a flipped bit there counts as damage,
-        // not as a torn tail.
+        // This empty frame records everything before it as synced, so that a flipped bit there counts as corruption, not as a torn tail.
         if end + 2 * frame::size(0) <= log.segments.active().capacity as usize {
             log.push_frame(0, true, |_, _| Vec::new())?;
-            match log.write_out() {
-                // It goes with the next write.
+            match log.flush() {
+                // The frame stays buffered until the next write.
                 Err(error) if error.is_full() => {}
                 done => done?,
             }
@@ -147,16 +146,16 @@ impl FileLog {
         &mut self,
         bytes: usize,
         for_compaction: bool,
-        fill: impl FnOnce(&mut Vec<u8>, u32) -> Vec<Noted>,
+        fill: impl FnOnce(&mut Vec<u8>, u32) -> Vec<IndexEntry>,
     ) -> Result<(), LogError> {
         self.make_room(frame::size(bytes), for_compaction)?;
         let (context, offset) = (self.segments.context(), self.end());
         let start = frame::start(&mut self.buffer);
-        let noted = fill(&mut self.buffer, self.synced);
+        let entry = fill(&mut self.buffer, self.synced);
         frame::finish(&mut self.buffer, start, false, offset, self.synced, context);
         debug_assert!(self.buffer.len() - start <= frame::size(bytes), "a frame is no longer than announced");
-        for noted in noted {
-            self.index.note(&noted, context.segment);
+        for entry in entry {
+            self.index.record(&entry, context.segment);
         }
         Ok(())
     }
@@ -168,7 +167,7 @@ impl FileLog {
         let (context, offset) = (self.segments.context(), self.end());
         let start = frame::start(&mut self.buffer);
         frame::finish(&mut self.buffer, start, true, offset, self.synced, context);
-        if let Err(error) = self.write_out() {
+        if let Err(error) = self.flush() {
             // If the disk is merely full, other frames may take the seal's place. Should the seal have reached the disk
             // nevertheless, it does no harm: the next segment is there, and empty.
             self.buffer.truncate(start);
@@ -188,7 +187,7 @@ impl FileLog {
 
     /// Writes the buffer and syncs. A failure poisons the log, unless the disk is merely full: then the buffer stays as
     /// it is, to be written later.
-    pub(super) fn write_out(&mut self) -> Result<(), LogError> {
+    pub(super) fn flush(&mut self) -> Result<(), LogError> {
         // Only whole pages are written: to write a part of a page that is not cached, the kernel would first have to
         // read the page.
         let len = self.buffer.len();
@@ -196,11 +195,11 @@ impl FileLog {
         self.buffer.resize(end - self.synced as usize, 0);
         let segment = self.segments.active();
         let write = || segment.file.write_at(&self.buffer, u64::from(self.synced));
-        // Some file systems (btrfs, ZFS) never overwrite a block, so they need space for this write too. Whatever part of
-        // it was done, nobody was told, and the next attempt writes all of it again. A full disk that only the sync
-        // reports is another matter: the kernel may have dropped the bytes and yet call them written.
+        // Copy-on-write file systems (btrfs, ZFS) need space for this write too. A partial write was not acknowledged, and the next attempt
+        // rewrites all of it. If only the sync reports a full disk, the log is poisoned: the kernel may have dropped the bytes and marked
+        // them clean.
         let written = match write() {
-            Err(error) if fsops::is_full(&error) && self.segments.give_way() => write(),
+            Err(error) if fsops::is_full(&error) && self.segments.release_space() => write(),
             done => done,
         };
         if written.as_ref().is_err_and(fsops::is_full) {
@@ -221,27 +220,33 @@ impl FileLog {
     }
 
     /// Reads the bytes of one record and checks them.
-    pub(super) fn fetch(&self, shard: ShardId, slot: Slot, place: Place, out: &mut Vec<u8>) -> Result<(), LogError> {
-        let path = || segment::path_of(self.segments.dir(), place.segment);
-        out.resize(place.len as usize, 0);
-        if place.segment == self.segments.active().number && place.offset >= self.synced {
-            let at = (place.offset - self.synced) as usize;
-            out.copy_from_slice(&self.buffer[at..at + place.len as usize]);
+    pub(super) fn fetch(
+        &self,
+        shard: ShardId,
+        slot: Slot,
+        location: RecordLocation,
+        out: &mut Vec<u8>,
+    ) -> Result<(), LogError> {
+        let path = || segment::path_of(self.segments.dir(), location.segment);
+        out.resize(location.len as usize, 0);
+        if location.segment == self.segments.active().number && location.offset >= self.synced {
+            let at = (location.offset - self.synced) as usize;
+            out.copy_from_slice(&self.buffer[at..at + location.len as usize]);
         } else {
             let failed = |source| LogError::Io { doing: "read", path: path(), source };
-            self.segments.read_at(place.segment, out, u64::from(place.offset)).map_err(failed)?;
+            self.segments.read_at(location.segment, out, u64::from(location.offset)).map_err(failed)?;
         }
         let ours = record::verify(out)
             && record::decode(out).is_some_and(|found| {
                 let at = match found.content {
                     Content::Accept { slot, .. } | Content::Learn { slot, .. } => Some(slot),
-                    _ => None,
+                    Content::Promise(_) | Content::Retire | Content::Keep { .. } | Content::Dropped { .. } => None,
                 };
                 found.shard == shard && at == Some(slot)
             });
         if !ours {
             let what = "a record is not as it was written";
-            return Err(LogError::Damaged { file: path(), offset: u64::from(place.offset), what });
+            return Err(LogError::Damaged { file: path(), offset: u64::from(location.offset), what });
         }
         Ok(())
     }
@@ -275,7 +280,7 @@ impl Log for FileLog {
         if self.buffer.is_empty() {
             return Ok(());
         }
-        self.write_out()?;
+        self.flush()?;
         if self.end() >= self.segments.active().capacity as usize / 2 {
             self.segments.prepare_next();
         }
@@ -287,8 +292,8 @@ impl Log for FileLog {
         let Some(slots) = self.index.slots(shard) else { return Ok(Vec::new()) };
         let (mut values, mut bytes, mut slot, mut record) = (Vec::new(), 0, from, Vec::new());
         while bytes < max_bytes || values.is_empty() {
-            let Some(place) = slots.get(slot) else { break };
-            self.fetch(shard, slot, place, &mut record)?;
+            let Some(location) = slots.get(slot) else { break };
+            self.fetch(shard, slot, location, &mut record)?;
             let found = record::decode(&record).expect("checked by fetch");
             let (Content::Accept { value, .. } | Content::Learn { value, .. }) = found.content else { break };
             let len = value.bytes().len();
@@ -308,10 +313,10 @@ impl Log for FileLog {
 
     fn compact(&mut self, keep: u64) -> Result<Compaction, LogError> {
         self.check()?;
-        self.segments.save_space()?;
-        // What waits for space comes first: otherwise each attempt on a full disk would add more to it.
+        self.segments.remove_retired_if_low()?;
+        // Flush the buffer first, or each attempt on a full disk would grow it.
         if !self.buffer.is_empty() {
-            self.write_out()?;
+            self.flush()?;
         }
         compaction::compact(self, keep, self.options.rewrite_bytes)
     }
@@ -332,18 +337,19 @@ impl Log for FileLog {
     }
 }
 
-fn encode_turn(buffer: &mut Vec<u8>, begin: u32, turn: &[LogRecord]) -> Vec<Noted> {
+fn encode_turn(buffer: &mut Vec<u8>, begin: u32, turn: &[LogRecord]) -> Vec<IndexEntry> {
     let encode = |each: &LogRecord| {
         let at = u32::try_from(buffer.len()).expect("within a segment") + begin;
         let len = u32::try_from(record::encode(buffer, each)).expect("within a segment");
-        let nothing = Noted { shard: each.shard, retires: false, ballot: Ballot::ZERO, chosen: Slot::ZERO, slot: None };
+        let nothing =
+            IndexEntry { shard: each.shard, retires: false, ballot: Ballot::ZERO, chosen: Slot::ZERO, slot: None };
         match each.record {
-            Record::Promise { ballot } => Noted { ballot, ..nothing },
-            Record::Retire => Noted { retires: true, ..nothing },
+            Record::Promise { ballot } => IndexEntry { ballot, ..nothing },
+            Record::Retire => IndexEntry { retires: true, ..nothing },
             Record::Accept { slot, ballot, chosen, .. } => {
-                Noted { ballot, chosen, slot: Some((slot, at, len)), ..nothing }
+                IndexEntry { ballot, chosen, slot: Some((slot, at, len)), ..nothing }
             }
-            Record::Learn { slot, .. } => Noted { chosen: slot, slot: Some((slot, at, len)), ..nothing },
+            Record::Learn { slot, .. } => IndexEntry { chosen: slot, slot: Some((slot, at, len)), ..nothing },
         }
     };
     turn.iter().map(encode).collect()

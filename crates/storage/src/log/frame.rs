@@ -24,8 +24,8 @@ pub(super) struct Context {
 
 impl Context {
     fn seed(self, offset: usize) -> u64 {
-        let place = (u64::from(self.segment) << 32) | offset as u64;
-        self.incarnation.0 ^ place.wrapping_mul(0x9E37_79B9_7F4A_7C15)
+        let position = (u64::from(self.segment) << 32) | offset as u64;
+        self.incarnation.0 ^ position.wrapping_mul(0x9E37_79B9_7F4A_7C15)
     }
 }
 
@@ -64,7 +64,7 @@ pub(super) fn size(records: usize) -> usize {
 
 /// Whether a frame of this segment begins at `at`, even if the rest of it is damaged. If so, returns whether it is the
 /// seal.
-fn begun(bytes: &[u8], at: usize, context: Context) -> Option<bool> {
+fn header_at(bytes: &[u8], at: usize, context: Context) -> Option<bool> {
     let header = bytes.get(at..at + HEADER)?;
     let seal = match header[8..12] {
         ref kind if *kind == FRAME => false,
@@ -74,21 +74,21 @@ fn begun(bytes: &[u8], at: usize, context: Context) -> Option<bool> {
     (header[16..24] == u64::from(context.segment).to_le_bytes()).then_some(seal)
 }
 
-/// Where the records end of the frame whose header is at `at`, as far as the header is right.
+/// The end of the records of the frame at `at`, according to its unverified header.
 fn end_of_records(bytes: &[u8], at: usize) -> Option<usize> {
     let len = bytes.get(at + 12..at + 16)?.try_into().ok()?;
     Some(at + HEADER + usize::try_from(u32::from_le_bytes(len)).ok()?)
 }
 
-/// Whether the file has lost its end, and frames with it, given that the good frames end at `at`. A write that power
-/// loss interrupts never makes a segment shorter, and every frame but the seal leaves room for the seal.
-fn is_cut(bytes: &[u8], at: usize, context: Context) -> bool {
+/// Whether the file was truncated, given that the good frames end at `at`. An interrupted write never shortens a segment, and every frame
+/// but the seal leaves room for the seal.
+fn is_truncated(bytes: &[u8], at: usize, context: Context) -> bool {
     let runs_past = || end_of_records(bytes, at).is_some_and(|end| end > bytes.len());
-    at + HEADER > bytes.len() || begun(bytes, at, context).is_some() && runs_past()
+    at + HEADER > bytes.len() || header_at(bytes, at, context).is_some() && runs_past()
 }
 
 fn parse(bytes: &[u8], at: usize, context: Context) -> Option<Frame> {
-    let seal = begun(bytes, at, context)?;
+    let seal = header_at(bytes, at, context)?;
     let header = &bytes[at..at + HEADER];
     let end = end_of_records(bytes, at)?;
     let checked = bytes.get(at + CHECKED..end)?;
@@ -148,7 +148,7 @@ pub(super) fn scan(
             return Ok(Extent { synced, end: at, ending: Ending::Sealed });
         }
     }
-    if is_cut(bytes, at, context) {
+    if is_truncated(bytes, at, context) {
         return Err(Damage {
             offset: at.min(bytes.len()),
             what: "the file is shorter than it was, and its end is lost",
@@ -166,7 +166,7 @@ pub(super) fn scan(
             }
             Some(frame) => (torn, later) = (true, frame.end),
             None => {
-                torn |= begun(bytes, later, context).is_some();
+                torn |= header_at(bytes, later, context).is_some();
                 later += ALIGN;
             }
         }

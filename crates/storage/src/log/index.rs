@@ -1,5 +1,4 @@
-//! The index in memory: where the log holds which slot, what of each segment is still needed, and what recovery returns
-//! to a replica.
+//! The log's in-memory index: the location of each slot's record, and the live bytes of each segment.
 
 use super::LogError;
 use paxos::{Ballot, Recovered, Slot};
@@ -7,13 +6,13 @@ use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
-/// A slot further than this from its neighbours goes into a map, so that a jump does not create a long run of empty
-/// places.
+/// A slot further than this from its neighbours goes into a map, so that a jump does not create a long run of vacant
+/// entries.
 const MAX_JUMP: u64 = 4096;
 
 /// Where a record is. It takes 12 bytes, because there is one for every slot that the log still holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct RecordLocation {
     /// Number of the segment; 0 means that there is no record.
     pub segment: u32,
     /// Offset in the segment.
@@ -22,61 +21,67 @@ pub(super) struct Place {
     pub len: u32,
 }
 
-impl Place {
+impl RecordLocation {
     const VACANT: Self = Self { segment: 0, offset: 0, len: 0 };
 }
 
-/// The places of one shard's slots: a dense run, and a map for the few that lie far from it.
+/// The locations of one shard's slots: a dense run, and a map for the few that lie far from it.
 #[derive(Debug, Default)]
 pub(super) struct SlotIndex {
     base: u64,
-    dense: VecDeque<Place>,
-    far: BTreeMap<u64, Place>,
+    dense: VecDeque<RecordLocation>,
+    sparse: BTreeMap<u64, RecordLocation>,
 }
 
 impl SlotIndex {
-    /// The place of `slot`'s last record.
-    pub fn get(&self, slot: Slot) -> Option<Place> {
+    /// The location of `slot`'s last record.
+    pub fn get(&self, slot: Slot) -> Option<RecordLocation> {
         let near = slot.0.checked_sub(self.base).and_then(|at| self.dense.get(usize::try_from(at).ok()?));
-        near.copied().filter(|place| *place != Place::VACANT).or_else(|| self.far.get(&slot.0).copied())
+        near.copied()
+            .filter(|location| *location != RecordLocation::VACANT)
+            .or_else(|| self.sparse.get(&slot.0).copied())
     }
 
-    /// The places of all slots.
-    pub fn places(&self) -> impl Iterator<Item = Place> {
-        self.dense.iter().copied().filter(|place| *place != Place::VACANT).chain(self.far.values().copied())
+    /// The locations of all slots.
+    pub fn locations(&self) -> impl Iterator<Item = RecordLocation> {
+        self.dense
+            .iter()
+            .copied()
+            .filter(|location| *location != RecordLocation::VACANT)
+            .chain(self.sparse.values().copied())
     }
 
-    /// Sets the place of `slot`, and returns the one it had.
-    pub fn set(&mut self, slot: Slot, place: Place) -> Option<Place> {
+    /// Sets the location of `slot`, and returns the one it had.
+    pub fn set(&mut self, slot: Slot, location: RecordLocation) -> Option<RecordLocation> {
         let slot = slot.0;
         if self.dense.is_empty() {
             self.base = slot;
         }
         let end = self.base + self.dense.len() as u64;
         if slot + MAX_JUMP < self.base || slot > end + MAX_JUMP {
-            return self.far.insert(slot, place);
+            return self.sparse.insert(slot, location);
         }
         for _ in slot..self.base {
-            self.dense.push_front(Place::VACANT);
+            self.dense.push_front(RecordLocation::VACANT);
         }
         self.base = self.base.min(slot);
         for _ in end..=slot {
-            self.dense.push_back(Place::VACANT);
+            self.dense.push_back(RecordLocation::VACANT);
         }
         let at = usize::try_from(slot - self.base).expect("within the run");
-        let before = std::mem::replace(&mut self.dense[at], place);
-        let far = self.far.remove(&slot);
-        Some(before).filter(|place| *place != Place::VACANT).or(far)
+        let before = std::mem::replace(&mut self.dense[at], location);
+        let sparse = self.sparse.remove(&slot);
+        Some(before).filter(|location| *location != RecordLocation::VACANT).or(sparse)
     }
 
-    /// Forgets all slots up to `through`, and calls `gone` with the place of each.
-    pub fn release(&mut self, through: Slot, mut gone: impl FnMut(Place)) {
+    /// Forgets all slots up to `through`, and calls `on_release` with the location of each.
+    pub fn release(&mut self, through: Slot, mut on_release: impl FnMut(RecordLocation)) {
         while self.base <= through.0
-            && let Some(place) = self.dense.pop_front()
+            && let Some(location) = self.dense.pop_front()
         {
             self.base += 1;
-            if place != Place::VACANT {
-                gone(place);
+            if location != RecordLocation::VACANT {
+                on_release(location);
             }
         }
         if self.dense.is_empty() {
@@ -84,27 +89,30 @@ impl SlotIndex {
         } else if self.dense.capacity() > 1024 && self.dense.capacity() / 4 > self.dense.len() {
             self.dense.shrink_to(self.dense.len() * 2);
         }
-        if !self.far.is_empty() {
-            let kept = self.far.split_off(&(through.0.saturating_add(1)));
-            std::mem::replace(&mut self.far, kept).into_values().for_each(gone);
+        if !self.sparse.is_empty() {
+            let kept = self.sparse.split_off(&(through.0.saturating_add(1)));
+            std::mem::replace(&mut self.sparse, kept).into_values().for_each(on_release);
         }
     }
 
     /// The slots from `first` to `last` whose last record is in `segment`, in no particular order.
-    pub fn within(&self, first: Slot, last: Slot, segment: u32) -> impl Iterator<Item = (Slot, Place)> {
+    pub fn within(&self, first: Slot, last: Slot, segment: u32) -> impl Iterator<Item = (Slot, RecordLocation)> {
         let from = usize::try_from(first.0.saturating_sub(self.base)).unwrap_or(usize::MAX);
         let near = self.dense.iter().enumerate().skip(from);
-        let near = near.map(|(at, place)| (self.base + at as u64, *place)).take_while(move |(slot, _)| *slot <= last.0);
-        let far = self.far.iter().map(|(slot, place)| (*slot, *place));
-        let far = far.filter(move |(slot, _)| (first.0..=last.0).contains(slot));
-        near.chain(far).filter(move |(_, place)| place.segment == segment).map(|(slot, place)| (Slot(slot), place))
+        let near =
+            near.map(|(at, location)| (self.base + at as u64, *location)).take_while(move |(slot, _)| *slot <= last.0);
+        let sparse = self.sparse.iter().map(|(slot, location)| (*slot, *location));
+        let sparse = sparse.filter(move |(slot, _)| (first.0..=last.0).contains(slot));
+        near.chain(sparse)
+            .filter(move |(_, location)| location.segment == segment)
+            .map(|(slot, location)| (Slot(slot), location))
     }
 }
 
 /// What the index must know of a record.
-pub(super) struct Noted {
+pub(super) struct IndexEntry {
     pub shard: ShardId,
-    /// The replica has left the shard, so nothing noted for it before counts.
+    /// The replica has left the shard, so nothing indexed for it before counts.
     pub retires: bool,
     pub ballot: Ballot,
     pub chosen: Slot,
@@ -146,9 +154,9 @@ pub(super) struct Index {
 }
 
 impl Index {
-    /// Notes a record in `segment`.
-    pub fn note(&mut self, noted: &Noted, segment: u32) {
-        let &Noted { shard, retires, ballot, chosen, slot } = noted;
+    /// Indexes a record in `segment`.
+    pub fn record(&mut self, entry: &IndexEntry, segment: u32) {
+        let &IndexEntry { shard, retires, ballot, chosen, slot } = entry;
         if retires {
             self.retire(shard);
         }
@@ -165,39 +173,42 @@ impl Index {
             (*low, *high) = (slot.min(*low), slot.max(*high));
             if slot > state.released {
                 usage.pinned += u64::from(len);
-                if let Some(before) = state.slots.set(slot, Place { segment, offset, len }) {
+                if let Some(before) = state.slots.set(slot, RecordLocation { segment, offset, len }) {
                     unpin(&mut self.segments, before.segment, before.len.into());
                 }
             }
         }
     }
 
-    /// The replica has left `shard`: nothing noted for it so far counts.
+    /// Forgets everything about `shard`, which the replica has left.
     pub fn retire(&mut self, shard: ShardId) {
         if let Some(state) = self.shards.remove(&shard) {
-            state.slots.places().for_each(|place| unpin(&mut self.segments, place.segment, place.len.into()));
+            state
+                .slots
+                .locations()
+                .for_each(|location| unpin(&mut self.segments, location.segment, location.len.into()));
         }
     }
 
-    /// `shard` no longer needs its slots up to `through`.
+    /// Releases the slots of `shard` up to `through`.
     pub fn release(&mut self, shard: ShardId, through: Slot) {
         let state = self.shards.entry(shard).or_default();
         if through > state.released {
             state.released = through;
             // Neighbouring slots are mostly in the same segment, so their bytes are added up first.
             let (mut segment, mut bytes) = (0, 0);
-            state.slots.release(through, |place| {
-                if place.segment != segment {
+            state.slots.release(through, |location| {
+                if location.segment != segment {
                     unpin(&mut self.segments, segment, std::mem::take(&mut bytes));
-                    segment = place.segment;
+                    segment = location.segment;
                 }
-                bytes += u64::from(place.len);
+                bytes += u64::from(location.len);
             });
             unpin(&mut self.segments, segment, bytes);
         }
     }
 
-    /// The segments up to `through` are dropped.
+    /// Forgets the segments up to `through`.
     pub fn drop_through(&mut self, through: u32) {
         self.segments = self.segments.split_off(&(through + 1));
     }
@@ -213,12 +224,12 @@ impl Index {
     }
 
     /// The slots that are still needed and whose last record is in `segment`, shard by shard.
-    pub fn needed(&self, segment: u32) -> impl Iterator<Item = (ShardId, Slot, Place)> {
+    pub fn needed(&self, segment: u32) -> impl Iterator<Item = (ShardId, Slot, RecordLocation)> {
         let slots = self.segments.get(&segment).into_iter().flat_map(|usage| &usage.slots);
         slots.flat_map(move |(shard, (low, high))| {
             let state = self.shards.get(shard);
             let within = state.map(|state| state.slots.within((*low).max(state.released.next()), *high, segment));
-            within.into_iter().flatten().map(|(slot, place)| (*shard, slot, place))
+            within.into_iter().flatten().map(|(slot, location)| (*shard, slot, location))
         })
     }
 
@@ -230,7 +241,7 @@ impl Index {
     }
 }
 
-/// Fewer bytes of a segment are needed.
+/// Subtracts `bytes` from a segment's live bytes.
 fn unpin(segments: &mut BTreeMap<u32, Usage>, segment: u32, bytes: u64) {
     if let Some(usage) = segments.get_mut(&segment) {
         usage.pinned -= bytes;
@@ -272,8 +283,8 @@ pub(super) fn check_no_gap(dir: &Path, shard: ShardId, recovered: &Recovered) ->
 mod tests {
     use super::*;
 
-    fn place(offset: u32) -> Place {
-        Place { segment: 1, offset, len: 9 }
+    fn location(offset: u32) -> RecordLocation {
+        RecordLocation { segment: 1, offset, len: 9 }
     }
 
     #[test]
@@ -291,26 +302,30 @@ mod tests {
                 1 => random(front) + 1,
                 2 => {
                     released = (released + random(300)).min(front);
-                    let mut gone = Vec::new();
-                    index.release(Slot(released), |place| gone.push(place));
+                    let mut on_release = Vec::new();
+                    index.release(Slot(released), |location| on_release.push(location));
                     let kept = plain.split_off(&(released + 1));
-                    gone.sort_by_key(|place| place.offset);
-                    let mut expected: Vec<Place> = std::mem::replace(&mut plain, kept).into_values().collect();
-                    expected.sort_by_key(|place| place.offset);
-                    assert_eq!(gone, expected, "round {round}");
+                    on_release.sort_by_key(|location| location.offset);
+                    let mut expected: Vec<RecordLocation> = std::mem::replace(&mut plain, kept).into_values().collect();
+                    expected.sort_by_key(|location| location.offset);
+                    assert_eq!(on_release, expected, "round {round}");
                     continue;
                 }
                 _ => front + 1,
             };
             front = front.max(slot);
             if slot > released {
-                assert_eq!(index.set(Slot(slot), place(round)), plain.insert(slot, place(round)), "round {round}");
+                assert_eq!(
+                    index.set(Slot(slot), location(round)),
+                    plain.insert(slot, location(round)),
+                    "round {round}"
+                );
             }
         }
         for slot in 0..front + 10 {
             assert_eq!(index.get(Slot(slot)), plain.get(&slot).copied(), "slot {slot}");
         }
-        assert_eq!(index.places().count(), plain.len());
+        assert_eq!(index.locations().count(), plain.len());
         let mut within: Vec<_> = index.within(Slot(released + 5), Slot(front), 1).map(|(slot, _)| slot.0).collect();
         within.sort_unstable();
         assert_eq!(within, plain.range(released + 5..).map(|(slot, _)| *slot).collect::<Vec<_>>());
@@ -318,6 +333,6 @@ mod tests {
 
     #[test]
     fn an_index_entry_takes_at_most_sixteen_bytes() {
-        assert!(size_of::<Place>() <= 16);
+        assert!(size_of::<RecordLocation>() <= 16);
     }
 }

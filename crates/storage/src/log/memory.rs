@@ -1,4 +1,4 @@
-//! The log's double in memory. It keeps records as they are, and fails when told to.
+//! [`MemoryLog`]: an in-memory log with fault injection, for the simulator and tests.
 
 use super::{Checkpointed, Compaction, Laggard, Log, LogError, LogRecord, LogStats, index};
 use paxos::{Record, Recovered, Slot, Value};
@@ -43,7 +43,7 @@ impl MemoryLog {
     /// disk.
     pub fn crash(&mut self, survivors: usize) {
         self.pending.truncate(survivors);
-        self.settle();
+        self.make_durable();
         self.released.clear();
         self.poisoned = false;
         self.fail_sync = false;
@@ -56,20 +56,20 @@ impl MemoryLog {
         if let Some((_, slot)) = self.flipped.first() {
             return Err(damaged(*slot));
         }
-        self.settle();
+        self.make_durable();
         let mut found = BTreeMap::new();
         let shards: BTreeSet<_> = self.durable.keys().chain(applied.keys()).collect();
         for shard in shards.into_iter().filter(|shard| !left.contains(shard)) {
             let applied = applied.get(shard).copied().unwrap_or_default();
             let base = bases.get(shard).copied().unwrap_or_default();
             let mut recovered = index::starting_at(applied);
-            if let Some(held) = self.durable.get(shard) {
-                recovered.promised = held.promised;
-                recovered.chosen = held.chosen.max(applied);
-                recovered.entries = held.entries.range(applied.next()..).map(|(s, e)| (*s, e.clone())).collect();
-                recovered.first = index::first_held(applied, base, |slot| held.entries.contains_key(&slot));
+            if let Some(stored) = self.durable.get(shard) {
+                recovered.promised = stored.promised;
+                recovered.chosen = stored.chosen.max(applied);
+                recovered.entries = stored.entries.range(applied.next()..).map(|(s, e)| (*s, e.clone())).collect();
+                recovered.first = index::first_held(applied, base, |slot| stored.entries.contains_key(&slot));
             }
-            index::check_no_gap(&place(), *shard, &recovered)?;
+            index::check_no_gap(&fake_path(), *shard, &recovered)?;
             found.insert(*shard, recovered);
         }
         Ok(found)
@@ -88,11 +88,11 @@ impl MemoryLog {
     /// Flips a bit in what the disk holds for `slot`: reading it, and every recovery, then reports damage. Returns
     /// false if the disk does not hold the slot.
     pub fn flip(&mut self, shard: ShardId, slot: Slot) -> bool {
-        let held = self.durable.get(&shard).is_some_and(|held| held.entries.contains_key(&slot));
-        held && self.flipped.insert((shard, slot))
+        let stored = self.durable.get(&shard).is_some_and(|stored| stored.entries.contains_key(&slot));
+        stored && self.flipped.insert((shard, slot))
     }
 
-    fn settle(&mut self) {
+    fn make_durable(&mut self) {
         self.reached += self.pending.len() as u64;
         for LogRecord { shard, record } in self.pending.drain(..) {
             if record == Record::Retire {
@@ -104,7 +104,7 @@ impl MemoryLog {
 
     fn check(&self) -> Result<(), LogError> {
         if self.poisoned {
-            return Err(LogError::Poisoned { dir: place(), why: "injected failure".to_owned() });
+            return Err(LogError::Poisoned { dir: fake_path(), why: "injected failure".to_owned() });
         }
         Ok(())
     }
@@ -114,7 +114,7 @@ impl Log for MemoryLog {
     fn append(&mut self, records: &[LogRecord]) -> Result<(), LogError> {
         self.check()?;
         if self.full {
-            return Err(LogError::Full { path: place(), bytes: 0 });
+            return Err(LogError::Full { path: fake_path(), bytes: 0 });
         }
         self.stats.records += records.len() as u64;
         self.pending.extend_from_slice(records);
@@ -125,10 +125,14 @@ impl Log for MemoryLog {
         self.check()?;
         if self.fail_sync {
             self.poisoned = true;
-            return Err(LogError::Io { doing: "sync", path: place(), source: io::Error::other("injected failure") });
+            return Err(LogError::Io {
+                doing: "sync",
+                path: fake_path(),
+                source: io::Error::other("injected failure"),
+            });
         }
         if !self.pending.is_empty() {
-            self.settle();
+            self.make_durable();
             self.stats.syncs += 1;
         }
         Ok(())
@@ -145,10 +149,10 @@ impl Log for MemoryLog {
                 recent.insert(*slot, value);
             }
         }
-        let held = self.durable.get(&shard);
+        let stored = self.durable.get(&shard);
         let (mut values, mut bytes, mut slot) = (Vec::new(), 0, from);
         while bytes < max_bytes || values.is_empty() {
-            let durable = || held.and_then(|held| held.entries.get(&slot)).map(|(_, value)| value);
+            let durable = || stored.and_then(|stored| stored.entries.get(&slot)).map(|(_, value)| value);
             let Some(value) = recent.get(&slot).copied().or_else(durable) else { break };
             if self.flipped.contains(&(shard, slot)) {
                 return Err(damaged(slot));
@@ -172,8 +176,8 @@ impl Log for MemoryLog {
     fn compact(&mut self, _keep: u64) -> Result<Compaction, LogError> {
         self.check()?;
         for (shard, through) in &self.released {
-            if let Some(held) = self.durable.get_mut(shard) {
-                held.entries = held.entries.split_off(&through.next());
+            if let Some(stored) = self.durable.get_mut(shard) {
+                stored.entries = stored.entries.split_off(&through.next());
             }
             self.flipped.retain(|(flipped, slot)| flipped != shard || slot > through);
         }
@@ -182,9 +186,9 @@ impl Log for MemoryLog {
 
     fn laggards(&self) -> Vec<Laggard> {
         let mut laggards = Vec::new();
-        for (shard, held) in &self.durable {
+        for (shard, stored) in &self.durable {
             let released = self.released.get(shard).copied().unwrap_or_default();
-            let pinned = held.entries.range(released.next()..);
+            let pinned = stored.entries.range(released.next()..);
             let bytes = pinned.clone().map(|(_, (_, value))| value.len() as u64).sum();
             laggards.extend(pinned.last().map(|(slot, _)| Laggard { shard: *shard, through: *slot, bytes }));
         }
@@ -197,10 +201,10 @@ impl Log for MemoryLog {
     }
 }
 
-fn place() -> PathBuf {
+fn fake_path() -> PathBuf {
     PathBuf::from("memory")
 }
 
 fn damaged(slot: Slot) -> LogError {
-    LogError::Damaged { file: place(), offset: slot.0, what: "an injected flip (the offset is the slot)" }
+    LogError::Damaged { file: fake_path(), offset: slot.0, what: "an injected flip (the offset is the slot)" }
 }

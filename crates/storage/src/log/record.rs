@@ -18,19 +18,19 @@ const LEARN_NOOP: u8 = 4;
 const LEARN_COMMAND: u8 = 5;
 const KEEP: u8 = 6;
 const DROPPED: u8 = 7;
-const ACCEPT_STOP: u8 = 8;
-const LEARN_STOP: u8 = 9;
+const ACCEPT_RECONFIGURE: u8 = 8;
+const LEARN_RECONFIGURE: u8 = 9;
 const RETIRE: u8 = 10;
 
-/// A value that is still in the bytes it was read from.
+/// A value borrowed from the buffer it was read from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Payload<'a> {
     /// See [`Value::Noop`].
     Noop,
     /// See [`Value::Command`].
     Command(&'a [u8]),
-    /// See [`Value::Stop`]; encoded.
-    Stop(&'a [u8]),
+    /// An encoded configuration change.
+    Reconfigure(&'a [u8]),
 }
 
 impl<'a> Payload<'a> {
@@ -38,7 +38,7 @@ impl<'a> Payload<'a> {
     pub fn bytes(self) -> &'a [u8] {
         match self {
             Self::Noop => &[],
-            Self::Command(bytes) | Self::Stop(bytes) => bytes,
+            Self::Command(bytes) | Self::Reconfigure(bytes) => bytes,
         }
     }
 
@@ -47,7 +47,7 @@ impl<'a> Payload<'a> {
         match self {
             Self::Noop => Value::Noop,
             Self::Command(bytes) => Value::Command(Bytes::copy_from_slice(bytes)),
-            Self::Stop(bytes) => {
+            Self::Reconfigure(bytes) => {
                 Value::Stop(Box::new(Configuration::decode(bytes).expect("tried when the record was decoded")))
             }
         }
@@ -55,8 +55,8 @@ impl<'a> Payload<'a> {
 
     fn checked(self) -> Option<Self> {
         match self {
-            Self::Stop(bytes) => Configuration::decode(bytes).map(|_| self),
-            other => Some(other),
+            Self::Reconfigure(bytes) => Configuration::decode(bytes).map(|_| self),
+            Self::Noop | Self::Command(_) => Some(self),
         }
     }
 }
@@ -102,16 +102,16 @@ pub(super) fn bound(record: &Record) -> usize {
 
 /// Appends a record, and returns how many bytes it takes.
 pub(super) fn encode(out: &mut Vec<u8>, LogRecord { shard, record }: &LogRecord) -> usize {
-    let stop = match record {
+    let configuration = match record {
         Record::Accept { value: Value::Stop(next), .. } | Record::Learn { value: Value::Stop(next), .. } => {
             next.encode()
         }
-        _ => Vec::new(),
+        Record::Accept { .. } | Record::Learn { .. } | Record::Promise { .. } | Record::Retire => Vec::new(),
     };
     let payload = |value| match value {
         &Value::Noop => Payload::Noop,
         Value::Command(bytes) => Payload::Command(bytes),
-        Value::Stop(_) => Payload::Stop(&stop),
+        Value::Stop(_) => Payload::Reconfigure(&configuration),
     };
     let content = match record {
         Record::Promise { ballot } => Content::Promise(*ballot),
@@ -137,7 +137,7 @@ pub(super) fn encode_content(out: &mut Vec<u8>, shard: ShardId, content: Content
             let kind = match value {
                 Payload::Noop => ACCEPT_NOOP,
                 Payload::Command(_) => ACCEPT_COMMAND,
-                Payload::Stop(_) => ACCEPT_STOP,
+                Payload::Reconfigure(_) => ACCEPT_RECONFIGURE,
             };
             head.kind(kind, shard).number(slot.0).ballot(ballot).number(chosen.0);
             value
@@ -146,7 +146,7 @@ pub(super) fn encode_content(out: &mut Vec<u8>, shard: ShardId, content: Content
             let kind = match value {
                 Payload::Noop => LEARN_NOOP,
                 Payload::Command(_) => LEARN_COMMAND,
-                Payload::Stop(_) => LEARN_STOP,
+                Payload::Reconfigure(_) => LEARN_RECONFIGURE,
             };
             head.kind(kind, shard).number(slot.0);
             value
@@ -168,8 +168,8 @@ pub(super) fn encode_content(out: &mut Vec<u8>, shard: ShardId, content: Content
     out.extend_from_slice(value.bytes());
     let body = u32::try_from(out.len() - start - PREFIX).expect("records are bounded below 1 GiB");
     out[start + 4..start + 8].copy_from_slice(&body.to_le_bytes());
-    let check = check(&out[start + 4..]);
-    out[start..start + 4].copy_from_slice(&check);
+    let checksum = checksum(&out[start + 4..]);
+    out[start..start + 4].copy_from_slice(&checksum);
     out.len() - start
 }
 
@@ -184,23 +184,23 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Decoded<'_>> {
     let shard = ShardId(u32::try_from(number(&mut rest)?).ok()?);
     let content = match kind {
         PROMISE => Content::Promise(ballot(&mut rest)?),
-        ACCEPT_NOOP | ACCEPT_COMMAND | ACCEPT_STOP => {
+        ACCEPT_NOOP | ACCEPT_COMMAND | ACCEPT_RECONFIGURE => {
             let slot = Slot(number(&mut rest)?);
             let ballot = ballot(&mut rest)?;
             let chosen = Slot(number(&mut rest)?);
             let value = match kind {
                 ACCEPT_NOOP => Payload::Noop,
                 ACCEPT_COMMAND => Payload::Command(rest),
-                _ => Payload::Stop(rest).checked()?,
+                _ => Payload::Reconfigure(rest).checked()?,
             };
             Content::Accept { slot, ballot, chosen, value }
         }
-        LEARN_NOOP | LEARN_COMMAND | LEARN_STOP => {
+        LEARN_NOOP | LEARN_COMMAND | LEARN_RECONFIGURE => {
             let slot = Slot(number(&mut rest)?);
             let value = match kind {
                 LEARN_NOOP => Payload::Noop,
                 LEARN_COMMAND => Payload::Command(rest),
-                _ => Payload::Stop(rest).checked()?,
+                _ => Payload::Reconfigure(rest).checked()?,
             };
             Content::Learn { slot, value }
         }
@@ -214,10 +214,10 @@ pub(super) fn decode(bytes: &[u8]) -> Option<Decoded<'_>> {
 
 /// Whether `record`, which must be the bytes of exactly one record, is as it was written.
 pub(super) fn verify(record: &[u8]) -> bool {
-    record.len() > PREFIX && record[..4] == check(&record[4..])
+    record.len() > PREFIX && record[..4] == checksum(&record[4..])
 }
 
-fn check(bytes: &[u8]) -> [u8; 4] {
+fn checksum(bytes: &[u8]) -> [u8; 4] {
     let [a, b, c, d, ..] = xxh3_64(bytes).to_le_bytes();
     [a, b, c, d]
 }
@@ -286,7 +286,7 @@ mod tests {
     fn every_kind_of_record_comes_back_and_no_single_bit_flip_passes_the_check() {
         let top = Ballot { round: u64::MAX, node: NodeId(u32::MAX) };
         let quorum = paxos::QuorumSystem::majority([NodeId(1), NodeId(2), NodeId(3)]).unwrap();
-        let stop = Configuration { number: 3, ..Configuration::first(quorum) }.encode();
+        let configuration = Configuration { number: 3, ..Configuration::first(quorum) }.encode();
         let contents = [
             Content::Promise(top),
             Content::Accept {
@@ -298,8 +298,13 @@ mod tests {
             Content::Accept { slot: Slot(1), ballot: Ballot::ZERO, chosen: Slot(0), value: Payload::Noop },
             Content::Learn { slot: Slot(300), value: Payload::Command(b"") },
             Content::Learn { slot: Slot(128), value: Payload::Noop },
-            Content::Learn { slot: Slot(9), value: Payload::Stop(&stop) },
-            Content::Accept { slot: Slot(9), ballot: top, chosen: Slot(8), value: Payload::Stop(&stop) },
+            Content::Learn { slot: Slot(9), value: Payload::Reconfigure(&configuration) },
+            Content::Accept {
+                slot: Slot(9),
+                ballot: top,
+                chosen: Slot(8),
+                value: Payload::Reconfigure(&configuration),
+            },
             Content::Keep { ballot: top, chosen: Slot(127) },
             Content::Retire,
             Content::Dropped { through: u32::MAX },

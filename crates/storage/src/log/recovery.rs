@@ -1,11 +1,11 @@
-//! Opening a log: reads every frame, tells a torn tail from damage, and builds the index.
+//! Log recovery: reads every frame, distinguishes a torn tail from corruption, and builds the index.
 
 use super::file::FileLog;
 use super::frame::{self, Context, Damage, Ending, Extent};
-use super::index::{self, Index, Noted};
+use super::index::{self, Index, IndexEntry};
 use super::record::{self, Content, Payload};
 use super::segment::RealDisk;
-use super::segment::{self, Closed, Disk, Segment};
+use super::segment::{self, ClosedSegment, Disk, Segment};
 use super::segments::Segments;
 use super::{Checkpointed, LogContents, LogError, LogOptions};
 use crate::Identity;
@@ -24,7 +24,7 @@ pub(super) fn open(
     options: LogOptions,
     known: &Checkpointed,
 ) -> Result<(FileLog, BTreeMap<ShardId, Recovered>), LogError> {
-    let (Listing { numbers, leftovers }, found) = survey(&*disk, dir, identity, known, &mut |_, _| {})?;
+    let (Listing { numbers, leftovers }, found) = scan_log(&*disk, dir, identity, known, &mut |_, _| {})?;
     let (dropped, recovered) = (found.dropped, found.recovered);
 
     // Everything has been read and is intact; only from here on is the disk changed.
@@ -36,10 +36,10 @@ pub(super) fn open(
         let sealed = found.sealed.get(&segment).map(|sealed| sealed.open(&*disk).map_err(failed(&sealed.path)));
         let sealed = sealed.transpose()?;
         let segment = sealed.as_ref().unwrap_or(&found.last);
-        write_again(segment, bytes).map_err(failed(&segment.path))?;
+        rewrite_tail(segment, bytes).map_err(failed(&segment.path))?;
     }
-    // What a process that was killed did to the names may not be on disk yet. The log goes on in these files, and what
-    // is removed next must not be gone before what was removed first.
+    // A killed process's renames and removals may not be durable yet. Sync them first, because the log continues in these files and
+    // removals must become durable in order.
     disk.sync_dir(dir).map_err(failed(dir))?;
     let outdated = numbers.iter().filter(|number| **number <= dropped).map(|number| segment::path_of(dir, *number));
     for path in outdated.chain(leftovers) {
@@ -58,17 +58,16 @@ pub(super) fn open(
     Ok((FileLog::resume(options, segments, found.index, end)?, recovered))
 }
 
-/// Makes durable what the node relies on from now on but what may have been only in memory when the process died. A
-/// sync alone is not enough: a sync that failed may have left the bytes readable and marked as written until power is
-/// lost ("Can Applications Recover from fsync Failures?", Rebello et al., USENIX ATC 2020).
-fn write_again(segment: &Segment, tail: Range<usize>) -> io::Result<()> {
+/// Rewrites and syncs the log's tail, which may exist only in the page cache. A sync alone is not enough: a failed sync may have left the
+/// pages readable and marked clean ("Can Applications Recover from fsync Failures?", Rebello et al., USENIX ATC 2020).
+fn rewrite_tail(segment: &Segment, tail: Range<usize>) -> io::Result<()> {
     let mut bytes = vec![0; tail.len()];
     segment.file.read_at(&mut bytes, tail.start as u64)?;
     segment.file.write_at(&bytes, tail.start as u64)?;
     segment.file.sync()
 }
 
-/// Reads the log in `dir` of a node that is not running, as a start would, but changes nothing. `progress` gets how
+/// Reads the log in `dir` of a node that is not running, as recovery would, but changes nothing. `progress` gets how
 /// many segments have been read and how many there are.
 pub fn read(
     dir: &Path,
@@ -76,14 +75,14 @@ pub fn read(
     known: &Checkpointed,
     mut progress: impl FnMut(u64, u64),
 ) -> Result<(LogContents, BTreeMap<ShardId, Recovered>), LogError> {
-    let (_, found) = survey(&RealDisk, dir, identity, known, &mut progress)?;
+    let (_, found) = scan_log(&RealDisk, dir, identity, known, &mut progress)?;
     let segments = found.sealed.len() as u64 + 1;
     let contents = LogContents { segments, torn: found.torn_until.is_some(), ..found.contents };
     Ok((contents, found.recovered))
 }
 
 /// Reads everything in the files, and checks that it fits together.
-fn survey(
+fn scan_log(
     disk: &dyn Disk,
     dir: &Path,
     identity: Identity,
@@ -151,16 +150,16 @@ struct Found {
     /// Counts of what was read.
     contents: LogContents,
     /// The sealed segments.
-    sealed: BTreeMap<u32, Closed>,
+    sealed: BTreeMap<u32, ClosedSegment>,
     /// The segment being written.
     last: Segment,
     /// The offset of its next frame.
     end: usize,
     /// If its tail is torn: the offset up to which it must be overwritten with zeros.
     torn_until: Option<usize>,
-    /// The last bytes written, which no later frame knew to be on disk.
+    /// The last bytes written, which no later frame records as synced.
     tail: Option<Tail>,
-    /// The segment made ahead.
+    /// The preallocated segment.
     spare: Option<Segment>,
 }
 
@@ -228,8 +227,7 @@ fn read_from(
 /// Says that later segments are in use.
 struct InUse;
 
-/// The segment made ahead. Of all segments that follow the one that is not full, there may be at most one, and it must
-/// be unused.
+/// Opens the preallocated segment. At most one segment may follow the active one, and it must be unused.
 fn spare(
     disk: &dyn Disk,
     dir: &Path,
@@ -321,6 +319,6 @@ impl Reader<'_> {
             Content::Dropped { .. } => return,
         };
         let slot = slot.map(|slot| (slot, offset, len));
-        self.index.note(&Noted { shard, retires: false, ballot, chosen, slot }, segment);
+        self.index.record(&IndexEntry { shard, retires: false, ballot, chosen, slot }, segment);
     }
 }

@@ -1,5 +1,4 @@
-//! Segment files: their names, their headers, and how they are created. Also the disk they are on, as a trait so that
-//! tests can make it fail.
+//! One segment file: its name, header, creation and recycling. The [`Disk`] trait lets tests inject faults.
 
 use super::LogError;
 use crate::{Identity, fsops};
@@ -44,7 +43,7 @@ pub(super) trait Disk: Send + Sync {
     fn remove(&self, path: &Path) -> io::Result<()>;
     /// Makes changes to a directory's entries durable.
     fn sync_dir(&self, dir: &Path) -> io::Result<()>;
-    /// Whether segments may be made ahead on a separate thread.
+    /// Whether segments may be preallocated on a separate thread.
     fn in_background(&self) -> bool;
 }
 
@@ -60,7 +59,7 @@ impl Disk for RealDisk {
 
     fn open(&self, path: &Path) -> io::Result<Box<dyn SegmentFile>> {
         let file = match fs::OpenOptions::new().read(true).write(true).open(path) {
-            // Such a disk can still be looked at.
+            // A read-only file system can still be inspected.
             Err(error) if error.kind() == io::ErrorKind::ReadOnlyFilesystem => fs::File::open(path),
             opened => opened,
         };
@@ -123,20 +122,20 @@ pub(super) struct Segment {
 
 impl Segment {
     /// Closes the file, which must be synced.
-    pub fn close(self) -> Closed {
-        Closed { number: self.number, path: self.path, capacity: self.capacity }
+    pub fn close(self) -> ClosedSegment {
+        ClosedSegment { number: self.number, path: self.path, capacity: self.capacity }
     }
 }
 
 /// A segment that holds no file descriptor: a log may have more segments than the process may open files.
-pub(super) struct Closed {
+pub(super) struct ClosedSegment {
     pub number: u32,
     pub path: PathBuf,
     /// Size of the file in bytes.
     pub capacity: u32,
 }
 
-impl Closed {
+impl ClosedSegment {
     /// Opens the file again. Its header was checked when the log was opened.
     pub fn open(&self, disk: &dyn Disk) -> io::Result<Segment> {
         let file = disk.open(&self.path)?;
@@ -207,11 +206,11 @@ fn retired_path(dir: &Path, number: u32) -> PathBuf {
 }
 
 /// Drops a segment but keeps its file for reuse: bytes that are already on disk need not be filled with zeros again.
-pub(super) fn retire(disk: &dyn Disk, dir: &Path, segment: &Closed) -> io::Result<Closed> {
+pub(super) fn retire(disk: &dyn Disk, dir: &Path, segment: &ClosedSegment) -> io::Result<ClosedSegment> {
     let path = retired_path(dir, segment.number);
     disk.rename(&segment.path, &path)?;
     disk.sync_dir(dir)?;
-    Ok(Closed { path, ..*segment })
+    Ok(ClosedSegment { path, ..*segment })
 }
 
 /// Makes a new segment out of a retired one. Its old frames stay where they are and do not count: they carry another
@@ -220,7 +219,7 @@ pub(super) fn recycle(
     disk: &dyn Disk,
     dir: &Path,
     number: u32,
-    retired: &Closed,
+    retired: &ClosedSegment,
     identity: Identity,
 ) -> Result<Segment, LogError> {
     let path = path_of(dir, number);
@@ -252,7 +251,7 @@ pub(super) fn open(disk: &dyn Disk, dir: &Path, number: u32, expected: Identity)
     let path = path_of(dir, number);
     let failed = |source| LogError::Io { doing: "open", path: path.clone(), source };
     let damaged = |offset, what| LogError::Damaged { file: path.clone(), offset, what };
-    fsops::forget_cached(&path);
+    fsops::drop_page_cache(&path);
     let file = disk.open(&path).map_err(failed)?;
     let len = file.len().map_err(failed)?;
     let capacity = u32::try_from(len).map_err(|_| damaged(0, "the file is longer than any segment"))?;

@@ -1,10 +1,10 @@
-//! The segments of a log: those in use, the one made ahead of its use, and dropped ones that are kept to be used again.
+//! The set of a log's segments: active, sealed, preallocated, and retired for reuse.
 //!
-//! At most three are open, however long the log is: the active one, the one made ahead, and the sealed one that was read last.
+//! At most three are open, however long the log is: the active one, the preallocated one, and the sealed one that was read last.
 
 use super::LogError;
 use super::frame::Context;
-use super::segment::{self, Closed, Disk, Segment};
+use super::segment::{self, ClosedSegment, Disk, Segment};
 use crate::{Identity, Reserve};
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -16,7 +16,7 @@ use std::thread::JoinHandle;
 /// How many dropped segments are kept for reuse: under load, a checkpoint can free several at once.
 const MAX_RETIRED: usize = 4;
 
-/// See the module's description.
+/// The segment files of one log.
 pub(super) struct Segments {
     disk: Arc<dyn Disk>,
     dir: PathBuf,
@@ -25,16 +25,16 @@ pub(super) struct Segments {
     bytes: u32,
     active: Segment,
     /// The segments before the active one, by number.
-    sealed: BTreeMap<u32, Closed>,
+    sealed: BTreeMap<u32, ClosedSegment>,
     /// The sealed segment that was read last. Catch-up and compaction read many records of one segment in a row.
     reading: RefCell<Option<Segment>>,
     spare: Spare,
     /// Dropped segments, kept for reuse.
-    retired: Vec<Closed>,
+    retired: Vec<ClosedSegment>,
     reserve: Reserve,
 }
 
-/// The segment that is made ahead of its use.
+/// The preallocated next segment.
 enum Spare {
     None,
     Making(JoinHandle<Result<Segment, LogError>>),
@@ -58,17 +58,17 @@ impl Segments {
         }
     }
 
-    /// Adds what was found in the directory: the segments before the active one, and the one made ahead. (If that has another size, the next
-    /// one takes its place: what fits into a segment must fit into every new one.)
+    /// Adds the sealed segments and the preallocated one that recovery found. A preallocated segment of another size is discarded, because
+    /// the largest frame must fit into every new segment.
     #[must_use]
-    pub fn with_found(mut self, sealed: BTreeMap<u32, Closed>, spare: Option<Segment>) -> Self {
+    pub fn with_found(mut self, sealed: BTreeMap<u32, ClosedSegment>, spare: Option<Segment>) -> Self {
         self.sealed = sealed;
         self.spare = spare.filter(|spare| spare.capacity == self.bytes).map_or(Spare::None, Spare::Ready);
         self
     }
 
     /// Sets the reserve that is given up when the disk is full.
-    pub fn rely_on(&mut self, reserve: Reserve) {
+    pub fn set_reserve(&mut self, reserve: Reserve) {
         self.reserve = reserve;
     }
 
@@ -87,7 +87,7 @@ impl Segments {
     }
 
     /// All segments in use but the active one, the oldest first.
-    pub fn sealed(&self) -> impl Iterator<Item = &Closed> {
+    pub fn sealed(&self) -> impl Iterator<Item = &ClosedSegment> {
         self.sealed.values()
     }
 
@@ -115,7 +115,7 @@ impl Segments {
         let next = self.active().number + 1;
         let made = match std::mem::replace(&mut self.spare, Spare::None) {
             Spare::Ready(segment) => Some(segment),
-            // If making the segment ahead failed, it is made below instead: there may be space again.
+            // If preallocation failed, the segment is created below: there may be space again.
             Spare::Making(thread) => thread.join().ok().and_then(Result::ok),
             Spare::None => None,
         };
@@ -129,19 +129,19 @@ impl Segments {
         }
         let make = || segment::create(&*self.disk, &self.dir, next, self.bytes, self.identity);
         match make() {
-            Err(error) if error.is_full() && self.reserve.give_way() => make(),
+            Err(error) if error.is_full() && self.reserve.release_space() => make(),
             made => made,
         }
     }
 
-    /// Keeps `next` for later, after all: the active segment could not be finished.
+    /// Returns `next` to the spare slot, because the active segment could not be sealed.
     pub fn put_back(&mut self, next: Segment) {
         self.spare = Spare::Ready(next);
     }
 
-    /// Gives the reserve up, so that a write can succeed on the full disk. Returns `false` if there was nothing to give.
-    pub fn give_way(&self) -> bool {
-        self.reserve.give_way()
+    /// Releases the reserve, so that a write can succeed on a full disk. Returns `false` if none was held.
+    pub fn release_space(&self) -> bool {
+        self.reserve.release_space()
     }
 
     /// Moves on to `next`.
@@ -150,11 +150,11 @@ impl Segments {
         self.sealed.insert(full.number, full.close());
     }
 
-    /// Makes the next segment ahead, on a thread of its own.
+    /// Preallocates the next segment on a background thread.
     pub fn prepare_next(&mut self) {
         if !matches!(self.spare, Spare::None)
             || !self.disk.in_background()
-            // Space that the reserve gave up is not for segments made ahead.
+            // Space released from the reserve must not go to preallocation.
             || !self.reserve.is_held()
         {
             return;
@@ -173,7 +173,7 @@ impl Segments {
         }
     }
 
-    /// Drops the segments up to `through`, the oldest first. Each is put aside for reuse or removed. Returns how many
+    /// Drops the segments up to `through`, the oldest first. Each is retired for reuse or removed. Returns how many
     /// there were, and their bytes.
     pub fn drop_through(&mut self, through: u32) -> Result<(u64, u64), LogError> {
         let (mut count, mut bytes) = (0, 0);
@@ -182,13 +182,13 @@ impl Segments {
         while let Some(oldest) = self.sealed.first_entry().filter(|oldest| *oldest.key() <= through) {
             let segment = oldest.remove();
             (count, bytes) = (count + 1, bytes + u64::from(segment.capacity));
-            self.give_up(&segment)?;
+            self.retire_or_remove(&segment)?;
         }
         Ok((count, bytes))
     }
 
-    /// Puts a dropped segment aside for reuse, or removes it: only a few are kept, and only while there is enough space.
-    fn give_up(&mut self, segment: &Closed) -> Result<(), LogError> {
+    /// Retires a dropped segment for reuse, or removes it: only a few are kept, and only while there is enough space.
+    fn retire_or_remove(&mut self, segment: &ClosedSegment) -> Result<(), LogError> {
         if self.retired.len() >= MAX_RETIRED || segment.capacity != self.bytes || !self.reserve.is_held() {
             return self.remove(segment);
         }
@@ -199,12 +199,12 @@ impl Segments {
     }
 
     /// Whether there may be no space for another segment.
-    pub fn is_short(&self) -> bool {
+    pub fn is_low_on_space(&self) -> bool {
         !self.reserve.is_held()
     }
 
     /// Removes the segments that are kept for reuse if there is little space left: other files need it more.
-    pub fn save_space(&mut self) -> Result<(), LogError> {
+    pub fn remove_retired_if_low(&mut self) -> Result<(), LogError> {
         if !self.reserve.is_held() {
             for retired in std::mem::take(&mut self.retired) {
                 self.remove(&retired)?;
@@ -213,7 +213,7 @@ impl Segments {
         Ok(())
     }
 
-    fn remove(&self, segment: &Closed) -> Result<(), LogError> {
+    fn remove(&self, segment: &ClosedSegment) -> Result<(), LogError> {
         let failed = |source| LogError::Io { doing: "remove", path: segment.path.clone(), source };
         self.disk.remove(&segment.path).and_then(|()| self.disk.sync_dir(&self.dir)).map_err(failed)
     }

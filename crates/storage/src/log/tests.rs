@@ -1,4 +1,4 @@
-//! Tests of the log: what both implementations must do (`conformance`), and what can happen to a file.
+//! Shared fixtures for the log's tests.
 
 mod conformance;
 mod crashes;

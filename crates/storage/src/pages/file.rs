@@ -1,11 +1,12 @@
-//! The pages in one redb file: what the store keeps open, and what happens when the disk fails.
+//! [`FilePages`]: the page store in a redb file, and its handling of disk failures.
 //!
 //! Opening reads the whole file, because redb checks its own structure only when told to, never as it goes. Each value
 //! also carries a checksum, to notice damage that happens later.
 
-use super::fault::guarded;
+use super::redb_error::guarded;
 use super::tables::{
-    self, FORMAT, HEADS, Head, Held, MEMBERS, META, PAGES, STAGED, full_key, other_generation, unsealed, whole,
+    self, FORMAT, HEADS, Head, MEMBERS, META, PAGES, PinnedCheckpoint, STAGED, full_key, key_range, other_generation,
+    verified,
 };
 use super::{Cut, HELD, Needed, Pages, PagesError, Part, ShardPages, Share, Staged};
 use crate::{Identity, Reserve, fsops};
@@ -31,9 +32,8 @@ pub struct FilePages {
     /// `None` after the disk was full, until the file has been reopened successfully.
     database: Option<Database>,
     poisoned: Option<String>,
-    /// Checkpoints held for other nodes: those that were read to the end, then the others, the most recently read one at the back. The first
-    /// one makes room for another.
-    held: VecDeque<Held>,
+    /// Checkpoints pinned for snapshot transfers, in eviction order: fully read ones first, then the least recently read.
+    pinned: VecDeque<PinnedCheckpoint>,
     /// Parts staged since the last one that was made durable.
     unsynced: u32,
     /// The shard that a failed split may have created. The file cannot tell it from one that this node had joined before.
@@ -62,7 +62,7 @@ impl FilePages {
             transaction.commit()?;
             Ok(database)
         });
-        let database = made.map_err(|fault| fault.explain("create", path))?;
+        let database = made.map_err(|fault| fault.into_error("create", path))?;
         fsops::sync_dir(path.parent().unwrap_or(Path::new("."))).map_err(failed("sync the directory of"))?;
         let opener = opener(path, cache_bytes);
         Ok(Self::of(path, opener, database))
@@ -77,7 +77,7 @@ impl FilePages {
     }
 
     pub(super) fn open_with(path: &Path, identity: Identity, opener: Opener) -> Result<Self, PagesError> {
-        fsops::forget_cached(path);
+        fsops::drop_page_cache(path);
         let database = open_and_check(path, &opener)?;
         let meta = guarded(|| {
             let meta = database.begin_read()?.open_table(META)?;
@@ -85,7 +85,7 @@ impl FilePages {
             let identity = meta.get("identity")?.map(|value| value.value().to_vec());
             Ok((format, identity))
         });
-        let (format, found) = meta.map_err(|fault| fault.explain("read", path))?;
+        let (format, found) = meta.map_err(|fault| fault.into_error("read", path))?;
         let damaged = |what: &str| PagesError::Damaged { file: path.to_owned(), what: what.to_owned() };
         let format = format.and_then(|bytes| Some(u32::from_le_bytes(bytes.try_into().ok()?)));
         let format = format.ok_or_else(|| damaged("it does not say its format"))?;
@@ -101,13 +101,13 @@ impl FilePages {
     }
 
     fn of(path: &Path, opener: Opener, database: Database) -> Self {
-        let (path, held) = (path.to_owned(), VecDeque::new());
+        let (path, pinned) = (path.to_owned(), VecDeque::new());
         Self {
             path,
             opener,
             database: Some(database),
             poisoned: None,
-            held,
+            pinned,
             unsynced: 0,
             splitting: None,
             reserve: Reserve::default(),
@@ -129,7 +129,7 @@ impl FilePages {
 
     pub(super) fn read<T>(&self, read: impl FnOnce(&Database) -> Result<T, redb::Error>) -> Result<T, PagesError> {
         let database = self.database()?;
-        guarded(|| read(database)).map_err(|fault| fault.explain("read", &self.path))
+        guarded(|| read(database)).map_err(|fault| fault.into_error("read", &self.path))
     }
 
     pub(super) fn damaged(&self, what: String) -> PagesError {
@@ -161,7 +161,7 @@ impl FilePages {
         write: impl Fn(&Database) -> Result<T, redb::Error>,
     ) -> Result<T, PagesError> {
         match self.try_write(doing, &write) {
-            Err(error) if error.is_full() && self.reserve.give_way() => self.try_write(doing, &write),
+            Err(error) if error.is_full() && self.reserve.release_space() => self.try_write(doing, &write),
             done => done,
         }
     }
@@ -179,9 +179,9 @@ impl FilePages {
             Ok(done) => return Ok(done),
             Err(fault) => fault,
         };
-        let error = fault.explain(doing, &self.path);
+        let error = fault.into_error(doing, &self.path);
         // After any failure of the file, redb refuses all further use.
-        self.held.clear();
+        self.pinned.clear();
         self.database = None;
         if error.is_full() {
             self.database = open(&self.path, &self.opener).ok();
@@ -193,28 +193,29 @@ impl FilePages {
 }
 
 impl Pages for FilePages {
-    fn commit(&mut self, cuts: &[Cut]) -> Result<(), PagesError> {
-        match self.write("commit a checkpoint to", |database| tables::commit(database, cuts))? {
+    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
+        match self.write("commit a checkpoint to", |database| tables::commit(database, deltas))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
         }
     }
 
-    fn split(&mut self, cut: &Cut, half: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
-        let began = Cell::new(self.splitting.take() == Some(half.shard));
-        match self.write("split a checkpoint in", |database| tables::split(database, cut, half, number, share, &began))
+    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
+        let created = Cell::new(self.splitting.take() == Some(child.shard));
+        match self
+            .write("split a checkpoint in", |database| tables::split(database, delta, child, number, share, &created))
         {
-            Ok(None) => Ok(began.get()),
+            Ok(None) => Ok(created.get()),
             Ok(Some(refusal)) => Err(refusal),
             Err(error) => {
-                self.splitting = began.get().then_some(half.shard);
+                self.splitting = created.get().then_some(child.shard);
                 Err(error)
             }
         }
     }
 
-    fn merge(&mut self, cut: &Cut, half: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
-        match self.write("merge checkpoints in", |database| tables::merge(database, cut, half, goes))? {
+    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
+        match self.write("merge checkpoints in", |database| tables::merge(database, delta, child, goes))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
         }
@@ -228,14 +229,14 @@ impl Pages for FilePages {
             };
             let (mut pages, mut abridged) = (Vec::new(), Vec::new());
             let generation = Head::read(shard, &head).map_or(0, |head| head.generation);
-            let (first, end) = whole(shard, generation);
+            let (first, end) = key_range(shard, generation);
             for entry in transaction
                 .open_table(PAGES)?
                 .range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))?
             {
                 let (key, value) = entry?;
                 let short = Bytes::copy_from_slice(key.value().get(5..).unwrap_or_default());
-                let Some(page) = unsealed(key.value(), value.value()) else { return Ok(Some(Err(short))) };
+                let Some(page) = verified(key.value(), value.value()) else { return Ok(Some(Err(short))) };
                 match needed(&short, page) {
                     Some(bytes) => abridged.push((short, Bytes::copy_from_slice(&page[..bytes]))),
                     None => pages.push((short, Bytes::copy_from_slice(page))),
@@ -258,7 +259,7 @@ impl Pages for FilePages {
             // If the head is damaged, loading the shard reports it.
             let full = full_key(shard, Head::read(shard, &head).map_or(0, |head| head.generation), key);
             let value = transaction.open_table(PAGES)?.get(full.as_slice())?.map(|value| value.value().to_vec());
-            Ok(value.map(|value| unsealed(&full, &value).map(Bytes::copy_from_slice)))
+            Ok(value.map(|value| verified(&full, &value).map(Bytes::copy_from_slice)))
         })?;
         match found {
             None => Ok(None),
@@ -286,16 +287,16 @@ impl Pages for FilePages {
         })?;
         let Some((head, transaction)) = found else { return Ok(None) };
         let Head { slot, generation, rest: head, .. } = self.head(shard, &head)?;
-        self.held.retain(|held| held.shard != shard || held.slot != slot);
-        if self.held.len() >= HELD {
-            self.held.pop_front();
+        self.pinned.retain(|pinned| pinned.shard != shard || pinned.slot != slot);
+        if self.pinned.len() >= HELD {
+            self.pinned.pop_front();
         }
-        self.held.push_back(Held { shard, slot, head, generation, transaction });
+        self.pinned.push_back(PinnedCheckpoint { shard, slot, head, generation, transaction });
         Ok(Some(slot))
     }
 
     fn let_go(&mut self, shard: ShardId) {
-        self.held.retain(|held| held.shard != shard);
+        self.pinned.retain(|pinned| pinned.shard != shard);
     }
 
     fn part(
@@ -306,15 +307,15 @@ impl Pages for FilePages {
         max_bytes: usize,
     ) -> Result<Option<Part>, PagesError> {
         self.database()?;
-        let Some(at) = self.held.iter().position(|held| held.shard == shard && held.slot == slot) else {
+        let Some(at) = self.pinned.iter().position(|pinned| pinned.shard == shard && pinned.slot == slot) else {
             return Ok(None);
         };
-        let held = self.held.remove(at).expect("found just now");
-        let read = guarded(|| held.part(after, max_bytes)).map_err(|fault| fault.explain("read", &self.path));
+        let pinned = self.pinned.remove(at).expect("found just now");
+        let read = guarded(|| pinned.part(after, max_bytes)).map_err(|fault| fault.into_error("read", &self.path));
         if matches!(&read, Ok(Some(Part { last: true, .. }))) {
-            self.held.push_front(held);
+            self.pinned.push_front(pinned);
         } else {
-            self.held.push_back(held);
+            self.pinned.push_back(pinned);
         }
         let part = read?;
         part.map(Some).ok_or_else(|| self.damaged(format!("the checksum of a page of shard {shard}")))
@@ -342,7 +343,7 @@ impl Pages for FilePages {
                 return Ok(None);
             };
             let generation = other_generation(shard, &transaction.open_table(HEADS)?)?;
-            let (first, end) = whole(shard, generation);
+            let (first, end) = key_range(shard, generation);
             let table = transaction.open_table(PAGES)?;
             let mut range =
                 table.range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))?;
@@ -356,8 +357,9 @@ impl Pages for FilePages {
         self.unsynced = 0;
         let installed =
             self.try_write("install a checkpoint in", &|database| tables::install(database, shard, slot, head));
-        // A full disk has taken back what was staged since the last sync. So the caller has to stage it again, with the reserve's space.
-        if installed.as_ref().is_err_and(PagesError::is_full) && self.reserve.give_way() && self.database.is_none() {
+        // A full disk has rolled back the parts staged since the last sync. The caller must stage them again, using the reserve's space.
+        if installed.as_ref().is_err_and(PagesError::is_full) && self.reserve.release_space() && self.database.is_none()
+        {
             self.database = open(&self.path, &self.opener).ok();
         }
         match installed? {
@@ -371,7 +373,7 @@ impl Pages for FilePages {
             let mut transaction = database.begin_write()?;
             transaction.set_quick_repair(true);
             for &(shard, membership) in memberships {
-                transaction.open_table(MEMBERS)?.insert(shard.0, tables::word(membership))?;
+                transaction.open_table(MEMBERS)?.insert(shard.0, tables::encode_membership(membership))?;
                 if matches!(membership, Membership::Left(_)) {
                     transaction.open_table(HEADS)?.remove(shard.0)?;
                     transaction.open_table(STAGED)?.remove(shard.0)?;
@@ -389,8 +391,8 @@ impl Pages for FilePages {
         self.read(|database| {
             let mut found = Vec::new();
             for entry in database.begin_read()?.open_table(MEMBERS)?.iter()? {
-                let (shard, word) = entry?;
-                let membership = match word.value() {
+                let (shard, encoded) = entry?;
+                let membership = match encoded.value() {
                     (0, number) => Membership::Left(number),
                     (_, number) => Membership::Joined(number),
                 };
@@ -413,14 +415,14 @@ fn opener(path: &Path, cache_bytes: usize) -> Opener {
 }
 
 fn open(path: &Path, opener: &Opener) -> Result<Database, PagesError> {
-    guarded(opener).map_err(|fault| fault.explain("open", path))
+    guarded(opener).map_err(|fault| fault.into_error("open", path))
 }
 
 /// Like [`open`], but also checks the whole file against redb's checksums: later, redb would trust what it finds. It would
-/// panic, or miss pages without a word, and a chunk without a page counts as one that nobody has ever changed. The
+/// panic, or silently miss pages, and a chunk without a page counts as one that nobody has ever changed. The
 /// checksums of the values cannot tell that.
 ///
-/// A clean stop makes no difference: it says what was written, not what the disk or an operator has done since.
+/// This is needed after a clean shutdown too, since the disk or an operator may have changed the file.
 fn open_and_check(path: &Path, opener: &Opener) -> Result<Database, PagesError> {
     let mut database = open(path, opener)?;
     match guarded(|| Ok(database.check_integrity()?)) {
@@ -428,7 +430,7 @@ fn open_and_check(path: &Path, opener: &Opener) -> Result<Database, PagesError> 
         // what follows or reports the gap.
         Ok(_) => Ok(database),
         Err(fault) => {
-            let error = fault.explain("check", path);
+            let error = fault.into_error("check", path);
             if !error.is_full() {
                 // Closing would write to the damaged file, and panics on some kinds of damage. The process is about to
                 // end anyway. (After a full disk it may go on, and open the file again.)

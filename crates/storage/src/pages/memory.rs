@@ -1,4 +1,4 @@
-//! The page store's double in memory.
+//! [`MemoryPages`]: an in-memory page store with fault injection, for the simulator and tests.
 
 use super::{Cut, Needed, Pages, PagesError, Part, ShardPages, Share, Staged, ends_at};
 use bytes::Bytes;
@@ -15,9 +15,8 @@ pub struct MemoryPages {
     shards: BTreeMap<ShardId, Checkpoint>,
     memberships: BTreeMap<ShardId, Membership>,
     staged: BTreeMap<ShardId, Checkpoint>,
-    /// Checkpoints held for other nodes: those that were read to the end, then the others, the most recently read one at the back. A restart
-    /// clears them.
-    held: VecDeque<(ShardId, Checkpoint)>,
+    /// Checkpoints pinned for snapshot transfers, in eviction order. A restart clears them.
+    pinned: VecDeque<(ShardId, Checkpoint)>,
     flipped: BTreeSet<(ShardId, Bytes)>,
     full: bool,
     shut: bool,
@@ -47,7 +46,7 @@ impl MemoryPages {
     pub fn restart(&mut self) {
         self.poisoned = false;
         (self.fail_commit, self.fail_durably, self.splitting) = (false, false, None);
-        self.held.clear();
+        self.pinned.clear();
     }
 
     /// Sets whether the disk is full from now on.
@@ -78,61 +77,61 @@ impl MemoryPages {
     /// Flips a bit in a page: reading it reports damage until it is written again. Returns false if there is no such
     /// page.
     pub fn flip(&mut self, shard: ShardId, key: &[u8]) -> bool {
-        let held = self.shards.get(&shard).is_some_and(|shard| shard.pages.contains_key(key));
-        held && self.flipped.insert((shard, Bytes::copy_from_slice(key)))
+        let stored = self.shards.get(&shard).is_some_and(|shard| shard.pages.contains_key(key));
+        stored && self.flipped.insert((shard, Bytes::copy_from_slice(key)))
     }
 
     fn check(&self) -> Result<(), PagesError> {
         if self.poisoned {
-            return Err(PagesError::Poisoned { file: place(), why: "injected failure".to_owned() });
+            return Err(PagesError::Poisoned { file: fake_path(), why: "injected failure".to_owned() });
         }
         Ok(())
     }
 
     fn intact(&self, shard: ShardId, key: &Bytes) -> Result<(), PagesError> {
         if self.flipped.contains(&(shard, key.clone())) {
-            return Err(PagesError::Damaged { file: place(), what: format!("page {key:?} of shard {shard}") });
+            return Err(PagesError::Damaged { file: fake_path(), what: format!("page {key:?} of shard {shard}") });
         }
         Ok(())
     }
 
     /// The result of a write that has happened.
     fn written<T>(&self, result: T) -> Result<T, PagesError> {
-        if self.fail_durably { Err(PagesError::Full { file: place() }) } else { Ok(result) }
+        if self.fail_durably { Err(PagesError::Full { file: fake_path() }) } else { Ok(result) }
     }
 
     fn is_installed(&self, shard: ShardId, slot: Slot) -> bool {
-        self.shards.get(&shard).is_some_and(|held| held.slot == slot && held.base == slot)
+        self.shards.get(&shard).is_some_and(|stored| stored.slot == slot && stored.base == slot)
     }
 
-    fn write(&mut self, cuts: &[Cut]) -> Result<(), PagesError> {
+    fn write(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
         self.check()?;
         let mut slots: BTreeMap<ShardId, Slot> = BTreeMap::new();
-        for Cut { shard, slot, .. } in cuts {
-            let stored = slots.get(shard).copied().or_else(|| self.shards.get(shard).map(|held| held.slot));
-            if let Some(stored) = stored.filter(|stored| stored > slot && !ends_at(cuts, *shard, *stored)) {
+        for Cut { shard, slot, .. } in deltas {
+            let stored = slots.get(shard).copied().or_else(|| self.shards.get(shard).map(|stored| stored.slot));
+            if let Some(stored) = stored.filter(|stored| stored > slot && !ends_at(deltas, *shard, *stored)) {
                 return Err(PagesError::Backwards { shard: *shard, stored, cut: *slot });
             }
             slots.insert(*shard, *slot);
         }
         if self.full {
-            return Err(PagesError::Full { file: place() });
+            return Err(PagesError::Full { file: fake_path() });
         }
         if self.fail_commit {
             self.poisoned = true;
             let source = io::Error::other("injected failure");
-            return Err(PagesError::Io { doing: "commit a checkpoint to", path: place(), source });
+            return Err(PagesError::Io { doing: "commit a checkpoint to", path: fake_path(), source });
         }
-        for cut in cuts {
-            if self.staged.get(&cut.shard).is_some_and(|staged| staged.slot <= cut.slot) {
-                self.staged.remove(&cut.shard);
+        for delta in deltas {
+            if self.staged.get(&delta.shard).is_some_and(|staged| staged.slot <= delta.slot) {
+                self.staged.remove(&delta.shard);
             }
-            let shard = self.shards.entry(cut.shard).or_default();
-            shard.slot = cut.slot;
-            shard.head = cut.head.clone();
-            for (key, value) in &cut.pages {
+            let shard = self.shards.entry(delta.shard).or_default();
+            shard.slot = delta.slot;
+            shard.head = delta.head.clone();
+            for (key, value) in &delta.pages {
                 if !self.flipped.is_empty() {
-                    self.flipped.remove(&(cut.shard, key.clone()));
+                    self.flipped.remove(&(delta.shard, key.clone()));
                 }
                 match value {
                     Some(value) => shard.pages.insert(key.clone(), value.clone()),
@@ -147,53 +146,53 @@ impl MemoryPages {
 }
 
 impl Pages for MemoryPages {
-    fn commit(&mut self, cuts: &[Cut]) -> Result<(), PagesError> {
-        self.write(cuts)?;
+    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
+        self.write(deltas)?;
         self.written(())
     }
 
-    fn split(&mut self, cut: &Cut, half: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
-        self.write(std::slice::from_ref(cut))?;
-        let Some(whole) = self.shards.get_mut(&cut.shard) else { return Ok(false) };
+    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
+        self.write(std::slice::from_ref(delta))?;
+        let Some(parent) = self.shards.get_mut(&delta.shard) else { return Ok(false) };
         let mut pages = BTreeMap::new();
-        whole.pages.retain(|key, page| {
+        parent.pages.retain(|key, page| {
             let (stays, goes) = share(key);
             if goes {
                 pages.insert(key.clone(), page.clone());
             }
             stays
         });
-        if !self.shards.contains_key(&half.shard) && !self.memberships.contains_key(&half.shard) {
-            pages.extend(half.pages.iter().filter_map(|(key, page)| Some((key.clone(), page.clone()?))));
-            let (slot, head) = (half.slot, half.head.clone());
-            self.shards.insert(half.shard, Checkpoint { slot, base: slot, head, pages });
-            self.memberships.insert(half.shard, Membership::Joined(number));
-            self.splitting = Some(half.shard);
+        if !self.shards.contains_key(&child.shard) && !self.memberships.contains_key(&child.shard) {
+            pages.extend(child.pages.iter().filter_map(|(key, page)| Some((key.clone(), page.clone()?))));
+            let (slot, head) = (child.slot, child.head.clone());
+            self.shards.insert(child.shard, Checkpoint { slot, base: slot, head, pages });
+            self.memberships.insert(child.shard, Membership::Joined(number));
+            self.splitting = Some(child.shard);
         }
         self.written(())?;
-        Ok(self.splitting.take() == Some(half.shard))
+        Ok(self.splitting.take() == Some(child.shard))
     }
 
-    fn merge(&mut self, cut: &Cut, half: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
+    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
         let before = self.clone();
-        self.write(std::slice::from_ref(half))?;
-        let ended = self.shards.remove(&half.shard).unwrap_or_default();
-        let whole = self.shards.entry(cut.shard).or_default();
-        for (key, page) in ended.pages.into_iter().filter(|(key, _)| goes(key)) {
-            whole.pages.entry(key).or_insert(page);
+        self.write(std::slice::from_ref(child))?;
+        let merged = self.shards.remove(&child.shard).unwrap_or_default();
+        let parent = self.shards.entry(delta.shard).or_default();
+        for (key, page) in merged.pages.into_iter().filter(|(key, _)| goes(key)) {
+            parent.pages.entry(key).or_insert(page);
         }
-        self.staged.remove(&half.shard);
-        self.memberships.insert(half.shard, Membership::ENDED);
-        self.write(std::slice::from_ref(cut)).inspect_err(|_| *self = before)?;
+        self.staged.remove(&child.shard);
+        self.memberships.insert(child.shard, Membership::ENDED);
+        self.write(std::slice::from_ref(delta)).inspect_err(|_| *self = before)?;
         self.written(())
     }
 
     fn load(&self, shard: ShardId, needed: Needed) -> Result<Option<ShardPages>, PagesError> {
         self.check()?;
-        let Some(held) = self.shards.get(&shard) else { return Ok(None) };
+        let Some(stored) = self.shards.get(&shard) else { return Ok(None) };
         let mut loaded =
-            ShardPages { slot: held.slot, head: held.head.clone(), pages: Vec::new(), abridged: Vec::new() };
-        for (key, value) in &held.pages {
+            ShardPages { slot: stored.slot, head: stored.head.clone(), pages: Vec::new(), abridged: Vec::new() };
+        for (key, value) in &stored.pages {
             self.intact(shard, key)?;
             match needed(key, value) {
                 Some(bytes) => loaded.abridged.push((key.clone(), value.slice(..bytes))),
@@ -206,9 +205,9 @@ impl Pages for MemoryPages {
     fn page(&self, shard: ShardId, key: &[u8]) -> Result<Option<Bytes>, PagesError> {
         self.check()?;
         if self.shut {
-            return Err(PagesError::Full { file: place() });
+            return Err(PagesError::Full { file: fake_path() });
         }
-        let Some((key, value)) = self.shards.get(&shard).and_then(|held| held.pages.get_key_value(key)) else {
+        let Some((key, value)) = self.shards.get(&shard).and_then(|stored| stored.pages.get_key_value(key)) else {
             return Ok(None);
         };
         self.intact(shard, key)?;
@@ -217,28 +216,28 @@ impl Pages for MemoryPages {
 
     fn shards(&self) -> Result<Vec<(ShardId, Slot)>, PagesError> {
         self.check()?;
-        Ok(self.shards.iter().map(|(shard, held)| (*shard, held.slot)).collect())
+        Ok(self.shards.iter().map(|(shard, stored)| (*shard, stored.slot)).collect())
     }
 
     fn bases(&self) -> Result<Vec<(ShardId, Slot)>, PagesError> {
         self.check()?;
-        Ok(self.shards.iter().map(|(shard, held)| (*shard, held.base)).collect())
+        Ok(self.shards.iter().map(|(shard, stored)| (*shard, stored.base)).collect())
     }
 
     fn hold(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
         self.check()?;
         let Some(found) = self.shards.get(&shard) else { return Ok(None) };
         let slot = found.slot;
-        self.held.retain(|(of, held)| *of != shard || held.slot != slot);
-        if self.held.len() >= super::HELD {
-            self.held.pop_front();
+        self.pinned.retain(|(of, stored)| *of != shard || stored.slot != slot);
+        if self.pinned.len() >= super::HELD {
+            self.pinned.pop_front();
         }
-        self.held.push_back((shard, found.clone()));
+        self.pinned.push_back((shard, found.clone()));
         Ok(Some(slot))
     }
 
     fn let_go(&mut self, shard: ShardId) {
-        self.held.retain(|(of, _)| *of != shard);
+        self.pinned.retain(|(of, _)| *of != shard);
     }
 
     fn part(
@@ -249,12 +248,12 @@ impl Pages for MemoryPages {
         max_bytes: usize,
     ) -> Result<Option<Part>, PagesError> {
         self.check()?;
-        let Some(at) = self.held.iter().position(|(of, held)| *of == shard && held.slot == slot) else {
+        let Some(at) = self.pinned.iter().position(|(of, stored)| *of == shard && stored.slot == slot) else {
             return Ok(None);
         };
-        let (_, held) = &self.held[at];
+        let (_, stored) = &self.pinned[at];
         let from = after.map_or(Bound::Unbounded, |key| Bound::Excluded(Bytes::copy_from_slice(key)));
-        let mut rest = held.pages.range((from, Bound::Unbounded)).peekable();
+        let mut rest = stored.pages.range((from, Bound::Unbounded)).peekable();
         let (mut pages, mut bytes) = (Vec::new(), 0);
         while let Some((key, value)) =
             rest.next_if(|(key, value)| pages.is_empty() || bytes + key.len() + value.len() <= max_bytes)
@@ -263,12 +262,12 @@ impl Pages for MemoryPages {
             bytes += key.len() + value.len();
             pages.push((key.clone(), value.clone()));
         }
-        let part = Part { head: held.head.clone(), pages, last: rest.peek().is_none() };
-        let read = self.held.remove(at).expect("found just now");
+        let part = Part { head: stored.head.clone(), pages, last: rest.peek().is_none() };
+        let read = self.pinned.remove(at).expect("found just now");
         if part.last {
-            self.held.push_front(read);
+            self.pinned.push_front(read);
         } else {
-            self.held.push_back(read);
+            self.pinned.push_back(read);
         }
         Ok(Some(part))
     }
@@ -282,7 +281,7 @@ impl Pages for MemoryPages {
     ) -> Result<bool, PagesError> {
         self.check()?;
         if self.full {
-            return Err(PagesError::Full { file: place() });
+            return Err(PagesError::Full { file: fake_path() });
         }
         if self.is_installed(shard, slot) {
             return Ok(true);
@@ -309,11 +308,11 @@ impl Pages for MemoryPages {
 
     fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<(), PagesError> {
         self.check()?;
-        if let Some(stored) = self.shards.get(&shard).map(|held| held.slot).filter(|stored| *stored > slot) {
+        if let Some(stored) = self.shards.get(&shard).map(|stored| stored.slot).filter(|stored| *stored > slot) {
             return Err(PagesError::Backwards { shard, stored, cut: slot });
         }
         if self.full {
-            return Err(PagesError::Full { file: place() });
+            return Err(PagesError::Full { file: fake_path() });
         }
         if self.is_installed(shard, slot) {
             return Ok(());
@@ -342,6 +341,6 @@ impl Pages for MemoryPages {
     }
 }
 
-fn place() -> PathBuf {
+fn fake_path() -> PathBuf {
     PathBuf::from("memory")
 }

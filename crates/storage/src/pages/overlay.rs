@@ -1,5 +1,4 @@
-//! A read-only file under redb: whatever redb would write (marks, repairs) is kept in memory, so that inspecting a
-//! damaged file leaves it as it was found.
+//! A copy-on-write backend for redb: writes (marks, repairs) stay in memory, so inspecting a damaged file leaves it unchanged.
 
 use redb::StorageBackend;
 use std::collections::BTreeMap;
@@ -23,7 +22,7 @@ pub(super) struct Overlay {
 struct Written {
     len: u64,
     /// From this offset on, the file's own bytes no longer count.
-    cut: u64,
+    valid_len: u64,
     /// The blocks that were written, by number.
     blocks: BTreeMap<u64, Vec<u8>>,
 }
@@ -32,7 +31,7 @@ impl Overlay {
     pub fn open(path: &Path) -> io::Result<Self> {
         let file = File::open(path)?;
         let len = file.metadata()?.len();
-        Ok(Self { file, written: Mutex::new(Written { len, cut: len, blocks: BTreeMap::new() }) })
+        Ok(Self { file, written: Mutex::new(Written { len, valid_len: len, blocks: BTreeMap::new() }) })
     }
 
     fn written(&self) -> MutexGuard<'_, Written> {
@@ -45,7 +44,7 @@ impl Overlay {
         }
         let mut block = vec![0; size(BLOCK)];
         let begin = number * BLOCK;
-        let there = written.cut.saturating_sub(begin).min(BLOCK);
+        let there = written.valid_len.saturating_sub(begin).min(BLOCK);
         self.file.read_exact_at(&mut block[..size(there)], begin)?;
         Ok(block)
     }
@@ -72,7 +71,7 @@ impl StorageBackend for Overlay {
         if len < written.len {
             let mut edge = self.block(&written, len / BLOCK)?;
             edge[size(len % BLOCK)..].fill(0);
-            written.cut = written.cut.min(len);
+            written.valid_len = written.valid_len.min(len);
             written.blocks.retain(|number, _| number * BLOCK < len);
             written.blocks.insert(len / BLOCK, edge);
         }

@@ -42,21 +42,21 @@ pub(super) struct Head {
 
 impl Head {
     pub fn read(shard: ShardId, stored: &[u8]) -> Option<Self> {
-        let (slot, rest) = unsealed(&shard.0.to_be_bytes(), stored)?.split_first_chunk::<8>()?;
+        let (slot, rest) = verified(&shard.0.to_be_bytes(), stored)?.split_first_chunk::<8>()?;
         let (&generation, rest) = rest.split_first()?;
         let (base, head) = rest.split_first_chunk::<8>()?;
         let [slot, base] = [slot, base].map(|slot| Slot(u64::from_le_bytes(*slot)));
         Some(Self { slot, generation, base, rest: Bytes::copy_from_slice(head) })
     }
 
-    pub fn sealed(&self, shard: ShardId) -> Vec<u8> {
+    pub fn checksummed(&self, shard: ShardId) -> Vec<u8> {
         let (slot, base) = (self.slot.0.to_le_bytes(), self.base.0.to_le_bytes());
-        sealed(&shard.0.to_be_bytes(), &[&slot, &[self.generation], &base, &self.rest])
+        checksummed(&shard.0.to_be_bytes(), &[&slot, &[self.generation], &base, &self.rest])
     }
 }
 
 /// A checkpoint as it was at one moment, unaffected by later commits.
-pub(super) struct Held {
+pub(super) struct PinnedCheckpoint {
     pub shard: ShardId,
     pub slot: Slot,
     pub head: Bytes,
@@ -64,17 +64,17 @@ pub(super) struct Held {
     pub transaction: ReadTransaction,
 }
 
-impl Held {
+impl PinnedCheckpoint {
     /// See [`Pages::part`]; `None` if a page is damaged.
     pub fn part(&self, after: Option<&[u8]>, max_bytes: usize) -> Result<Option<Part>, redb::Error> {
-        let (first, end) = whole(self.shard, self.generation);
+        let (first, end) = key_range(self.shard, self.generation);
         let from = after.map(|key| full_key(self.shard, self.generation, key));
         let from = from.as_ref().map_or(Bound::Included(first.as_slice()), |from| Bound::Excluded(from.as_slice()));
         let table = self.transaction.open_table(PAGES)?;
         let (mut pages, mut bytes) = (Vec::new(), 0);
         for entry in table.range::<&[u8]>((from, Bound::Excluded(end.as_slice())))? {
             let (key, value) = entry?;
-            let Some(page) = unsealed(key.value(), value.value()) else { return Ok(None) };
+            let Some(page) = verified(key.value(), value.value()) else { return Ok(None) };
             let size = key.value().len() + page.len();
             if !pages.is_empty() && bytes + size > max_bytes {
                 return Ok(Some(Part { head: self.head.clone(), pages, last: false }));
@@ -87,41 +87,41 @@ impl Held {
     }
 }
 
-/// Commits the cuts, or returns why they are refused.
-pub(super) fn commit(database: &Database, cuts: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
+/// Commits the deltas, or returns why they are refused.
+pub(super) fn commit(database: &Database, deltas: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
-    if let Some(refusal) = write(&transaction, cuts)? {
+    if let Some(refusal) = write(&transaction, deltas)? {
         return Ok(Some(refusal));
     }
     transaction.commit()?;
     Ok(None)
 }
 
-/// Writes the cuts, or returns why they are refused.
-fn write(transaction: &WriteTransaction, cuts: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
+/// Writes the deltas, or returns why they are refused.
+fn write(transaction: &WriteTransaction, deltas: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
     let mut heads = transaction.open_table(HEADS)?;
     let mut pages = transaction.open_table(PAGES)?;
     let mut staged = transaction.open_table(STAGED)?;
-    for cut in cuts {
-        let shard = cut.shard;
+    for delta in deltas {
+        let shard = delta.shard;
         let stored = heads.get(shard.0)?.and_then(|head| Head::read(shard, head.value()));
-        let is_ahead = |stored: &Slot| *stored > cut.slot && !ends_at(cuts, shard, *stored);
+        let is_ahead = |stored: &Slot| *stored > delta.slot && !ends_at(deltas, shard, *stored);
         if let Some(stored) = stored.as_ref().map(|head| head.slot).filter(is_ahead) {
-            return Ok(Some(PagesError::Backwards { shard, stored, cut: cut.slot }));
+            return Ok(Some(PagesError::Backwards { shard, stored, cut: delta.slot }));
         }
         let (generation, base) = stored.map_or((0, Slot::ZERO), |head| (head.generation, head.base));
-        let head = Head { slot: cut.slot, generation, base, rest: cut.head.clone() };
-        heads.insert(shard.0, head.sealed(shard).as_slice())?;
-        let worthless = staged.get(shard.0)?.is_some_and(|slot| slot.value() <= cut.slot.0);
-        if worthless {
+        let head = Head { slot: delta.slot, generation, base, rest: delta.head.clone() };
+        heads.insert(shard.0, head.checksummed(shard).as_slice())?;
+        let superseded = staged.get(shard.0)?.is_some_and(|slot| slot.value() <= delta.slot.0);
+        if superseded {
             staged.remove(shard.0)?;
             clear(&mut pages, shard, 1 - generation.min(1))?;
         }
-        for (key, value) in &cut.pages {
+        for (key, value) in &delta.pages {
             let key = full_key(shard, generation, key);
             match value {
-                Some(value) => pages.insert(key.as_slice(), sealed(&key, &[value]).as_slice())?,
+                Some(value) => pages.insert(key.as_slice(), checksummed(&key, &[value]).as_slice())?,
                 None => pages.remove(key.as_slice())?,
             };
         }
@@ -129,76 +129,75 @@ fn write(transaction: &WriteTransaction, cuts: &[Cut]) -> Result<Option<PagesErr
     Ok(None)
 }
 
-/// Commits `cut`, and has `half` begin with its share of the pages; see [`super::Pages::split`]. Sets `began` before the commit, since a
-/// commit that fails may be durable.
+/// See [`super::Pages::split`]. Sets `created` before the commit, since a commit that fails may be durable.
 pub(super) fn split(
     database: &Database,
-    cut: &Cut,
-    half: &Cut,
+    delta: &Cut,
+    child: &Cut,
     number: u64,
     share: Share<'_>,
-    began: &Cell<bool>,
+    created: &Cell<bool>,
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
-    if let Some(refusal) = write(&transaction, std::slice::from_ref(cut))? {
+    if let Some(refusal) = write(&transaction, std::slice::from_ref(delta))? {
         return Ok(Some(refusal));
     }
     {
         let (mut heads, mut pages) = (transaction.open_table(HEADS)?, transaction.open_table(PAGES)?);
         let mut members = transaction.open_table(MEMBERS)?;
-        let generation = 1 - other_generation(cut.shard, &heads)?;
-        let (first, end) = whole(cut.shard, generation);
+        let generation = 1 - other_generation(delta.shard, &heads)?;
+        let (first, end) = key_range(delta.shard, generation);
         let mut moved = Vec::new();
         let range = (Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice()));
         pages.retain_in::<&[u8], _>(range, |key, value| {
             let short = key.get(5..).unwrap_or_default();
             let (stays, goes) = share(short);
             if goes {
-                moved.push(resealed((key, value), full_key(half.shard, 0, short)));
+                moved.push(rekeyed((key, value), full_key(child.shard, 0, short)));
             }
             stays
         })?;
-        if heads.get(half.shard.0)?.is_none() && members.get(half.shard.0)?.is_none() {
-            began.set(true);
+        if heads.get(child.shard.0)?.is_none() && members.get(child.shard.0)?.is_none() {
+            created.set(true);
             for (key, page) in &moved {
                 pages.insert(key.as_slice(), page.as_slice())?;
             }
-            for (key, page) in half.pages.iter().filter_map(|(key, page)| Some((key, page.as_ref()?))) {
-                let key = full_key(half.shard, 0, key);
-                pages.insert(key.as_slice(), sealed(&key, &[page]).as_slice())?;
+            for (key, page) in child.pages.iter().filter_map(|(key, page)| Some((key, page.as_ref()?))) {
+                let key = full_key(child.shard, 0, key);
+                pages.insert(key.as_slice(), checksummed(&key, &[page]).as_slice())?;
             }
-            let head = Head { slot: half.slot, generation: 0, base: half.slot, rest: half.head.clone() };
-            heads.insert(half.shard.0, head.sealed(half.shard).as_slice())?;
-            members.insert(half.shard.0, word(Membership::Joined(number)))?;
+            let head = Head { slot: child.slot, generation: 0, base: child.slot, rest: child.head.clone() };
+            heads.insert(child.shard.0, head.checksummed(child.shard).as_slice())?;
+            members.insert(child.shard.0, encode_membership(Membership::Joined(number)))?;
         }
     }
     transaction.commit()?;
     Ok(None)
 }
 
-/// Has the shard of `half` end, and that of `cut` take over its pages; see [`super::Pages::merge`].
+/// See [`super::Pages::merge`].
 pub(super) fn merge(
     database: &Database,
-    cut: &Cut,
-    half: &Cut,
+    delta: &Cut,
+    child: &Cut,
     goes: &dyn Fn(&[u8]) -> bool,
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
-    if let Some(refusal) = write(&transaction, std::slice::from_ref(half))? {
+    if let Some(refusal) = write(&transaction, std::slice::from_ref(child))? {
         return Ok(Some(refusal));
     }
     {
         let (mut heads, mut pages) = (transaction.open_table(HEADS)?, transaction.open_table(PAGES)?);
-        let (theirs, ours) = (1 - other_generation(half.shard, &heads)?, 1 - other_generation(cut.shard, &heads)?);
-        let (first, end) = whole(half.shard, theirs);
+        let (theirs, ours) = (1 - other_generation(child.shard, &heads)?, 1 - other_generation(delta.shard, &heads)?);
+        let (first, end) = key_range(child.shard, theirs);
         let mut moved = Vec::new();
         for entry in pages.range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))? {
             let (key, value) = entry?;
             let short = key.value().get(5..).unwrap_or_default();
             if goes(short) {
-                moved.push(resealed((key.value(), value.value()), full_key(cut.shard, ours, short)));
+                moved.push(rekeyed((key.value(), value.value()), full_key(delta.shard, ours, short)));
             }
         }
         for (key, page) in &moved {
@@ -206,13 +205,13 @@ pub(super) fn merge(
                 pages.insert(key.as_slice(), page.as_slice())?;
             }
         }
-        clear(&mut pages, half.shard, 0)?;
-        clear(&mut pages, half.shard, 1)?;
-        heads.remove(half.shard.0)?;
-        transaction.open_table(STAGED)?.remove(half.shard.0)?;
-        transaction.open_table(MEMBERS)?.insert(half.shard.0, word(Membership::ENDED))?;
+        clear(&mut pages, child.shard, 0)?;
+        clear(&mut pages, child.shard, 1)?;
+        heads.remove(child.shard.0)?;
+        transaction.open_table(STAGED)?.remove(child.shard.0)?;
+        transaction.open_table(MEMBERS)?.insert(child.shard.0, encode_membership(Membership::ENDED))?;
     }
-    if let Some(refusal) = write(&transaction, std::slice::from_ref(cut))? {
+    if let Some(refusal) = write(&transaction, std::slice::from_ref(delta))? {
         return Ok(Some(refusal));
     }
     transaction.commit()?;
@@ -220,16 +219,16 @@ pub(super) fn merge(
 }
 
 /// A membership as it is stored.
-pub(super) fn word(membership: Membership) -> (u8, u64) {
+pub(super) fn encode_membership(membership: Membership) -> (u8, u64) {
     match membership {
         Membership::Left(number) => (0, number),
         Membership::Joined(number) => (1, number),
     }
 }
 
-/// A page under another key. A damaged one keeps a checksum that is wrong.
-fn resealed((key, value): (&[u8], &[u8]), new: Vec<u8>) -> (Vec<u8>, Vec<u8>) {
-    let page = unsealed(key, value).map_or_else(|| value.to_vec(), |page| sealed(&new, &[page]));
+/// Recomputes a page's checksum for a new key. A damaged page keeps its wrong checksum.
+fn rekeyed((key, value): (&[u8], &[u8]), new: Vec<u8>) -> (Vec<u8>, Vec<u8>) {
+    let page = verified(key, value).map_or_else(|| value.to_vec(), |page| checksummed(&new, &[page]));
     (new, page)
 }
 
@@ -257,7 +256,7 @@ pub(super) fn stage(
         if after.is_none() {
             clear(&mut table, shard, generation)?;
         } else {
-            let (first, end) = whole(shard, generation);
+            let (first, end) = key_range(shard, generation);
             let mut range =
                 table.range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))?;
             let last = range.next_back().transpose()?.map(|(key, _)| key.value().to_vec());
@@ -271,7 +270,7 @@ pub(super) fn stage(
         }
         for (key, value) in pages {
             let key = full_key(shard, generation, key);
-            table.insert(key.as_slice(), sealed(&key, &[value]).as_slice())?;
+            table.insert(key.as_slice(), checksummed(&key, &[value]).as_slice())?;
         }
     }
     transaction.commit()?;
@@ -302,7 +301,7 @@ pub(super) fn install(
             clear(&mut pages, shard, generation)?;
         }
         let head = Head { slot, generation, base: slot, rest: head.clone() };
-        heads.insert(shard.0, head.sealed(shard).as_slice())?;
+        heads.insert(shard.0, head.checksummed(shard).as_slice())?;
         clear(&mut pages, shard, 1 - generation)?;
     }
     transaction.commit()?;
@@ -333,7 +332,7 @@ pub(super) fn clear(
     shard: ShardId,
     generation: u8,
 ) -> Result<(), redb::Error> {
-    let (first, end) = whole(shard, generation);
+    let (first, end) = key_range(shard, generation);
     pages.retain_in::<&[u8], _>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())), |_, _| false)?;
     Ok(())
 }
@@ -343,13 +342,13 @@ pub(super) fn full_key(shard: ShardId, generation: u8, key: &[u8]) -> Vec<u8> {
 }
 
 /// The key range of a shard's generation: from the first key up to, but not including, the second.
-pub(super) fn whole(shard: ShardId, generation: u8) -> ([u8; 5], [u8; 5]) {
+pub(super) fn key_range(shard: ShardId, generation: u8) -> ([u8; 5], [u8; 5]) {
     let [a, b, c, d] = shard.0.to_be_bytes();
     ([a, b, c, d, generation], [a, b, c, d, generation + 1])
 }
 
 /// Joins `parts` into one value and puts their checksum in front.
-fn sealed(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
+fn checksummed(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
     let mut value = vec![0; 8];
     for part in parts {
         value.extend_from_slice(part);
@@ -360,7 +359,7 @@ fn sealed(key: &[u8], parts: &[&[u8]]) -> Vec<u8> {
 }
 
 /// The value behind the checksum; `None` if the checksum is wrong.
-pub(super) fn unsealed<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
+pub(super) fn verified<'a>(key: &[u8], value: &'a [u8]) -> Option<&'a [u8]> {
     let (checksum, value) = value.split_first_chunk::<8>()?;
     (xxh3_64_with_seed(value, xxh3_64(key)).to_le_bytes() == *checksum).then_some(value)
 }

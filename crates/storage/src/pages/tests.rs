@@ -1,4 +1,4 @@
-//! What both page stores must do, and what can happen to a file.
+//! The conformance suite for both page stores, and tests of the redb file.
 
 use super::*;
 use crate::scratch::{Random, Scratch, identity};
@@ -83,18 +83,18 @@ macro_rules! on_both {
 
 on_both! {
     a_new_store_is_empty
-    cuts_of_several_shards_are_loaded_with_what_is_needed_of_each_page
-    a_later_cut_replaces_the_head_changes_pages_and_removes_some
-    a_cut_that_goes_back_refuses_the_whole_commit
+    deltas_of_several_shards_load_with_the_needed_prefix_of_each_page
+    a_later_delta_replaces_the_head_and_changes_and_removes_pages
+    a_delta_that_goes_back_fails_the_whole_commit
     shards_do_not_see_each_others_pages
-    random_cuts_agree_with_a_plain_map
-    a_held_checkpoint_is_read_in_parts_as_it_was_whatever_is_committed_later
+    random_deltas_agree_with_a_plain_map
+    a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits
     a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole
-    parts_put_aside_of_another_slot_are_dropped
-    parts_put_aside_are_dropped_when_the_store_has_as_much_itself
+    staged_parts_of_another_slot_are_dropped
+    staged_parts_are_dropped_when_a_local_checkpoint_catches_up
     a_checkpoint_from_elsewhere_does_not_take_a_shard_back
-    a_shard_that_was_left_has_no_checkpoint_and_the_last_word_on_it_counts
-    a_split_shares_the_pages_out_and_what_is_known_of_the_other_shard_stands
+    leaving_a_shard_removes_its_checkpoint_and_the_latest_membership_wins
+    a_split_divides_the_pages_and_keeps_an_existing_child_shard
     a_merge_moves_the_pages_and_ends_the_other_shard_for_good
 }
 
@@ -102,15 +102,15 @@ fn a_merge_moves_the_pages_and_ends_the_other_shard_for_good(backend: &mut dyn B
     backend.pages().commit(&[cut(1, 5, "whole", &[("a", Some("stays")), ("c1", Some("old"))])]).expect("room");
     let theirs = [("a", Some("in vain")), ("c5", Some("old")), ("c6", Some("goes")), ("x", Some("dropped"))];
     backend.pages().commit(&[cut(2, 9, "half", &theirs)]).expect("room");
-    let half = |slot| cut(2, slot, "half", &[("c5", None), ("c7", Some("goes too"))]);
+    let child = |slot| cut(2, slot, "half", &[("c5", None), ("c7", Some("goes too"))]);
     let whole = |slot| cut(1, slot, "all", &[("c1", Some("new"))]);
     let goes = |key: &[u8]| key != b"x";
     for (ours, last) in [(4, 9), (6, 8)] {
-        let back = backend.pages().merge(&whole(ours), &half(last), &goes);
+        let back = backend.pages().merge(&whole(ours), &child(last), &goes);
         assert!(matches!(back, Err(PagesError::Backwards { .. })), "{back:?}");
         assert_eq!(backend.pages().shards().expect("sound"), [(ShardId(1), Slot(5)), (ShardId(2), Slot(9))]);
     }
-    backend.pages().merge(&whole(6), &half(9), &goes).expect("room");
+    backend.pages().merge(&whole(6), &child(9), &goes).expect("room");
     for _ in 0..2 {
         let found = backend.pages().load(ShardId(1), |_, _| None).expect("sound").expect("there");
         let expected = [("a", "stays"), ("c1", "new"), ("c6", "goes"), ("c7", "goes too")];
@@ -127,7 +127,7 @@ fn share(key: &[u8]) -> (bool, bool) {
     (key.first() != Some(&b'd'), key.first() != Some(&b'c'))
 }
 
-fn a_split_shares_the_pages_out_and_what_is_known_of_the_other_shard_stands(backend: &mut dyn Backend) {
+fn a_split_divides_the_pages_and_keeps_an_existing_child_shard(backend: &mut dyn Backend) {
     let pages = [("a", Some("both")), ("c1", Some("old")), ("c2", Some("stays")), ("d1", Some("goes"))];
     backend.pages().commit(&[cut(1, 5, "whole", &pages)]).expect("room");
     backend.pages().commit(&[cut(4, 3, "known", &[("d9", Some("its own"))])]).expect("room");
@@ -141,8 +141,8 @@ fn a_split_shares_the_pages_out_and_what_is_known_of_the_other_shard_stands(back
         let page = |key: &str, page: &str| (bytes(key), bytes(page));
         let rest = vec![page("a", "both"), page("c2", "stays")];
         assert_eq!(load(backend.pages(), 1), (Slot(7), bytes("rest"), rest));
-        let half = vec![page("a", "both"), page("d1", "goes"), page("d2", "goes too"), page("h", "new")];
-        assert_eq!(load(backend.pages(), 2), (Slot(7), bytes("half"), half));
+        let child = vec![page("a", "both"), page("d1", "goes"), page("d2", "goes too"), page("h", "new")];
+        assert_eq!(load(backend.pages(), 2), (Slot(7), bytes("half"), child));
         assert_eq!(backend.pages().memberships().expect("sound"), [(ShardId(2), Membership::Joined(3))]);
         assert!(backend.pages().bases().expect("sound").contains(&(ShardId(2), Slot(7))));
         backend.restart();
@@ -173,7 +173,7 @@ fn parts(backend: &mut dyn Backend, shard: u32, slot: u64) -> (Bytes, Vec<(Bytes
     }
 }
 
-fn a_held_checkpoint_is_read_in_parts_as_it_was_whatever_is_committed_later(backend: &mut dyn Backend) {
+fn a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits(backend: &mut dyn Backend) {
     assert_eq!(backend.pages().hold(ShardId(1)).expect("sound"), None);
     let pages: Vec<(String, String)> = (10..40).map(|nth| (format!("c{nth}"), format!("page {nth}"))).collect();
     let of: Vec<(&str, Option<&str>)> = pages.iter().map(|(key, page)| (&key[..], Some(&page[..]))).collect();
@@ -242,7 +242,7 @@ fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend
     assert_eq!((loaded.pages, keys(&loaded.abridged)), (vec![], vec![bytes("c7")]));
 }
 
-fn parts_put_aside_of_another_slot_are_dropped(backend: &mut dyn Backend) {
+fn staged_parts_of_another_slot_are_dropped(backend: &mut dyn Backend) {
     let page = |key: &str| (bytes(key), bytes("x"));
     backend.pages().stage(ShardId(1), Slot(20), None, &[page("c1"), page("c2")]).expect("room");
     backend.pages().stage(ShardId(1), Slot(25), None, &[page("c0")]).expect("room");
@@ -253,7 +253,7 @@ fn parts_put_aside_of_another_slot_are_dropped(backend: &mut dyn Backend) {
     assert_eq!((loaded.slot, loaded.pages), (Slot(30), vec![]), "nothing was put aside of slot 30");
 }
 
-fn parts_put_aside_are_dropped_when_the_store_has_as_much_itself(backend: &mut dyn Backend) {
+fn staged_parts_are_dropped_when_a_local_checkpoint_catches_up(backend: &mut dyn Backend) {
     backend.pages().commit(&[cut(1, 5, "head", &[("c1", Some("own"))])]).expect("room");
     backend.pages().stage(ShardId(1), Slot(20), None, &[(bytes("c1"), bytes("new"))]).expect("room");
     backend.pages().stage(ShardId(2), Slot(20), None, &[(bytes("c1"), bytes("new"))]).expect("room");
@@ -275,7 +275,7 @@ fn a_checkpoint_from_elsewhere_does_not_take_a_shard_back(backend: &mut dyn Back
     assert_eq!(backend.pages().page(ShardId(1), b"c1").expect("sound"), Some(bytes("own")));
 }
 
-fn a_shard_that_was_left_has_no_checkpoint_and_the_last_word_on_it_counts(backend: &mut dyn Backend) {
+fn leaving_a_shard_removes_its_checkpoint_and_the_latest_membership_wins(backend: &mut dyn Backend) {
     backend
         .pages()
         .commit(&[cut(1, 5, "x", &[("c1", Some("x"))]), cut(2, 5, "y", &[("c1", Some("y"))])])
@@ -301,7 +301,7 @@ fn a_new_store_is_empty(backend: &mut dyn Backend) {
     backend.pages().commit(&[]).expect("nothing to do");
 }
 
-fn cuts_of_several_shards_are_loaded_with_what_is_needed_of_each_page(backend: &mut dyn Backend) {
+fn deltas_of_several_shards_load_with_the_needed_prefix_of_each_page(backend: &mut dyn Backend) {
     let one =
         cut(1, 10, "head", &[("p-sid", Some("7 acorns")), ("c2", Some("ice")), ("c1", Some("")), ("", Some("x"))]);
     backend.pages().commit(&[one, cut(u32::MAX, 3, "", &[("c9", Some("snow"))])]).expect("room");
@@ -323,7 +323,7 @@ fn cuts_of_several_shards_are_loaded_with_what_is_needed_of_each_page(backend: &
     }
 }
 
-fn a_later_cut_replaces_the_head_changes_pages_and_removes_some(backend: &mut dyn Backend) {
+fn a_later_delta_replaces_the_head_and_changes_and_removes_pages(backend: &mut dyn Backend) {
     backend
         .pages()
         .commit(&[cut(1, 1, "a", &[("p1", Some("1")), ("p2", Some("2")), ("p3", Some("3"))])])
@@ -337,7 +337,7 @@ fn a_later_cut_replaces_the_head_changes_pages_and_removes_some(backend: &mut dy
     assert_eq!(backend.pages().page(ShardId(1), b"p2").expect("sound"), None);
 }
 
-fn a_cut_that_goes_back_refuses_the_whole_commit(backend: &mut dyn Backend) {
+fn a_delta_that_goes_back_fails_the_whole_commit(backend: &mut dyn Backend) {
     backend.pages().commit(&[cut(2, 8, "eight", &[])]).expect("room");
     let error = backend.pages().commit(&[cut(1, 1, "new", &[("p", Some("x"))]), cut(2, 7, "seven", &[])]);
     let error = error.expect_err("shard 2 is at 8");
@@ -362,7 +362,7 @@ fn shards_do_not_see_each_others_pages(backend: &mut dyn Backend) {
     }
 }
 
-fn random_cuts_agree_with_a_plain_map(backend: &mut dyn Backend) {
+fn random_deltas_agree_with_a_plain_map(backend: &mut dyn Backend) {
     let mut random = Random(5);
     let (mut plain, mut slots) = (BTreeMap::new(), [0_u64; 3]);
     for round in 0..60 {
@@ -418,7 +418,7 @@ fn the_double_refuses_when_full_and_is_poisoned_by_a_failed_commit() {
 }
 
 #[test]
-fn the_pages_of_another_life_are_refused_and_so_are_missing_ones() {
+fn pages_of_another_incarnation_and_missing_pages_are_refused() {
     let dir = Scratch::new();
     let path = dir.path().join("pages.redb");
     assert!(matches!(FilePages::open(&path, identity(), CACHE), Err(PagesError::Missing { .. })));
@@ -432,7 +432,7 @@ fn the_pages_of_another_life_are_refused_and_so_are_missing_ones() {
 }
 
 #[test]
-fn once_nothing_is_held_the_file_grows_no_more() {
+fn the_file_stops_growing_once_nothing_is_pinned() {
     let mut backend = OnDisk::new();
     let pages: Vec<(String, String)> = (100..200).map(|nth| (format!("c{nth}"), "z".repeat(1_000))).collect();
     let of: Vec<(&str, Option<&str>)> = pages.iter().map(|(key, page)| (&key[..], Some(&page[..]))).collect();

@@ -216,7 +216,7 @@ fn candidate_leads_with_what_it_learned_before_that_is_durable() {
 }
 
 #[test]
-fn new_start_of_one_node_says_nothing_of_another_that_leads() {
+fn restart_of_one_node_says_nothing_of_another_that_leads() {
     let mut replica = fresh(N1);
     tell(&mut replica, N2, accept(ballot(1, N2), 1, &["A"], 0));
     assert!(!replica.forget_leader(N3));

@@ -387,7 +387,7 @@ fn a_replica_that_does_not_deliver_accepts_no_more_and_goes_on_when_it_does() {
 }
 
 #[test]
-fn a_replica_that_does_not_deliver_learns_no_more_and_a_new_leaders_word_still_counts() {
+fn a_replica_that_does_not_deliver_learns_no_more_but_still_follows_a_new_leader() {
     let mut replica = fresh(N1);
     let held = filled(&mut replica, |at| Message::Learn { at: Slot(at), values: vec![mebibyte()], chosen: Slot(100) });
     assert_eq!(replica.chosen(), Slot(held));

@@ -46,7 +46,7 @@ fn asked(replica: &mut Replica, alive: &dyn Fn(NodeId) -> bool) -> Vec<NodeId> {
 }
 
 #[test]
-fn newcomer_takes_no_part_in_the_configuration_that_its_former_life_voted_in() {
+fn newcomer_takes_no_part_in_the_configuration_that_its_former_incarnation_voted_in() {
     let mut replica = newcomer();
     assert!(!replica.has_joined() && !replica.is_member() && !replica.is_dispensable());
     assert_eq!((replica.floor(), fresh(N1).floor()), (1, 0));
@@ -156,7 +156,7 @@ fn standby_listens_and_does_not_vote() {
 }
 
 #[test]
-fn leader_that_stops_takes_nothing_more_and_may_hold_no_lease() {
+fn reconfiguring_leader_takes_no_proposals_and_may_hold_no_lease() {
     let mut replica = leader();
     assert!(replica.accepts_proposals());
     assert_eq!(replica.may_lease(), Some(ballot(1, N1)));
@@ -172,7 +172,7 @@ fn leader_that_stops_takes_nothing_more_and_may_hold_no_lease() {
 }
 
 #[test]
-fn word_of_a_later_configuration_makes_it_ask_and_of_an_earlier_one_nothing() {
+fn hearing_of_a_later_configuration_starts_a_fetch_and_of_an_earlier_one_nothing() {
     let mut replica = leader();
     replica.hear_of_configuration(N2, 0);
     assert!(replica.is_leader());
@@ -271,7 +271,7 @@ fn the_node_that_gave_the_snapshot_is_asked_for_what_follows_it() {
 }
 
 #[test]
-fn former_member_whose_snapshot_goes_on_behind_its_stop_is_needed_no_more() {
+fn former_member_whose_snapshot_goes_past_its_removal_is_dispensable() {
     let mut replica = fresh(N1);
     replica.install(N2, Slot(7), configuration(2, &[N2, N3]), Slot(6));
     assert!(!replica.is_member() && replica.is_dispensable());

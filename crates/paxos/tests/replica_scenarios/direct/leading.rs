@@ -105,7 +105,7 @@ fn retry_repeats_nothing_when_everything_has_arrived() {
 }
 
 #[test]
-fn reads_of_one_turn_share_one_question() {
+fn reads_of_one_turn_share_one_confirmation_round() {
     let mut replica = leader();
     let (one, other) = (replica.begin_read(), replica.begin_read());
     assert_eq!(one, other);
@@ -195,7 +195,7 @@ fn retry_begins_behind_what_was_acknowledged() {
 }
 
 #[test]
-fn retry_repeats_the_question_that_reads_wait_for() {
+fn retry_repeats_the_confirmation_that_reads_wait_for() {
     let mut replica = leader();
     replica.begin_read().expect("it leads");
     replica.ask_confirmation();

@@ -1,4 +1,4 @@
-//! What a play cannot show: what callers get back, and what must never be called.
+//! Tests that call the replica's API directly: return values and forbidden calls, which transcripts cannot show.
 
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Effect, Message, NodeId, QuorumSystem, Recovered, Replica, Slot, Token, Value};
@@ -7,7 +7,7 @@ mod electing;
 mod following;
 mod joining;
 mod leading;
-mod protecting;
+mod lease_grants;
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);

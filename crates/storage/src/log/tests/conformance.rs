@@ -1,4 +1,4 @@
-//! What every log must do, checked on the files and on the double.
+//! The conformance suite that both `FileLog` and `MemoryLog` must pass.
 
 use super::*;
 

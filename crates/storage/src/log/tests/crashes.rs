@@ -62,7 +62,7 @@ fn moments(without_power: bool) -> Vec<Moment> {
     assert!(dropped >= 3, "{dropped} segments dropped");
     assert!(disk.made() < u64::from(log.segments().active().number), "segments are made of those dropped");
     // Where space is short, dropped segments are removed.
-    assert!(reserve.give_way());
+    assert!(reserve.release_space());
     log.compact(u64::MAX).expect("what was put aside goes first");
     change(&|now| now.released = slot);
     log.release(ShardId(1), Slot(slot));
@@ -196,7 +196,7 @@ fn compaction_stops_at_a_segment_that_holds_much_and_names_who_pins_it() {
 }
 
 #[test]
-fn on_a_full_disk_the_reserve_gives_way_for_a_segment_before_anything_is_refused() {
+fn on_a_full_disk_the_reserve_is_released_for_a_segment_before_anything_is_refused() {
     let (dir, kept) = (Scratch::new(), Scratch::new());
     let (disk, file) = (TestDisk::default(), kept.path().join("RESERVE"));
     let reserve = Reserve::found(&file);
@@ -258,7 +258,7 @@ impl Reserved {
 }
 
 #[test]
-fn segments_put_aside_for_later_are_given_back_when_the_disk_is_full() {
+fn retired_segments_are_removed_when_the_disk_is_full() {
     let Reserved { dir, kept: _kept, disk: _, reserve, mut log } = Reserved::new();
     let mut slot = 0;
     while log.stats().segments < 4 {
@@ -272,7 +272,7 @@ fn segments_put_aside_for_later_are_given_back_when_the_disk_is_full() {
     let size = |log: &FileLog| (log.stats().bytes, log.stats().spare_bytes);
     let one = size(&log).0;
     assert_eq!(size(&log), (one, 3 * one), "they take space");
-    assert!(reserve.give_way());
+    assert!(reserve.release_space());
     log.compact(0).expect("nothing to drop");
     assert_eq!((files(), size(&log)), (1, (one, 0)));
     assert!(reserve.restore());
@@ -318,7 +318,7 @@ fn on_a_full_disk_compaction_copies_no_more_than_there_is_room_for() {
         log.sync().expect("sound");
     }
     log.release(ShardId(1), Slot(slot));
-    assert!(reserve.give_way());
+    assert!(reserve.release_space());
     disk.set_full(true);
     // Each segment holds little that is needed, but there is no room for what all of them hold.
     let done = log.compact(0).expect("there is room for a part of it");

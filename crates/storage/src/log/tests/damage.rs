@@ -1,4 +1,4 @@
-//! Torn tails are cut and damage is reported. These tests flip and cut the files themselves.
+//! Torn tails are truncated and damage is reported. These tests flip and cut the files themselves.
 
 use super::*;
 use std::fs;
@@ -104,7 +104,7 @@ fn a_whole_frame_behind_a_torn_one_does_not_follow_what_is_written_in_its_place(
 }
 
 #[test]
-fn a_segment_that_was_another_one_shows_nothing_of_it_wherever_it_is_torn() {
+fn a_recycled_segment_shows_no_old_frames_wherever_it_is_torn() {
     let (dir, disk) = (Scratch::new(), TestDisk::default());
     let mut log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
     let mut slot = 0;
@@ -269,7 +269,7 @@ fn an_emptied_log_directory_is_refused() {
 }
 
 #[test]
-fn the_log_of_another_life_node_or_cluster_is_refused_and_both_are_named() {
+fn the_log_of_another_incarnation_node_or_cluster_is_refused_and_both_are_named() {
     let dir = Scratch::new();
     drop(FileLog::create(dir.path(), identity(), SMALL).expect("a new log"));
     let mine = identity();

@@ -40,7 +40,7 @@ fn slot(slot: u64, len: usize) -> LogRecord {
 }
 
 #[test]
-fn the_reserve_gives_way_for_a_write_into_a_segment() {
+fn the_reserve_is_released_for_a_write_into_a_segment() {
     let (Copying { dir: _dir, disk, log }, kept) = (Copying::new(), Scratch::new());
     let file = kept.path().join("RESERVE");
     let reserve = Reserve::found(&file);

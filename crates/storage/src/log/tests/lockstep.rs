@@ -1,4 +1,4 @@
-//! The files and the double perform the same random operations and must give the same answers.
+//! Differential test: `FileLog` and `MemoryLog` run the same random operations and must give the same answers.
 
 use super::*;
 use crate::scratch::Random;
@@ -111,7 +111,7 @@ fn run(seed: u64) -> (u64, u64) {
 /// Checks that each segment knows how much of it is still needed.
 fn check_pinned(log: &FileLog, seed: u64) {
     for number in log.segments().sealed().map(|segment| segment.number).chain([log.segments().active().number]) {
-        let needed = (0..4).filter_map(|shard| log.index().slots(ShardId(shard))).flat_map(index::SlotIndex::places);
+        let needed = (0..4).filter_map(|shard| log.index().slots(ShardId(shard))).flat_map(index::SlotIndex::locations);
         let bytes: u64 = needed.filter(|place| place.segment == number).map(|place| u64::from(place.len)).sum();
         assert_eq!(log.index().pinned(number), bytes, "seed {seed}, segment {number}");
     }

@@ -1,4 +1,4 @@
-//! What can happen to a file of pages: flipped bits, full disks, failed syncs.
+//! Fault injection for `FilePages`: flipped bits, full disks, failed syncs.
 
 use super::{Backend, CACHE, OnDisk, bytes, cut, needed};
 use crate::Reserve;
@@ -278,7 +278,7 @@ fn a_full_disk_refuses_a_checkpoint_keeps_the_old_one_and_takes_the_next_when_th
 }
 
 #[test]
-fn on_a_full_disk_the_reserve_gives_way_for_a_checkpoint_before_anything_is_refused() {
+fn on_a_full_disk_the_reserve_is_released_for_a_checkpoint_before_anything_is_refused() {
     let (dir, kept, faults) = (Scratch::new(), Scratch::new(), Faults::default());
     let (reserve, file) = reserve_in(&kept);
     let mut pages = on_faulty_disk(&dir, &faults).with_reserve(reserve.clone());

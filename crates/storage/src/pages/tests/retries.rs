@@ -55,7 +55,7 @@ fn assert_repeatable(writes: fn(Retry<'_>)) {
 }
 
 #[test]
-fn a_repeated_commit_with_two_cuts_of_one_shard_does_not_go_backwards() {
+fn a_retried_commit_with_two_deltas_of_one_shard_does_not_go_backwards() {
     assert_repeatable(|retry| {
         let cuts = [cut(1, 5, "five", &[("p", None), ("q", Some("5"))]), cut(1, 7, "seven", &[("q", Some("7"))])];
         retry(&|pages| pages.commit(&cuts).map(|()| true));
@@ -82,9 +82,9 @@ fn a_repeated_split_does_not_claim_a_shard_that_was_joined_before() {
 fn a_repeated_merge_keeps_the_pages_of_both_shards() {
     assert_repeatable(|retry| {
         retry(&|pages| pages.commit(&[cut(2, 3, "half", &[("c5", Some("old")), ("c6", Some("goes"))])]).map(|()| true));
-        let half = cut(2, 9, "half", &[("c5", None), ("c7", Some("goes too")), ("p", Some("in vain"))]);
+        let child = cut(2, 9, "half", &[("c5", None), ("c7", Some("goes too")), ("p", Some("in vain"))]);
         let whole = cut(1, 6, "all", &[("c7", None), ("c8", Some("new"))]);
-        retry(&|pages| pages.merge(&whole, &half, &|_| true).map(|()| true));
+        retry(&|pages| pages.merge(&whole, &child, &|_| true).map(|()| true));
     });
 }
 

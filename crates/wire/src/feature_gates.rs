@@ -1,0 +1,202 @@
+//! The feature level with which each message was introduced. A message is not sent to a program that does not read that
+//! level.
+//!
+//! Each match names every variant, so that a new variant does not compile until it has been given a level.
+
+use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
+use crate::directory::{DirectoryAnswer, DirectoryAsk};
+use crate::peer::PeerMessage;
+use paxos::{Message, Value};
+use world::FeatureLevel;
+
+impl PeerMessage {
+    /// The feature level with which this message was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Paxos { message, .. } => of_paxos(message),
+            Self::Errand { errand, .. } => errand.chore.since(),
+            Self::Report { report, .. } => report.since(),
+            Self::Probe(_)
+            | Self::Heard(_)
+            | Self::Members { .. }
+            | Self::MembersHeard { .. }
+            | Self::Pull { .. }
+            | Self::Part(_)
+            | Self::NoPart { .. }
+            | Self::Pay { .. }
+            | Self::Paid { .. } => FeatureLevel::FIRST,
+            Self::Roster(roster) if !roster.record.is_empty() => FeatureLevel::THIRD,
+            Self::Standing(_)
+            | Self::Started(_)
+            | Self::Remembered { .. }
+            | Self::Origin { .. }
+            | Self::Checksums(_)
+            | Self::Survey
+            | Self::Surveyed(_)
+            | Self::Roster(_)
+            | Self::Change { .. } => FeatureLevel::LEVELLED,
+            Self::Introduction(_) | Self::Refused(_) | Self::Health(_) => FeatureLevel::THIRD,
+        }
+    }
+}
+
+fn of_paxos(message: &Message) -> FeatureLevel {
+    match message {
+        Message::Accept { values, .. } => of_values(values),
+        Message::Learn { values, .. } => of_values(values),
+        Message::PreVote { .. }
+        | Message::PreVoted { .. }
+        | Message::Prepare { .. }
+        | Message::TakeOver { .. }
+        | Message::Promise { .. }
+        | Message::Ack { .. }
+        | Message::Refuse { .. }
+        | Message::Watermark { .. }
+        | Message::Fetch { .. }
+        | Message::Ahead { .. }
+        | Message::Trimmed { .. }
+        | Message::Confirm { .. }
+        | Message::Confirmed { .. } => FeatureLevel::FIRST,
+    }
+}
+
+/// The level of the values themselves. The shard is responsible for the bytes within a command: it writes nothing above
+/// its log's level.
+fn of_values(values: &[Value]) -> FeatureLevel {
+    let since = |value: &Value| match value {
+        Value::Noop | Value::Command(_) | Value::Stop(_) => FeatureLevel::FIRST,
+    };
+    values.iter().map(since).max().unwrap_or_default()
+}
+
+impl RequestBody {
+    /// The feature level with which this request was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Command { envelope, .. } => envelope.command.since(),
+            Self::Purchase { purchase, .. } => purchase.since(),
+            Self::Read { query, .. } => query.since(),
+            Self::Change { change, .. } => change.since(),
+            Self::Directory(ask) => ask.since(),
+            Self::Node | Self::Shards => FeatureLevel::FIRST,
+            Self::Upgrade(_)
+            | Self::Checksums
+            | Self::Holdings(_)
+            | Self::Locate(_)
+            | Self::Gather { .. }
+            | Self::Bargain { .. } => FeatureLevel::LEVELLED,
+        }
+    }
+}
+
+impl Query {
+    /// The feature level with which this was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Field(_)
+            | Self::Fields(_)
+            | Self::View(_)
+            | Self::Player(_)
+            | Self::Holdings(_)
+            | Self::Estate(_)
+            | Self::Census(_)
+            | Self::Changes { .. } => FeatureLevel::FIRST,
+            Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
+        }
+    }
+}
+
+impl Change {
+    /// The feature level with which this was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Add(_) | Self::Promote(_) | Self::Remove(_) | Self::Replace { .. } | Self::Lead(_) => {
+                FeatureLevel::FIRST
+            }
+        }
+    }
+}
+
+impl AnswerBody {
+    /// The feature level with which this was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Applied { outcome, .. } => outcome.since(),
+            Self::Read { reply, .. } => match reply {
+                Reply::Field(_)
+                | Reply::Fields(_)
+                | Reply::View(_)
+                | Reply::Player(_)
+                | Reply::Holdings(_)
+                | Reply::Estate(_)
+                | Reply::Census(_)
+                | Reply::Changes(_) => FeatureLevel::FIRST,
+                Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
+            },
+            Self::Refused(refusal) => refusal.since(),
+            Self::Directory(answer) => answer.since(),
+            Self::ReadLevels(..) => FeatureLevel::THIRD,
+            Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
+            Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
+                FeatureLevel::LEVELLED
+            }
+        }
+    }
+}
+
+impl DirectoryAsk {
+    /// The feature level with which this was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Jobs
+            | Self::Begin(_)
+            | Self::Split(_)
+            | Self::Merge(..)
+            | Self::Undrain(_)
+            | Self::Pause(..)
+            | Self::Plan
+            | Self::Why(_)
+            | Self::Move(..)
+            | Self::Home(..)
+            | Self::Regions
+            | Self::Adopt(_)
+            | Self::Rules => FeatureLevel::LEVELLED,
+            Self::Policy | Self::ApplyPolicy { .. } => FeatureLevel::THIRD,
+        }
+    }
+}
+
+impl DirectoryAnswer {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Jobs(_) | Self::Done(_) | Self::Plan(_) | Self::Why(_) | Self::Regions(_) | Self::Rules { .. } => {
+                FeatureLevel::LEVELLED
+            }
+            Self::Policy(_) => FeatureLevel::THIRD,
+        }
+    }
+}
+
+impl Refusal {
+    pub(crate) fn since(&self) -> FeatureLevel {
+        match self {
+            Self::NotLeader { .. }
+            | Self::Moved { .. }
+            | Self::Deposed
+            | Self::Overloaded { .. }
+            | Self::NoQuorum { .. }
+            | Self::Expired { .. }
+            | Self::TooFarAhead { .. }
+            | Self::Forgotten
+            | Self::TooStale { .. }
+            | Self::CannotChange { .. }
+            | Self::CatchingUp { .. }
+            | Self::ChangeUnderWay
+            | Self::Behind { .. }
+            | Self::NotAllowed { .. }
+            | Self::Invalid { .. }
+            | Self::DiskFull => FeatureLevel::FIRST,
+            Self::LeaseExpired | Self::BeingTraded => FeatureLevel::LEVELLED,
+        }
+    }
+}
