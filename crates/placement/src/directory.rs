@@ -10,17 +10,21 @@
 //!
 //! Invariants: the id of a removed node is never used again. A shard has at most one move under way.
 
-use crate::cluster_record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
+mod job;
+mod order;
+
+pub use job::{Ending, Job, JobId, Move, PastMove, Reason, Task};
+pub use order::{Order, OrderError};
+
+use crate::cluster_record::{ClusterPolicy, ClusterRecord};
 use crate::homes::{Chosen, Home};
 use crate::map::ShardId;
 use crate::merged_shards::Ended;
 use paxos::NodeId;
-use primitives::{Bucket, Edition, FeatureLevel, Millis};
+use primitives::{Bucket, Edition, Millis};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::fmt;
 use std::mem;
-use std::str::FromStr;
 
 /// The shard that holds this bucket also holds the directory.
 pub const HOME: Bucket = Bucket(0);
@@ -100,238 +104,6 @@ impl<R> Default for Roster<R> {
         let (nodes, removed, ended, record) = Default::default();
         Self { version: 0, nodes, removed, rules: None, ended, record }
     }
-}
-
-/// The number of a job. Jobs are numbered from 1.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-#[serde(transparent)]
-pub struct JobId(pub u64);
-
-impl fmt::Display for JobId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        fmt::Display::fmt(&self.0, f)
-    }
-}
-
-impl FromStr for JobId {
-    type Err = std::num::ParseIntError;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        text.parse().map(Self)
-    }
-}
-
-/// What a job is to achieve.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Task {
-    /// Moves all leaderships off the node.
-    DrainLeaders(NodeId),
-    /// Moves all replicas off the node.
-    Drain(NodeId),
-    /// Drains the node, then removes it from the cluster.
-    Remove(NodeId),
-    /// Re-replicates the shards of a node that has been unreachable for too long.
-    Replace(NodeId),
-    /// Balances replicas and leaderships over all nodes.
-    Rebalance,
-    /// Splits the end of a shard's range off into a child shard.
-    Split {
-        /// The shard that is split.
-        shard: ShardId,
-        /// The child's first bucket.
-        at: Bucket,
-    },
-    /// Merges a child shard into its left neighbour.
-    Merge(ShardId),
-}
-
-impl Task {
-    /// The name of this kind of job, for scripts.
-    pub fn kind(self) -> &'static str {
-        match self {
-            Self::DrainLeaders(_) => "drain-leaders",
-            Self::Drain(_) => "drain",
-            Self::Remove(_) => "remove-node",
-            Self::Replace(_) => "replace-node",
-            Self::Rebalance => "rebalance",
-            Self::Split { .. } => "split",
-            Self::Merge(_) => "merge",
-        }
-    }
-
-    /// How thoroughly the job drains its node; a higher rank subsumes a lower. `Replace` has none, because the node may come back.
-    fn drain_rank(self) -> u8 {
-        match self {
-            Self::DrainLeaders(_) => 1,
-            Self::Drain(_) => 2,
-            Self::Remove(_) => 3,
-            Self::Replace(_) | Self::Rebalance | Self::Split { .. } | Self::Merge(_) => 0,
-        }
-    }
-
-    /// The node that the job is about, if it is about one.
-    pub fn node(self) -> Option<NodeId> {
-        match self {
-            Self::DrainLeaders(node) | Self::Drain(node) | Self::Remove(node) | Self::Replace(node) => Some(node),
-            Self::Rebalance | Self::Split { .. } | Self::Merge(_) => None,
-        }
-    }
-}
-
-/// How a job ended.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ending {
-    /// The job succeeded.
-    Done,
-    /// The job was cancelled or is impossible, for this reason.
-    Failed(String),
-}
-
-/// A change under way, or one that has ended.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Job {
-    /// What it is to achieve.
-    pub task: Task,
-    /// How many shards were concerned when it began.
-    pub of: u32,
-    /// When it began.
-    pub begun: Millis,
-    /// Whether an operator has paused it.
-    pub paused: bool,
-    /// How it ended, if it has.
-    pub ending: Option<Ending>,
-}
-
-/// Why a replica moves.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Reason {
-    /// An operator drains or removes the node.
-    Drained,
-    /// The node has been silent for too long.
-    Lost,
-    /// The node had more than its share.
-    Uneven,
-    /// An operator wants it there.
-    Asked,
-    /// The shard's leader should be in that region.
-    Home,
-    /// Too many of the shard's replicas were in one region.
-    Crowded,
-}
-
-impl fmt::Display for Reason {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            Self::Drained => "that node is being drained",
-            Self::Lost => "that node has been silent for too long",
-            Self::Uneven => "that node had more than its share",
-            Self::Asked => "an operator asked for it",
-            Self::Home => "the shard's leader should be in that region",
-            Self::Crowded => "too many of its replicas were in one region",
-        })
-    }
-}
-
-/// The move of a replica from one node to another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Move {
-    /// The shard.
-    pub shard: ShardId,
-    /// The node that gives the replica up.
-    pub from: NodeId,
-    /// The node that gets one.
-    pub to: NodeId,
-    /// Why.
-    pub reason: Reason,
-}
-
-/// A move that has ended.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PastMove {
-    /// The move.
-    pub what: Move,
-    /// When it ended.
-    pub at: Millis,
-    /// Whether the replica has arrived. If not, another change came first.
-    pub arrived: bool,
-}
-
-/// A change of the directory. Repeating one has no further effect.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Order<R> {
-    /// Registers a node, or updates its location.
-    List(NodeId, Location),
-    /// Begins a job. `of` is the number of shards concerned.
-    Begin {
-        /// What is to be achieved.
-        task: Task,
-        /// How many shards are concerned.
-        of: u32,
-    },
-    /// Records that an operator placed replicas or leaders manually at this time.
-    ByHand(Millis),
-    /// Returns a node to service, and cancels the jobs that drain it.
-    Undrain(NodeId),
-    /// Pauses or resumes a job.
-    Pause(JobId, bool),
-    /// Ends a job.
-    End(JobId, Ending),
-    /// Starts these moves.
-    Moves(Vec<Move>),
-    /// Ends the moves of these shards, each with whether the replica arrived.
-    Moved(Vec<(ShardId, bool)>),
-    /// Sets the home regions of these shards.
-    Homes(Vec<(ShardId, String, Chosen)>),
-    /// Replaces the rule book.
-    Rules(Box<R>),
-    /// Records the world's id and its present rules, unless there is a record of them.
-    Identify(WorldId, Box<R>),
-    /// Records the keys of these nodes, unless they have one on record.
-    Keys(Vec<(NodeId, KeyId)>),
-    /// Applies an operator's policy.
-    Policy(Box<ClusterPolicy>),
-    /// Records the policy on which all nodes' files agree.
-    PolicyFiles(Box<ClusterPolicy>),
-    /// An operator's order that was validated against this [revision](Directory::revision). At any other it is refused.
-    AtRevision(u64, Box<Self>),
-}
-
-impl<R> Order<R> {
-    /// The feature level with which the order was introduced.
-    pub fn since(&self) -> FeatureLevel {
-        match self {
-            Self::List(..)
-            | Self::Begin { .. }
-            | Self::ByHand(_)
-            | Self::Undrain(_)
-            | Self::Pause(..)
-            | Self::End(..)
-            | Self::Moves(_)
-            | Self::Moved(_)
-            | Self::Homes(_)
-            | Self::Rules(_) => FeatureLevel::LEVELLED,
-            Self::Identify(..) | Self::Keys(_) | Self::Policy(_) | Self::PolicyFiles(_) | Self::AtRevision(..) => {
-                FeatureLevel::THIRD
-            }
-        }
-    }
-}
-
-/// Why an order was refused.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum OrderError<E> {
-    /// The directory does not list the node.
-    #[error("there is no node {0}: `icefarm admin nodes` lists them")]
-    NoSuchNode(NodeId),
-    /// There is no such job, or it has ended.
-    #[error("no job {0} is under way: `icefarm admin jobs` lists them")]
-    NoSuchJob(JobId),
-    /// The world cannot go on with these rules.
-    #[error(transparent)]
-    NotASuccessor(#[from] E),
-    /// Another order was applied after this one had been validated. A retry validates it again.
-    #[error("another order came first")]
-    Conflict,
 }
 
 /// The directory. It changes by [`Directory::apply`] alone.

@@ -3,99 +3,25 @@
 //! A client opens one stream, sends [`Hello`] and receives a [`Greeting`]. From then on, each frame it sends is a list
 //! of [`Request`]s and each frame it receives is a list of [`Answer`]s: one answer for each request, in any order.
 
+mod handshake;
+mod query;
+mod report;
+
+pub use handshake::{Greeting, Hello, Welcome};
+pub use query::{MAX_FIELDS, Query, Reply};
+pub use report::{NodeFigures, NodeReport, ReplicaReport};
+
 use crate::checksums::ReplicaChecksums;
 use crate::codec::{self, CodecError};
-use crate::field_rows::Rows;
-use crate::{
-    DirectoryAnswer, DirectoryAsk, Holdings, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport, field_rows,
-};
-use paxos::{Ballot, NodeId, Slot};
-use placement::{Layout, Level, ReadLevels, ShardId, ShardMap};
+use crate::{DirectoryAnswer, DirectoryAsk, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport};
+use paxos::{NodeId, Slot};
+use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use world::land::Due;
-use world::{
-    Acorns, Bargain, Block, Bucket, Census, ChunkId, Command, FeatureLevel, FieldId, FieldView, Millis, Outcome,
-    PlayerName, PlayerView, Purchase, Rect, RuleBook, Trade, WorldSeed,
-};
+use world::{Bargain, Bucket, Command, FeatureLevel, Millis, Outcome, PlayerName, Purchase};
 
 /// The version of this protocol, which is also part of the ALPN name.
 pub const VERSION: u32 = 1;
-
-/// The first message of a client.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Hello {
-    /// The version of the protocol that the client speaks.
-    pub version: u32,
-    /// Says who the client is, signed by the cluster.
-    #[serde(with = "serde_bytes")]
-    pub token: Vec<u8>,
-    /// The highest feature level that the client reads: no answer uses anything that was added later.
-    #[serde(default)]
-    pub reads: FeatureLevel,
-    /// The node that was the first to welcome the client, and so is near it.
-    #[serde(default)]
-    pub near: Option<NodeId>,
-}
-
-impl Hello {
-    /// Decodes a client's first frame.
-    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("greeting", bytes)
-    }
-}
-
-/// A node's answer to [`Hello`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Greeting {
-    /// The client is accepted.
-    Welcome(Box<Welcome>),
-    /// The client is refused; the node closes the connection.
-    Goodbye {
-        /// The version of the protocol that the node speaks.
-        version: u32,
-        /// The reason, for people.
-        reason: String,
-    },
-}
-
-impl Greeting {
-    /// Decodes a node's first frame.
-    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("greeting", bytes)
-    }
-}
-
-/// What a client needs to know before its first request.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Welcome {
-    /// The node.
-    pub node: NodeId,
-    /// The world's seed, which determines terrain and buckets.
-    pub seed: WorldSeed,
-    /// The shard map as this node knows it. It has no rows if there is a `layout`.
-    pub map: ShardMap,
-    /// The rule book, which has the names of things.
-    pub rules: RuleBook,
-    /// The node's wall clock, for deadlines: the client's own clock may be wrong.
-    pub time: Millis,
-    /// The highest feature level that the node's program reads: no request may use anything that was added later.
-    #[serde(default)]
-    pub reads: FeatureLevel,
-    /// The addresses of the other nodes, as far as this node knows: they may have moved since the client last learned
-    /// them.
-    #[serde(default)]
-    pub nodes: Vec<(NodeId, String)>,
-    /// The nodes that were removed from the cluster.
-    #[serde(default)]
-    pub removed: Vec<NodeId>,
-    /// The compact form of a large map, from which the client derives the rows. It looks up those that have changed.
-    #[serde(default)]
-    pub layout: Option<Layout>,
-    /// The merged shards. Other nodes may not know of them yet.
-    #[serde(default)]
-    pub ended: Vec<ShardId>,
-}
 
 /// Identifies one SDK instance, not a player: 128 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -152,84 +78,6 @@ pub struct Ticket {
     pub deadline: Millis,
     /// The player who acts.
     pub player: PlayerName,
-}
-
-/// The most fields in a [`Query::Fields`].
-pub const MAX_FIELDS: usize = 128;
-
-/// A query to a shard.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Query {
-    /// One field.
-    Field(FieldId),
-    /// Several fields, at most [`MAX_FIELDS`], in one query.
-    Fields(#[serde(with = "field_rows::ids")] Vec<FieldId>),
-    /// The fields in this rectangle that have an owner, as far as the shard holds them.
-    View(Rect),
-    /// A player; asked of the player's own shard.
-    Player(PlayerName),
-    /// What a player has on this shard's land.
-    Holdings(PlayerName),
-    /// Like [`Query::Holdings`], but lists each pending payment to the player.
-    Dues(PlayerName),
-    /// A player's wallet, and how much of these pending payments has not been credited yet; asked of the player's own shard.
-    Purse(PlayerName, Vec<Due>),
-    /// The chunks of the shard in which a player has fields.
-    Estate(PlayerName),
-    /// How many fields each owner has in each cell of this block, as far as the shard holds them.
-    Census(Block),
-    /// The trades that a player is party to; asked of the player's own shard.
-    Trades(PlayerName),
-    /// What has changed in this rectangle. A watch is a series of such queries.
-    Changes {
-        /// The rectangle.
-        rect: Rect,
-        /// Asks for changes after this slot, which is that of the last answer's receipt. `None` asks for everything.
-        seen: Option<Slot>,
-        /// How long the answer may wait, in milliseconds, while nothing has changed.
-        wait_ms: u64,
-    },
-}
-
-/// A shard's reply to a [`Query`].
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Reply {
-    /// The field.
-    Field(FieldView),
-    /// The fields, in the order of the query.
-    Fields(Rows),
-    /// The fields that have an owner, by packed id.
-    View(Rows),
-    /// The player, or `None` if that player never registered.
-    Player(Option<PlayerView>),
-    /// What the player has here.
-    Holdings(Holdings),
-    /// The number of fields the player owns here, and what is on its way to the player.
-    Dues(u64, Vec<Due>),
-    /// The player, or `None` if that player never registered, and the acorns still on their way.
-    Purse(Option<PlayerView>, Acorns),
-    /// The chunks in which the player has fields, and how many in each.
-    Estate(Vec<(ChunkId, u16)>),
-    /// The cells that contain owned fields, by their place in the block.
-    Census(Vec<(u16, Census)>),
-    /// The trades, by id.
-    Trades(Vec<Trade>),
-    /// The fields that have changed or, if the replica no longer remembers that, all that ever have. By packed id.
-    Changes(Rows),
-}
-
-impl Reply {
-    /// How many fields (or chunks, or cells) the reply shows.
-    pub fn fields(&self) -> usize {
-        match self {
-            Self::Field(_) => 1,
-            Self::Fields(rows) | Self::View(rows) | Self::Changes(rows) => rows.len(),
-            Self::Estate(chunks) => chunks.len(),
-            Self::Census(cells) => cells.len(),
-            Self::Trades(trades) => trades.len(),
-            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(..) => 0,
-        }
-    }
 }
 
 /// One query or command.
@@ -369,44 +217,6 @@ impl RequestBody {
             | Self::Holdings(_)
             | Self::Directory(_)
             | Self::Locate(_) => None,
-        }
-    }
-}
-
-impl Query {
-    /// Whether this is a scatter-gather query, which each shard answers for its own range.
-    pub fn is_gathered(&self) -> bool {
-        match self {
-            Self::View(_)
-            | Self::Changes { .. }
-            | Self::Holdings(_)
-            | Self::Dues(_)
-            | Self::Estate(_)
-            | Self::Census(_) => true,
-            Self::Field(_) | Self::Fields(_) | Self::Player(_) | Self::Purse(..) | Self::Trades(_) => false,
-        }
-    }
-
-    /// Whether this is about a player's acorns or trades.
-    pub fn is_about_a_player(&self) -> bool {
-        match self {
-            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(_) | Self::Trades(_) => true,
-            Self::Field(_)
-            | Self::Fields(_)
-            | Self::View(_)
-            | Self::Estate(_)
-            | Self::Census(_)
-            | Self::Changes { .. } => false,
-        }
-    }
-
-    /// The closest query that a program of this feature level understands.
-    #[must_use]
-    pub fn for_level(self, level: FeatureLevel) -> Self {
-        match self {
-            Self::Dues(player) if level < FeatureLevel::LEVELLED => Self::Holdings(player),
-            Self::Purse(player, _) if level < FeatureLevel::LEVELLED => Self::Player(player),
-            other => other,
         }
     }
 }
@@ -566,98 +376,4 @@ impl Refusal {
             }
         }
     }
-}
-
-/// A node's report about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeReport {
-    /// The node.
-    pub node: NodeId,
-    /// The node's region.
-    pub region: String,
-    /// The node's process id.
-    pub pid: u32,
-    /// The address where it listens for QUIC.
-    pub quic: String,
-    /// The address where it listens for HTTP.
-    pub http: String,
-    /// Its data directory.
-    pub data: String,
-    /// The version of its program.
-    pub version: String,
-    /// The number of shards it leads.
-    pub leads: u32,
-    /// The number of replicas it holds.
-    pub replicas: u32,
-    /// The other nodes it hears from.
-    pub hears: Vec<NodeId>,
-    /// Its counters and measurements.
-    pub figures: NodeFigures,
-}
-
-/// What a node counts and measures. Counters start at zero when the node starts.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct NodeFigures {
-    /// Syncs of the log.
-    pub syncs: u64,
-    /// Records written to the log.
-    pub log_records: u64,
-    /// Bytes written to the log.
-    pub log_bytes: u64,
-    /// Bytes of disk that the log takes.
-    pub log_size_bytes: u64,
-    /// Commands answered.
-    pub commands: u64,
-    /// Reads answered.
-    pub reads: u64,
-    /// Requests refused.
-    pub refusals: u64,
-    /// Frames sent to the other nodes.
-    pub peer_frames: u64,
-    /// Bytes of checkpoints received from other nodes.
-    pub snapshot_bytes: u64,
-    /// Clients connected now.
-    pub clients: u64,
-    /// Commands waiting for a batch.
-    pub queued: u64,
-    /// The most slots that any other replica still lacks of a shard that this node leads.
-    pub lag: u64,
-    /// Shards that this node leads and whose strong reads need no message, thanks to a lease.
-    pub leases: u64,
-    /// CPU time used, in milliseconds.
-    pub cpu_ms: u64,
-    /// Resident memory, in bytes.
-    pub memory_bytes: u64,
-    /// Memory used by chunks, in bytes.
-    pub chunk_bytes: u64,
-}
-
-/// A replica's report about itself.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct ReplicaReport {
-    /// The shard.
-    pub shard: ShardId,
-    /// The shard's first and last bucket.
-    pub buckets: (u16, u16),
-    /// The shard's leader, if this replica knows it.
-    pub leader: Option<NodeId>,
-    /// The highest ballot promised.
-    pub ballot: Ballot,
-    /// Its voters.
-    pub voters: Vec<NodeId>,
-    /// Its standbys, which receive everything but do not vote.
-    pub standbys: Vec<NodeId>,
-    /// Members that this replica ignores, because their disk has another incarnation than the one that belongs to the
-    /// shard.
-    pub unheeded: Vec<NodeId>,
-    /// The number of the configuration: how often the members have changed.
-    pub configuration: u64,
-    /// This replica knows all slots up to here to be chosen.
-    pub chosen: Slot,
-    /// This replica has applied all slots up to here.
-    pub applied: Slot,
-    /// Its checkpoint contains all slots up to here.
-    pub checkpointed: Slot,
-    /// The number of fields on its land that have an owner.
-    pub fields: u64,
 }

@@ -1,0 +1,109 @@
+//! Operators' calls: membership changes, the directory, upgrades, and status reports from all nodes.
+
+use super::Client;
+use crate::driver::Operation;
+use crate::error::Error;
+use crate::player::mismatched_answer;
+use crate::profile::NodeEntry;
+use crate::status::{self, NodeStatus, Shards};
+use client_proto::Success;
+use paxos::NodeId;
+use placement::ShardId;
+use std::collections::BTreeMap;
+use std::sync::PoisonError;
+use wire::{Change, DirectoryAnswer, DirectoryAsk, ReplicaChecksums, UpgradeOrder, UpgradeReport};
+
+impl Client {
+    /// Changes the members of a shard, as an operator. Returns once the change has been chosen; repeating it has no
+    /// further effect. (For a transfer of leadership, returns once the transfer has begun.)
+    pub async fn change(&self, shard: ShardId, change: Change) -> Result<(), Error> {
+        match self.ask(Operation::Change { shard, change }).await? {
+            Success::Changed => Ok(()),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Asks the directory about nodes and moves, or orders a change, as an operator.
+    pub async fn directory(&self, ask: DirectoryAsk) -> Result<DirectoryAnswer, Error> {
+        match self.ask(Operation::Directory(ask)).await? {
+            Success::Directory(answer) => Ok(*answer),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Every known node with its report about itself, or the reason why there is none.
+    pub async fn nodes(&self) -> Result<Vec<NodeStatus>, Error> {
+        let answers = self.ask_all(Operation::Node).await?;
+        // A cluster of the first release does not know feature levels.
+        let levels = self.upgrade(UpgradeOrder::Status).await.map(|report| report.nodes).unwrap_or_default();
+        let connection_errors = self.connection_errors();
+        let status = |(entry, answer): (NodeEntry, _)| {
+            let state = status::node_state(answer, connection_errors.get(&entry.id));
+            let level = levels.iter().find(|level| level.node == entry.id).map(|level| level.data);
+            NodeStatus { entry: status::completed(entry, &state), state, level }
+        };
+        Ok(answers.into_iter().map(status).collect())
+    }
+
+    /// Every shard, as put together from the nodes' reports about their replicas.
+    pub async fn shards(&self) -> Result<Shards, Error> {
+        let answers = self.ask_all(Operation::Shards).await?;
+        let connection_errors = self.connection_errors();
+        let reports = answers.into_iter().map(|(entry, answer)| {
+            let replicas = match answer {
+                Ok(Success::Shards(replicas)) => Ok(replicas),
+                Ok(_) => Err(mismatched_answer().to_string()),
+                Err(error) => Err(connection_errors.get(&entry.id).cloned().unwrap_or_else(|| error.to_string())),
+            };
+            (entry.id, replicas)
+        });
+        Ok(status::merge(reports.collect()))
+    }
+
+    /// The checksums of each node's replicas, to be compared with each other, or why a node did not answer. See
+    /// [`wire::checksums`].
+    pub async fn checksums(&self) -> Result<BTreeMap<NodeId, Result<Vec<ReplicaChecksums>, Error>>, Error> {
+        let answers = self.ask_all(Operation::Checksums).await?;
+        let answers = answers.into_iter().map(|(entry, answer)| match answer {
+            Ok(Success::Checksums(reports)) => (entry.id, Ok(reports)),
+            Ok(_) => (entry.id, Err(mismatched_answer())),
+            Err(error) => (entry.id, Err(error)),
+        });
+        Ok(answers.collect())
+    }
+
+    /// Returns what the nodes know about the cluster's feature level or, for an operator, lets one of them change it. A
+    /// cluster of the first release does not know feature levels, which gives [`Error::Invalid`].
+    pub async fn upgrade(&self, order: UpgradeOrder) -> Result<UpgradeReport, Error> {
+        let answers = self.ask_all(|node| Operation::Upgrade(node, UpgradeOrder::Status)).await?;
+        let reports = answers.into_iter().map(|(entry, answer)| match answer {
+            Ok(Success::Upgrade(report)) => Ok((entry.id, *report)),
+            Ok(_) => Err(mismatched_answer()),
+            Err(error) => Err(error),
+        });
+        let (reports, errors): (Vec<_>, Vec<_>) = reports.partition(Result::is_ok);
+        // Each node counts only its own lagging replicas, and counts none before it has heard of the level.
+        let level = reports.iter().flatten().map(|(_, report)| report.cluster).max();
+        let behind = |(_, report): &(NodeId, UpgradeReport)| report.behind.max(u32::from(Some(report.cluster) < level));
+        let behind = reports.iter().flatten().map(behind).max().unwrap_or_default();
+        // The node that hears the most other nodes knows most.
+        let heard = |report: &UpgradeReport| report.nodes.iter().filter(|node| node.heard).count();
+        let known = reports.into_iter().flatten().max_by_key(|(_, report)| (report.cluster, heard(report)));
+        let Some((node, report)) = known else {
+            let mut errors = errors.into_iter().filter_map(Result::err);
+            let (first, old) = (errors.next(), errors.find(|error| matches!(error, Error::Invalid { .. })));
+            return Err(old.or(first).unwrap_or_else(mismatched_answer));
+        };
+        if order == UpgradeOrder::Status {
+            return Ok(UpgradeReport { behind, ..report });
+        }
+        match self.ask(Operation::Upgrade(node, order)).await? {
+            Success::Upgrade(report) => Ok(UpgradeReport { behind: behind.max(report.behind), ..*report }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    fn connection_errors(&self) -> BTreeMap<NodeId, String> {
+        self.inner.shared.connection_errors.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}

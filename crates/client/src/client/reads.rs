@@ -1,0 +1,221 @@
+//! Reads of land and players: their options, methods and results.
+
+use super::Client;
+use crate::driver::Operation;
+use crate::error::Error;
+use crate::player::mismatched_answer;
+use crate::watch::Watch;
+use client_proto::{Read, Success};
+use paxos::{NodeId, Slot};
+use placement::ShardId;
+use std::time::Duration;
+use tokio::time::timeout;
+use wire::{Holdings, Level, Receipt, Tally};
+use world::{Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
+
+/// Which consistency a read needs, and which node answers it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReadOptions {
+    /// The consistency level. `None` uses the shard's default from the map, or else strong for a field or a player and
+    /// eventual for a view.
+    pub level: Option<Level>,
+    /// The only node to ask; `None` asks the node that can answer best.
+    pub from: Option<NodeId>,
+}
+
+impl ReadOptions {
+    /// A linearizable read.
+    pub fn strong() -> Self {
+        Self::at(Level::Strong)
+    }
+
+    /// A read of some prefix of the chosen commands, from the nearest replica.
+    pub fn eventual() -> Self {
+        Self::at(Level::Eventual)
+    }
+
+    /// A read at the default level.
+    pub fn usual() -> Self {
+        Self { level: None, from: None }
+    }
+
+    /// A read at the given level.
+    pub fn at(level: Level) -> Self {
+        Self { level: Some(level), from: None }
+    }
+
+    /// Asks only the given node.
+    #[must_use]
+    pub fn from(self, node: NodeId) -> Self {
+        Self { from: Some(node), ..self }
+    }
+}
+
+/// The result of reading a field.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct FieldRead {
+    /// The field.
+    pub field: FieldView,
+    /// How fresh the answer is, and where it comes from.
+    pub receipt: Receipt,
+}
+
+/// The result of reading a rectangle.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ViewRead {
+    /// The rectangle's fields that have an owner, by packed id. All others are untouched land.
+    pub fields: Vec<FieldView>,
+    /// One receipt per shard. There is no snapshot across shards.
+    pub receipts: Vec<Receipt>,
+}
+
+/// The result of reading where a player has land.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct EstateRead {
+    /// The chunks in which the player has fields and the number of fields in each, ordered by chunk.
+    pub chunks: Vec<(ChunkId, u16)>,
+    /// One receipt per shard. There is no snapshot across shards.
+    pub receipts: Vec<Receipt>,
+}
+
+/// The result of reading an overview of land.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CensusRead {
+    /// The cells of the block that contain owned fields, by their place in the block.
+    pub cells: Vec<(u16, Census)>,
+    /// One receipt per shard that holds a part of the block. There is no snapshot across shards.
+    pub receipts: Vec<Receipt>,
+}
+
+/// The result of reading a player.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PlayerRead {
+    /// The player, or `None` if that player never registered.
+    pub player: Option<PlayerView>,
+    /// What the player has on the land of all shards.
+    pub holdings: Holdings,
+    /// One receipt per shard and query. There is no snapshot across shards.
+    pub receipts: Vec<Receipt>,
+}
+
+/// How long to wait for the leaders to say what a player has. After that, each shard is asked separately.
+const HOLDINGS_TIMEOUT: Duration = Duration::from_millis(250);
+
+impl Client {
+    /// Reads one field.
+    pub async fn field(&self, field: FieldId, options: ReadOptions) -> Result<FieldRead, Error> {
+        match self.read(Read::Field(field), options).await? {
+            Success::Field { field, receipt } => Ok(FieldRead { field, receipt }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Reads the fields in a rectangle that have an owner. At the level *strong*, trades appear atomic, even across several
+    /// shards.
+    pub async fn view(&self, rect: Rect, options: ReadOptions) -> Result<ViewRead, Error> {
+        self.view_of(Read::View(rect), options).await
+    }
+
+    /// Reads all fields in a rectangle that ever had an owner. This is the start for programs that go on with
+    /// [`Client::changes`].
+    pub async fn touched(&self, rect: Rect, options: ReadOptions) -> Result<ViewRead, Error> {
+        self.view_of(Read::Watch(rect), options).await
+    }
+
+    /// Reads what has changed in a shard's part of a rectangle since a slot, which comes from an earlier receipt. If
+    /// nothing has changed and `wait` is set, the answer waits for a while.
+    pub async fn changes(
+        &self,
+        shard: ShardId,
+        rect: Rect,
+        seen: Slot,
+        wait: bool,
+        options: ReadOptions,
+    ) -> Result<ViewRead, Error> {
+        self.view_of(Read::Changes { shard, rect, seen, wait }, options).await
+    }
+
+    /// Reads how many fields each owner has in each cell of a block.
+    pub async fn census(&self, block: Block, options: ReadOptions) -> Result<CensusRead, Error> {
+        match self.read(Read::Census(block), options).await? {
+            Success::Census { cells, receipts } => Ok(CensusRead { cells, receipts }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Reads where a player has land.
+    pub async fn estate(&self, name: &str, options: ReadOptions) -> Result<EstateRead, Error> {
+        match self.read(Read::Estate(PlayerName::new(name)?), options).await? {
+            Success::Estate { chunks, receipts } => Ok(EstateRead { chunks, receipts }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Reads the fields in a rectangle that have an owner, and then reports what changes there.
+    ///
+    /// ```no_run
+    /// # async fn look(client: client::Client, rect: world::Rect) -> Result<(), client::Error> {
+    /// use client::{Event, ReadOptions};
+    ///
+    /// let (view, mut watch) = client.watch(rect, ReadOptions::usual()).await?;
+    /// println!("{} fields are owned", view.fields.len());
+    /// loop {
+    ///     if let Event::Changed { field, .. } = watch.next().await? {
+    ///         println!("{} belongs to {:?} now", field.field, field.owner);
+    ///     }
+    /// }
+    /// # }
+    /// ```
+    pub async fn watch(&self, rect: Rect, options: ReadOptions) -> Result<(ViewRead, Watch), Error> {
+        Watch::begin(self.clone(), rect, options).await
+    }
+
+    pub(crate) async fn view_of(&self, read: Read, options: ReadOptions) -> Result<ViewRead, Error> {
+        match self.read(read, options).await? {
+            Success::View { fields, receipts } => Ok(ViewRead { fields: fields.unpack(), receipts }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Reads a player's wallet, and sums up what the player has on every shard's land.
+    pub async fn player_summary(&self, name: &str, options: ReadOptions) -> Result<PlayerRead, Error> {
+        let player = PlayerName::new(name)?;
+        if matches!(options.level, None | Some(Level::Strong)) && options.from.is_none() {
+            // Pending acorns could be credited between the two reads and count twice. Then the slow path lists each payment.
+            let led = timeout(HOLDINGS_TIMEOUT, self.led_holdings(player)).await.ok().flatten();
+            if let Some(holdings) = led.filter(|holdings| holdings.pending == Acorns::ZERO)
+                && let Success::Wallet { player, receipt } = self.read(Read::Wallet(player), options).await?
+            {
+                return Ok(PlayerRead { player, holdings, receipts: vec![receipt] });
+            }
+        }
+        match self.read(Read::Player(player), options).await? {
+            Success::Player { player, holdings, receipts } => Ok(PlayerRead { player, holdings, receipts }),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// What a player has, according to the leaders of all shards. This takes one query per node, however many shards
+    /// there are. Returns `None` if a shard has no leader that can answer alone, if two nodes have answered for the
+    /// same shard or know of different ones, or if the cluster is of the first release.
+    async fn led_holdings(&self, player: PlayerName) -> Option<Holdings> {
+        let (mut total, mut counted, mut all) = (Holdings::default(), Tally::default(), None::<Tally>);
+        for answer in self.ask_all(|node| Operation::Holdings(node, player)).await.ok()? {
+            // A node that does not answer may not lead any shard, so this need not matter.
+            let (_, Ok(Success::Holdings(led))) = answer else { continue };
+            total.fields += led.holdings.fields;
+            total.pending.0 += led.holdings.pending.0;
+            counted.add(led.counted);
+            if all.as_ref().is_some_and(|all| *all != led.all) {
+                // Some have yet to hear of a split or a merge.
+                return None;
+            }
+            all = Some(led.all);
+        }
+        (all == Some(counted)).then_some(total)
+    }
+
+    pub(crate) async fn read(&self, read: Read, options: ReadOptions) -> Result<Success, Error> {
+        self.ask(Operation::Read { read, level: options.level, from: options.from }).await
+    }
+}

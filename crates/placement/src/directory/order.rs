@@ -1,0 +1,87 @@
+//! The commands of the directory's state machine.
+
+use super::{Ending, JobId, Location, Move, Task};
+use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
+use crate::homes::Chosen;
+use crate::map::ShardId;
+use paxos::NodeId;
+use primitives::{FeatureLevel, Millis};
+use serde::{Deserialize, Serialize};
+
+/// A change of the directory. Repeating one has no further effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Order<R> {
+    /// Registers a node, or updates its location.
+    List(NodeId, Location),
+    /// Begins a job. `of` is the number of shards concerned.
+    Begin {
+        /// What is to be achieved.
+        task: Task,
+        /// How many shards are concerned.
+        of: u32,
+    },
+    /// Records that an operator placed replicas or leaders manually at this time.
+    ByHand(Millis),
+    /// Returns a node to service, and cancels the jobs that drain it.
+    Undrain(NodeId),
+    /// Pauses or resumes a job.
+    Pause(JobId, bool),
+    /// Ends a job.
+    End(JobId, Ending),
+    /// Starts these moves.
+    Moves(Vec<Move>),
+    /// Ends the moves of these shards, each with whether the replica arrived.
+    Moved(Vec<(ShardId, bool)>),
+    /// Sets the home regions of these shards.
+    Homes(Vec<(ShardId, String, Chosen)>),
+    /// Replaces the rule book.
+    Rules(Box<R>),
+    /// Records the world's id and its present rules, unless there is a record of them.
+    Identify(WorldId, Box<R>),
+    /// Records the keys of these nodes, unless they have one on record.
+    Keys(Vec<(NodeId, KeyId)>),
+    /// Applies an operator's policy.
+    Policy(Box<ClusterPolicy>),
+    /// Records the policy on which all nodes' files agree.
+    PolicyFiles(Box<ClusterPolicy>),
+    /// An operator's order that was validated against this [revision](Directory::revision). At any other it is refused.
+    AtRevision(u64, Box<Self>),
+}
+
+impl<R> Order<R> {
+    /// The feature level with which the order was introduced.
+    pub fn since(&self) -> FeatureLevel {
+        match self {
+            Self::List(..)
+            | Self::Begin { .. }
+            | Self::ByHand(_)
+            | Self::Undrain(_)
+            | Self::Pause(..)
+            | Self::End(..)
+            | Self::Moves(_)
+            | Self::Moved(_)
+            | Self::Homes(_)
+            | Self::Rules(_) => FeatureLevel::LEVELLED,
+            Self::Identify(..) | Self::Keys(_) | Self::Policy(_) | Self::PolicyFiles(_) | Self::AtRevision(..) => {
+                FeatureLevel::THIRD
+            }
+        }
+    }
+}
+
+/// Why an order was refused.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum OrderError<E> {
+    /// The directory does not list the node.
+    #[error("there is no node {0}: `icefarm admin nodes` lists them")]
+    NoSuchNode(NodeId),
+    /// There is no such job, or it has ended.
+    #[error("no job {0} is under way: `icefarm admin jobs` lists them")]
+    NoSuchJob(JobId),
+    /// The world cannot go on with these rules.
+    #[error(transparent)]
+    NotASuccessor(#[from] E),
+    /// Another order was applied after this one had been validated. A retry validates it again.
+    #[error("another order came first")]
+    Conflict,
+}

@@ -1,0 +1,207 @@
+//! The planner's passes that move replicas.
+
+use super::{Evens, Limits, Planner, ShardState};
+use crate::directory::{Move, Reason};
+use crate::homes::MIN_GAIN_US;
+use std::collections::{BTreeMap, BTreeSet};
+
+impl Planner<'_> {
+    /// How many voters of `row` other than `except` are in `region`.
+    fn voters_in(&self, row: &ShardState<'_>, region: usize, except: usize) -> usize {
+        row.voters.iter().filter(|&&at| at != except && self.states[at].region == region).count()
+    }
+
+    /// The best node for the replica of `row` that leaves `from`: in the region with the fewest of the shard's other voters, and with the
+    /// least load.
+    fn target(&self, row: &ShardState<'_>, from: usize) -> Option<usize> {
+        let lightest = |(region, eligible): (usize, &BTreeSet<(u64, usize)>)| {
+            let (replica_load, at) = eligible.iter().find(|(_, at)| !row.voters.contains(at))?;
+            Some((self.voters_in(row, region, from), *replica_load, *at))
+        };
+        self.eligible.iter().enumerate().filter_map(lightest).min().map(|(.., at)| at)
+    }
+
+    fn relocate(&mut self, row: usize, from: usize, to: usize, reason: Reason) {
+        let (weight, shard) = (self.rows[row].weight, self.rows[row].view.shard);
+        for (at, arrives) in [(from, false), (to, true)] {
+            let state = &mut self.states[at];
+            let listed = self.eligible[state.region].remove(&(state.replica_load, at));
+            state.replica_load = if arrives { state.replica_load + weight } else { state.replica_load - weight };
+            let replicas = &mut state.effect.replicas.1;
+            *replicas = if arrives { *replicas + 1 } else { *replicas - 1 };
+            if listed {
+                self.eligible[state.region].insert((state.replica_load, at));
+            }
+        }
+        let row = &mut self.rows[row];
+        row.voters.retain(|&at| at != from);
+        row.voters.push(to);
+        row.moves = true;
+        self.moves.push(Move { shard, from: self.nodes[from].node, to: self.nodes[to].node, reason });
+    }
+
+    /// Moves replicas off lost nodes, then off drained ones.
+    pub(super) fn evacuate(&mut self, most: usize) {
+        for reason in [Reason::Lost, Reason::Drained] {
+            if !self.states.iter().any(|state| state.evacuation == Some(reason)) {
+                continue;
+            }
+            for row in 0..self.rows.len() {
+                if self.moves.len() >= most {
+                    return;
+                }
+                if self.rows[row].busy || self.rows[row].moves {
+                    continue;
+                }
+                let from =
+                    self.rows[row].voters.iter().copied().filter(|&at| self.states[at].evacuation == Some(reason));
+                if let Some(from) = from.min()
+                    && let Some(to) = self.target(&self.rows[row], from)
+                {
+                    self.relocate(row, from, to, reason);
+                }
+            }
+        }
+    }
+
+    /// Replaces each shard's furthest replica by one nearer to its home, if that makes writes much faster.
+    pub(super) fn cluster_near_home(&mut self, most: usize) {
+        for row in 0..self.rows.len() {
+            if self.moves.len() >= most {
+                return;
+            }
+            let shard = &self.rows[row];
+            let Some(home) = shard.homes.first().copied().filter(|_| !shard.busy && !shard.moves) else { continue };
+            let distance = |at: usize| self.rtt[home][self.states[at].region];
+            let decides = |mut ways: Vec<u64>| {
+                ways.sort_unstable();
+                ways.get(shard.view.waits_for() - 1).copied().unwrap_or(0)
+            };
+            let is_new = |region: &usize| self.voters_in(shard, *region, usize::MAX) == 0;
+            let near = (0..self.eligible.len()).filter(is_new).filter_map(|region| {
+                let (_, at) = self.eligible[region].first()?;
+                Some((self.rtt[home][region], *at))
+            });
+            let from = shard.voters.iter().copied().max_by_key(|at| (distance(*at), *at));
+            let (Some((_, to)), Some(from)) = (near.min(), from) else { continue };
+            let now = decides(shard.voters.iter().map(|at| distance(*at)).collect());
+            let then = decides(shard.voters.iter().map(|at| distance(if *at == from { to } else { *at })).collect());
+            if now >= then + MIN_GAIN_US.max(now / 5) {
+                self.relocate(row, from, to, Reason::Home);
+            }
+        }
+    }
+
+    /// Moves replicas out of regions whose loss would cost a shard its quorum.
+    pub(super) fn spread(&mut self, limits: Limits) {
+        for row in 0..self.rows.len() {
+            if self.moves.len() >= limits.moves {
+                return;
+            }
+            let shard = &self.rows[row];
+            let is_due = shard.must_spread || limits.evens != Evens::Nothing;
+            if !is_due || shard.busy || shard.moves {
+                continue;
+            }
+            let voters_in = |at: &usize| self.voters_in(shard, self.states[*at].region, usize::MAX);
+            let from = shard.voters.iter().copied().filter(|at| 2 * voters_in(at) >= shard.voters.len());
+            let from = from.max_by_key(|at| (voters_in(at), *at != shard.leader, self.states[*at].replica_load, *at));
+            if let Some((from, to)) = from.and_then(|from| Some((from, self.target(shard, from)?)))
+                && self.voters_in(shard, self.states[to].region, from) + 1 < voters_in(&from)
+            {
+                self.relocate(row, from, to, Reason::Crowded);
+            }
+        }
+    }
+
+    /// Moves a shard's furthest replica to its home region, if none is there.
+    pub(super) fn place_at_home(&mut self, most: usize) {
+        for row in 0..self.rows.len() {
+            if self.moves.len() >= most {
+                return;
+            }
+            let shard = &self.rows[row];
+            let Some(home) = shard
+                .homes
+                .first()
+                .copied()
+                .filter(|home| !shard.busy && !shard.moves && self.voters_in(shard, *home, usize::MAX) == 0)
+            else {
+                continue;
+            };
+            // Prefer a standby, which already has the data.
+            let is_standby = |at: &usize| shard.view.standbys.contains(&self.nodes[*at].node);
+            let eligible = || self.eligible[home].iter().map(|(_, at)| *at);
+            let to = eligible().find(is_standby).or_else(|| eligible().next());
+            let from = shard.voters.iter().copied().max_by_key(|at| (self.distance_from_home(shard, *at), *at));
+            if let (Some(from), Some(to)) = (from, to) {
+                self.relocate(row, from, to, Reason::Home);
+            }
+        }
+    }
+
+    /// Moves replicas from the nodes that have the most to those that have the least.
+    pub(super) fn balance_replicas(&mut self, limits: Limits) {
+        let eligible: Vec<usize> = self.eligible.iter().flatten().map(|(_, at)| *at).collect();
+        let replica_load = |planner: &Self, at: &usize| planner.states[*at].replica_load;
+        let (Some(most), Some(least)) = (
+            eligible.iter().map(|at| replica_load(self, at)).max(),
+            eligible.iter().map(|at| replica_load(self, at)).min(),
+        ) else {
+            return;
+        };
+        let average = eligible.iter().map(|at| replica_load(self, at)).sum::<u64>() / eligible.len() as u64;
+        if !limits.evens.should_balance(most - least, average, self.average(|row| row.weight)) {
+            return;
+        }
+        // A shard's second replica moves only where that is needed: it has to wait for the first.
+        for again in [false, true] {
+            let mut rows_of: BTreeMap<usize, Vec<usize>> = BTreeMap::new();
+            for (nth, row) in self.rows.iter().enumerate().filter(|(_, row)| !row.busy && (again || !row.moves)) {
+                for &at in &row.voters {
+                    rows_of.entry(at).or_default().push(nth);
+                }
+            }
+            // Replicas that lead move last, because they need a handover first.
+            for (at, rows) in &mut rows_of {
+                rows.sort_by_key(|&nth| self.rows[nth].leader != *at);
+            }
+            // The nodes that may still give up a replica, by load.
+            let mut donors: BTreeSet<(u64, usize)> = eligible.iter().map(|at| (replica_load(self, at), *at)).collect();
+            while self.moves.len() < limits.moves
+                && let Some((_, from)) = donors.pop_last()
+            {
+                if let Some((row, to)) = self.next_balancing_move(from, rows_of.entry(from).or_default(), again) {
+                    let before = self.states[to].replica_load;
+                    self.relocate(row, from, to, Reason::Uneven);
+                    donors.insert((self.states[from].replica_load, from));
+                    if donors.remove(&(before, to)) {
+                        donors.insert((self.states[to].replica_load, to));
+                    }
+                }
+            }
+        }
+    }
+
+    /// A replica that `from` should give up, and the node that should get it: the least loaded, provided the move narrows the gap. Replicas
+    /// without a target are not tried again.
+    fn next_balancing_move(&self, from: usize, rows: &mut Vec<usize>, again: bool) -> Option<(usize, usize)> {
+        while let Some(row) = rows.pop() {
+            let shard = &self.rows[row];
+            // It may have moved since the list was made.
+            if !shard.voters.contains(&from) || (shard.moves && !again) {
+                continue;
+            }
+            let Some(to) = self.target(shard, from) else { continue };
+            let (here, there) = (&self.states[from], &self.states[to]);
+            let crowded = self.voters_in(shard, there.region, from) > self.voters_in(shard, here.region, from);
+            // Use round-trip times, as `cluster_near_home` does, or each pass would undo the other.
+            let leaves_home =
+                shard.homes.first().is_some_and(|home| self.rtt[*home][there.region] > self.rtt[*home][here.region]);
+            if !crowded && !leaves_home && there.replica_load + shard.weight < here.replica_load {
+                return Some((row, to));
+            }
+        }
+        None
+    }
+}
