@@ -57,7 +57,7 @@ fn main() {
     declarations.visit::<json::TradeAnswer>();
     declarations.visit::<json::TradesAnswer>();
     declarations.visit::<json::Cluster>();
-    declarations.visit::<json::Figures>();
+    declarations.visit::<json::NodeStats>();
     declarations.visit::<json::Jobs>();
     declarations.visit::<json::PlanAnswer>();
     declarations.visit::<json::WhyAnswer>();

@@ -73,9 +73,9 @@ pub struct Timeouts {
     /// connections for a minute.
     pub header: Duration,
     /// An answer must begin this long after its request, or the request is answered with `timed-out`.
-    pub answer: Duration,
+    pub response: Duration,
     /// A client that takes no byte of its answer for this long counts as gone.
-    pub taken: Duration,
+    pub write: Duration,
     /// Requests in progress when the server is told to stop may take this long.
     pub grace: Duration,
 }
@@ -84,8 +84,8 @@ impl Default for Timeouts {
     fn default() -> Self {
         Self {
             header: Duration::from_secs(75),
-            answer: Duration::from_secs(15),
-            taken: Duration::from_secs(30),
+            response: Duration::from_secs(15),
+            write: Duration::from_secs(30),
             grace: Duration::from_secs(2),
         }
     }

@@ -33,20 +33,20 @@ pub enum StartError {
 }
 
 /// Each way to start a node has an option of its own for this.
-const ANOTHER: &str =
+const CHOOSE_ANOTHER: &str =
     "choose another HTTP address (`icefarm node --listen-http`, `icefarm up --http`, or http_admin in live.toml)";
 
 /// Why the gateway's port could not be taken, and what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// Another program listens on this address.
-    #[error("{addr} is in use by another program: stop it (`ss -ltnp` shows which it is), or {ANOTHER}")]
+    #[error("{addr} is in use by another program: stop it (`ss -ltnp` shows which it is), or {CHOOSE_ANOTHER}")]
     InUse {
         /// The address asked for.
         addr: SocketAddr,
     },
     /// This machine does not have the address.
-    #[error("{addr} is not an address of this machine (`ip address` lists them): {ANOTHER}")]
+    #[error("{addr} is not an address of this machine (`ip address` lists them): {CHOOSE_ANOTHER}")]
     NotHere {
         /// The address asked for.
         addr: SocketAddr,

@@ -1,20 +1,20 @@
 //! The gateway's thread: how it starts, and how it ends.
 
-use crate::access::rate_limits::Limits;
-use crate::access::tokens::Access;
-use crate::cluster::idempotency::Keys;
-use crate::cluster::link::{Address, Link};
-use crate::cluster::peer_gateways::Others;
+use crate::access::rate_limits::RateLimits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::idempotency::ReuseDetector;
+use crate::cluster::link::{Link, LinkConfig};
+use crate::cluster::peer_gateways::PeerGateways;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
 use crate::live::{Hub, Tap};
 use crate::meters::Meters;
-use crate::routes::operator_auth::OwnDoor;
+use crate::routes::operator_auth::AdminListener;
 use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
-use crate::server::connection_limits::{Places, Room};
-use crate::server::http::{Service, serve, told_to_stop};
-use crate::server::tls::{Certificate, Watched, acceptor};
-use crate::state::App;
+use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
+use crate::server::http::{Service, serve, shutdown_signalled};
+use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
+use crate::state::AppState;
 use axum::Extension;
 use std::net::TcpListener;
 use std::pin::{Pin, pin};
@@ -29,12 +29,12 @@ use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
 
 /// When the node stops, WebSockets are told, and have this long to say goodbye.
-const FAREWELL: Duration = Duration::from_secs(1);
+const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the certificate's files are checked even if no one reports a change.
-const RENEWED: Duration = Duration::from_mins(1);
+const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The most connections at a time to the operators' own address.
-const ADMIN: Room = Room { served: 56, refused: 8, files: 64 };
+const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
 /// What a gateway gets from its node.
 pub struct LocalNode {
@@ -83,8 +83,8 @@ pub struct Listeners {
 /// Starts a gateway on a thread of its own.
 pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Result<Running, StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
-    let access = Access::load(settings.tokens, &settings.keys)?;
-    crate::access::tokens::own_token(&settings.keys)?;
+    let auth = Authenticator::load(settings.tokens, &settings.keys)?;
+    crate::access::tokens::load_gateway_token(&settings.keys)?;
     let files = settings.live.borrow().certificate.clone();
     let certificate = files.as_ref().map(Certificate::load).transpose()?.map(Arc::new);
     let tls = certificate
@@ -97,7 +97,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         .map_err(system("start the gateway's runtime"))?;
     let (stop, stopping) = watch::channel(false);
     let work = async move {
-        if let Err(error) = run(listeners, settings, node, access, tls, cors, stopping).await {
+        if let Err(error) = run(listeners, settings, node, auth, tls, cors, stopping).await {
             tracing::error!(%error, "the gateway has ended");
         }
     };
@@ -115,7 +115,7 @@ async fn run(
     listeners: Listeners,
     settings: Settings,
     node: LocalNode,
-    access: Access,
+    auth: Authenticator,
     tls: Option<(TlsAcceptor, Arc<Certificate>)>,
     cors: CorsLayer,
     stopping: watch::Receiver<bool>,
@@ -124,7 +124,7 @@ async fn run(
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
     let admin = listeners.admin.map(tokio::net::TcpListener::from_std).transpose().map_err(system("listen"))?;
     let LocalNode { readiness, figures, tap, meters } = node;
-    let link = Link::begin(Address {
+    let link = Link::connect(LinkConfig {
         cluster: settings.tokens.cluster,
         node: settings.node,
         nodes: settings.nodes.clone(),
@@ -133,68 +133,73 @@ async fn run(
     })?;
     // Each block that is followed elsewhere has a request that waits there, and some questions go to thousands of shards. However many people
     // watch and ask, players' commands do not wait.
-    let patient = link.another();
-    let hub = Hub::begin(settings.node, patient.clone(), tap, meters.clone());
+    let slow_link = link.with_own_client();
+    let hub = Hub::spawn(settings.node, slow_link.clone(), tap, meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
-    let others = if settings.tell_nodes {
-        Others::begin(scheme, settings.node, &settings.nodes, link.clone())
+    let peers = if settings.tell_nodes {
+        PeerGateways::spawn(scheme, settings.node, &settings.nodes, link.clone())
     } else {
-        Others::untold()
+        PeerGateways::none()
     };
-    let (room, sockets) = Room::divide(settings.files, settings.connections, settings.sockets);
+    let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
     let any = settings.allow_origins.iter().any(|origin| origin == "*");
-    let app = Arc::new(App {
+    let app = Arc::new(AppState {
         cluster: settings.tokens.cluster.to_string(),
         node: settings.node.to_string(),
         region: settings.region.clone(),
-        others,
+        peers,
         origins: (!any).then(|| settings.allow_origins.clone()),
-        access,
-        keys: Keys::default(),
-        numbers: Keys::default(),
-        limits: Limits::new(settings.live.borrow().clone()),
+        auth,
+        idempotency_keys: ReuseDetector::default(),
+        request_numbers: ReuseDetector::default(),
+        limits: RateLimits::new(settings.live.borrow().clone()),
         link,
-        patient,
+        slow_link,
         hub,
         meters,
         sockets: Arc::new(Semaphore::new(sockets)),
         stopping: stopping.clone(),
-        viewers: AtomicU64::new(0),
-        report: Mutex::new(None),
+        next_viewer_id: AtomicU64::new(0),
+        status_cache: Mutex::new(None),
     });
-    app.access.set_operators_only(settings.live.borrow().operators_only);
+    app.auth.set_operators_only(settings.live.borrow().operators_only);
     let (tls, certificate) = tls.unzip();
-    tokio::spawn(follow(app.clone(), settings.live, certificate));
+    tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
     let service = routes::service(&app, readiness, figures, cors);
-    let places = |room| Places::new(room, app.meters.refused.clone());
-    let until = || {
+    let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
+    let shutdown = || {
         let mut stopping = stopping.clone();
-        async move { told_to_stop(&mut stopping).await }
+        async move { shutdown_signalled(&mut stopping).await }
     };
     let operators = async {
         let Some(admin) = admin else { return Ok(()) };
-        let routes = service.routes.clone().layer(Extension(OwnDoor));
-        serve(admin, Service { routes, ..service.clone() }, None, settings.times, places(ADMIN), until()).await
+        let routes = service.routes.clone().layer(Extension(AdminListener));
+        serve(admin, Service { routes, ..service.clone() }, None, settings.times, limiter(ADMIN_LIMITS), shutdown())
+            .await
     };
-    let public = serve(listener, service.clone(), tls, settings.times, places(room), until());
+    let public = serve(listener, service.clone(), tls, settings.times, limiter(limits), shutdown());
     tokio::try_join!(public, operators).map_err(system("take connections"))?;
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
-    let _ = timeout(FAREWELL, app.sockets.acquire_many(all)).await;
+    let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
     Ok(())
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.
-async fn follow(app: Arc<App>, mut live: watch::Receiver<ReloadableSettings>, certificate: Option<Arc<Certificate>>) {
-    let mut watched = certificate.map(Watched::new);
+async fn apply_reloads(
+    app: Arc<AppState>,
+    mut live: watch::Receiver<ReloadableSettings>,
+    certificate: Option<Arc<Certificate>>,
+) {
+    let mut watcher = certificate.map(CertificateWatcher::new);
     loop {
         let now = live.borrow_and_update().clone();
-        if let (Some(watched), Some(files)) = (&mut watched, &now.certificate) {
-            app.meters.certificate.set(watched.reload(files).as_secs_f64());
+        if let (Some(watcher), Some(files)) = (&mut watcher, &now.certificate) {
+            app.meters.certificate.set(watcher.reload(files).as_secs_f64());
         }
-        app.access.set_operators_only(now.operators_only);
+        app.auth.set_operators_only(now.operators_only);
         app.limits.set(now);
         // An error means that there will be no more changes.
-        if let Ok(Err(_)) = timeout(RENEWED, live.changed()).await {
+        if let Ok(Err(_)) = timeout(CERTIFICATE_POLL_INTERVAL, live.changed()).await {
             return;
         }
     }

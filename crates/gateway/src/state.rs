@@ -1,14 +1,14 @@
 //! The state that all requests share.
 
-use crate::access::rate_limits::Limits;
-use crate::access::tokens::Access;
-use crate::cluster::idempotency::Keys;
+use crate::access::rate_limits::RateLimits;
+use crate::access::tokens::Authenticator;
+use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::Link;
-use crate::cluster::peer_gateways::Others;
+use crate::cluster::peer_gateways::PeerGateways;
 use crate::live::Hub;
 use crate::meters::Meters;
 use crate::protocol::problem::Problem;
-use crate::server::http::Peer;
+use crate::server::http::ClientAddr;
 use client::Client;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -18,11 +18,11 @@ use wire::Level;
 use world::PlayerName;
 
 /// The cluster's state is fetched no more often than this, however many callers ask for it.
-const REPORT_EVERY: Duration = Duration::from_millis(500);
+const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
 /// The shared state; handlers hold it in an [`Arc`].
 #[derive(Debug)]
-pub struct App {
+pub struct AppState {
     /// The cluster's id.
     pub cluster: String,
     /// The node's name.
@@ -30,44 +30,44 @@ pub struct App {
     /// The region in which the node stands.
     pub region: String,
     /// The other gateways, which pages are told of.
-    pub others: Others,
+    pub peers: PeerGateways,
     /// Origins whose pages may open WebSockets; `None` allows all.
     pub origins: Option<Vec<String>>,
-    pub access: Access,
-    pub limits: Limits,
-    pub keys: Keys,
+    pub auth: Authenticator,
+    pub limits: RateLimits,
+    pub idempotency_keys: ReuseDetector,
     /// The numbers of WebSockets' commands. They are apart from the keys, because players give so many that no key would be remembered.
-    pub numbers: Keys,
+    pub request_numbers: ReuseDetector,
     pub link: Link,
     /// Another one, for requests that may wait long, or go to all shards.
-    pub patient: Link,
+    pub slow_link: Link,
     pub hub: Hub,
     pub meters: Meters,
     /// One permit for each WebSocket that may be open.
     pub sockets: Arc<Semaphore>,
     /// Whether the node is about to end.
     pub stopping: watch::Receiver<bool>,
-    pub(crate) viewers: AtomicU64,
-    pub(crate) report: Mutex<Option<(Instant, Arc<json::Cluster>)>>,
+    pub(crate) next_viewer_id: AtomicU64,
+    pub(crate) status_cache: Mutex<Option<(Instant, Arc<json::Cluster>)>>,
 }
 
-impl App {
+impl AppState {
     /// The client that connects the gateway to the cluster. (It uses all nodes: a request that came just before this one stopped is served
     /// too.)
     pub fn client(&self) -> Result<Client, Problem> {
-        self.link.now().ok_or_else(Problem::starting)
+        self.link.try_client().ok_or_else(Problem::starting)
     }
 
     /// The client for questions to all shards. (At `session` it is the one that gives the commands, since it knows what they have changed.)
-    pub fn patient_client(&self, level: Option<Level>) -> Result<Client, Problem> {
+    pub fn fan_out_client(&self, level: Option<Level>) -> Result<Client, Problem> {
         if level == Some(Level::Session) {
             return self.client();
         }
-        self.patient.now().ok_or_else(Problem::starting)
+        self.slow_link.try_client().ok_or_else(Problem::starting)
     }
 
     /// Charges `from` for a request that costs as much as `cost` ordinary ones.
-    pub fn charge(&self, from: Peer, cost: u32) -> Result<(), Problem> {
+    pub fn charge(&self, from: ClientAddr, cost: u32) -> Result<(), Problem> {
         self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
     }
 
@@ -78,21 +78,21 @@ impl App {
 
     /// A number that no other viewer has had.
     pub fn next_viewer(&self) -> u64 {
-        self.viewers.fetch_add(1, Ordering::Relaxed)
+        self.next_viewer_id.fetch_add(1, Ordering::Relaxed)
     }
 
     /// The state of nodes and shards, as of a moment ago.
     pub async fn cluster(&self) -> Result<Arc<json::Cluster>, Problem> {
         let client = self.client()?;
-        let mut report = self.report.lock().await;
-        if let Some((at, known)) = report.as_ref()
-            && at.elapsed() < REPORT_EVERY
+        let mut status_cache = self.status_cache.lock().await;
+        if let Some((at, known)) = status_cache.as_ref()
+            && at.elapsed() < STATUS_CACHE_TTL
         {
             return Ok(known.clone());
         }
         let (nodes, shards) = tokio::join!(client.nodes(), client.shards());
         let cluster = Arc::new(json::Cluster::new(&nodes?, &shards?));
-        *report = Some((Instant::now(), cluster.clone()));
+        *status_cache = Some((Instant::now(), cluster.clone()));
         Ok(cluster)
     }
 }

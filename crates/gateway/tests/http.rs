@@ -3,8 +3,8 @@
 
 use axum::extract::ws::WebSocketUpgrade;
 use axum::routing::any;
-use gateway::server::connection_limits::{Places, Room};
-use gateway::server::http::{Service, complete, full, serve};
+use gateway::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
+use gateway::server::http::{Service, at_capacity_routes, serve, with_fallbacks};
 use gateway::{BindError, MetricsSource, Missing, Readiness, Rendering, Timeouts, bind, monitoring_routes};
 use metrics::Counter;
 use serde_json::{Value, json};
@@ -58,11 +58,11 @@ impl Server {
         Self::with(Timeouts::default())
     }
 
-    fn with(times: Timeouts) -> Self {
-        Self::with_room(times, Room { served: 1_024, refused: 64, files: 2_048 })
+    fn with(timeouts: Timeouts) -> Self {
+        Self::with_limits(timeouts, ConnectionLimits { served: 1_024, refused: 64, files: 2_048 })
     }
 
-    fn with_room(times: Timeouts, room: Room) -> Self {
+    fn with_limits(timeouts: Timeouts, limits: ConnectionLimits) -> Self {
         let listener = tokio::net::TcpListener::from_std(bind(ANY_PORT.parse().unwrap()).unwrap()).unwrap();
         let addr = listener.local_addr().unwrap();
         let node = Arc::new(Node::default());
@@ -71,11 +71,11 @@ impl Server {
         let open = |upgrade: WebSocketUpgrade| async move {
             upgrade.on_upgrade(|mut socket| async move { while socket.recv().await.is_some() {} })
         };
-        let routes = complete(monitoring_routes(state, node.clone()).route("/socket", any(open)));
+        let routes = with_fallbacks(monitoring_routes(state, node.clone()).route("/socket", any(open)));
         let refused = Arc::new(AtomicU64::new(0));
-        let places = Places::new(room, Counter::from_arc(refused.clone()));
-        let service = Service { routes, full: full() };
-        let task = tokio::spawn(serve(listener, service, None, times, places, async {
+        let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()));
+        let service = Service { routes, at_capacity: at_capacity_routes() };
+        let task = tokio::spawn(serve(listener, service, None, timeouts, limiter, async {
             let _ = stopped.await;
         }));
         Self { addr, node, refused, stop, task }
@@ -105,26 +105,26 @@ impl Server {
     }
 
     /// Sends `head`, asks to close, and returns everything that comes back.
-    async fn say(&self, head: &str) -> Heard {
+    async fn send(&self, head: &str) -> Reply {
         let mut stream = TcpStream::connect(self.addr).await.unwrap();
         stream.write_all(format!("{head}\r\nHost: test\r\nConnection: close\r\n\r\n").as_bytes()).await.unwrap();
-        Heard::read(&mut stream).await
+        Reply::read(&mut stream).await
     }
 
-    async fn get(&self, path: &str) -> Heard {
-        self.say(&format!("GET {path} HTTP/1.1")).await
+    async fn get(&self, path: &str) -> Reply {
+        self.send(&format!("GET {path} HTTP/1.1")).await
     }
 }
 
 /// A response, taken apart.
 #[derive(Debug)]
-struct Heard {
+struct Reply {
     status: u16,
     header: String,
     body: String,
 }
 
-impl Heard {
+impl Reply {
     async fn read(stream: &mut TcpStream) -> Self {
         let mut bytes = Vec::new();
         timeout(Duration::from_secs(20), stream.read_to_end(&mut bytes)).await.expect("the server closes").unwrap();
@@ -146,9 +146,9 @@ impl Heard {
 async fn a_living_process_is_healthy_even_while_it_is_not_ready() {
     let server = Server::start();
     server.node.0.lock().unwrap().push(Missing { what: "leader", detail: "shard 7".into() });
-    let heard = server.get("/healthz").await;
-    assert_eq!((heard.status, heard.body.as_str()), (200, "ok\n"));
-    assert!(heard.header.contains("cache-control: no-store"), "{heard:?}");
+    let reply = server.get("/healthz").await;
+    assert_eq!((reply.status, reply.body.as_str()), (200, "ok\n"));
+    assert!(reply.header.contains("cache-control: no-store"), "{reply:?}");
 }
 
 #[tokio::test]
@@ -156,9 +156,9 @@ async fn readiness_follows_the_node_and_says_what_is_missing() {
     let server = Server::start();
     assert_eq!(server.get("/readyz").await.status, 200);
     server.node.0.lock().unwrap().push(Missing { what: "leader", detail: "shard 7 has no leader".into() });
-    let heard = server.get("/readyz").await;
-    let problem = heard.problem();
-    assert_eq!(heard.status, 503);
+    let reply = server.get("/readyz").await;
+    let problem = reply.problem();
+    assert_eq!(reply.status, 503);
     assert_eq!(problem["type"], "urn:icefarm:problem:not-ready");
     assert_eq!(problem["missing"], json!([{ "what": "leader", "detail": "shard 7 has no leader" }]));
     server.node.0.lock().unwrap().clear();
@@ -167,35 +167,35 @@ async fn readiness_follows_the_node_and_says_what_is_missing() {
 
 #[tokio::test]
 async fn an_unknown_path_is_a_404_with_problem_details_that_name_it() {
-    let heard = Server::start().get("/v9/fields").await;
-    let problem = heard.problem();
-    assert_eq!((heard.status, &problem["type"]), (404, &json!("urn:icefarm:problem:no-such-path")));
+    let reply = Server::start().get("/v9/fields").await;
+    let problem = reply.problem();
+    assert_eq!((reply.status, &problem["type"]), (404, &json!("urn:icefarm:problem:no-such-path")));
     assert!(problem["detail"].as_str().unwrap().contains("/v9/fields"), "{problem}");
 }
 
 #[tokio::test]
 async fn a_wrong_method_is_a_405_that_says_which_are_right() {
-    let heard = Server::start().say("DELETE /healthz HTTP/1.1").await;
-    assert_eq!((heard.status, &heard.problem()["type"]), (405, &json!("urn:icefarm:problem:method-not-allowed")));
-    assert!(heard.header.contains("\r\nallow: get,head"), "{heard:?}");
+    let reply = Server::start().send("DELETE /healthz HTTP/1.1").await;
+    assert_eq!((reply.status, &reply.problem()["type"]), (405, &json!("urn:icefarm:problem:method-not-allowed")));
+    assert!(reply.header.contains("\r\nallow: get,head"), "{reply:?}");
 }
 
 #[tokio::test]
 async fn too_many_header_fields_and_too_long_a_header_are_refused_and_the_next_client_is_served() {
     let server = Server::start();
     let fields = ["\r\nx-many: 1"; 65].concat();
-    let heard = server.say(&format!("GET /healthz HTTP/1.1{fields}")).await;
-    assert_eq!(heard.status, 431, "{heard:?}");
-    let heard = server.say(&format!("GET /healthz HTTP/1.1\r\nx-long: {}", "a".repeat(20 << 10))).await;
-    assert_eq!(heard.status, 431, "{heard:?}");
+    let reply = server.send(&format!("GET /healthz HTTP/1.1{fields}")).await;
+    assert_eq!(reply.status, 431, "{reply:?}");
+    let reply = server.send(&format!("GET /healthz HTTP/1.1\r\nx-long: {}", "a".repeat(20 << 10))).await;
+    assert_eq!(reply.status, 431, "{reply:?}");
     assert_eq!(server.get("/healthz").await.status, 200);
 }
 
 #[tokio::test]
 async fn garbage_is_refused_and_the_next_client_is_served() {
     let server = Server::start();
-    let heard = server.say("\u{1}\u{2}not http at all").await;
-    assert_eq!(heard.status, 400, "{heard:?}");
+    let reply = server.send("\u{1}\u{2}not http at all").await;
+    assert_eq!(reply.status, 400, "{reply:?}");
     assert_eq!(server.get("/healthz").await.status, 200);
 }
 
@@ -204,13 +204,13 @@ async fn a_client_that_never_finishes_its_header_is_closed() {
     let server = Server::with(Timeouts { header: Duration::from_millis(50), ..Timeouts::default() });
     let mut stream = TcpStream::connect(server.addr).await.unwrap();
     stream.write_all(b"GET /healthz HTTP/1.1\r\nHost: ").await.unwrap();
-    let heard = Heard::read(&mut stream).await;
-    assert!(heard.status == 408 || heard.status == 0, "{heard:?}");
+    let reply = Reply::read(&mut stream).await;
+    assert!(reply.status == 408 || reply.status == 0, "{reply:?}");
 }
 
 #[tokio::test]
 async fn a_client_that_never_takes_its_answers_is_closed() {
-    let server = Server::with(Timeouts { taken: Duration::from_millis(100), ..Timeouts::default() });
+    let server = Server::with(Timeouts { write: Duration::from_millis(100), ..Timeouts::default() });
     let stream = TcpStream::connect(server.addr).await.unwrap();
     let (mut answers, mut requests) = stream.into_split();
     // The system buffers some megabytes; then neither direction moves any more.
@@ -227,7 +227,7 @@ async fn a_client_that_never_takes_its_answers_is_closed() {
 
 #[tokio::test]
 async fn a_caller_beyond_the_limit_is_told_so_at_once_and_the_next_is_served_when_somebody_has_gone() {
-    let server = Server::with_room(Timeouts::default(), Room { served: 2, refused: 8, files: 16 });
+    let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 2, refused: 8, files: 16 });
     let (first, _second) = (server.open("/healthz", "").await, server.open("/healthz", "").await);
     assert_eq!(first.1, 200);
     for refused in 1..=20 {
@@ -252,7 +252,8 @@ async fn a_caller_beyond_the_limit_is_told_so_at_once_and_the_next_is_served_whe
 
 #[tokio::test]
 async fn of_many_callers_at_once_none_waits_for_the_others() {
-    let server = Arc::new(Server::with_room(Timeouts::default(), Room { served: 3, refused: 256, files: 512 }));
+    let server =
+        Arc::new(Server::with_limits(Timeouts::default(), ConnectionLimits { served: 3, refused: 256, files: 512 }));
     let mut callers = JoinSet::new();
     for _ in 0..256 {
         let server = server.clone();
@@ -266,7 +267,7 @@ async fn of_many_callers_at_once_none_waits_for_the_others() {
 
 #[tokio::test]
 async fn when_few_places_are_left_callers_do_not_keep_theirs() {
-    let server = Server::with_room(Timeouts::default(), Room { served: 8, refused: 8, files: 64 });
+    let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 8, refused: 8, files: 64 });
     let mut kept = Vec::new();
     for _ in 0..32 {
         kept.push(server.open_one("/healthz", "", 200).await);
@@ -277,7 +278,7 @@ async fn when_few_places_are_left_callers_do_not_keep_theirs() {
 async fn websockets_take_no_place_from_requests() {
     const UPGRADE: &str = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
                            Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
-    let server = Server::with_room(Timeouts::default(), Room { served: 1, refused: 8, files: 32 });
+    let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 1, refused: 8, files: 32 });
     let mut sockets = Vec::new();
     for _ in 0..8 {
         sockets.push(server.open_one("/socket", UPGRADE, 101).await);
@@ -294,7 +295,7 @@ async fn told_to_stop_it_ends_idle_connections_and_frees_the_port() {
     idle.read_exact(&mut first).await.unwrap();
     server.stop.send(()).unwrap();
     timeout(Duration::from_secs(10), server.task).await.expect("it ends").unwrap().unwrap();
-    assert!(Heard::read(&mut idle).await.header.contains("ok"), "the rest of the answer came, then the end");
+    assert!(Reply::read(&mut idle).await.header.contains("ok"), "the rest of the answer came, then the end");
     bind(server.addr).expect("the port is free again");
 }
 
@@ -317,9 +318,9 @@ async fn an_address_of_another_machine_is_an_error_of_its_own() {
 #[tokio::test]
 async fn figures_come_in_prometheus_own_type_for_each_shard_on_request_only_and_not_while_the_node_stops() {
     let server = Server::start();
-    let heard = server.get("/metrics").await;
-    assert_eq!((heard.status, heard.body.as_str()), (200, "shards false\n"));
-    assert!(heard.header.contains("text/plain; version=0.0.4"), "{}", heard.header);
+    let reply = server.get("/metrics").await;
+    assert_eq!((reply.status, reply.body.as_str()), (200, "shards false\n"));
+    assert!(reply.header.contains("text/plain; version=0.0.4"), "{}", reply.header);
     assert_eq!(server.get("/metrics?per=shard").await.body, "shards true\n");
     let odd = server.get("/metrics?per=field").await;
     assert_eq!(odd.status, 400);
@@ -337,8 +338,8 @@ async fn whoever_has_connected_before_the_server_stops_is_answered() {
         early.write_all(b"GET /healthz HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
         server.stop.send(()).unwrap();
         early.set_nonblocking(true).unwrap();
-        let heard = Heard::read(&mut TcpStream::from_std(early).unwrap()).await;
-        assert_eq!(heard.status, 200, "the {nth}th time");
+        let reply = Reply::read(&mut TcpStream::from_std(early).unwrap()).await;
+        assert_eq!(reply.status, 200, "the {nth}th time");
         server.task.await.unwrap().unwrap();
     }
 }

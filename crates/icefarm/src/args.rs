@@ -19,7 +19,7 @@ pub struct Globals {
         value_name = "FILE",
         global = true,
         env = "ICEFARM_CLUSTER",
-        default_value = PROFILE
+        default_value = DEFAULT_PROFILE
     )]
     pub cluster: PathBuf,
     /// Play as this player [default: the profile's player]; a new name is registered on first use
@@ -47,7 +47,7 @@ pub struct Globals {
 }
 
 /// The profile of a cluster that `icefarm up` runs in this folder.
-pub const PROFILE: &str = "./icefarm-data/client.toml";
+pub const DEFAULT_PROFILE: &str = "./icefarm-data/client.toml";
 
 /// Where to listen, as people type it: `127.0.0.1:8080`, `localhost:8080`, `8080`.
 pub fn parse_listen(text: &str) -> Result<SocketAddr, String> {
@@ -69,11 +69,11 @@ pub fn parse_size(text: &str) -> Result<(u32, u32), String> {
 }
 
 /// The longest time that can be typed. Its microseconds are below 2^53, and any clock can add it.
-const LONGEST_DAYS: u64 = 100_000;
+const MAX_DAYS: u64 = 100_000;
 
 pub fn parse_time(text: &str) -> Result<Duration, String> {
     let wrong = || "write a time such as 10s or 500ms".to_owned();
-    let (number, unit) = text.split_at(text.find(|sign: char| !sign.is_ascii_digit()).unwrap_or(text.len()));
+    let (number, unit) = text.split_at(text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len()));
     if number.is_empty() {
         return Err(wrong());
     }
@@ -86,8 +86,8 @@ pub fn parse_time(text: &str) -> Result<Duration, String> {
         "d" => Duration::from_secs(number.saturating_mul(86_400)),
         _ => return Err(wrong()),
     };
-    if time > Duration::from_hours(24 * LONGEST_DAYS) {
-        return Err(format!("the time must be at most {LONGEST_DAYS}d"));
+    if time > Duration::from_hours(24 * MAX_DAYS) {
+        return Err(format!("the time must be at most {MAX_DAYS}d"));
     }
     if time.is_zero() { Err("the time must be longer than 0".into()) } else { Ok(time) }
 }

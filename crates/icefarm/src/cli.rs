@@ -1,7 +1,7 @@
 //! What can be typed.
 
 use crate::admin::AdminVerb;
-use crate::args::{Globals, PROFILE};
+use crate::args::{DEFAULT_PROFILE, Globals};
 use crate::cluster::{ClusterVerb, node::NodeArgs, up::UpArgs, wan::WanVerb};
 use crate::lab::LabArgs;
 use crate::play::PlayVerb;
@@ -37,7 +37,7 @@ pub struct Cli {
 }
 
 /// What `--cluster` means without a file where that is allowed; no file can be named so there.
-const ALONE: &str = "--cluster";
+const NO_PROFILE: &str = "--cluster";
 
 /// What to do.
 #[derive(Clone, Debug, Subcommand)]
@@ -80,17 +80,18 @@ impl Cli {
         I: IntoIterator<Item = T>,
         T: Into<OsString> + Clone,
     {
-        let matches = command().try_get_matches_from(args).map_err(below_zero)?;
+        let matches = command().try_get_matches_from(args).map_err(explain_negative_number)?;
         let mut cli = Self::from_arg_matches(&matches)?;
-        if cli.globals.cluster == Path::new(ALONE) {
-            cli.globals.cluster = std::env::var_os("ICEFARM_CLUSTER").map_or_else(|| PROFILE.into(), PathBuf::from);
+        if cli.globals.cluster == Path::new(NO_PROFILE) {
+            cli.globals.cluster =
+                std::env::var_os("ICEFARM_CLUSTER").map_or_else(|| DEFAULT_PROFILE.into(), PathBuf::from);
         }
         Ok(cli)
     }
 }
 
 /// Says what is wrong with a number below zero, which looks like an option.
-fn below_zero(error: clap::Error) -> clap::Error {
+fn explain_negative_number(error: clap::Error) -> clap::Error {
     let is_number = |text: &&String| text.starts_with('-') && text[1..].starts_with(|sign: char| sign.is_ascii_digit());
     match error.get(ContextKind::InvalidArg) {
         Some(ContextValue::String(text)) if error.kind() == ErrorKind::UnknownArgument && is_number(&text) => {
@@ -112,12 +113,11 @@ pub fn command() -> clap::Command {
         hide(lab).mut_args(|arg| if arg.get_id() == "json" { arg.hide(false).help_heading(None) } else { arg })
     });
     // Here the word alone says what to verify.
-    let alone =
-        |verify: clap::Command| {
-            verify.mut_args(|arg| {
-                if arg.get_id() == "cluster" { arg.num_args(0..=1).default_missing_value(ALONE) } else { arg }
-            })
-        };
+    let alone = |verify: clap::Command| {
+        verify.mut_args(|arg| {
+            if arg.get_id() == "cluster" { arg.num_args(0..=1).default_missing_value(NO_PROFILE) } else { arg }
+        })
+    };
     command = command.mut_subcommand("admin", |admin| admin.mut_subcommand("verify", alone));
     command.mut_subcommand("cluster", |cluster| cluster.mut_subcommand("init", hide).mut_subcommand("add-node", hide))
 }

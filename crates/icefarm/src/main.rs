@@ -44,7 +44,7 @@ static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 fn main() -> ExitCode {
     let cli = match Cli::from_args(std::env::args_os()) {
         Ok(cli) => cli,
-        Err(error) => return misunderstood(&error),
+        Err(error) => return report_usage_error(&error),
     };
     let json = cli.globals.json;
     // The values that the panic left in an uncertain state are dropped with it and never used again.
@@ -55,11 +55,11 @@ fn main() -> ExitCode {
     match result {
         Ok(()) => Exit::Done.into(),
         Err(failure) => {
-            if json && !failure.told {
+            if json && !failure.json_printed {
                 // If stdout itself is broken, stderr and the exit status still report the failure.
-                let _ = stdout::json(&failure.problem());
+                let _ = stdout::json(&failure.refusal());
             }
-            eprintln!("{}", failure.for_people());
+            eprintln!("{}", failure.render());
             failure.status.into()
         }
     }
@@ -94,11 +94,11 @@ fn write_manual(command: &clap::Command, folder: &Path) -> io::Result<()> {
 }
 
 /// Help and version are no mistakes; everything else is one, told to scripts as an object too if they asked for one.
-fn misunderstood(error: &clap::Error) -> ExitCode {
+fn report_usage_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() && std::env::args_os().any(|word| word == "--json") {
         let text = error.render().to_string();
         let sentence = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").trim();
-        let _ = stdout::json(&json::Problem::Invalid { message: sentence.to_owned() });
+        let _ = stdout::json(&json::Refusal::Invalid { message: sentence.to_owned() });
     }
     // If the reader has closed the pipe, that was its choice.
     let _ = error.print();

@@ -7,7 +7,7 @@ use tokio::signal::unix::{self, Signal, SignalKind};
 /// Runs `work` to its end, on this thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let runtime = runtime.map_err(|error| Failure::broken("start the runtime", error))?;
+    let runtime = runtime.map_err(|error| Failure::cannot("start the runtime", error))?;
     // Tokio has several ways to run a future, and the compiler makes each of them from all the code in it. Behind a pointer that code is
     // compiled once, which saves minutes.
     let work: Pin<&mut dyn Future<Output = Result<T, Failure>>> = pin!(work);
@@ -19,7 +19,7 @@ pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, 
 
 /// Installs a handler for a Unix signal.
 pub fn signal(kind: SignalKind) -> Result<Signal, Failure> {
-    unix::signal(kind).map_err(|error| Failure::broken("listen for signals", error))
+    unix::signal(kind).map_err(|error| Failure::cannot("listen for signals", error))
 }
 
 /// Handlers for SIGTERM and SIGINT.

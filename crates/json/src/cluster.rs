@@ -31,7 +31,7 @@ pub struct Node {
     /// What a node that is up says of itself. (In TypeScript: `Node & Partial<Figures>`.)
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     #[ts(skip)]
-    figures: Option<Figures>,
+    figures: Option<NodeStats>,
     /// Why it is down.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -40,7 +40,9 @@ pub struct Node {
 
 /// What a node reports about itself. Counters begin when it starts.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-pub struct Figures {
+#[ts(rename = "Figures")]
+#[schema(as = Figures)]
+pub struct NodeStats {
     version: String,
     /// The other nodes that it hears from.
     hears: Vec<String>,
@@ -84,7 +86,7 @@ impl From<&NodeStatus> for Node {
                 http: report.http.clone(),
                 data: Some(report.data.clone()),
                 level,
-                figures: Some(Figures {
+                figures: Some(NodeStats {
                     version: report.version.clone(),
                     hears: report.hears.iter().map(NodeId::to_string).collect(),
                     syncs: report.figures.syncs,

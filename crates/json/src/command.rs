@@ -3,7 +3,7 @@
 //! [`Verb`] lists the commands about a field. This module defines the argument that goes with each verb, for HTTP and
 //! its description, the WebSocket, TypeScript and the command line alike.
 
-use crate::{Field, Problem, Receipt, words};
+use crate::{Field, Receipt, Refusal, schemas};
 use serde::Deserialize;
 use serde::Serialize;
 use ts_rs::TS;
@@ -17,7 +17,8 @@ use world::{Acorns, CharacterId, Command, FieldId, Purchase, RuleBook, Verb};
 
 /// What may go with a verb, by name. [`Argument::of`] says which of them does.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, TS)]
-pub struct Words {
+#[ts(rename = "Words")]
+pub struct Arguments {
     /// The character who will live there.
     #[serde(default)]
     #[ts(optional)]
@@ -61,17 +62,17 @@ pub enum Argument {
 
 /// Words that make no command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Misworded {
+pub enum ArgumentError {
     /// The verb cannot do without this.
-    #[error("`{}` is missing: {}?", .0.name(), .0.question())]
+    #[error("`{}` is missing: {}?", .0.name(), .0.prompt())]
     Missing(Argument),
     /// The rule book does not know the name.
     #[error(transparent)]
     NoSuchEntry(#[from] NoSuchEntry),
 }
 
-impl Words {
-    /// The name of [`Words::version`], which goes with `buy` of a single field.
+impl Arguments {
+    /// The name of [`Arguments::version`], which goes with `buy` of a single field.
     pub const VERSION: &str = "version";
 
     /// The purchase that these words make of `command`, if it buys a field and they name a version.
@@ -81,8 +82,8 @@ impl Words {
     }
 
     /// The command that these words mean, with names looked up in `rules`.
-    pub fn command(&self, verb: Verb, field: FieldId, rules: &RuleBook) -> Result<Command, Misworded> {
-        let needed = |argument, word: &Option<String>| word.clone().ok_or(Misworded::Missing(argument));
+    pub fn command(&self, verb: Verb, field: FieldId, rules: &RuleBook) -> Result<Command, ArgumentError> {
+        let needed = |argument, word: &Option<String>| word.clone().ok_or(ArgumentError::Missing(argument));
         Ok(match verb {
             Verb::Claim => {
                 let named = self.character.as_deref().map(|name| rules.character_named(name)).transpose()?;
@@ -99,15 +100,15 @@ impl Words {
             Verb::Offer => Command::Offer { field, price: self.price.map(Acorns) },
             Verb::Abandon => Command::Abandon { field },
             Verb::Buy => {
-                let at_most = self.at_most.ok_or(Misworded::Missing(Argument::AtMost))?;
+                let at_most = self.at_most.ok_or(ArgumentError::Missing(Argument::AtMost))?;
                 Command::Buy { field, at_most: Acorns(at_most) }
             }
         })
     }
 }
 
-/// The command without what [`Words::command`] has added from the rule book, so that a retry still matches after the rules have changed.
-pub fn as_said(command: Command) -> Command {
+/// The command without what [`Arguments::command`] has added from the rule book, so that a retry still matches after the rules have changed.
+pub fn as_requested(command: Command) -> Command {
     match command {
         Command::BuildFor { field, building, at_most: _ } => Command::Build { field, building },
         Command::Register
@@ -135,7 +136,7 @@ impl Argument {
         }
     }
 
-    /// The argument's name among [`Words`].
+    /// The argument's name among [`Arguments`].
     pub fn name(self) -> &'static str {
         match self {
             Self::Character => "character",
@@ -146,7 +147,7 @@ impl Argument {
         }
     }
 
-    fn question(self) -> &'static str {
+    fn prompt(self) -> &'static str {
         match self {
             Self::Character => "who will live there",
             Self::Crop => "what should be planted",
@@ -213,7 +214,7 @@ impl Argument {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Done {
     #[ts(type = "Did")]
-    #[schema(schema_with = words::done)]
+    #[schema(schema_with = schemas::done)]
     outcome: &'static str,
     field: Field,
     /// The acorns that a harvest has sent on their way.
@@ -245,29 +246,29 @@ impl Done {
 /// The answer to a command about many fields.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 pub struct Each {
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     /// For each field what a command about it alone would have been answered.
     #[schema(value_type = Vec<Object>)]
-    outcomes: Vec<Came>,
+    outcomes: Vec<EachOutcome>,
 }
 
 /// What came of a command on one of many fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
-enum Came {
+enum EachOutcome {
     Done(Box<Done>),
-    Refused(Problem),
+    Refused(Refusal),
 }
 
 impl Each {
     /// In their order.
     pub fn new(outcomes: &[Result<client::Done, client::Error>], rules: &RuleBook) -> Self {
-        let came = |outcome: &Result<client::Done, client::Error>| match outcome {
-            Ok(done) => Came::Done(Box::new(Done::new(done, rules))),
-            Err(error) => Came::Refused(Problem::of(error, rules)),
+        let outcome_of = |outcome: &Result<client::Done, client::Error>| match outcome {
+            Ok(done) => EachOutcome::Done(Box::new(Done::new(done, rules))),
+            Err(error) => EachOutcome::Refused(Refusal::of(error, rules)),
         };
-        Self { outcome: "ok", outcomes: outcomes.iter().map(came).collect() }
+        Self { outcome: "ok", outcomes: outcomes.iter().map(outcome_of).collect() }
     }
 }
 
@@ -283,42 +284,42 @@ mod tests {
     #[test]
     fn words_become_commands() {
         let rules = World::ice_age().rules;
-        let of = |verb, words: Words| words.command(verb, field(), &rules);
+        let of = |verb, arguments: Arguments| arguments.command(verb, field(), &rules);
         let claim = |character| Ok(Command::Claim { field: field(), character: CharacterId(character) });
-        assert_eq!(of(Verb::Claim, Words::default()), claim(0));
+        assert_eq!(of(Verb::Claim, Arguments::default()), claim(0));
         let second = rules.characters[1].name.clone();
-        assert_eq!(of(Verb::Claim, Words { character: Some(second), ..Words::default() }), claim(1));
+        assert_eq!(of(Verb::Claim, Arguments { character: Some(second), ..Arguments::default() }), claim(1));
         let offer = |price: Option<u64>| Ok(Command::Offer { field: field(), price: price.map(Acorns) });
-        assert_eq!(of(Verb::Offer, Words { price: Some(u64::MAX), ..Words::default() }), offer(Some(u64::MAX)));
-        assert_eq!(of(Verb::Offer, Words::default()), offer(None));
+        assert_eq!(of(Verb::Offer, Arguments { price: Some(u64::MAX), ..Arguments::default() }), offer(Some(u64::MAX)));
+        assert_eq!(of(Verb::Offer, Arguments::default()), offer(None));
     }
 
     #[test]
     fn a_verb_gets_its_own_command_once_it_has_what_it_needs() {
         let rules = World::ice_age().rules;
         for &verb in Verb::ALL {
-            let bare = Words::default().command(verb, field(), &rules);
+            let bare = Arguments::default().command(verb, field(), &rules);
             match Argument::of(verb).filter(|argument| argument.is_required()) {
-                Some(argument) => assert_eq!(bare, Err(Misworded::Missing(argument)), "{verb}"),
+                Some(argument) => assert_eq!(bare, Err(ArgumentError::Missing(argument)), "{verb}"),
                 None => assert_eq!(bare.unwrap().verb(), Some(verb)),
             }
         }
-        let words = Words {
+        let arguments = Arguments {
             crop: Some(rules.crops[0].name.clone()),
             building: Some(rules.buildings[0].name.clone()),
             at_most: Some(25),
-            ..Words::default()
+            ..Arguments::default()
         };
         for &verb in Verb::ALL {
-            assert_eq!(words.command(verb, field(), &rules).unwrap().verb(), Some(verb));
+            assert_eq!(arguments.command(verb, field(), &rules).unwrap().verb(), Some(verb));
         }
     }
 
     #[test]
     fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
         let rules = World::ice_age().rules;
-        let words = Words { crop: Some("cocoa".into()), ..Words::default() };
-        let error = words.command(Verb::Plant, field(), &rules).unwrap_err().to_string();
+        let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
+        let error = arguments.command(Verb::Plant, field(), &rules).unwrap_err().to_string();
         assert!(error.contains("cocoa") && error.contains(&rules.crops[0].name), "{error}");
     }
 }

@@ -62,16 +62,14 @@ impl From<&[JobReport]> for Jobs {
 
 /// A replica that moves.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-#[ts(rename = "ReplicaMove")]
-#[schema(as = ReplicaMove)]
-pub struct Moving {
+pub struct ReplicaMove {
     shard: u32,
     from: String,
     to: String,
     reason: String,
 }
 
-impl From<&Move> for Moving {
+impl From<&Move> for ReplicaMove {
     fn from(next: &Move) -> Self {
         Self {
             shard: next.shard.0,
@@ -116,7 +114,7 @@ pub struct Effect {
 #[ts(rename = "RebalancePlan")]
 #[schema(as = RebalancePlan)]
 pub struct PlanAnswer {
-    moves: Vec<Moving>,
+    moves: Vec<ReplicaMove>,
     leaders: Vec<Handover>,
     nodes: Vec<Effect>,
 }
@@ -134,7 +132,7 @@ impl From<&Plan> for PlanAnswer {
             leads: effect.leads.into(),
         });
         Self {
-            moves: plan.moves.iter().map(Moving::from).collect(),
+            moves: plan.moves.iter().map(ReplicaMove::from).collect(),
             leaders: leaders.collect(),
             nodes: nodes.collect(),
         }
@@ -145,7 +143,7 @@ impl From<&Plan> for PlanAnswer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Moved {
     #[serde(flatten)]
-    what: Moving,
+    what: ReplicaMove,
     /// When it ended.
     #[ts(type = "number")]
     at_ms: u64,
@@ -177,7 +175,7 @@ pub struct WhyAnswer {
     /// The region where its leader should be, if one was chosen.
     home: Option<String>,
     /// Its move under way.
-    moving: Option<Moving>,
+    moving: Option<ReplicaMove>,
     /// Its last moves, the latest first.
     past: Vec<Moved>,
 }
@@ -196,7 +194,7 @@ impl WhyAnswer {
             survives: (why.survives.as_ref())
                 .map(|survives| Survives { nodes: survives.nodes, needs: survives.needs.clone() }),
             home: why.home.as_ref().map(|home| home.region.clone()),
-            moving: why.moving.as_ref().map(Moving::from),
+            moving: why.moving.as_ref().map(ReplicaMove::from),
             past: past.collect(),
         }
     }

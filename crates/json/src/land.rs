@@ -1,6 +1,6 @@
 //! Fields, and the commands that change them.
 
-use crate::{Receipt, building_name, character_name, crop_name, words};
+use crate::{Receipt, building_name, character_name, crop_name, schemas};
 use client::ViewRead;
 use serde::Serialize;
 use ts_rs::TS;
@@ -59,7 +59,7 @@ impl Field {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct FieldAnswer {
     #[ts(type = "\"ok\"")]
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     field: Field,
     receipt: Receipt,
@@ -76,7 +76,7 @@ impl FieldAnswer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct ViewAnswer {
     #[ts(type = "\"ok\"")]
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     view: View,
     fields: Vec<Field>,

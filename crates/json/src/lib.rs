@@ -14,20 +14,20 @@ mod receipt;
 mod refusal;
 mod regions;
 mod rules;
+mod schemas;
 #[cfg(test)]
-mod samples;
+mod test_data;
 #[cfg(test)]
 mod tests;
 mod trade;
-mod words;
 
-pub use cluster::{Cluster, Figures, Node, Shard};
-pub use command::{Argument, Done, Each, Misworded, Words, as_said};
+pub use cluster::{Cluster, Node, NodeStats, Shard};
+pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};
 pub use jobs::{Job, Jobs, PlanAnswer, WhyAnswer};
 pub use land::{Changed, Crop, Field, FieldAnswer, ViewAnswer};
 pub use player::{EstateAnswer, PlayerAnswer, Registered};
 pub use receipt::Receipt;
-pub use refusal::{Problem, Rejected, place};
+pub use refusal::{Refusal, Rejected, rejected_field};
 pub use regions::Regions;
 pub use rules::{Rules, RulesAnswer, building_name, character_name, crop_name};
-pub use trade::{Goods, Place, TradeAnswer, TradesAnswer};
+pub use trade::{Coordinates, Goods, TradeAnswer, TradesAnswer};

@@ -1,6 +1,6 @@
 //! Players and their possessions.
 
-use crate::{Receipt, words};
+use crate::{Receipt, schemas};
 use client::{EstateRead, PlayerRead};
 use serde::Serialize;
 use ts_rs::TS;
@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct PlayerAnswer {
     #[ts(type = "\"ok\"")]
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     player: Player,
     receipts: Vec<Receipt>,
@@ -42,7 +42,7 @@ impl PlayerAnswer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Registered {
     #[ts(type = "\"registered\"")]
-    #[schema(schema_with = words::registered)]
+    #[schema(schema_with = schemas::registered)]
     outcome: &'static str,
     player: Newcomer,
     /// Whether the player is new.
@@ -75,7 +75,7 @@ impl Registered {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct EstateAnswer {
     #[ts(type = "\"ok\"")]
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     /// Chunks in which the player has fields, row by row.
     chunks: Vec<EstateChunk>,

@@ -1,6 +1,6 @@
 //! Rejections and problems, which are sent when a request has no regular answer.
 
-use crate::{Receipt, building_name, crop_name, words};
+use crate::{Receipt, building_name, crop_name, schemas};
 use client::Error;
 use paxos::NodeId;
 use serde::Serialize;
@@ -15,7 +15,7 @@ use world::{FieldId, Purchase, Rejection, RuleBook};
 #[ts(optional_fields)]
 pub struct Rejected {
     #[ts(type = "\"rejected\"")]
-    #[schema(schema_with = words::rejected)]
+    #[schema(schema_with = schemas::rejected)]
     outcome: &'static str,
     /// The reason, as a stable word such as `already_owned` or `not_ripe`.
     reason: &'static str,
@@ -88,7 +88,8 @@ pub struct Rejected {
 /// What is returned instead of an answer.
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
-pub enum Problem {
+#[ts(rename = "Problem")]
+pub enum Refusal {
     /// Not now.
     Unavailable {
         /// Whether a command may have taken effect.
@@ -130,11 +131,11 @@ pub enum Problem {
     Rejected(Box<Rejected>),
 }
 
-impl Problem {
+impl Refusal {
     /// The rules said no.
     pub fn rejected(rejection: &Rejection, receipt: Option<&wire::Receipt>, rules: &RuleBook) -> Self {
         let rejected = Rejected::new(rejection.reason(), receipt);
-        Self::Rejected(Box::new(rejected.about(rejection, rules)))
+        Self::Rejected(Box::new(rejected.with_values(rejection, rules)))
     }
 
     /// There is no such player.
@@ -165,8 +166,8 @@ impl Problem {
     pub fn of_trade(error: &Error, rules: &RuleBook) -> Self {
         match (Self::of(error, rules), error) {
             (Self::Rejected(rejected), Error::Rejected(rejection, _)) => {
-                let place = place(rejection);
-                Self::Rejected(Box::new(Rejected { x: place.map(FieldId::x), y: place.map(FieldId::y), ..*rejected }))
+                let field = rejected_field(rejection);
+                Self::Rejected(Box::new(Rejected { x: field.map(FieldId::x), y: field.map(FieldId::y), ..*rejected }))
             }
             (other, _) => other,
         }
@@ -200,7 +201,7 @@ impl Problem {
 }
 
 /// The field that a rejection is about, if it is about one.
-pub fn place(rejection: &Rejection) -> Option<FieldId> {
+pub fn rejected_field(rejection: &Rejection) -> Option<FieldId> {
     match *rejection {
         Rejection::AlreadyOwned { field, .. }
         | Rejection::NotClaimable { field, .. }
@@ -231,7 +232,7 @@ pub fn place(rejection: &Rejection) -> Option<FieldId> {
 }
 
 /// What is wrong with the terms of a trade, as a stable word.
-fn word(odd: Odd) -> &'static str {
+fn odd_trade_reason(odd: Odd) -> &'static str {
     match odd {
         Odd::Alone => "with_oneself",
         Odd::Nothing => "nothing",
@@ -254,7 +255,7 @@ impl Rejected {
     }
 
     /// With the values that `rejection` carries.
-    fn about(self, rejection: &Rejection, book: &RuleBook) -> Self {
+    fn with_values(self, rejection: &Rejection, book: &RuleBook) -> Self {
         match *rejection {
             Rejection::AlreadyOwned { owner, .. } => Self { owner: Some(Owner(Some(owner.to_string()))), ..self },
             Rejection::NotOwner { owner, .. } | Rejection::NotForSale { owner, .. } => {
@@ -293,7 +294,7 @@ impl Rejected {
             | Rejection::Ripe { .. }
             | Rejection::TooLate { .. }
             | Rejection::BeingTraded { .. } => self,
-            Rejection::OddTrade(odd) => Self { why: Some(word(odd)), ..self },
+            Rejection::OddTrade(odd) => Self { why: Some(odd_trade_reason(odd)), ..self },
         }
     }
 }

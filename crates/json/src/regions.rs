@@ -38,13 +38,13 @@ impl From<&[RegionReport]> for Regions {
             leads: report.leads,
             homes: report.homes,
             age_ms: report.ages.iter().map(|(led, ms)| (led.clone(), u32::try_from(*ms).unwrap_or(u32::MAX))).collect(),
-            rtt_ms: report.round_trips.iter().map(|(to, micros)| (to.clone(), tenths(*micros))).collect(),
+            rtt_ms: report.round_trips.iter().map(|(to, micros)| (to.clone(), to_millis(*micros))).collect(),
         };
         Self { regions: reports.iter().map(region).collect() }
     }
 }
 
 /// In milliseconds, with one digit after the point.
-fn tenths(micros: u64) -> f64 {
+fn to_millis(micros: u64) -> f64 {
     f64::from(u32::try_from(micros / 100).unwrap_or(u32::MAX)) / 10.0
 }

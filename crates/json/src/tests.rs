@@ -1,7 +1,7 @@
 //! Checks the shapes character by character.
 
-use crate::samples;
-use crate::{Done, Field, Goods, PlayerAnswer, Problem, Receipt, ViewAnswer};
+use crate::test_data;
+use crate::{Done, Field, Goods, PlayerAnswer, Receipt, Refusal, ViewAnswer};
 use client::{PlayerRead, ViewRead};
 use serde::Serialize;
 use world::trade::Odd;
@@ -12,7 +12,7 @@ fn field() -> FieldView {
     FieldView {
         field: "5,6".parse().unwrap(),
         terrain: Terrain::Snow,
-        owner: Some(samples::name("scrat")),
+        owner: Some(test_data::name("scrat")),
         character: Some(CharacterId(0)),
         crop: Some(CropView { crop: CropId(0), planted: Millis(1_000), ripe: Millis(21_000) }),
         structures: vec![BuildingId(0)],
@@ -29,7 +29,7 @@ const RECEIPT: &str = r#"{"shard":12,"node":"n2","slot":811,"level":"strong","bo
 
 #[test]
 fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
-    let rules = samples::rules();
+    let rules = test_data::rules();
     let crop = &rules.crops[0].name;
     let building = &rules.buildings[0].name;
     assert_eq!(
@@ -56,8 +56,8 @@ fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
 
 #[test]
 fn a_deed_is_its_past_tense_with_field_and_receipt() {
-    let rules = samples::rules();
-    let done = client::Done { deed: Deed::Claimed, field: field(), receipt: samples::receipt() };
+    let rules = test_data::rules();
+    let done = client::Done { deed: Deed::Claimed, field: field(), receipt: test_data::receipt() };
     let object = text(&Done::new(&done, &rules));
     assert!(object.starts_with(r#"{"outcome":"claimed","field":{"x":5,"#), "{object}");
     assert!(object.ends_with(&format!(r#""receipt":{RECEIPT}}}"#)), "{object}");
@@ -67,20 +67,20 @@ fn a_deed_is_its_past_tense_with_field_and_receipt() {
 
 #[test]
 fn a_rejection_carries_what_it_is_about_and_nothing_else() {
-    let owned = world::Rejection::AlreadyOwned { field: "5,6".parse().unwrap(), owner: samples::name("sid") };
-    let rejected = Problem::rejected(&owned, Some(&samples::receipt()), &samples::rules());
+    let owned = world::Rejection::AlreadyOwned { field: "5,6".parse().unwrap(), owner: test_data::name("sid") };
+    let rejected = Refusal::rejected(&owned, Some(&test_data::receipt()), &test_data::rules());
     let expected = format!(r#"{{"outcome":"rejected","reason":"already_owned","owner":"sid","receipt":{RECEIPT}}}"#);
     assert_eq!(text(&rejected), expected);
-    assert_eq!(text(&Problem::not_applied("timeout")).find("unavailable"), Some(r#"{"outcome":""#.len()));
+    assert_eq!(text(&Refusal::not_applied("timeout")).find("unavailable"), Some(r#"{"outcome":""#.len()));
 }
 
 #[test]
 fn a_refused_trade_says_whose_wallet_which_field_and_what_is_odd() {
     let of = |rejection| {
-        let refused = Problem::of_trade(&client::Error::Rejected(rejection, samples::receipt()), &samples::rules());
+        let refused = Refusal::of_trade(&client::Error::Rejected(rejection, test_data::receipt()), &test_data::rules());
         text(&refused).replace(&format!(r#","receipt":{RECEIPT}"#), "")
     };
-    let poor = Rejection::TooFewAcorns { player: samples::name("sid"), has: Acorns(3), needs: Acorns(5) };
+    let poor = Rejection::TooFewAcorns { player: test_data::name("sid"), has: Acorns(3), needs: Acorns(5) };
     let expected = r#"{"outcome":"rejected","reason":"too_few_acorns","acorns":3,"player":"sid","price":5}"#;
     assert_eq!(of(poor), expected);
     let lost = Rejection::NotOwner { field: "5,6".parse().unwrap(), owner: None };
@@ -100,7 +100,7 @@ fn a_refused_trade_says_whose_wallet_which_field_and_what_is_odd() {
 #[test]
 fn a_field_that_cannot_be_is_named_with_the_range() {
     let read = |text: &str| serde_json::from_str::<Goods>(&format!(r#"{{"fields":[[5,6],{text}]}}"#));
-    assert_eq!(read("[7,8]").unwrap().read().fields.len(), 2);
+    assert_eq!(read("[7,8]").unwrap().to_world().fields.len(), 2);
     for wrong in ["[-1,5]", "[1.5,5]", "[1000000,5]", "[1]", r#""1,5""#] {
         let error = read(wrong).unwrap_err().to_string();
         assert!(error.contains(wrong.trim_matches(['[', ']'])) && error.contains("0 to 999999"), "{error}");
@@ -109,13 +109,13 @@ fn a_field_that_cannot_be_is_named_with_the_range() {
 
 #[test]
 fn a_bound_that_is_not_known_is_left_out() {
-    let receipt = wire::Receipt { level: wire::Level::Eventual, bound_ms: None, ..samples::receipt() };
+    let receipt = wire::Receipt { level: wire::Level::Eventual, bound_ms: None, ..test_data::receipt() };
     assert_eq!(text(&Receipt::from(&receipt)), r#"{"shard":12,"node":"n2","slot":811,"level":"eventual"}"#);
 }
 
 #[test]
 fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
-    let player = Some(PlayerView { name: samples::name("scrat"), acorns: Acorns(120) });
+    let player = Some(PlayerView { name: test_data::name("scrat"), acorns: Acorns(120) });
     let holdings = wire::Holdings { fields: 3, pending: Acorns(5) };
     let read = PlayerRead { player, holdings, receipts: vec![] };
     assert_eq!(
@@ -128,9 +128,9 @@ fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
 #[test]
 fn a_view_says_what_was_looked_at() {
     let rect = Rect::new("1,2".parse().unwrap(), 4, 3).unwrap();
-    let read = ViewRead { fields: vec![], receipts: vec![samples::receipt()] };
+    let read = ViewRead { fields: vec![], receipts: vec![test_data::receipt()] };
     assert_eq!(
-        text(&ViewAnswer::new(rect, &read, &samples::rules())),
+        text(&ViewAnswer::new(rect, &read, &test_data::rules())),
         format!(r#"{{"outcome":"ok","view":{{"x":1,"y":2,"w":4,"h":3}},"fields":[],"receipts":[{RECEIPT}]}}"#)
     );
 }

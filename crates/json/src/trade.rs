@@ -1,6 +1,6 @@
 //! Trades between players.
 
-use crate::{Receipt, words};
+use crate::{Receipt, schemas};
 use client::Traded;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -15,9 +15,9 @@ use world::{Acorns, Bargain, FieldId};
 pub struct Goods {
     /// The fields, by column and row.
     #[serde(default)]
-    #[schema(schema_with = words::places)]
+    #[schema(schema_with = schemas::coordinates)]
     #[ts(as = "Vec<(u32, u32)>")]
-    pub fields: Vec<Place>,
+    pub fields: Vec<Coordinates>,
     /// The acorns.
     #[serde(default)]
     #[ts(type = "number")]
@@ -27,29 +27,29 @@ pub struct Goods {
 
 impl Goods {
     /// The goods that are meant.
-    pub fn read(&self) -> world::Goods {
-        world::Goods { fields: self.fields.iter().map(|place| place.0).collect(), acorns: Acorns(self.acorns) }
+    pub fn to_world(&self) -> world::Goods {
+        world::Goods { fields: self.fields.iter().map(|pair| pair.0).collect(), acorns: Acorns(self.acorns) }
     }
 }
 
 impl From<&world::Goods> for Goods {
     fn from(goods: &world::Goods) -> Self {
-        Self { fields: goods.fields.iter().copied().map(Place).collect(), acorns: goods.acorns.0 }
+        Self { fields: goods.fields.iter().copied().map(Coordinates).collect(), acorns: goods.acorns.0 }
     }
 }
 
 /// A field, written as `[x, y]`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(into = "(u32, u32)", try_from = "Value")]
-pub struct Place(pub FieldId);
+pub struct Coordinates(pub FieldId);
 
-impl From<Place> for (u32, u32) {
-    fn from(Place(field): Place) -> Self {
+impl From<Coordinates> for (u32, u32) {
+    fn from(Coordinates(field): Coordinates) -> Self {
         (field.x(), field.y())
     }
 }
 
-impl TryFrom<Value> for Place {
+impl TryFrom<Value> for Coordinates {
     type Error = String;
 
     /// Takes any value, so that the error can name it.
@@ -105,7 +105,7 @@ impl From<&world::Trade> for Trade {
 pub struct TradeAnswer {
     /// `offered`, `traded`, `declined` or `withdrawn`.
     #[ts(type = "\"offered\" | \"traded\" | \"declined\" | \"withdrawn\"")]
-    #[schema(schema_with = words::traded)]
+    #[schema(schema_with = schemas::traded)]
     outcome: &'static str,
     #[serde(flatten)]
     trade: Trade,
@@ -129,7 +129,7 @@ impl TradeAnswer {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct TradesAnswer {
     #[ts(type = "\"ok\"")]
-    #[schema(schema_with = words::ok)]
+    #[schema(schema_with = schemas::ok)]
     outcome: &'static str,
     /// The player's trades: those that are open or under way, and the last ones that have ended.
     trades: Vec<Trade>,

@@ -13,12 +13,12 @@ use world::PlayerName;
 use xxhash_rust::xxh3::xxh3_128;
 
 /// No name that a player may choose begins with this.
-const STANDS_IN: char = '~';
+const PLACEHOLDER_PREFIX: char = '~';
 /// Words that pages show in place of a name.
 const RESERVED: [&str; 3] = ["you", "nobody", "somebody"];
 
 /// Checks the name that a new player asks for.
-pub fn new(text: &str) -> Result<PlayerName, Problem> {
+pub fn validate(text: &str) -> Result<PlayerName, Problem> {
     let refused = |why: &str| Problem::bad_request(format!("no new player can be called {text:?}: {why}"));
     let trimmed = text.trim();
     let words: Result<Vec<_>, _> = trimmed.split(' ').map(UsernameCasePreserved::enforce).collect();
@@ -28,26 +28,26 @@ pub fn new(text: &str) -> Result<PlayerName, Problem> {
     if name.trim_matches('.').is_empty() {
         return Err(refused("it would be lost from addresses"));
     }
-    if name.starts_with(STANDS_IN) || RESERVED.contains(&name.to_lowercase().as_str()) {
+    if name.starts_with(PLACEHOLDER_PREFIX) || RESERVED.contains(&name.to_lowercase().as_str()) {
         return Err(refused("it means something else"));
     }
     PlayerName::new(&name).map_err(Problem::bad_request)
 }
 
 /// The stand-in of all names that look like this one.
-pub fn stand_in(name: PlayerName) -> PlayerName {
-    let name = format!("{STANDS_IN}{:032x}", xxh3_128(plain(name).as_bytes()));
+pub fn placeholder(name: PlayerName) -> PlayerName {
+    let name = format!("{PLACEHOLDER_PREFIX}{:032x}", xxh3_128(normalized(name).as_bytes()));
     PlayerName::new(&name[..32]).expect("it is short, and plain")
 }
 
 /// Names of players that may have entered before there were stand-ins, and that look like this one.
-pub fn doubles(name: PlayerName) -> impl Iterator<Item = PlayerName> {
-    let alike = [name.as_str().to_lowercase(), plain(name)];
+pub fn lookalikes(name: PlayerName) -> impl Iterator<Item = PlayerName> {
+    let alike = [name.as_str().to_lowercase(), normalized(name)];
     let alike = alike.into_iter().filter_map(|text| PlayerName::new(&text).ok());
     alike.filter(move |other| *other != name)
 }
 
-fn plain(name: PlayerName) -> String {
+fn normalized(name: PlayerName) -> String {
     skeleton(&name.as_str().to_lowercase()).collect::<String>().to_lowercase()
 }
 
@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     fn named(text: &str) -> PlayerName {
-        new(text).unwrap_or_else(|problem| panic!("{text:?}: {problem:?}"))
+        validate(text).unwrap_or_else(|problem| panic!("{text:?}: {problem:?}"))
     }
 
     #[test]
@@ -68,18 +68,18 @@ mod tests {
         for text in
             ["", " ", "a  b", "\u{200b}", "\u{202e}tarcs", "si\u{ad}d", "you", "You", "~x", "a\tb", "☃", ".", ".."]
         {
-            assert!(new(text).is_err(), "{text:?}");
+            assert!(validate(text).is_err(), "{text:?}");
         }
     }
 
     #[test]
     fn names_that_look_alike_have_one_stand_in() {
-        let stands_for = |text: &str| stand_in(named(text));
+        let placeholder_of = |text: &str| placeholder(named(text));
         for alike in ["SCRAT", "Scrat", "Scr\u{430}t"] {
-            assert_eq!(stands_for(alike), stands_for("scrat"), "{alike}");
-            assert!(doubles(named(alike)).any(|other| other.as_str() == "scrat"), "{alike}");
+            assert_eq!(placeholder_of(alike), placeholder_of("scrat"), "{alike}");
+            assert!(lookalikes(named(alike)).any(|other| other.as_str() == "scrat"), "{alike}");
         }
-        assert_ne!(stands_for("scrat"), stands_for("scrats"));
-        assert!(doubles(named("sid")).next().is_none());
+        assert_ne!(placeholder_of("scrat"), placeholder_of("scrats"));
+        assert!(lookalikes(named("sid")).next().is_none());
     }
 }

@@ -12,21 +12,21 @@ pub fn caller(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet]) -> IpAddr {
     let is_trusted = |address: &IpAddr| trusted.iter().any(|network| network.contains(&address.to_canonical()));
     let mut caller = peer;
     let values: Vec<&str> = headers.get_all(&FORWARDED_FOR).iter().filter_map(|value| value.to_str().ok()).collect();
-    for word in values.iter().rev().flat_map(|value| value.rsplit(',')) {
+    for entry in values.iter().rev().flat_map(|value| value.rsplit(',')) {
         if !is_trusted(&caller) {
             break;
         }
         // An entry that is not an address cannot be trusted, so the search ends here.
-        let Some(address) = address(word.trim()) else { break };
+        let Some(address) = address(entry.trim()) else { break };
         caller = address;
     }
     caller
 }
 
 /// Parses an address as proxies write it: some add the port.
-fn address(word: &str) -> Option<IpAddr> {
-    let bare = word.trim_start_matches('[').split(']').next().unwrap_or(word);
-    bare.parse().ok().or_else(|| word.parse::<std::net::SocketAddr>().ok().map(|addr| addr.ip()))
+fn address(entry: &str) -> Option<IpAddr> {
+    let bare = entry.trim_start_matches('[').split(']').next().unwrap_or(entry);
+    bare.parse().ok().or_else(|| entry.parse::<std::net::SocketAddr>().ok().map(|addr| addr.ip()))
 }
 
 #[cfg(test)]
@@ -36,19 +36,23 @@ mod tests {
     #[test]
     fn only_trusted_proxies_are_believed_and_only_as_far_as_they_are() {
         let trusted: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
-        let asked = |peer: &str, said: &[&str]| {
+        let caller_of = |peer: &str, forwarded: &[&str]| {
             let mut headers = HeaderMap::new();
-            for word in said {
-                headers.append(&FORWARDED_FOR, word.parse().unwrap());
+            for entry in forwarded {
+                headers.append(&FORWARDED_FOR, entry.parse().unwrap());
             }
             caller(peer.parse().unwrap(), &headers, &trusted).to_string()
         };
-        assert_eq!(asked("203.0.113.9", &["198.51.100.1"]), "203.0.113.9", "anybody may say so");
-        assert_eq!(asked("10.0.0.1", &["198.51.100.1"]), "198.51.100.1");
-        assert_eq!(asked("::ffff:10.0.0.1", &["6.6.6.6, 198.51.100.1, 10.0.0.2"]), "198.51.100.1", "who asks may lie");
-        assert_eq!(asked("10.0.0.1", &["6.6.6.6", "198.51.100.1:4711"]), "198.51.100.1");
-        assert_eq!(asked("fd00::1", &["[2001:db8::1]:443"]), "2001:db8::1");
-        assert_eq!(asked("10.0.0.1", &["unknown"]), "10.0.0.1");
-        assert_eq!(asked("10.0.0.1", &[]), "10.0.0.1");
+        assert_eq!(caller_of("203.0.113.9", &["198.51.100.1"]), "203.0.113.9", "anybody may say so");
+        assert_eq!(caller_of("10.0.0.1", &["198.51.100.1"]), "198.51.100.1");
+        assert_eq!(
+            caller_of("::ffff:10.0.0.1", &["6.6.6.6, 198.51.100.1, 10.0.0.2"]),
+            "198.51.100.1",
+            "who asks may lie"
+        );
+        assert_eq!(caller_of("10.0.0.1", &["6.6.6.6", "198.51.100.1:4711"]), "198.51.100.1");
+        assert_eq!(caller_of("fd00::1", &["[2001:db8::1]:443"]), "2001:db8::1");
+        assert_eq!(caller_of("10.0.0.1", &["unknown"]), "10.0.0.1");
+        assert_eq!(caller_of("10.0.0.1", &[]), "10.0.0.1");
     }
 }

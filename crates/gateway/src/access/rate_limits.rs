@@ -14,30 +14,30 @@ use std::time::Duration;
 use world::PlayerName;
 
 /// Once more addresses or players than this are remembered, those that have not asked for a while are forgotten.
-const REMEMBERED: usize = 65_536;
+const MAX_TRACKED_KEYS: usize = 65_536;
 
 /// See the module.
 #[derive(Debug)]
-pub struct Limits(RwLock<Arc<Current>>);
+pub struct RateLimits(RwLock<Arc<Limiters>>);
 
 #[derive(Debug)]
-struct Current {
-    live: ReloadableSettings,
+struct Limiters {
+    settings: ReloadableSettings,
     addresses: DefaultKeyedRateLimiter<IpAddr>,
     players: DefaultKeyedRateLimiter<PlayerName>,
     clock: DefaultClock,
 }
 
-impl Limits {
+impl RateLimits {
     /// Limits each address and each player to the given number a second, and to twice as many in a burst.
-    pub fn new(live: ReloadableSettings) -> Self {
-        Self(RwLock::new(Arc::new(Current::new(live))))
+    pub fn new(settings: ReloadableSettings) -> Self {
+        Self(RwLock::new(Arc::new(Limiters::new(settings))))
     }
 
     /// Replaces the limits, if they have changed.
-    pub fn set(&self, live: ReloadableSettings) {
-        if self.current().live != live {
-            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(Current::new(live));
+    pub fn set(&self, settings: ReloadableSettings) {
+        if self.current().settings != settings {
+            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(Limiters::new(settings));
         }
     }
 
@@ -55,21 +55,21 @@ impl Limits {
 
     /// The address of the caller, which may be behind a proxy.
     pub fn caller(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
-        proxies::caller(peer, headers, &self.current().live.trusted_proxies)
+        proxies::caller(peer, headers, &self.current().settings.trusted_proxies)
     }
 
-    fn current(&self) -> Arc<Current> {
+    fn current(&self) -> Arc<Limiters> {
         self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
     }
 }
 
-impl Current {
-    fn new(live: ReloadableSettings) -> Self {
+impl Limiters {
+    fn new(settings: ReloadableSettings) -> Self {
         Self {
-            addresses: RateLimiter::keyed(quota(live.requests_per_s)),
-            players: RateLimiter::keyed(quota(live.commands_per_s)),
+            addresses: RateLimiter::keyed(quota(settings.requests_per_s)),
+            players: RateLimiter::keyed(quota(settings.commands_per_s)),
             clock: DefaultClock::default(),
-            live,
+            settings,
         }
     }
 
@@ -80,7 +80,7 @@ impl Current {
         who: &str,
         cost: u32,
     ) -> Result<(), Problem> {
-        if limiter.len() > REMEMBERED {
+        if limiter.len() > MAX_TRACKED_KEYS {
             limiter.retain_recent();
         }
         let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
@@ -97,12 +97,12 @@ impl Current {
 
 /// A limit for a single client: this much in a second, and twice as much in a burst.
 #[derive(Debug)]
-pub struct Limit {
+pub struct RateLimit {
     limiter: DefaultDirectRateLimiter,
     clock: DefaultClock,
 }
 
-impl Limit {
+impl RateLimit {
     /// Allows this much in a second.
     pub fn new(per_s: u32) -> Self {
         Self { limiter: RateLimiter::direct(quota(per_s)), clock: DefaultClock::default() }
@@ -145,14 +145,14 @@ mod tests {
 
     #[test]
     fn each_may_ask_so_often_and_who_asks_more_hears_when_to_come_back() {
-        let live = ReloadableSettings {
+        let settings = ReloadableSettings {
             certificate: None,
             commands_per_s: 2,
             requests_per_s: 5,
             trusted_proxies: Vec::new(),
             operators_only: false,
         };
-        let limits = Limits::new(live.clone());
+        let limits = RateLimits::new(settings.clone());
         let (home, away) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());
         assert_eq!((0..20).filter(|_| limits.request(home, 1).is_ok()).count(), 10, "twice as many at once");
         assert!(limits.request(away, 1).is_ok());
@@ -167,16 +167,16 @@ mod tests {
             (429, &"urn:icefarm:problem:too-many-requests".into())
         );
         assert!((1..=500).contains(&details["retry_after_ms"].as_u64().unwrap()), "{details}");
-        limits.set(ReloadableSettings { commands_per_s: 50, ..live });
+        limits.set(ReloadableSettings { commands_per_s: 50, ..settings });
         assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "as it has been told since");
     }
 
     #[test]
     fn a_caller_that_exceeds_the_limit_is_told_how_long_to_wait() {
-        let limit = Limit::new(100);
+        let limit = RateLimit::new(100);
         assert_eq!((0..10).filter(|_| limit.take(30).is_ok()).count(), 6, "twice as much at once");
         assert!((1..=300).contains(&limit.take(30).unwrap_err()));
-        assert!(Limit::new(100).take(1_000).is_ok(), "all there is");
+        assert!(RateLimit::new(100).take(1_000).is_ok(), "all there is");
     }
 
     #[test]

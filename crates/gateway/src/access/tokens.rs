@@ -16,13 +16,13 @@ pub const GATEWAY_TOKEN: &str = "gateway.token";
 
 /// Checks tokens, and issues those of players.
 #[derive(Debug)]
-pub struct Access {
+pub struct Authenticator {
     keys: TokenKeys,
     players: TokenKey,
     operators_only: AtomicBool,
 }
 
-impl Access {
+impl Authenticator {
     /// Reads the node's keys from `directory`.
     pub fn load(keys: TokenKeys, directory: &Path) -> Result<Self, TokenKeyError> {
         let players = TokenKey::load(&directory.join(PLAYERS_KEY))?;
@@ -41,8 +41,8 @@ impl Access {
 
     /// The subject of a token, given as text.
     pub fn subject(&self, token: &str) -> Result<Subject, Problem> {
-        let signed: SignedToken = token.parse().map_err(wrong)?;
-        self.keys.verify(signed.as_bytes(), now()).map_err(wrong)
+        let signed: SignedToken = token.parse().map_err(invalid_token)?;
+        self.keys.verify(signed.as_bytes(), now()).map_err(invalid_token)
     }
 
     /// The player that a token, given as text, belongs to.
@@ -62,14 +62,14 @@ impl Access {
     }
 
     /// The token of a request, checked, with its subject.
-    pub fn signed(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
+    pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
         let Some(text) = bearer(headers)? else { return Ok(None) };
-        let signed = text.parse().map_err(wrong)?;
+        let signed = text.parse().map_err(invalid_token)?;
         Ok(Some((self.subject(text)?, signed)))
     }
 
     /// The player that gives a command; the request must have that player's token.
-    pub fn commander(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
+    pub fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
         let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
         self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?)
     }
@@ -92,7 +92,7 @@ impl Access {
 }
 
 /// The token is not valid, for this reason. Players help themselves.
-fn wrong(error: impl Display) -> Problem {
+fn invalid_token(error: impl Display) -> Problem {
     Problem::new(
         Kind::BadToken,
         format!("{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"),
@@ -109,7 +109,7 @@ fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
 }
 
 /// Reads the token of a node's gateway, which is among the node's keys.
-pub(crate) fn own_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
+pub(crate) fn load_gateway_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
     SignedToken::load(&directory.join(GATEWAY_TOKEN))
 }
 

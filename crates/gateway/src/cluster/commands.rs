@@ -1,33 +1,33 @@
 //! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
 
-use super::idempotency::{all_as_said, keyed};
+use super::idempotency::{all_as_requested, for_key};
 use crate::protocol::problem::{Kind, Problem};
 use client::{Answered, Client, Error, Given};
-use json::{Misworded, Words};
+use json::{ArgumentError, Arguments};
 use wire::RequestNo;
 use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
 
 /// The most fields that one request may name.
-pub const MANY: usize = 256;
+pub const MAX_FIELDS: usize = 256;
 
 /// Checks the number of fields in one request.
 pub fn check_field_count(count: usize) -> Result<(), Problem> {
-    if (1..=MANY).contains(&count) {
+    if (1..=MAX_FIELDS).contains(&count) {
         return Ok(());
     }
-    Err(Problem::bad_request(format!("`fields` has {count} fields: 1 to {MANY} are allowed")))
+    Err(Problem::bad_request(format!("`fields` has {count} fields: 1 to {MAX_FIELDS} are allowed")))
 }
 
 /// The command that a client means by these words.
-pub fn command(verb: Verb, field: FieldId, words: &Words, rules: &RuleBook) -> Result<Command, Problem> {
-    words.command(verb, field, rules).map_err(|error| match error {
-        Misworded::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
-        Misworded::Missing(_) => Problem::bad_request(error),
+pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook) -> Result<Command, Problem> {
+    arguments.command(verb, field, rules).map_err(|error| match error {
+        ArgumentError::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
+        ArgumentError::Missing(_) => Problem::bad_request(error),
     })
 }
 
 /// What came of the same command on each of many fields, as the command line would print it.
-pub async fn give_each(
+pub async fn submit_each(
     client: &Client,
     player: PlayerName,
     commands: Vec<Command>,
@@ -35,7 +35,7 @@ pub async fn give_each(
 ) -> Result<Vec<Answered>, Error> {
     let who = client.player(player.as_str())?;
     // One client gives them all, since a shard remembers only so many clients.
-    let given = key.map(|key| keyed(player, key, &all_as_said(&commands)).1);
+    let given = key.map(|key| for_key(player, key, &all_as_requested(&commands)).1);
     let numbered = |(number, command)| (command, given.map(|given| (RequestNo(number), given)));
     Ok(who.answer_each((1..).zip(commands).map(numbered)).await)
 }
@@ -54,7 +54,7 @@ pub async fn buy(
 }
 
 /// Gives a command to the cluster, under a number of its own if it has one.
-pub async fn give(
+pub async fn submit(
     client: &Client,
     player: PlayerName,
     command: Command,
@@ -74,12 +74,12 @@ mod tests {
     #[test]
     fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
         let (rules, field) = (World::ice_age().rules, "5,6".parse().unwrap());
-        let words = Words { crop: Some("cocoa".into()), ..Words::default() };
-        let refused = command(Verb::Plant, field, &words, &rules).unwrap_err();
+        let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
+        let refused = parse(Verb::Plant, field, &arguments, &rules).unwrap_err();
         let details = serde_json::to_value(refused.details()).unwrap();
         assert_eq!(details["type"], "urn:icefarm:problem:unknown-entry");
         assert!(details["detail"].as_str().unwrap().contains(&rules.crops[0].name), "{details}");
-        let refused = command(Verb::Plant, field, &Words::default(), &rules).unwrap_err();
+        let refused = parse(Verb::Plant, field, &Arguments::default(), &rules).unwrap_err();
         let details = serde_json::to_value(refused.details()).unwrap();
         assert!(details["detail"].as_str().unwrap().contains("`crop` is missing"), "{details}");
     }

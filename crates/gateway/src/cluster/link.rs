@@ -13,11 +13,11 @@ use tokio::sync::watch;
 use transport::WanSite;
 
 /// The interval between two attempts to find the cluster.
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What the gateway needs to connect to the cluster.
 #[derive(Clone, Debug)]
-pub struct Address {
+pub struct LinkConfig {
     /// The cluster's id.
     pub cluster: ClusterId,
     /// This node's id: requests that any replica may answer are sent to this node.
@@ -35,12 +35,12 @@ pub struct Address {
 pub struct Link {
     client: watch::Receiver<Option<Client>>,
     /// How the client connects; without it there is no cluster.
-    way: Option<Arc<Way>>,
+    connector: Option<Arc<Connector>>,
 }
 
 /// How a client connects.
 #[derive(Clone, Debug)]
-struct Way {
+struct Connector {
     profile: Profile,
     options: Options,
     far: Option<WanSite>,
@@ -48,21 +48,21 @@ struct Way {
 
 impl Link {
     /// Connects in the background, for as long as it takes.
-    pub fn begin(address: Address) -> Result<Self, TokenKeyError> {
-        let token = tokens::own_token(&address.keys)?;
-        let Address { cluster, node, nodes, keys, far } = address;
+    pub fn connect(config: LinkConfig) -> Result<Self, TokenKeyError> {
+        let token = tokens::load_gateway_token(&config.keys)?;
+        let LinkConfig { cluster, node, nodes, keys, far } = config;
         let profile = Profile { cluster, ca: keys.join("ca.crt"), token, nodes, player: None };
         let requests = client::RequestOptions { home: Some(node), ..client::RequestOptions::default() };
         let options = Options { requests, ..Options::default() };
-        Ok(Self::by(Arc::new(Way { profile, options, far })))
+        Ok(Self::spawn(Arc::new(Connector { profile, options, far })))
     }
 
-    fn by(way: Arc<Way>) -> Self {
+    fn spawn(connector: Arc<Connector>) -> Self {
         let (found, client) = watch::channel(None);
-        let link = Self { client, way: Some(way.clone()) };
+        let link = Self { client, connector: Some(connector.clone()) };
         tokio::spawn(async move {
             loop {
-                match way.connect().await {
+                match connector.connect().await {
                     Ok(client) => {
                         found.send_replace(Some(client));
                         // The client lives as long as any clone of the link.
@@ -71,7 +71,7 @@ impl Link {
                     }
                     Err(error) => {
                         tracing::debug!(%error, "the gateway has not found its cluster yet");
-                        tokio::time::sleep(PAUSE).await;
+                        tokio::time::sleep(RETRY_INTERVAL).await;
                     }
                 }
                 if found.is_closed() {
@@ -85,14 +85,14 @@ impl Link {
     /// Another connection, with a client of its own. A client has only so many requests under way, and the rest waits: so what may wait
     /// long must not share a client with what may not.
     #[must_use]
-    pub fn another(&self) -> Self {
-        self.way.clone().map_or_else(|| self.clone(), Self::by)
+    pub fn with_own_client(&self) -> Self {
+        self.connector.clone().map_or_else(|| self.clone(), Self::spawn)
     }
 
     /// A link without a cluster: no request gets an answer.
     #[cfg(test)]
-    pub(crate) fn nowhere() -> Self {
-        Self { client: watch::channel(None).1, way: None }
+    pub(crate) fn disconnected() -> Self {
+        Self { client: watch::channel(None).1, connector: None }
     }
 
     /// Waits for the client; `None` if there will never be one.
@@ -102,24 +102,26 @@ impl Link {
     }
 
     /// The client, if it exists already.
-    pub fn now(&self) -> Option<Client> {
+    pub fn try_client(&self) -> Option<Client> {
         self.client.borrow().clone()
     }
 
     /// Another client, with a token of its own.
     pub async fn client_with(&self, token: SignedToken) -> Result<Client, Problem> {
-        let (Some(way), Some(known)) = (&self.way, self.now()) else { return Err(Problem::starting()) };
+        let (Some(connector), Some(known)) = (&self.connector, self.try_client()) else {
+            return Err(Problem::starting());
+        };
         // The nodes of the profile may have left since.
-        let profile = Profile { token, nodes: known.known_nodes(), ..way.profile.clone() };
-        let way = Way { profile, options: Options::default(), far: way.far.clone() };
-        way.connect().await.map_err(|error| {
+        let profile = Profile { token, nodes: known.known_nodes(), ..connector.profile.clone() };
+        let connector = Connector { profile, options: Options::default(), far: connector.far.clone() };
+        connector.connect().await.map_err(|error| {
             tracing::warn!(%error, "cannot connect for an operator");
             Problem::starting()
         })
     }
 }
 
-impl Way {
+impl Connector {
     async fn connect(&self) -> Result<Client, ConnectError> {
         let Self { profile, options, far } = self.clone();
         match far {
@@ -141,8 +143,8 @@ mod tests {
         let token = TokenKey::create().unwrap().issue(&token);
         // Without a certificate, no client calls anyone.
         let profile = Profile { cluster, ca: PathBuf::new(), token, nodes: Vec::new(), player: None };
-        let link = Link::by(Arc::new(Way { profile, options: Options::default(), far: None }));
+        let link = Link::spawn(Arc::new(Connector { profile, options: Options::default(), far: None }));
         assert!(link.client.same_channel(&link.clone().client));
-        assert!(!link.client.same_channel(&link.another().client));
+        assert!(!link.client.same_channel(&link.with_own_client().client));
     }
 }

@@ -12,69 +12,70 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 /// How often the nodes are asked for their addresses.
-const EVERY: Duration = Duration::from_mins(1);
+const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 
 /// The known gateways. Clones share them.
 #[derive(Clone, Debug)]
-pub struct Others(watch::Receiver<Vec<OtherNode>>);
+pub struct PeerGateways(watch::Receiver<Vec<OtherNode>>);
 
-impl Others {
+impl PeerGateways {
     /// No other gateway, for nodes that do not tell pages of them.
-    pub fn untold() -> Self {
+    pub fn none() -> Self {
         Self(watch::channel(Vec::new()).1)
     }
 
     /// All nodes in `listed` except `me`; changes since the list was written arrive over `link`.
-    pub fn begin(scheme: &'static str, me: NodeId, listed: &[NodeEntry], link: Link) -> Self {
-        let places = listed.iter().filter(|node| node.id != me);
-        let mut places: Places = places.map(|node| (node.id, (node.region.clone(), node.http.clone()))).collect();
-        let (told, others) = watch::channel(render(scheme, &places));
+    pub fn spawn(scheme: &'static str, me: NodeId, listed: &[NodeEntry], link: Link) -> Self {
+        let addresses = listed.iter().filter(|node| node.id != me);
+        let mut addresses: Addresses =
+            addresses.map(|node| (node.id, (node.region.clone(), node.http.clone()))).collect();
+        let (sender, peers) = watch::channel(render(scheme, &addresses));
         tokio::spawn(async move {
-            let follow = async {
+            let refresh = async {
                 let Some(client) = link.client().await else { return };
                 loop {
-                    if client.nodes().await.is_ok_and(|nodes| moved(&mut places, me, &nodes)) {
-                        told.send_replace(render(scheme, &places));
+                    if client.nodes().await.is_ok_and(|nodes| update(&mut addresses, me, &nodes)) {
+                        sender.send_replace(render(scheme, &addresses));
                     }
-                    sleep(EVERY).await;
+                    sleep(REFRESH_INTERVAL).await;
                 }
             };
             tokio::select! {
-                () = follow => {}
-                () = told.closed() => {}
+                () = refresh => {}
+                () = sender.closed() => {}
             }
         });
-        Self(others)
+        Self(peers)
     }
 
     /// The gateways known now.
-    pub fn now(&self) -> Vec<OtherNode> {
+    pub fn current(&self) -> Vec<OtherNode> {
         self.0.borrow().clone()
     }
 }
 
 /// The region and address of each node.
-type Places = BTreeMap<NodeId, (String, String)>;
+type Addresses = BTreeMap<NodeId, (String, String)>;
 
 /// Updates the places from the nodes' own reports; returns whether any has changed. A node that does not answer keeps its place.
-fn moved(places: &mut Places, me: NodeId, nodes: &[NodeStatus]) -> bool {
-    let mut news = false;
+fn update(addresses: &mut Addresses, me: NodeId, nodes: &[NodeStatus]) -> bool {
+    let mut changed = false;
     for node in nodes.iter().filter(|node| node.entry.id != me) {
         let NodeState::Up(report) = &node.state else { continue };
-        let place = (report.region.clone(), report.http.clone());
-        news |= places.insert(report.node, place.clone()) != Some(place);
+        let entry = (report.region.clone(), report.http.clone());
+        changed |= addresses.insert(report.node, entry.clone()) != Some(entry);
     }
-    news
+    changed
 }
 
 /// The gateways that browsers can reach.
-fn render(scheme: &str, places: &Places) -> Vec<OtherNode> {
+fn render(scheme: &str, addresses: &Addresses) -> Vec<OtherNode> {
     let reachable = |http: &str| {
         let address = http.parse::<SocketAddr>();
         !http.is_empty() && address.map_or(true, |address| !address.ip().is_unspecified())
     };
-    let places = places.iter().filter(|(_, (_, http))| reachable(http));
-    places
+    let addresses = addresses.iter().filter(|(_, (_, http))| reachable(http));
+    addresses
         .map(|(node, (region, http))| OtherNode {
             node: node.to_string(),
             region: region.clone(),
@@ -95,10 +96,10 @@ mod tests {
     fn a_node_that_does_not_answer_stays_where_it_was_and_one_that_nobody_can_reach_is_not_told_of() {
         let known =
             [(NodeId(2), ("VA".to_owned(), "n2.example:80".to_owned())), (NodeId(3), ("VA".to_owned(), String::new()))];
-        let mut places = Places::from(known);
+        let mut addresses = Addresses::from(known);
         let down = NodeStatus { entry: entry(2, "10.0.0.2:80"), state: NodeState::Down("silent".into()), level: None };
-        assert!(!moved(&mut places, NodeId(1), &[down]));
-        let told = render("https", &places);
-        assert_eq!(told.iter().map(|other| other.http.as_str()).collect::<Vec<_>>(), ["https://n2.example:80"]);
+        assert!(!update(&mut addresses, NodeId(1), &[down]));
+        let listed = render("https", &addresses);
+        assert_eq!(listed.iter().map(|other| other.http.as_str()).collect::<Vec<_>>(), ["https://n2.example:80"]);
     }
 }

@@ -14,24 +14,24 @@ use std::collections::{BTreeMap, VecDeque};
 use world::{ChunkId, FieldId, FieldView};
 
 /// How many changes are remembered.
-const REMEMBERED: usize = 4_096;
+const MAX_HISTORY: usize = 4_096;
 
 /// Up to where somebody has seen a chunk: a slot means nothing without its shard.
-pub type Seen = (ShardId, Slot);
+pub type Position = (ShardId, Slot);
 
 /// See the module.
 #[derive(Debug)]
-pub struct Land {
+pub struct ChunkCache {
     chunk: ChunkId,
     /// The latest receipt that was heard; `None` before the first.
     receipt: Option<wire::Receipt>,
     /// No change up to this receipt is missing here. (The latest one may be ahead, if a viewer has asked for its own sake.)
-    known: Option<wire::Receipt>,
+    complete_to: Option<wire::Receipt>,
     /// Every change after this slot is remembered.
     floor: Option<Slot>,
     changes: VecDeque<(Slot, FieldView)>,
     /// The encoded whole, as of a slot.
-    whole: Option<(Slot, Bytes)>,
+    snapshot: Option<(Slot, Bytes)>,
     /// The encoded changes that were last sent, with the slots between which they happened.
     last: Option<(Slot, Slot, Bytes)>,
 }
@@ -42,15 +42,23 @@ pub enum Update {
     /// Nothing: it has seen everything.
     Nothing,
     /// These frames; after each, the viewer has seen everything up to what stands beside it.
-    Frames(Vec<(Bytes, Seen)>),
+    Frames(Vec<(Bytes, Position)>),
     /// The replica must be asked first.
     Unknown,
 }
 
-impl Land {
+impl ChunkCache {
     /// Nothing is known of `chunk`.
     pub fn new(chunk: ChunkId) -> Self {
-        Self { chunk, receipt: None, known: None, floor: None, changes: VecDeque::new(), whole: None, last: None }
+        Self {
+            chunk,
+            receipt: None,
+            complete_to: None,
+            floor: None,
+            changes: VecDeque::new(),
+            snapshot: None,
+            last: None,
+        }
     }
 
     /// The shard that the chunk belongs to, as far as is known.
@@ -67,16 +75,16 @@ impl Land {
     pub fn read(&mut self, receipt: wire::Receipt, fields: &[FieldView]) {
         self.belongs_to(receipt.shard);
         let frame = frames::land(self.chunk, true, &receipt, fields);
-        self.whole = Some((receipt.slot, frame));
-        self.heard(receipt);
+        self.snapshot = Some((receipt.slot, frame));
+        self.observe(receipt);
     }
 
     /// Something was read, with this receipt.
-    pub fn heard(&mut self, receipt: wire::Receipt) {
+    pub fn observe(&mut self, receipt: wire::Receipt) {
         self.belongs_to(receipt.shard);
         if self.floor.is_none() {
             self.floor = Some(receipt.slot);
-            raise(&mut self.known, receipt);
+            raise(&mut self.complete_to, receipt);
         }
         raise(&mut self.receipt, receipt);
     }
@@ -85,14 +93,14 @@ impl Land {
     pub fn changed(&mut self, receipt: wire::Receipt, fields: Vec<FieldView>) {
         self.belongs_to(receipt.shard);
         for field in fields {
-            if self.changes.len() >= REMEMBERED
+            if self.changes.len() >= MAX_HISTORY
                 && let Some((oldest, _)) = self.changes.pop_front()
             {
                 self.floor = self.floor.map(|floor| floor.max(oldest));
             }
             self.changes.push_back((receipt.slot, field));
         }
-        raise(&mut self.known, receipt);
+        raise(&mut self.complete_to, receipt);
         raise(&mut self.receipt, receipt);
     }
 
@@ -115,12 +123,12 @@ impl Land {
     }
 
     /// How many changes are remembered.
-    pub fn remembered(&self) -> usize {
+    pub fn history_len(&self) -> usize {
         self.changes.len()
     }
 
     /// Forgets the older half of the changes: a viewer that was not told of them is shown the whole chunk.
-    pub fn forget_half(&mut self) {
+    pub fn trim_history(&mut self) {
         for (slot, _) in self.changes.drain(..self.changes.len() / 2) {
             self.floor = self.floor.map(|floor| floor.max(slot));
         }
@@ -128,31 +136,31 @@ impl Land {
     }
 
     /// How many bytes are cached.
-    pub fn cached(&self) -> usize {
-        self.whole.as_ref().map_or(0, |(_, frame)| frame.len())
+    pub fn encoded_bytes(&self) -> usize {
+        self.snapshot.as_ref().map_or(0, |(_, frame)| frame.len())
     }
 
     /// Drops what is cached.
-    pub fn forget_cached(&mut self) {
-        (self.whole, self.last) = (None, None);
+    pub fn drop_encoded(&mut self) {
+        (self.snapshot, self.last) = (None, None);
     }
 
     /// What to tell a viewer that has seen everything up to `seen`, or nothing yet. (If it saw the chunk in another shard, it is shown the
     /// whole chunk.) If it has seen the chunk's shard up to `at_least` through other nodes, it is not shown an older state.
-    pub fn update(&mut self, seen: Option<Seen>, at_least: Slot) -> Update {
-        let (Some(known), Some(floor)) = (self.known, self.floor) else { return Update::Unknown };
-        let upto = |slot| (known.shard, slot);
-        let seen = seen.filter(|(shard, _)| *shard == known.shard).map(|(_, slot)| slot);
-        match (seen, &self.whole) {
-            (Some(seen), _) if seen >= known.slot => Update::Nothing,
+    pub fn update(&mut self, seen: Option<Position>, at_least: Slot) -> Update {
+        let (Some(complete_to), Some(floor)) = (self.complete_to, self.floor) else { return Update::Unknown };
+        let cursor = |slot| (complete_to.shard, slot);
+        let seen = seen.filter(|(shard, _)| *shard == complete_to.shard).map(|(_, slot)| slot);
+        match (seen, &self.snapshot) {
+            (Some(seen), _) if seen >= complete_to.slot => Update::Nothing,
             (Some(seen), _) if seen >= floor => {
-                let frame = self.since(seen, known);
-                frame.map_or(Update::Nothing, |frame| Update::Frames(vec![(frame, upto(known.slot))]))
+                let frame = self.since(seen, complete_to);
+                frame.map_or(Update::Nothing, |frame| Update::Frames(vec![(frame, cursor(complete_to.slot))]))
             }
-            (_, Some((slot, frame))) if *slot >= floor && known.slot.max(*slot) >= at_least => {
-                let (slot, mut frames) = (*slot, vec![(frame.clone(), upto(*slot))]);
-                if slot < known.slot {
-                    frames.extend(self.since(slot, known).map(|frame| (frame, upto(known.slot))));
+            (_, Some((slot, frame))) if *slot >= floor && complete_to.slot.max(*slot) >= at_least => {
+                let (slot, mut frames) = (*slot, vec![(frame.clone(), cursor(*slot))]);
+                if slot < complete_to.slot {
+                    frames.extend(self.since(slot, complete_to).map(|frame| (frame, cursor(complete_to.slot))));
                 }
                 Update::Frames(frames)
             }
@@ -218,32 +226,32 @@ mod tests {
         }
     }
 
-    fn seen(slot: u64) -> Seen {
+    fn seen(slot: u64) -> Position {
         (ShardId(4), Slot(slot))
     }
 
-    fn land() -> Land {
-        Land::new(ChunkId::new(0, 0).unwrap())
+    fn land() -> ChunkCache {
+        ChunkCache::new(ChunkId::new(0, 0).unwrap())
     }
 
     /// Whether the frame is the whole chunk, its slot, and the column and version of each field.
-    type Told = (bool, u64, Vec<(u64, u64)>);
+    type Decoded = (bool, u64, Vec<(u64, u64)>);
 
     /// The contents of each frame.
-    fn told(update: Update) -> Vec<Told> {
-        told_by(ShardId(4), update)
+    fn decode(update: Update) -> Vec<Decoded> {
+        decode_from(ShardId(4), update)
     }
 
-    fn told_by(shard: ShardId, update: Update) -> Vec<Told> {
+    fn decode_from(shard: ShardId, update: Update) -> Vec<Decoded> {
         let Update::Frames(frames) = update else { panic!("{update:?}") };
-        let told = frames.iter().map(|(frame, _)| {
+        let decoded = frames.iter().map(|(frame, _)| {
             type Raw = (u8, u32, u32, bool, (u32, String, u64, String, Option<u64>), Vec<String>, Vec<RawRow>);
             type RawRow = (u64, u64, Option<u32>, Option<u8>, Option<(u8, u64, u64)>, Vec<u8>, Option<u64>);
             let raw: Raw = rmp_serde::from_slice(frame).expect("a frame of land");
             assert_eq!((raw.0, raw.4.0), (0, shard.0));
             (raw.3, raw.4.2, raw.6.iter().map(|row| (row.0, row.1)).collect())
         });
-        told.collect()
+        decoded.collect()
     }
 
     #[test]
@@ -253,7 +261,7 @@ mod tests {
         land.changed(receipt(11), vec![field(1, 2)]);
         assert_eq!(land.update(None, Slot::ZERO), Update::Unknown, "nobody knows what was before");
         land.read(receipt(10), &[field(1, 1), field(2, 1)]);
-        let all = told(land.update(None, Slot::ZERO));
+        let all = decode(land.update(None, Slot::ZERO));
         assert_eq!(all, [(true, 10, vec![(1, 1), (2, 1)]), (false, 11, vec![(1, 2)])]);
         assert_eq!(land.update(Some(seen(11)), Slot::ZERO), Update::Nothing);
     }
@@ -265,15 +273,15 @@ mod tests {
         for (slot, x, version) in [(11, 1, 1), (12, 2, 1), (13, 1, 2), (14, 1, 3)] {
             land.changed(receipt(slot), vec![field(x, version)]);
         }
-        assert_eq!(told(land.update(Some(seen(11)), Slot::ZERO)), [(false, 14, vec![(1, 3), (2, 1)])]);
-        assert_eq!(told(land.update(Some(seen(13)), Slot::ZERO)), [(false, 14, vec![(1, 3)])]);
+        assert_eq!(decode(land.update(Some(seen(11)), Slot::ZERO)), [(false, 14, vec![(1, 3), (2, 1)])]);
+        assert_eq!(decode(land.update(Some(seen(13)), Slot::ZERO)), [(false, 14, vec![(1, 3)])]);
     }
 
     #[test]
     fn a_viewer_whose_missed_changes_are_forgotten_is_shown_everything_again() {
         let mut land = land();
         land.read(receipt(10), &[]);
-        for slot in 11..=(11 + REMEMBERED as u64) {
+        for slot in 11..=(11 + MAX_HISTORY as u64) {
             land.changed(receipt(slot), vec![field(1, 1)]);
         }
         assert!(matches!(land.update(Some(seen(11)), Slot::ZERO), Update::Frames(_)));
@@ -281,7 +289,7 @@ mod tests {
         land.lost();
         assert_eq!((land.update(Some(seen(11)), Slot::ZERO), land.shard()), (Update::Unknown, Some(ShardId(4))));
         land.read(receipt(20), &[]);
-        assert_eq!(told(land.update(None, Slot::ZERO)).len(), 1);
+        assert_eq!(decode(land.update(None, Slot::ZERO)).len(), 1);
     }
 
     #[test]
@@ -291,10 +299,10 @@ mod tests {
         for slot in 11..=18 {
             land.changed(receipt(slot), vec![field(1, 1)]);
         }
-        land.forget_half();
-        assert_eq!(land.remembered(), 4);
+        land.trim_history();
+        assert_eq!(land.history_len(), 4);
         assert_eq!(land.update(Some(seen(13)), Slot::ZERO), Update::Unknown);
-        assert_eq!(told(land.update(Some(seen(14)), Slot::ZERO)), [(false, 18, vec![(1, 1)])]);
+        assert_eq!(decode(land.update(Some(seen(14)), Slot::ZERO)), [(false, 18, vec![(1, 1)])]);
     }
 
     #[test]
@@ -303,14 +311,14 @@ mod tests {
         land.read(receipt(10), &[]);
         assert_eq!(land.update(None, Slot(12)), Update::Unknown);
         land.changed(receipt(12), vec![field(1, 1)]);
-        assert_eq!(told(land.update(None, Slot(12))).len(), 2);
+        assert_eq!(decode(land.update(None, Slot(12))).len(), 2);
         assert_eq!(land.update(Some(seen(40)), Slot::ZERO), Update::Nothing, "it waits until this one has caught up");
     }
 
     #[test]
     fn land_that_has_moved_to_another_shard_is_shown_anew_whatever_that_ones_slots_are() {
         let other = |slot| wire::Receipt { shard: ShardId(5), ..receipt(slot) };
-        let whole = |land: &mut Land, seen| told_by(ShardId(5), land.update(seen, Slot::ZERO));
+        let snapshot = |land: &mut ChunkCache, seen| decode_from(ShardId(5), land.update(seen, Slot::ZERO));
         for slot in [501, 100_501] {
             let mut land = land();
             land.read(receipt(100_000), &[field(1, 1)]);
@@ -318,9 +326,9 @@ mod tests {
             assert_eq!(land.update(Some(seen(100_000)), Slot::ZERO), Update::Unknown, "the chunk must be read again");
             land.read(other(slot), &[field(1, 2)]);
             let all = [(true, slot, vec![(1, 2)]), (false, slot + 1, vec![(1, 3)])];
-            assert_eq!(whole(&mut land, Some(seen(100_000))), all);
+            assert_eq!(snapshot(&mut land, Some(seen(100_000))), all);
             let seen = Some((ShardId(5), Slot(slot)));
-            assert_eq!(whole(&mut land, seen), all[1..]);
+            assert_eq!(snapshot(&mut land, seen), all[1..]);
         }
     }
 
@@ -328,18 +336,18 @@ mod tests {
     fn changes_that_are_told_after_a_later_answer_to_one_viewer_reach_the_others() {
         let mut land = land();
         land.read(receipt(10), &[]);
-        land.heard(receipt(20));
+        land.observe(receipt(20));
         assert_eq!(land.update(Some(seen(10)), Slot::ZERO), Update::Nothing);
         land.changed(receipt(12), vec![field(1, 1)]);
-        assert_eq!(told(land.update(Some(seen(10)), Slot::ZERO)), [(false, 12, vec![(1, 1)])]);
+        assert_eq!(decode(land.update(Some(seen(10)), Slot::ZERO)), [(false, 12, vec![(1, 1)])]);
         land.changed(receipt(15), vec![field(2, 1)]);
-        assert_eq!(told(land.update(Some(seen(12)), Slot::ZERO)), [(false, 15, vec![(2, 1)])]);
+        assert_eq!(decode(land.update(Some(seen(12)), Slot::ZERO)), [(false, 15, vec![(2, 1)])]);
         assert_eq!(land.update(Some(seen(20)), Slot::ZERO), Update::Nothing, "it knows them already");
         // After a loss, a node that is behind may answer: what it lacks is told later.
         land.lost();
         land.read(receipt(13), &[field(1, 1)]);
         land.changed(receipt(14), vec![field(3, 1)]);
-        assert_eq!(told(land.update(Some(seen(13)), Slot::ZERO)), [(false, 14, vec![(3, 1)])]);
+        assert_eq!(decode(land.update(Some(seen(13)), Slot::ZERO)), [(false, 14, vec![(3, 1)])]);
     }
 
     #[test]
@@ -352,8 +360,8 @@ mod tests {
             other => panic!("{other:?}"),
         };
         assert_eq!(frame().as_ptr(), frame().as_ptr());
-        assert!(land.cached() > 0);
-        land.forget_cached();
-        assert_eq!(land.cached(), 0);
+        assert!(land.encoded_bytes() > 0);
+        land.drop_encoded();
+        assert_eq!(land.encoded_bytes(), 0);
     }
 }

@@ -1,6 +1,6 @@
 //! Requests to the cluster: each is a task that passes its answer to the hub.
 
-use super::ids::{Key, Losses, ViewerId};
+use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::tap::TapRequest;
 use crate::cluster::link::Link;
 use client::{CensusRead, Client, Error, ReadOptions, ViewRead};
@@ -13,79 +13,79 @@ use wire::{Level, Receipt};
 use world::{Block, ChunkId, FieldView, Rect};
 
 /// The pause after a failed request.
-const PAUSE: Duration = Duration::from_millis(250);
+const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A request about a scene.
 #[derive(Clone, Copy, Debug)]
-pub struct Question {
-    pub key: Key,
+pub struct Query {
+    pub key: SceneKey,
     /// The losses at the time of the request: its answer may lack changes that are lost later.
-    pub losses: Losses,
+    pub loss_epoch: LossEpoch,
 }
 
 /// Input for the hub.
 #[derive(Debug)]
-pub enum Heard {
+pub enum Fetched {
     /// All fields of a chunk that ever had an owner.
-    Whole(Question, Result<(Receipt, Vec<FieldView>), Error>),
+    Snapshot(Query, Result<(Receipt, Vec<FieldView>), Error>),
     /// The changes in a chunk since one viewer last saw it.
-    Since(ViewerId, Question, Result<(Receipt, Vec<FieldView>), Error>),
+    Delta(ViewerId, Query, Result<(Receipt, Vec<FieldView>), Error>),
     /// The latest changes in a chunk that is followed.
-    Followed(Key, Receipt, Vec<FieldView>),
+    Polled(SceneKey, Receipt, Vec<FieldView>),
     /// A chunk that is followed cannot be read just now.
-    Silent(Key, Error),
+    PollFailed(SceneKey, Error),
     /// The owners of the fields in each cell of a block.
-    Counted(Question, Result<CensusRead, Error>),
+    Counted(Query, Result<CensusRead, Error>),
 }
 
 /// Makes the hub's requests.
 #[derive(Clone, Debug)]
-pub struct Sources {
+pub struct Fetcher {
     pub link: Link,
-    pub sights: mpsc::Sender<TapRequest>,
-    pub heard: mpsc::Sender<Heard>,
+    pub tap_requests: mpsc::Sender<TapRequest>,
+    pub fetched: mpsc::Sender<Fetched>,
 }
 
-impl Sources {
+impl Fetcher {
     /// Reads all fields of a chunk.
-    pub fn whole(&self, question: Question, level: Level, look: bool) {
-        let Some(chunk) = question.key.block.as_chunk() else { return };
+    pub fn snapshot(&self, query: Query, level: Level, subscribe: bool) {
+        let Some(chunk) = query.key.block.as_chunk() else { return };
         let read = move |client: Client| async move {
-            client.touched(rect(chunk), ReadOptions::at(level)).await.and_then(one)
+            client.touched(rect(chunk), ReadOptions::at(level)).await.and_then(single_shard)
         };
-        self.spawn(question.key, look, read, move |result| Heard::Whole(question, result));
+        self.spawn(query.key, subscribe, read, move |result| Fetched::Snapshot(query, result));
     }
 
     /// Reads the changes in a chunk since `viewer` last saw it.
-    pub fn since(&self, viewer: ViewerId, question: Question, shard: ShardId, seen: Slot, look: bool) {
-        let key = question.key;
+    pub fn delta(&self, viewer: ViewerId, query: Query, shard: ShardId, seen: Slot, subscribe: bool) {
+        let key = query.key;
         let Some(chunk) = key.block.as_chunk() else { return };
         let read = move |client: Client| async move {
-            client.changes(shard, rect(chunk), seen, false, key.options()).await.and_then(one)
+            client.changes(shard, rect(chunk), seen, false, key.options()).await.and_then(single_shard)
         };
-        self.spawn(key, look, read, move |result| Heard::Since(viewer, question, result));
+        self.spawn(key, subscribe, read, move |result| Fetched::Delta(viewer, query, result));
     }
 
     /// Counts the owners in each cell of a block.
-    pub fn count(&self, question: Question, look: bool) {
-        let key = question.key;
+    pub fn count(&self, query: Query, subscribe: bool) {
+        let key = query.key;
         let read = move |client: Client| async move { client.census(key.block, key.options()).await };
-        self.spawn(key, look, read, move |result| Heard::Counted(question, result));
+        self.spawn(key, subscribe, read, move |result| Fetched::Counted(query, result));
     }
 
     /// Runs `read` in a task of its own. With `subscribe`, the task first subscribes to the block, so that no later change is missed.
     fn spawn<T: Send, F: Future<Output = Result<T, Error>> + Send>(
         &self,
-        key: Key,
-        look: bool,
+        key: SceneKey,
+        subscribe: bool,
         read: impl FnOnce(Client) -> F + Send + 'static,
-        wrap: impl FnOnce(Result<T, Error>) -> Heard + Send + 'static,
+        wrap: impl FnOnce(Result<T, Error>) -> Fetched + Send + 'static,
     ) {
         let this = self.clone();
         tokio::spawn(async move {
-            if look {
+            if subscribe {
                 let (done, subscribed) = oneshot::channel();
-                if this.sights.send(TapRequest::Subscribe { block: key.block, done }).await.is_ok() {
+                if this.tap_requests.send(TapRequest::Subscribe { block: key.block, done }).await.is_ok() {
                     let _ = subscribed.await;
                 }
             }
@@ -93,60 +93,60 @@ impl Sources {
                 Some(client) => read(client).await,
                 None => Err(Error::Closed),
             };
-            this.tell(wrap(result)).await;
+            this.send(wrap(result)).await;
         });
     }
 
     /// Follows the changes in a chunk after slot `seen`, until it is aborted.
-    pub fn follow(&self, key: Key, shard: ShardId, seen: Slot) -> AbortHandle {
+    pub fn long_poll(&self, key: SceneKey, shard: ShardId, seen: Slot) -> AbortHandle {
         let this = self.clone();
-        let follow = async move {
+        let long_poll = async move {
             let (Some(chunk), Some(client)) = (key.block.as_chunk(), this.link.client().await) else { return };
-            this.follow_on(&client, key, chunk, shard, seen).await;
+            this.poll_loop(&client, key, chunk, shard, seen).await;
         };
-        tokio::spawn(follow).abort_handle()
+        tokio::spawn(long_poll).abort_handle()
     }
 
-    async fn follow_on(&self, client: &Client, key: Key, chunk: ChunkId, mut shard: ShardId, mut seen: Slot) {
+    async fn poll_loop(&self, client: &Client, key: SceneKey, chunk: ChunkId, mut shard: ShardId, mut seen: Slot) {
         loop {
-            match client.changes(shard, rect(chunk), seen, true, key.options()).await.and_then(one) {
+            match client.changes(shard, rect(chunk), seen, true, key.options()).await.and_then(single_shard) {
                 Ok((receipt, fields)) => {
                     // (The chunk may belong to another shard by now.)
                     (shard, seen) = (receipt.shard, receipt.slot);
-                    self.tell(Heard::Followed(key, receipt, fields)).await;
+                    self.send(Fetched::Polled(key, receipt, fields)).await;
                 }
                 Err(error) => {
-                    self.tell(Heard::Silent(key, error)).await;
-                    tokio::time::sleep(PAUSE).await;
+                    self.send(Fetched::PollFailed(key, error)).await;
+                    tokio::time::sleep(RETRY_INTERVAL).await;
                 }
             }
         }
     }
 
     /// How fresh each of this node's replicas is; empty if the node does not answer.
-    pub async fn fresh(&self) -> Vec<Receipt> {
+    pub async fn freshness(&self) -> Vec<Receipt> {
         let (answer, receipts) = oneshot::channel();
-        if self.sights.send(TapRequest::Freshness(answer)).await.is_err() {
+        if self.tap_requests.send(TapRequest::Freshness(answer)).await.is_err() {
             return Vec::new();
         }
         receipts.await.unwrap_or_default()
     }
 
     /// Ends the subscription to changes in `block`.
-    pub async fn look_away(&self, block: Block) {
+    pub async fn unsubscribe(&self, block: Block) {
         // A node that has ended reports nothing anyway.
-        let _ = self.sights.send(TapRequest::Unsubscribe(block)).await;
+        let _ = self.tap_requests.send(TapRequest::Unsubscribe(block)).await;
     }
 
-    async fn tell(&self, heard: Heard) {
+    async fn send(&self, fetched: Fetched) {
         // If the hub has ended, the answer is not needed.
-        let _ = self.heard.send(heard).await;
+        let _ = self.fetched.send(fetched).await;
     }
 }
 
-impl Key {
+impl SceneKey {
     fn options(self) -> ReadOptions {
-        ReadOptions::at(self.at.unwrap_or(Level::Eventual))
+        ReadOptions::at(self.level.unwrap_or(Level::Eventual))
     }
 }
 
@@ -156,7 +156,7 @@ fn rect(chunk: ChunkId) -> Rect {
 }
 
 /// A chunk belongs to one shard, so there is one receipt.
-fn one(read: ViewRead) -> Result<(Receipt, Vec<FieldView>), Error> {
+fn single_shard(read: ViewRead) -> Result<(Receipt, Vec<FieldView>), Error> {
     let ViewRead { fields, receipts } = read;
     let receipt = receipts.first().copied();
     receipt

@@ -13,10 +13,10 @@ pub fn land<'a>(
     fields: impl IntoIterator<Item = &'a FieldView>,
 ) -> Bytes {
     let mut owners = Vec::new();
-    let mut places = BTreeMap::<PlayerName, u32>::new();
+    let mut indices = BTreeMap::<PlayerName, u32>::new();
     let rows = fields.into_iter().map(|view| {
         let owner = view.owner.map(|name| {
-            *places.entry(name).or_insert_with(|| {
+            *indices.entry(name).or_insert_with(|| {
                 owners.push(name.to_string());
                 u32::try_from(owners.len() - 1).expect("a chunk has 4,096 fields")
             })
@@ -63,7 +63,7 @@ pub fn new_rules(rules: &RuleBook) -> Bytes {
 }
 
 /// A receipt for many shards at once.
-pub fn of_all(node: &str, bound_ms: Option<u64>) -> Receipt {
+pub fn aggregate_receipt(node: &str, bound_ms: Option<u64>) -> Receipt {
     Receipt(ALL_SHARDS, node.to_owned(), 0, "eventual".to_owned(), bound_ms)
 }
 

@@ -9,11 +9,11 @@ pub struct ViewerId(pub u64);
 
 /// A block and the level at which it is read; `None` if it is read from the nearest replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Key {
+pub struct SceneKey {
     pub block: Block,
-    pub at: Option<Level>,
+    pub level: Option<Level>,
 }
 
 /// Counts how often changes were lost. A request carries the count at the time when it was made.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Losses(pub u64);
+pub struct LossEpoch(pub u64);

@@ -6,13 +6,13 @@ use std::time::Instant;
 use tokio::sync::Notify;
 
 /// A viewer with this many bytes in its mailbox is sent nothing more. (A single frame may be larger, and is then alone.)
-const MOST: usize = 128 << 10;
+const MAX_BYTES: usize = 128 << 10;
 
 /// See the module.
 #[derive(Debug, Default)]
 pub struct Mailbox {
     state: Mutex<Inner>,
-    stirred: Notify,
+    notify: Notify,
 }
 
 #[derive(Debug, Default)]
@@ -29,7 +29,7 @@ struct Inner {
 
 /// The contents of the mailbox when it is emptied.
 #[derive(Debug, Default)]
-pub struct Post {
+pub struct Delivery {
     /// The frames of the next bulk message.
     pub frames: Vec<Bytes>,
     /// Whether the hub must be told that there is room again.
@@ -42,7 +42,7 @@ impl Mailbox {
     /// Adds a frame. Returns `false` if there is no room; then the viewer is behind until it has emptied the mailbox.
     pub(super) fn put(&self, frame: &Bytes, since: Option<Instant>) -> bool {
         let mut state = self.lock();
-        if state.bytes > 0 && state.bytes + frame.len() > MOST {
+        if state.bytes > 0 && state.bytes + frame.len() > MAX_BYTES {
             state.behind = true;
             return false;
         }
@@ -50,31 +50,31 @@ impl Mailbox {
         state.frames.push(frame.clone());
         state.since = [state.since, since].into_iter().flatten().min();
         drop(state);
-        self.stirred.notify_one();
+        self.notify.notify_one();
         true
     }
 
     /// Closes the mailbox: no more frames will come.
     pub(super) fn close(&self) {
         self.lock().closed = true;
-        self.stirred.notify_one();
+        self.notify.notify_one();
     }
 
     /// Waits for frames and takes them all; `None` once the mailbox is closed and empty.
-    pub async fn take(&self) -> Option<Post> {
+    pub async fn take(&self) -> Option<Delivery> {
         loop {
             {
                 let mut state = self.lock();
                 if !state.frames.is_empty() {
                     let (frames, behind) = (std::mem::take(&mut state.frames), std::mem::take(&mut state.behind));
                     state.bytes = 0;
-                    return Some(Post { frames, behind, since: state.since.take() });
+                    return Some(Delivery { frames, behind, since: state.since.take() });
                 }
                 if state.closed {
                     return None;
                 }
             }
-            self.stirred.notified().await;
+            self.notify.notified().await;
         }
     }
 
@@ -90,11 +90,11 @@ mod tests {
     #[tokio::test]
     async fn a_viewer_that_takes_nothing_is_sent_a_bounded_amount_until_it_does() {
         let mailbox = Mailbox::default();
-        let frame = Bytes::from(vec![0; MOST / 4]);
+        let frame = Bytes::from(vec![0; MAX_BYTES / 4]);
         let put = |count: usize| (0..count).filter(|_| mailbox.put(&frame, None)).count();
         assert_eq!(put(6), 4);
-        let post = mailbox.take().await.unwrap();
-        assert_eq!((post.frames.len(), post.behind), (4, true));
+        let delivery = mailbox.take().await.unwrap();
+        assert_eq!((delivery.frames.len(), delivery.behind), (4, true));
         assert_eq!(put(1), 1);
         assert!(!mailbox.take().await.unwrap().behind, "nothing was held back");
         mailbox.close();
@@ -104,7 +104,7 @@ mod tests {
     #[tokio::test]
     async fn a_frame_that_is_too_large_goes_alone() {
         let mailbox = Mailbox::default();
-        let large = Bytes::from(vec![0; 2 * MOST]);
+        let large = Bytes::from(vec![0; 2 * MAX_BYTES]);
         assert!(mailbox.put(&large, None) && !mailbox.put(&Bytes::from_static(b"x"), None));
         assert_eq!(mailbox.take().await.unwrap().frames, [large]);
     }

@@ -27,7 +27,7 @@ mod tap;
 mod tile_cache;
 
 pub use frames::{message, new_rules};
-pub use hub::{Hub, LookError, Sure};
+pub use hub::{Consistency, Hub, ViewError};
 pub use ids::ViewerId;
 pub use mailbox::Mailbox;
 pub use tap::{NodeTap, Tap, TapRequest, tap};

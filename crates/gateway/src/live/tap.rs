@@ -7,9 +7,9 @@ use wire::{News, Receipt};
 use world::Block;
 
 /// How many requests may wait for the driver.
-const SIGHTS: usize = 1_024;
+const MAX_QUEUED_REQUESTS: usize = 1_024;
 /// How many turns' changes may wait for the gateway.
-const TURNS: usize = 256;
+const MAX_QUEUED_TURNS: usize = 256;
 
 /// A request from the gateway to its node.
 #[derive(Debug)]
@@ -29,7 +29,7 @@ pub enum TapRequest {
 
 /// The changes of one turn.
 #[derive(Debug)]
-pub struct Told {
+pub struct TapEvent {
     /// When the changes were applied.
     pub at: Instant,
     /// The changes; `None` if those of some turns were dropped.
@@ -39,40 +39,40 @@ pub struct Told {
 /// The gateway's end of the channel.
 #[derive(Debug)]
 pub struct Tap {
-    pub(crate) sights: mpsc::Sender<TapRequest>,
-    pub(crate) told: mpsc::Receiver<Told>,
+    pub(crate) tap_requests: mpsc::Sender<TapRequest>,
+    pub(crate) events: mpsc::Receiver<TapEvent>,
 }
 
 /// The node's end of the channel.
 #[derive(Debug)]
 pub struct NodeTap {
-    sights: mpsc::Receiver<TapRequest>,
-    told: mpsc::Sender<Told>,
+    tap_requests: mpsc::Receiver<TapRequest>,
+    events: mpsc::Sender<TapEvent>,
     lost: bool,
 }
 
 /// Creates the channel.
 pub fn tap() -> (Tap, NodeTap) {
-    let (sights_in, sights) = mpsc::channel(SIGHTS);
-    let (told_in, told) = mpsc::channel(TURNS);
-    (Tap { sights: sights_in, told }, NodeTap { sights, told: told_in, lost: false })
+    let (tap_requests_tx, tap_requests) = mpsc::channel(MAX_QUEUED_REQUESTS);
+    let (events_tx, events) = mpsc::channel(MAX_QUEUED_TURNS);
+    (Tap { tap_requests: tap_requests_tx, events }, NodeTap { tap_requests, events: events_tx, lost: false })
 }
 
 impl NodeTap {
     /// The next request. `None` means that the gateway has ended.
     pub async fn next_request(&mut self) -> Option<TapRequest> {
-        self.sights.recv().await
+        self.tap_requests.recv().await
     }
 
     /// The next request, if there is one.
     pub fn try_next_request(&mut self) -> Option<TapRequest> {
-        self.sights.try_recv().ok()
+        self.tap_requests.try_recv().ok()
     }
 
     /// From now on no request is answered. The gateway hears so at once.
     pub fn close(&mut self) {
-        self.sights.close();
-        while self.sights.try_recv().is_ok() {}
+        self.tap_requests.close();
+        while self.tap_requests.try_recv().is_ok() {}
     }
 
     /// Reports the changes of a turn; never waits.
@@ -80,10 +80,10 @@ impl NodeTap {
         let at = Instant::now();
         if self.lost {
             // The gateway gets no further changes before it knows that it has missed some.
-            self.lost = self.told.try_send(Told { at, news: None }).is_err();
+            self.lost = self.events.try_send(TapEvent { at, news: None }).is_err();
         }
         if !self.lost && !news.is_empty() {
-            self.lost = self.told.try_send(Told { at, news: Some(news) }).is_err();
+            self.lost = self.events.try_send(TapEvent { at, news: Some(news) }).is_err();
         }
     }
 }
@@ -98,16 +98,16 @@ mod tests {
     async fn a_gateway_that_cannot_keep_up_hears_of_the_loss_before_anything_else() {
         let (mut gateway, mut node) = tap();
         let news = |slot| vec![News { shard: ShardId(1), slot: Slot(slot), changes: None }];
-        for slot in 0..TURNS as u64 + 5 {
+        for slot in 0..MAX_QUEUED_TURNS as u64 + 5 {
             node.publish(news(slot));
         }
-        for slot in 0..TURNS as u64 {
-            assert_eq!(gateway.told.recv().await.unwrap().news, Some(news(slot)));
+        for slot in 0..MAX_QUEUED_TURNS as u64 {
+            assert_eq!(gateway.events.recv().await.unwrap().news, Some(news(slot)));
         }
         node.publish(news(1_000));
-        assert_eq!(gateway.told.recv().await.unwrap().news, None);
-        assert_eq!(gateway.told.recv().await.unwrap().news, Some(news(1_000)));
+        assert_eq!(gateway.events.recv().await.unwrap().news, None);
+        assert_eq!(gateway.events.recv().await.unwrap().news, Some(news(1_000)));
         node.publish(Vec::new());
-        assert!(gateway.told.try_recv().is_err(), "nothing is not told");
+        assert!(gateway.events.try_recv().is_err(), "nothing is not told");
     }
 }

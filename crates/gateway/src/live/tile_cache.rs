@@ -12,13 +12,13 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use world::{Block, Census, FieldId, Shift};
 
 /// How many changes of owners are remembered: what a busy cluster does while a large block is being read.
-const SHIFTS: usize = 65_536;
+const MAX_HISTORY: usize = 65_536;
 /// How many changed cells are remembered.
-const CELLS: usize = 8_192;
+const MAX_CHANGED_CELLS: usize = 8_192;
 
 /// See the module.
 #[derive(Debug)]
-pub struct Tiles {
+pub struct TileCache {
     block: Block,
     cells: BTreeMap<u16, Census>,
     /// The slot up to which each shard's part is known.
@@ -33,7 +33,7 @@ pub struct Tiles {
     /// Every cell that changed after version `floor`.
     changed: VecDeque<(u64, u16)>,
     floor: u64,
-    whole: Option<(u64, Bytes)>,
+    snapshot: Option<(u64, Bytes)>,
     last: Option<(u64, u64, Bytes)>,
     bound_ms: Option<u64>,
 }
@@ -49,7 +49,7 @@ pub enum Update {
     Unknown,
 }
 
-impl Tiles {
+impl TileCache {
     /// Nothing is known of `block`.
     pub fn new(block: Block) -> Self {
         Self {
@@ -62,7 +62,7 @@ impl Tiles {
             dirty: BTreeSet::new(),
             changed: VecDeque::new(),
             floor: 0,
-            whole: None,
+            snapshot: None,
             last: None,
             bound_ms: None,
         }
@@ -124,7 +124,7 @@ impl Tiles {
         let known = self.slots.get(&shard).copied();
         let mut any = false;
         for (field, shift) in here {
-            if self.shifts.len() >= SHIFTS {
+            if self.shifts.len() >= MAX_HISTORY {
                 self.forget(1);
             }
             self.shifts.push_back((shard, slot, *field, *shift));
@@ -146,13 +146,13 @@ impl Tiles {
     }
 
     /// Makes the changes since the last version a new one, which viewers are told next. Returns whether there were any.
-    pub fn seal(&mut self) -> bool {
+    pub fn commit_version(&mut self) -> bool {
         if self.dirty.is_empty() {
             return false;
         }
         self.version += 1;
         for offset in std::mem::take(&mut self.dirty) {
-            if self.changed.len() >= CELLS
+            if self.changed.len() >= MAX_CHANGED_CELLS
                 && let Some((oldest, _)) = self.changed.pop_front()
             {
                 self.floor = self.floor.max(oldest);
@@ -169,12 +169,12 @@ impl Tiles {
     }
 
     /// How many changes of owners are remembered.
-    pub fn remembered(&self) -> usize {
+    pub fn history_len(&self) -> usize {
         self.shifts.len()
     }
 
     /// Forgets the older half of them.
-    pub fn forget_half(&mut self) {
+    pub fn trim_history(&mut self) {
         self.forget(self.shifts.len() / 2);
         self.shifts.shrink_to_fit();
     }
@@ -187,13 +187,13 @@ impl Tiles {
     }
 
     /// How many bytes are cached.
-    pub fn cached(&self) -> usize {
-        self.whole.as_ref().map_or(0, |(_, frame)| frame.len())
+    pub fn encoded_bytes(&self) -> usize {
+        self.snapshot.as_ref().map_or(0, |(_, frame)| frame.len())
     }
 
     /// Drops what is cached.
-    pub fn forget_cached(&mut self) {
-        (self.whole, self.last) = (None, None);
+    pub fn drop_encoded(&mut self) {
+        (self.snapshot, self.last) = (None, None);
     }
 
     /// What to tell a viewer that has seen version `seen`, or nothing yet.
@@ -207,7 +207,7 @@ impl Tiles {
             Some(seen) if seen >= self.floor => match &self.last {
                 Some((from, to, frame)) if (*from, *to) == (seen, version) => frame.clone(),
                 _ => {
-                    let from = self.changed.partition_point(|(told, _)| *told <= seen);
+                    let from = self.changed.partition_point(|(version, _)| *version <= seen);
                     let cells: BTreeSet<u16> = self.changed.range(from..).map(|(_, offset)| *offset).collect();
                     let cells =
                         cells.into_iter().map(|cell| (cell, self.cells.get(&cell).copied().unwrap_or_default()));
@@ -216,12 +216,12 @@ impl Tiles {
                     frame
                 }
             },
-            _ => match &self.whole {
+            _ => match &self.snapshot {
                 Some((of, frame)) if *of == version => frame.clone(),
                 _ => {
                     let cells = self.cells.iter().map(|(offset, census)| (*offset, *census));
                     let frame = frames::tiles(self.block, true, self.bound_ms, cells);
-                    self.whole = Some((version, frame.clone()));
+                    self.snapshot = Some((version, frame.clone()));
                     frame
                 }
             },
@@ -246,11 +246,11 @@ mod tests {
         Banner::of(&"scrat".parse().unwrap())
     }
 
-    fn come(x: u32) -> (FieldId, Shift) {
+    fn claim(x: u32) -> (FieldId, Shift) {
         (at(x), Shift { from: None, to: Some(banner()) })
     }
 
-    fn go(x: u32) -> (FieldId, Shift) {
+    fn abandon(x: u32) -> (FieldId, Shift) {
         (at(x), Shift { from: Some(banner()), to: None })
     }
 
@@ -260,16 +260,16 @@ mod tests {
         census
     }
 
-    fn tiles() -> Tiles {
-        Tiles::new(Block::of(Zoom::try_from(1).unwrap(), at(0)))
+    fn tiles() -> TileCache {
+        TileCache::new(Block::of(Zoom::try_from(1).unwrap(), at(0)))
     }
 
-    fn counts(tiles: &Tiles) -> Vec<(u16, u32)> {
+    fn counts(tiles: &TileCache) -> Vec<(u16, u32)> {
         tiles.cells.iter().map(|(offset, census)| (*offset, census.sum())).collect()
     }
 
     /// Whether the frame is the whole block, and the offset and sum of each cell.
-    fn told(update: Update) -> (bool, Vec<(u32, u32)>) {
+    fn decode(update: Update) -> (bool, Vec<(u32, u32)>) {
         let Update::Frame(frame, _) = update else { panic!("{update:?}") };
         let raw: (u8, u8, u32, u32, bool, Option<u64>, Vec<Vec<u32>>) = rmp_serde::from_slice(&frame).expect("tiles");
         let sum = |row: &Vec<u32>| (row[0], row[1..].chunks(2).map(|pair| pair[1]).sum());
@@ -279,13 +279,13 @@ mod tests {
     #[test]
     fn changes_heard_before_a_read_count_only_if_the_read_does_not_include_them() {
         let mut tiles = tiles();
-        assert!(!tiles.shifted(A, Slot(5), &[come(0)]) && !tiles.shifted(A, Slot(7), &[come(1)]));
-        tiles.shifted(B, Slot(3), &[come(8)]);
+        assert!(!tiles.shifted(A, Slot(5), &[claim(0)]) && !tiles.shifted(A, Slot(7), &[claim(1)]));
+        tiles.shifted(B, Slot(3), &[claim(8)]);
         assert_eq!(tiles.update(None), Update::Unknown);
         tiles.read(&[(0, census(1))], [(A, Slot(5)), (B, Slot(2))], None);
         assert_eq!(counts(&tiles), [(0, 2), (2, 1)]);
-        assert!(!tiles.shifted(A, Slot(7), &[come(1)]), "told twice");
-        assert!(tiles.shifted(A, Slot(8), &[go(1)]));
+        assert!(!tiles.shifted(A, Slot(7), &[claim(1)]), "told twice");
+        assert!(tiles.shifted(A, Slot(8), &[abandon(1)]));
         assert_eq!(counts(&tiles), [(0, 1), (2, 1)]);
     }
 
@@ -293,43 +293,43 @@ mod tests {
     fn a_later_reading_that_is_older_in_one_part_takes_nothing_back() {
         let mut tiles = tiles();
         tiles.read(&[], [(A, Slot(1)), (B, Slot(1))], None);
-        tiles.shifted(A, Slot(9), &[come(0)]);
-        tiles.seal();
+        tiles.shifted(A, Slot(9), &[claim(0)]);
+        tiles.commit_version();
         // This read knows a newer state of B, and of A the same as before.
         tiles.read(&[(2, census(3))], [(A, Slot(4)), (B, Slot(6))], None);
         assert_eq!(counts(&tiles), [(0, 1), (2, 3)]);
-        tiles.seal();
-        assert_eq!(told(tiles.update(Some(2))), (false, vec![(2, 3)]));
+        tiles.commit_version();
+        assert_eq!(decode(tiles.update(Some(2))), (false, vec![(2, 3)]));
     }
 
     #[test]
     fn a_reading_without_changes_that_were_forgotten_meanwhile_is_known_for_what_it_is() {
         let mut tiles = tiles();
-        for slot in 1..=SHIFTS as u64 + 9 {
-            tiles.shifted(A, Slot(slot), &[if slot % 2 == 0 { go(0) } else { come(0) }]);
+        for slot in 1..=MAX_HISTORY as u64 + 9 {
+            tiles.shifted(A, Slot(slot), &[if slot % 2 == 0 { abandon(0) } else { claim(0) }]);
         }
-        assert_eq!(tiles.remembered(), SHIFTS);
+        assert_eq!(tiles.history_len(), MAX_HISTORY);
         assert!(tiles.has_forgotten([(B, Slot(1)), (A, Slot(8))]));
         assert!(!tiles.has_forgotten([(B, Slot(1)), (A, Slot(9))]));
-        tiles.forget_half();
-        assert!(tiles.has_forgotten([(A, Slot(9))]) && tiles.remembered() == SHIFTS / 2);
+        tiles.trim_history();
+        assert!(tiles.has_forgotten([(A, Slot(9))]) && tiles.history_len() == MAX_HISTORY / 2);
     }
 
     #[test]
     fn viewers_are_told_what_has_changed_since_they_were_told_or_all() {
         let mut tiles = tiles();
         tiles.read(&[(0, census(1)), (9, census(2))], [(A, Slot(1))], None);
-        assert_eq!(told(tiles.update(None)), (true, vec![(0, 1), (9, 2)]));
-        assert!(!tiles.seal());
-        tiles.shifted(A, Slot(2), &[go(0), come(4)]);
+        assert_eq!(decode(tiles.update(None)), (true, vec![(0, 1), (9, 2)]));
+        assert!(!tiles.commit_version());
+        tiles.shifted(A, Slot(2), &[abandon(0), claim(4)]);
         assert_eq!(tiles.update(Some(1)), Update::Nothing, "until it is sealed");
-        assert!(tiles.seal());
-        assert_eq!(told(tiles.update(Some(1))), (false, vec![(0, 0), (1, 1)]));
-        tiles.shifted(A, Slot(3), &[come(5)]);
-        tiles.seal();
-        assert_eq!(told(tiles.update(Some(2))), (false, vec![(1, 2)]));
-        assert_eq!(told(tiles.update(Some(1))), (false, vec![(0, 0), (1, 2)]));
-        assert_eq!(told(tiles.update(None)), (true, vec![(1, 2), (9, 2)]));
+        assert!(tiles.commit_version());
+        assert_eq!(decode(tiles.update(Some(1))), (false, vec![(0, 0), (1, 1)]));
+        tiles.shifted(A, Slot(3), &[claim(5)]);
+        tiles.commit_version();
+        assert_eq!(decode(tiles.update(Some(2))), (false, vec![(1, 2)]));
+        assert_eq!(decode(tiles.update(Some(1))), (false, vec![(0, 0), (1, 2)]));
+        assert_eq!(decode(tiles.update(None)), (true, vec![(1, 2), (9, 2)]));
         assert_eq!(tiles.update(Some(3)), Update::Nothing);
     }
 
@@ -337,12 +337,12 @@ mod tests {
     fn a_viewer_whose_last_version_is_forgotten_is_told_everything() {
         let mut tiles = tiles();
         tiles.read(&[], [(A, Slot(1))], None);
-        for slot in 2..=CELLS as u64 + 2 {
-            tiles.shifted(A, Slot(slot), &[if slot % 2 == 0 { come(0) } else { go(0) }]);
-            tiles.seal();
+        for slot in 2..=MAX_CHANGED_CELLS as u64 + 2 {
+            tiles.shifted(A, Slot(slot), &[if slot % 2 == 0 { claim(0) } else { abandon(0) }]);
+            tiles.commit_version();
         }
-        assert!(told(tiles.update(Some(1))).0);
-        assert!(!told(tiles.update(Some(tiles.version - 1))).0);
+        assert!(decode(tiles.update(Some(1))).0);
+        assert!(!decode(tiles.update(Some(tiles.version - 1))).0);
     }
 
     #[test]
@@ -350,9 +350,9 @@ mod tests {
         let mut tiles = tiles();
         tiles.read(&[(0, census(1)), (9, census(2))], [(A, Slot(1))], None);
         tiles.lost();
-        assert!(!tiles.shifted(A, Slot(7), &[come(0)]), "until it has been read again");
+        assert!(!tiles.shifted(A, Slot(7), &[claim(0)]), "until it has been read again");
         tiles.read(&[(0, census(3)), (9, census(2))], [(A, Slot(6))], None);
-        tiles.seal();
-        assert_eq!(told(tiles.update(Some(1))), (false, vec![(0, 4)]));
+        tiles.commit_version();
+        assert_eq!(decode(tiles.update(Some(1))), (false, vec![(0, 4)]));
     }
 }

@@ -2,7 +2,7 @@
 //! them; the TypeScript types are generated from these (`cargo xtask generate`).
 
 use crate::protocol::problem::Details;
-use json::Words;
+use json::Arguments;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -100,7 +100,7 @@ pub struct Command {
     pub y: u32,
     /// What goes with it.
     #[serde(flatten)]
-    pub words: Words,
+    pub words: Arguments,
 }
 
 /// The same command on many fields. Each is answered by itself: the first under `id` and `number`, every other under the next higher ones.
@@ -118,7 +118,7 @@ pub struct Each {
     pub fields: Vec<(u32, u32)>,
     /// What goes with it.
     #[serde(flatten)]
-    pub words: Words,
+    pub words: Arguments,
 }
 
 /// A question about one field.
@@ -231,7 +231,7 @@ pub enum Outcome {
     /// A field was read.
     Field(json::FieldAnswer),
     /// Neither.
-    Refused(json::Problem),
+    Refused(json::Refusal),
 }
 
 /// `[shard, node, slot, level, bound_ms]`

@@ -1,7 +1,7 @@
 //! Liveness and readiness: whether the process is alive, and whether it serves.
 
 use crate::protocol::problem::{Kind, Problem};
-use crate::routes::operator_auth::Stranger;
+use crate::routes::operator_auth::Untrusted;
 use axum::{
     Extension, Router,
     extract::State,
@@ -44,16 +44,16 @@ async fn healthz() -> impl IntoResponse {
     ([NO_STORE], "ok\n")
 }
 
-async fn readyz(State(readiness): State<Arc<dyn Readiness>>, stranger: Option<Extension<Stranger>>) -> Response {
+async fn readyz(State(readiness): State<Arc<dyn Readiness>>, untrusted: Option<Extension<Untrusted>>) -> Response {
     let missing = readiness.missing();
     if missing.is_empty() {
         return ([NO_STORE], "ready\n").into_response();
     }
-    let told = |m: &Missing| match stranger {
+    let describe = |m: &Missing| match untrusted {
         Some(_) => json!({ "what": m.what }),
         None => json!({ "what": m.what, "detail": m.detail }),
     };
-    let list: Vec<_> = missing.iter().map(told).collect();
+    let list: Vec<_> = missing.iter().map(describe).collect();
     let problem = Problem::from(Kind::NotReady).with("missing", list.into());
     ([NO_STORE], problem).into_response()
 }

@@ -19,14 +19,14 @@ pub trait MetricsSource: Send + Sync + 'static {
     fn render(&self, per_shard: bool) -> Rendering;
 }
 
-pub(crate) fn routes(figures: Arc<dyn MetricsSource>) -> Router {
-    Router::new().route("/metrics", get(metrics)).with_state(figures)
+pub(crate) fn routes(source: Arc<dyn MetricsSource>) -> Router {
+    Router::new().route("/metrics", get(metrics)).with_state(source)
 }
 
 /// The format's own media type; Prometheus asks for it by name.
 const FORMAT: (header::HeaderName, &str) = (header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8");
 
-async fn metrics(State(figures): State<Arc<dyn MetricsSource>>, RawQuery(query): RawQuery) -> Response {
+async fn metrics(State(source): State<Arc<dyn MetricsSource>>, RawQuery(query): RawQuery) -> Response {
     let per_shard = match query.as_deref().unwrap_or_default() {
         "" => false,
         "per=shard" => true,
@@ -35,7 +35,7 @@ async fn metrics(State(figures): State<Arc<dyn MetricsSource>>, RawQuery(query):
                 .into_response();
         }
     };
-    match figures.render(per_shard).await {
+    match source.render(per_shard).await {
         Some(text) => ([FORMAT, (header::CACHE_CONTROL, "no-store")], text).into_response(),
         None => Problem::new(Kind::NoMetrics, "it is stopping, or too many ask at a time").into_response(),
     }

@@ -3,8 +3,8 @@
 use super::api::SESSION;
 use super::health::Readiness;
 use crate::error::StartError;
-use crate::server::http::{Peer, parting};
-use crate::state::App;
+use crate::server::http::{ClientAddr, close_after};
+use crate::state::AppState;
 use axum::Extension;
 use axum::extract::{Request, State};
 use axum::http::{HeaderName, HeaderValue, Method, header};
@@ -15,22 +15,26 @@ use std::time::Duration;
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
 /// Closes connections once the node is about to stop: a proxy must not reuse one that is being closed.
-pub async fn part_soon(State(readiness): State<Arc<dyn Readiness>>, request: Request, next: Next) -> Response {
+pub async fn close_when_stopping(
+    State(readiness): State<Arc<dyn Readiness>>,
+    request: Request,
+    next: Next,
+) -> Response {
     let response = next.run(request).await;
-    if readiness.stops() { parting(response) } else { response }
+    if readiness.stops() { close_after(response) } else { response }
 }
 
 /// Limits the requests of each address. (Monitoring routes are exempt: they must answer when the node is busy.)
-pub async fn limit(
-    State(app): State<Arc<App>>,
-    Extension(Peer(peer)): Extension<Peer>,
+pub async fn rate_limit(
+    State(app): State<Arc<AppState>>,
+    Extension(ClientAddr(peer)): Extension<ClientAddr>,
     mut request: Request,
     next: Next,
 ) -> Response {
     app.meters.requests.increment(1);
     let caller = app.limits.caller(peer, request.headers());
-    request.extensions_mut().insert(Peer(caller));
-    match app.charge(Peer(caller), 1) {
+    request.extensions_mut().insert(ClientAddr(caller));
+    match app.charge(ClientAddr(caller), 1) {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
     }

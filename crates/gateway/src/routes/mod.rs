@@ -1,4 +1,4 @@
-//! All HTTP routes. They depend on the shared [`App`]; nothing but `startup` depends on them.
+//! All HTTP routes. They depend on the shared [`AppState`]; nothing but `startup` depends on them.
 //!
 //! | module | contents |
 //! |---|---|
@@ -17,8 +17,8 @@ pub mod operator_auth;
 mod pages;
 pub mod socket;
 
-use crate::server::http::{Service, complete, full};
-use crate::state::App;
+use crate::server::http::{Service, at_capacity_routes, with_fallbacks};
+use crate::state::AppState;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use health::Readiness;
@@ -29,26 +29,26 @@ use tower_http::cors::CorsLayer;
 
 /// All routes, with their middleware.
 pub fn service(
-    app: &Arc<App>,
+    app: &Arc<AppState>,
     readiness: Arc<dyn Readiness>,
-    figures: Arc<dyn MetricsSource>,
+    source: Arc<dyn MetricsSource>,
     cors: CorsLayer,
 ) -> Service {
     let limited = api::routes(app.clone())
         .merge(socket::routes(app.clone()))
-        .layer(from_fn_with_state(app.clone(), middleware::limit));
-    let monitoring = metrics::routes(figures)
-        .layer(from_fn_with_state(app.clone(), operator_auth::only))
-        .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::know)));
+        .layer(from_fn_with_state(app.clone(), middleware::rate_limit));
+    let monitoring = metrics::routes(source)
+        .layer(from_fn_with_state(app.clone(), operator_auth::require))
+        .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
     // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
-    let routes = complete(monitoring.merge(pages::routes(&app.others)).merge(limited))
-        .layer(from_fn_with_state(readiness, middleware::part_soon))
+    let routes = with_fallbacks(monitoring.merge(pages::routes(&app.peers)).merge(limited))
+        .layer(from_fn_with_state(readiness, middleware::close_when_stopping))
         .layer(cors.clone())
         .layer(CompressionLayer::new());
-    Service { routes, full: full().layer(cors) }
+    Service { routes, at_capacity: at_capacity_routes().layer(cors) }
 }
 
 /// The routes that report on the node itself.
-pub fn monitoring_routes(readiness: Arc<dyn Readiness>, figures: Arc<dyn MetricsSource>) -> Router {
-    health::routes(readiness).merge(metrics::routes(figures))
+pub fn monitoring_routes(readiness: Arc<dyn Readiness>, source: Arc<dyn MetricsSource>) -> Router {
+    health::routes(readiness).merge(metrics::routes(source))
 }

@@ -1,7 +1,7 @@
 //! What only operators may see, if the node is set up so: addresses, paths and processes.
 
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::App;
+use crate::state::AppState;
 use auth::Subject;
 use axum::extract::{Request, State};
 use axum::http::HeaderMap;
@@ -12,14 +12,14 @@ use std::sync::Arc;
 
 /// Marks requests that arrive at the operators' own address, where no token is needed.
 #[derive(Clone, Copy, Debug)]
-pub struct OwnDoor;
+pub struct AdminListener;
 
 /// Marks requests of strangers, who are told no addresses and no paths.
 #[derive(Clone, Copy, Debug)]
-pub struct Stranger;
+pub struct Untrusted;
 
 /// Lets only operators through, if the node is set up so.
-pub async fn only(State(app): State<Arc<App>>, request: Request, next: Next) -> Response {
+pub async fn require(State(app): State<Arc<AppState>>, request: Request, next: Next) -> Response {
     match admit(&app, &request) {
         Ok(()) => next.run(request).await,
         Err(problem) => problem.into_response(),
@@ -27,41 +27,37 @@ pub async fn only(State(app): State<Arc<App>>, request: Request, next: Next) -> 
 }
 
 /// Lets every request through, and marks those of strangers.
-pub async fn know(State(app): State<Arc<App>>, mut request: Request, next: Next) -> Response {
+pub async fn mark_untrusted(State(app): State<Arc<AppState>>, mut request: Request, next: Next) -> Response {
     if admit(&app, &request).is_err() {
-        request.extensions_mut().insert(Stranger);
+        request.extensions_mut().insert(Untrusted);
     }
     next.run(request).await
 }
 
-fn admit(app: &App, request: &Request) -> Result<(), Problem> {
-    if !app.access.operators_only() || request.extensions().get::<OwnDoor>().is_some() {
+fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
+    if !app.auth.operators_only() || request.extensions().get::<AdminListener>().is_some() {
         return Ok(());
     }
-    sign_in(app, request.headers())
-}
-
-fn sign_in(app: &App, headers: &HeaderMap) -> Result<(), Problem> {
-    match app.access.subject_of(headers)? {
+    match app.auth.subject_of(request.headers())? {
         Some(Subject::LocalOperator | Subject::Observer) => Ok(()),
         Some(Subject::Player(_) | Subject::Gateway(_)) => {
-            Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {HOW}")))
+            Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {READ_HINT}")))
         }
-        None => Err(Problem::new(Kind::OperatorsOnly, HOW)),
+        None => Err(Problem::new(Kind::OperatorsOnly, READ_HINT)),
     }
 }
 
 /// A client with the token of a request, which must be an operator's: what it orders is the operator's order, not the gateway's.
-pub async fn client(app: &App, headers: &HeaderMap) -> Result<Client, Problem> {
-    match app.access.signed(headers)? {
+pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Problem> {
+    match app.auth.signed_token(headers)? {
         Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,
         Some((Subject::Observer | Subject::Player(_) | Subject::Gateway(_), _)) => {
-            Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {ORDERING}")))
+            Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}")))
         }
-        None => Err(Problem::new(Kind::OperatorsOnly, ORDERING)),
+        None => Err(Problem::new(Kind::OperatorsOnly, WRITE_HINT)),
     }
 }
 
-const ORDERING: &str =
+const WRITE_HINT: &str =
     "send `Authorization: Bearer TOKEN`; `icefarm cluster token --operator` makes a token that may change the cluster";
-const HOW: &str = "send `Authorization: Bearer TOKEN`; `icefarm cluster token` makes a token that can read everything and change nothing";
+const READ_HINT: &str = "send `Authorization: Bearer TOKEN`; `icefarm cluster token` makes a token that can read everything and change nothing";

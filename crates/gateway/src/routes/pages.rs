@@ -1,6 +1,6 @@
 //! The web page, as built from `game-client` and embedded in this program.
 
-use crate::cluster::peer_gateways::Others;
+use crate::cluster::peer_gateways::PeerGateways;
 use crate::protocol::messages::OtherNode;
 use crate::protocol::problem::{Kind, Problem};
 use axum::Router;
@@ -13,22 +13,22 @@ use rust_embed::{EmbeddedFile, RustEmbed};
 #[derive(RustEmbed)]
 #[folder = "../../game-client/dist"]
 #[allow_missing = true]
-struct Built;
+struct Assets;
 
 /// Files named by the hash of their content never change.
-const FOREVER: &str = "public, max-age=31536000, immutable";
+const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 /// For all other files the browser asks each time, and mostly learns that its copy is still good.
-const ASK: &str = "no-cache";
+const REVALIDATE: &str = "no-cache";
 
 /// The routes of the page's files. Pages may connect to `others` besides their own node.
-pub fn routes(others: &Others) -> Router {
+pub fn routes(peers: &PeerGateways) -> Router {
     let page = |name: &'static str| {
-        let others = others.clone();
-        get(move |headers: HeaderMap| async move { serve(name, &headers, &policy(&others.now()), ASK) })
+        let peers = peers.clone();
+        get(move |headers: HeaderMap| async move { serve(name, &headers, &policy(&peers.current()), REVALIDATE) })
     };
-    let beside = others.clone();
+    let asset_peers = peers.clone();
     let asset = get(move |Path(name): Path<String>, headers: HeaderMap| async move {
-        serve(&format!("assets/{name}"), &headers, &policy(&beside.now()), FOREVER)
+        serve(&format!("assets/{name}"), &headers, &policy(&asset_peers.current()), IMMUTABLE)
     });
     Router::new()
         .route("/", page("index.html"))
@@ -39,9 +39,9 @@ pub fn routes(others: &Others) -> Router {
 }
 
 /// The content security policy: pages run only what this program serves, and connect only to the nodes.
-fn policy(others: &[OtherNode]) -> String {
-    let pages = others.iter().map(|other| other.http.clone());
-    let sockets = others.iter().filter_map(|other| other.http.strip_prefix("http").map(|rest| format!("ws{rest}")));
+fn policy(peers: &[OtherNode]) -> String {
+    let pages = peers.iter().map(|other| other.http.clone());
+    let sockets = peers.iter().filter_map(|other| other.http.strip_prefix("http").map(|rest| format!("ws{rest}")));
     let connect: Vec<String> = pages.chain(sockets).collect();
     format!(
         "default-src 'self'; connect-src 'self' {}; img-src 'self' data: blob:; worker-src 'self'; object-src 'none'; \
@@ -50,13 +50,13 @@ fn policy(others: &[OtherNode]) -> String {
     )
 }
 
-fn serve(name: &str, headers: &HeaderMap, policy: &str, keep: &'static str) -> Response {
-    let Some(file) = Built::get(name) else { return missing(name) };
+fn serve(name: &str, headers: &HeaderMap, policy: &str, cache_control: &'static str) -> Response {
+    let Some(file) = Assets::get(name) else { return missing(name) };
     let hash = file.metadata.sha256_hash();
     let tag = format!("\"{:016x}\"", u64::from_be_bytes(*hash.first_chunk().expect("it has 32 bytes")));
-    let known = headers.get_all(header::IF_NONE_MATCH).iter().any(|tags| is_among(&tag, tags));
+    let known = headers.get_all(header::IF_NONE_MATCH).iter().any(|tags| matches_etag(&tag, tags));
     let common = [
-        (header::CACHE_CONTROL, keep.to_owned()),
+        (header::CACHE_CONTROL, cache_control.to_owned()),
         (header::ETAG, tag),
         (header::CONTENT_SECURITY_POLICY, policy.to_owned()),
         (header::X_CONTENT_TYPE_OPTIONS, "nosniff".to_owned()),
@@ -73,7 +73,7 @@ fn serve(name: &str, headers: &HeaderMap, policy: &str, keep: &'static str) -> R
 }
 
 /// Whether these tags, which the browser sends, include `tag`. (Proxies that compress add `W/`, and may list several.)
-fn is_among(tag: &str, tags: &HeaderValue) -> bool {
+fn matches_etag(tag: &str, tags: &HeaderValue) -> bool {
     let mut tags = tags.to_str().unwrap_or_default().split(',').map(str::trim);
     tags.any(|known| known == "*" || known.strip_prefix("W/").unwrap_or(known) == tag)
 }
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn a_page_that_is_known_by_one_of_several_tags_is_not_sent_again() {
-        let known = |tags: &str| is_among("\"ab\"", &tags.parse().unwrap());
+        let known = |tags: &str| matches_etag("\"ab\"", &tags.parse().unwrap());
         assert!(["\"ab\"", "W/\"ab\"", "\"x\", W/\"ab\"", "*"].into_iter().all(known));
         assert!(!["", "ab", "\"abc\"", "\"x\", \"y\""].into_iter().any(known));
     }

@@ -1,6 +1,6 @@
 //! How many connections there may be at a time, and for what. Each takes a file descriptor, and the node needs some for its log.
 
-use super::counted_stream::Counted;
+use super::counted_stream::CountedStream;
 use metrics::Counter;
 use std::sync::Arc;
 use tokio::net::TcpStream;
@@ -8,11 +8,11 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 /// The most connections that are being refused at a time: enough for thousands of callers a second, since most are gone after one round
 /// trip.
-const REFUSED: usize = 1_024;
+const MAX_REFUSING: usize = 1_024;
 
 /// The most connections of a server at a time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Room {
+pub struct ConnectionLimits {
     /// Connections that are served. One that has become a WebSocket does not count any more.
     pub served: usize,
     /// Connections beyond these whose callers are being told that there is no room. Any others are closed at once.
@@ -21,12 +21,12 @@ pub struct Room {
     pub files: usize,
 }
 
-impl Room {
+impl ConnectionLimits {
     /// Divides the files that the process may open for connections. Returns the room and how many WebSockets there may be. If there are too
     /// few files for all the `connections` and `sockets` asked for, each of the two gets half of them, or what the other does not need: so
     /// WebSockets, which stay open, leave room for requests.
     pub fn divide(files: usize, connections: usize, sockets: usize) -> (Self, usize) {
-        let refused = REFUSED.min(files / 8);
+        let refused = MAX_REFUSING.min(files / 8);
         let rest = files - refused;
         let served = connections.min((rest / 2).max(rest.saturating_sub(sockets))).max(1);
         (Self { served, refused, files }, sockets.min(rest.saturating_sub(served)))
@@ -35,8 +35,8 @@ impl Room {
 
 /// The places of a server, and who has them.
 #[derive(Clone, Debug)]
-pub struct Places {
-    room: Room,
+pub struct ConnectionLimiter {
+    limits: ConnectionLimits,
     served: Arc<Semaphore>,
     refused: Arc<Semaphore>,
     files: Arc<Semaphore>,
@@ -47,36 +47,42 @@ pub struct Places {
 /// A connection that was let in.
 #[derive(Debug)]
 pub(crate) struct Admitted {
-    pub stream: Counted,
+    pub stream: CountedStream,
     /// Whether its requests are served. If not, there is no room for it, and its caller must be told so.
     pub is_served: bool,
     /// To be held until the connection ends or becomes a WebSocket.
-    pub place: OwnedSemaphorePermit,
+    pub permit: OwnedSemaphorePermit,
 }
 
-impl Places {
+impl ConnectionLimiter {
     /// As many places as there is room for; `refusals` counts the connections beyond that.
-    pub fn new(room: Room, refusals: Counter) -> Self {
-        let places = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
-        Self { room, served: places(room.served), refused: places(room.refused), files: places(room.files), refusals }
+    pub fn new(limits: ConnectionLimits, refusals: Counter) -> Self {
+        let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
+        Self {
+            limits,
+            served: semaphore(limits.served),
+            refused: semaphore(limits.refused),
+            files: semaphore(limits.files),
+            refusals,
+        }
     }
 
     /// Whether few are left. Then a place is for one request only: most connections are idle, and would keep theirs for a minute.
-    pub(crate) fn are_scarce(&self) -> bool {
-        self.served.available_permits() < self.room.served / 4
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.served.available_permits() < self.limits.served / 4
     }
 
     /// Lets a connection in, or closes it if there is not even room to refuse it.
     pub(crate) fn admit(&self, stream: TcpStream) -> Option<Admitted> {
-        let take = |places: &Arc<Semaphore>| Arc::clone(places).try_acquire_owned().ok();
+        let take = |semaphore: &Arc<Semaphore>| Arc::clone(semaphore).try_acquire_owned().ok();
         let file = take(&self.files);
         let served = file.as_ref().and_then(|_| take(&self.served));
         let is_served = served.is_some();
         if !is_served {
             self.refusals.increment(1);
         }
-        let (file, place) = (file?, served.or_else(|| take(&self.refused))?);
-        Some(Admitted { stream: Counted::new(stream, file), is_served, place })
+        let (file, permit) = (file?, served.or_else(|| take(&self.refused))?);
+        Some(Admitted { stream: CountedStream::new(stream, file), is_served, permit })
     }
 }
 
@@ -87,9 +93,9 @@ mod tests {
     #[test]
     fn whoever_needs_less_than_half_of_the_files_leaves_the_rest_to_the_others() {
         let divided = |files, connections, sockets| {
-            let (room, sockets) = Room::divide(files, connections, sockets);
-            assert!(room.served + room.refused + sockets <= files.max(1), "{room:?} and {sockets} WebSockets");
-            (room.served, room.refused, sockets)
+            let (limits, sockets) = ConnectionLimits::divide(files, connections, sockets);
+            assert!(limits.served + limits.refused + sockets <= files.max(1), "{limits:?} and {sockets} WebSockets");
+            (limits.served, limits.refused, sockets)
         };
         assert_eq!(divided(500_000, 8_192, 16_384), (8_192, 1_024, 16_384), "there is enough for all");
         assert_eq!(divided(800, 8_192, 16_384), (350, 100, 350));

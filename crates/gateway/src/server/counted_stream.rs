@@ -11,16 +11,16 @@ use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
 /// When a connection is closed while the client still sends, this much time, and this many bytes, are spent on reading the rest.
-const LINGER: Duration = Duration::from_secs(2);
-const HEARD_OUT: u64 = 16 << 20;
+const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
+const MAX_DRAINED_BYTES: u64 = 16 << 20;
 
 /// A stream and its permit among all open connections. Both are held until it is dropped.
 #[derive(Debug)]
-pub struct Counted(Option<(TcpStream, OwnedSemaphorePermit)>);
+pub struct CountedStream(Option<(TcpStream, OwnedSemaphorePermit)>);
 
-impl Counted {
-    pub fn new(stream: TcpStream, place: OwnedSemaphorePermit) -> Self {
-        Self(Some((stream, place)))
+impl CountedStream {
+    pub fn new(stream: TcpStream, permit: OwnedSemaphorePermit) -> Self {
+        Self(Some((stream, permit)))
     }
 
     fn stream(self: Pin<&mut Self>) -> Pin<&mut TcpStream> {
@@ -31,30 +31,31 @@ impl Counted {
 
 /// If a connection is closed while received data is unread, the system resets it, and the client never gets the last message, which says
 /// why it was closed. So the rest is read first, and discarded.
-impl Drop for Counted {
+impl Drop for CountedStream {
     fn drop(&mut self) {
-        let Some((mut stream, place)) = self.0.take() else { return };
+        let Some((mut stream, permit)) = self.0.take() else { return };
         let unread = matches!(stream.try_read(&mut [0]), Ok(1..));
         if let Ok(runtime) = Handle::try_current()
             && unread
         {
             runtime.spawn(async move {
                 let _ = stream.shutdown().await;
-                let hear_out = async { tokio::io::copy(&mut stream.take(HEARD_OUT), &mut tokio::io::sink()).await };
-                let _ = timeout(LINGER, hear_out).await;
-                drop(place);
+                let drain =
+                    async { tokio::io::copy(&mut stream.take(MAX_DRAINED_BYTES), &mut tokio::io::sink()).await };
+                let _ = timeout(LINGER_TIMEOUT, drain).await;
+                drop(permit);
             });
         }
     }
 }
 
-impl AsyncRead for Counted {
+impl AsyncRead for CountedStream {
     fn poll_read(self: Pin<&mut Self>, cx: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         self.stream().poll_read(cx, buffer)
     }
 }
 
-impl AsyncWrite for Counted {
+impl AsyncWrite for CountedStream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         self.stream().poll_write(cx, bytes)
     }

@@ -16,13 +16,13 @@ use tokio_rustls::TlsAcceptor;
 use x509_parser::parse_x509_certificate;
 
 /// A certificate that expires within this time is reported: time enough to find out why it is not being renewed.
-const SOON: Duration = Duration::from_hours(14 * 24);
+const EXPIRY_WARNING: Duration = Duration::from_hours(14 * 24);
 
 impl CertificateFiles {
     /// The node's own certificate.
     pub fn own(&self) -> Result<CertificateDer<'static>, StartError> {
-        let wrong = |detail: String| StartError::Tls { path: self.chain.clone(), detail };
-        CertificateDer::from_pem_slice(&read_pem(&self.chain)?).map_err(|error| wrong(error.to_string()))
+        let invalid = |detail: String| StartError::Tls { path: self.chain.clone(), detail };
+        CertificateDer::from_pem_slice(&read_pem(&self.chain)?).map_err(|error| invalid(error.to_string()))
     }
 }
 
@@ -44,7 +44,7 @@ impl Certificate {
     }
 
     /// Reads the files again; returns whether they hold another certificate. After an error the old one stays in use.
-    pub fn renew(&self, files: &CertificateFiles) -> Result<bool, StartError> {
+    pub fn reload(&self, files: &CertificateFiles) -> Result<bool, StartError> {
         let new = read(files)?;
         let mut current = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let other = new.key.cert != current.key.cert;
@@ -53,14 +53,14 @@ impl Certificate {
     }
 
     /// How long the certificate is still valid; zero once it has expired.
-    pub fn left(&self) -> Duration {
+    pub fn time_to_expiry(&self) -> Duration {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         self.0.read().unwrap_or_else(PoisonError::into_inner).expires.saturating_sub(now)
     }
 
     /// Whether the certificate expires soon, or has expired.
-    pub fn is_old(&self) -> bool {
-        self.left() < SOON
+    pub fn expires_soon(&self) -> bool {
+        self.time_to_expiry() < EXPIRY_WARNING
     }
 }
 
@@ -79,13 +79,13 @@ fn read_pem(path: &Path) -> Result<Vec<u8>, StartError> {
 }
 
 fn read(files: &CertificateFiles) -> Result<Current, StartError> {
-    let wrong = |path: &PathBuf, detail: String| StartError::Tls { path: path.clone(), detail };
+    let invalid = |path: &PathBuf, detail: String| StartError::Tls { path: path.clone(), detail };
     let chain: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&read_pem(&files.chain)?).collect();
-    let chain = chain.map_err(|error| wrong(&files.chain, error.to_string()))?;
+    let chain = chain.map_err(|error| invalid(&files.chain, error.to_string()))?;
     let Some(own) = chain.first() else {
-        return Err(wrong(&files.chain, "there is no certificate in it".to_owned()));
+        return Err(invalid(&files.chain, "there is no certificate in it".to_owned()));
     };
-    let (_, parsed) = parse_x509_certificate(own).map_err(|error| wrong(&files.chain, error.to_string()))?;
+    let (_, parsed) = parse_x509_certificate(own).map_err(|error| invalid(&files.chain, error.to_string()))?;
     let expires = Duration::from_secs(u64::try_from(parsed.validity().not_after.timestamp()).unwrap_or(0));
     let secret = PrivateKeyDer::from_pem_slice(&read_pem(&files.key)?).map_err(|error| {
         let detail = match error {
@@ -96,11 +96,11 @@ fn read(files: &CertificateFiles) -> Result<Current, StartError> {
             }
             other => other.to_string(),
         };
-        wrong(&files.key, detail)
+        invalid(&files.key, detail)
     })?;
     let provider = rustls::crypto::ring::default_provider();
     let key = CertifiedKey::from_der(chain, secret, &provider)
-        .map_err(|error| wrong(&files.key, format!("{error}; is it the key of {}?", files.chain.display())))?;
+        .map_err(|error| invalid(&files.key, format!("{error}; is it the key of {}?", files.chain.display())))?;
     Ok(Current { key: Arc::new(key), expires })
 }
 
@@ -116,20 +116,20 @@ pub fn acceptor(certificate: Arc<Certificate>) -> Result<TlsAcceptor, StartError
 }
 
 /// A certificate, and what was last logged about it.
-pub struct Watched {
+pub struct CertificateWatcher {
     certificate: Arc<Certificate>,
-    trouble: Option<String>,
+    last_error: Option<String>,
     warned: bool,
 }
 
-impl Watched {
+impl CertificateWatcher {
     pub fn new(certificate: Arc<Certificate>) -> Self {
-        Self { certificate, trouble: None, warned: false }
+        Self { certificate, last_error: None, warned: false }
     }
 
     /// Reloads the certificate, logs each new problem once, and returns the time until it expires.
     pub fn reload(&mut self, files: &CertificateFiles) -> Duration {
-        let trouble = match self.certificate.renew(files) {
+        let last_error = match self.certificate.reload(files) {
             Ok(other) => {
                 if other {
                     tracing::info!(chain = %files.chain.display(), "the certificate has been renewed");
@@ -138,16 +138,16 @@ impl Watched {
             }
             Err(error) => Some(error.to_string()),
         };
-        if let Some(error) = trouble.as_ref().filter(|_| trouble != self.trouble) {
+        if let Some(error) = last_error.as_ref().filter(|_| last_error != self.last_error) {
             tracing::error!(error, "the previous certificate stays in use");
         }
-        self.trouble = trouble;
-        let old = self.certificate.is_old();
+        self.last_error = last_error;
+        let old = self.certificate.expires_soon();
         if old && !self.warned {
-            let days = self.certificate.left().as_secs() / 86_400;
+            let days = self.certificate.time_to_expiry().as_secs() / 86_400;
             tracing::warn!(days, "the certificate for the public address has expired or expires soon: renew its files");
         }
         self.warned = old;
-        self.certificate.left()
+        self.certificate.time_to_expiry()
     }
 }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use world::rules::Difference;
 
 /// Prints the changes as a table.
-pub fn show(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failure> {
+pub fn print(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failure> {
     if session.globals.json {
         return Ok(());
     }
@@ -18,6 +18,6 @@ pub fn show(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failure
 }
 
 /// A change, for scripts.
-pub fn described(change: &Difference) -> Value {
+pub fn to_json(change: &Difference) -> Value {
     json!({ "what": change.what, "before": change.before, "after": change.after })
 }

@@ -1,7 +1,7 @@
 //! Changes that take a while: draining and removing nodes, and evening them out. The cluster carries them out by itself; this
 //! orders them and shows how far they are, and can be interrupted at any moment.
 
-use super::query::{LOOK_EVERY, ask, nonsense};
+use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use crate::output::failure::{Exit, Failure};
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -14,7 +14,7 @@ use wire::{DirectoryAnswer, DirectoryAsk, JobReport, JobState};
 
 /// Begins a job, and waits for it unless told otherwise.
 pub async fn begin(session: &Session<'_>, task: Task, detach: bool) -> Result<(), Failure> {
-    wait_for(session, &describe(task), DirectoryAsk::Begin(task), detach).await
+    start_and_wait(session, &describe(task), DirectoryAsk::Begin(task), detach).await
 }
 
 /// Removes a node, and waits for it unless told otherwise.
@@ -33,35 +33,40 @@ pub async fn remove(session: &Session<'_>, node: NodeId, detach: bool) -> Result
 
 /// Splits a shard in two, and waits until both halves have leaders unless told otherwise.
 pub async fn split(session: &Session<'_>, shard: ShardId, detach: bool) -> Result<(), Failure> {
-    wait_for(session, &format!("splitting shard {shard}"), DirectoryAsk::Split(shard), detach).await
+    start_and_wait(session, &format!("splitting shard {shard}"), DirectoryAsk::Split(shard), detach).await
 }
 
 /// Merges two neighbouring shards, and waits until one holds all that both had unless told otherwise.
 pub async fn merge(session: &Session<'_>, [one, other]: [ShardId; 2], detach: bool) -> Result<(), Failure> {
-    let doing = format!("merging shards {one} and {other}");
-    wait_for(session, &doing, DirectoryAsk::Merge(one, other), detach).await
+    let action = format!("merging shards {one} and {other}");
+    start_and_wait(session, &action, DirectoryAsk::Merge(one, other), detach).await
 }
 
-async fn wait_for(session: &Session<'_>, doing: &str, order: DirectoryAsk, detach: bool) -> Result<(), Failure> {
-    let DirectoryAnswer::Done(Some(job)) = ask(session, doing, order.clone()).await? else {
-        return Err(Failure::new(Exit::Bug, format!("{doing}: the cluster named no job")));
+async fn start_and_wait(
+    session: &Session<'_>,
+    action: &str,
+    request: DirectoryAsk,
+    detach: bool,
+) -> Result<(), Failure> {
+    let DirectoryAnswer::Done(Some(job)) = query_directory(session, action, request.clone()).await? else {
+        return Err(Failure::new(Exit::Bug, format!("{action}: the cluster named no job")));
     };
-    if let DirectoryAsk::Begin(Task::Drain(node) | Task::Remove(node)) = order {
-        eprintln!("{doing} goes on if you interrupt this; `icefarm admin undrain {node}` calls it off");
+    if let DirectoryAsk::Begin(Task::Drain(node) | Task::Remove(node)) = request {
+        eprintln!("{action} goes on if you interrupt this; `icefarm admin undrain {node}` calls it off");
     }
-    let (mut told, mut printed) = (None, String::new());
+    let (mut last, mut printed) = (None, String::new());
     loop {
-        let report = find(session, doing, job).await?;
-        if let DirectoryAsk::Begin(task) = order
+        let report = find(session, action, job).await?;
+        if let DirectoryAsk::Begin(task) = request
             && report.task != task
-            && told.is_none()
+            && last.is_none()
         {
             eprintln!("{} is under way, and goes further", describe(report.task));
         }
         let progress = (report.done, report.state);
-        if told.replace(progress) != Some(progress) {
+        if last.replace(progress) != Some(progress) {
             let what = if report.task == Task::Rebalance { "moves" } else { "shards" };
-            let line = format!("{doing}: {} of {} {what}{}", report.done, report.of, why(&report));
+            let line = format!("{action}: {} of {} {what}{}", report.done, report.of, reason_suffix(&report));
             if session.globals.json {
                 stdout::json(&Job::from(&report))?;
             } else if line != printed {
@@ -79,23 +84,23 @@ async fn wait_for(session: &Session<'_>, doing: &str, order: DirectoryAsk, detac
                 return Ok(());
             }
             JobState::Done => return Ok(()),
-            JobState::Failed => return Err(Failure::new(Exit::Rejected, format!("{doing}: {}", report.reason))),
-            JobState::Running | JobState::Waiting => tokio::time::sleep(LOOK_EVERY).await,
+            JobState::Failed => return Err(Failure::new(Exit::Rejected, format!("{action}: {}", report.reason))),
+            JobState::Running | JobState::Waiting => tokio::time::sleep(POLL_INTERVAL).await,
         }
     }
 }
 
-async fn find(session: &Session<'_>, doing: &str, job: JobId) -> Result<JobReport, Failure> {
-    let DirectoryAnswer::Jobs(jobs) = ask(session, doing, DirectoryAsk::Jobs).await? else {
-        return Err(nonsense(doing));
+async fn find(session: &Session<'_>, action: &str, job: JobId) -> Result<JobReport, Failure> {
+    let DirectoryAnswer::Jobs(jobs) = query_directory(session, action, DirectoryAsk::Jobs).await? else {
+        return Err(unexpected_answer(action));
     };
     let report = jobs.into_iter().find(|report| report.id == job);
-    report.ok_or_else(|| Failure::new(Exit::Rejected, format!("{doing}: job {job} is no longer known")))
+    report.ok_or_else(|| Failure::new(Exit::Rejected, format!("{action}: job {job} is no longer known")))
 }
 
 /// Takes a node back into service.
 pub async fn undrain(session: &Session<'_>, node: NodeId) -> Result<(), Failure> {
-    ask(session, &format!("undraining {node}"), DirectoryAsk::Undrain(node)).await?;
+    query_directory(session, &format!("undraining {node}"), DirectoryAsk::Undrain(node)).await?;
     if session.globals.json {
         return stdout::json(&json!({ "outcome": "changed", "node": node.to_string() }));
     }
@@ -104,8 +109,8 @@ pub async fn undrain(session: &Session<'_>, node: NodeId) -> Result<(), Failure>
 
 /// Pauses a job, or lets it go on.
 pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<(), Failure> {
-    let (doing, done) = if paused { ("pausing", "is paused") } else { ("resuming", "goes on") };
-    ask(session, &format!("{doing} job {job}"), DirectoryAsk::Pause(job, paused)).await?;
+    let (action, done) = if paused { ("pausing", "is paused") } else { ("resuming", "goes on") };
+    query_directory(session, &format!("{action} job {job}"), DirectoryAsk::Pause(job, paused)).await?;
     if session.globals.json {
         return stdout::json(&json!({ "outcome": "changed", "job": job.0 }));
     }
@@ -115,8 +120,8 @@ pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<()
 /// Lists the jobs.
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     const DOING: &str = "admin jobs";
-    let DirectoryAnswer::Jobs(jobs) = ask(session, DOING, DirectoryAsk::Jobs).await? else {
-        return Err(nonsense(DOING));
+    let DirectoryAnswer::Jobs(jobs) = query_directory(session, DOING, DirectoryAsk::Jobs).await? else {
+        return Err(unexpected_answer(DOING));
     };
     if session.globals.json {
         return stdout::json(&Jobs::from(&jobs[..]));
@@ -135,8 +140,8 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
 /// Shows what evening out would do.
 pub async fn plan(session: &Session<'_>) -> Result<(), Failure> {
     const DOING: &str = "admin rebalance";
-    let DirectoryAnswer::Plan(plan) = ask(session, DOING, DirectoryAsk::Plan).await? else {
-        return Err(nonsense(DOING));
+    let DirectoryAnswer::Plan(plan) = query_directory(session, DOING, DirectoryAsk::Plan).await? else {
+        return Err(unexpected_answer(DOING));
     };
     if session.globals.json {
         return stdout::json(&PlanAnswer::from(&plan));
@@ -173,6 +178,6 @@ fn describe(task: Task) -> String {
     }
 }
 
-fn why(report: &JobReport) -> String {
+fn reason_suffix(report: &JobReport) -> String {
     if report.reason.is_empty() { String::new() } else { format!(" ({})", report.reason) }
 }

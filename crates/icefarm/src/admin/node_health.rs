@@ -16,11 +16,11 @@ use tokio::time::timeout;
 use wire::{DirectoryAnswer, DirectoryAsk};
 
 /// The directory is waited for so long. (It may have no leader just now.)
-const PATIENCE: Duration = Duration::from_secs(2);
+const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// What keeps one node from doing its share.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Condition {
+pub struct NodeHealth {
     /// In so many shards its votes do not count, because its disk is not the one that they know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unheeded_in: Option<u64>,
@@ -44,21 +44,22 @@ pub async fn of(
     session: &Session<'_>,
     nodes: &[NodeStatus],
     shards: &[ShardStatus],
-) -> (BTreeMap<NodeId, Condition>, Option<bool>) {
-    let (mut conditions, plan) = tokio::join!(ask(nodes, shards), timeout(PATIENCE, ask_plan(session)));
+) -> (BTreeMap<NodeId, NodeHealth>, Option<bool>) {
+    let (mut health_by_node, plan) =
+        tokio::join!(collect(nodes, shards), timeout(DIRECTORY_TIMEOUT, query_plan(session)));
     let plan = plan.ok().flatten();
     for (node, how) in plan.iter().flat_map(drained) {
         let holds = |status: &&ShardStatus| {
             status.leader == Some(node) || how == Task::Drain(node).kind() && status.replicas.contains_key(&node)
         };
         let left = shards.iter().filter(holds).count() as u64;
-        let condition = conditions.entry(node).or_default();
-        (condition.drained, condition.still_in) = (Some(how), Some(left).filter(|left| *left > 0));
+        let health = health_by_node.entry(node).or_default();
+        (health.drained, health.still_in) = (Some(how), Some(left).filter(|left| *left > 0));
     }
-    (conditions, plan.map(|plan| plan.on_hold))
+    (health_by_node, plan.map(|plan| plan.on_hold))
 }
 
-async fn ask_plan(session: &Session<'_>) -> Option<Plan> {
+async fn query_plan(session: &Session<'_>) -> Option<Plan> {
     match session.client.directory(DirectoryAsk::Plan).await {
         Ok(DirectoryAnswer::Plan(plan)) => Some(plan),
         _ => None,
@@ -75,38 +76,38 @@ fn drained(plan: &Plan) -> BTreeMap<NodeId, &'static str> {
     plan.effects.iter().filter_map(how).collect()
 }
 
-async fn ask(nodes: &[NodeStatus], shards: &[ShardStatus]) -> BTreeMap<NodeId, Condition> {
-    let mut conditions: BTreeMap<NodeId, Condition> = BTreeMap::new();
+async fn collect(nodes: &[NodeStatus], shards: &[ShardStatus]) -> BTreeMap<NodeId, NodeHealth> {
+    let mut health_by_node: BTreeMap<NodeId, NodeHealth> = BTreeMap::new();
     for status in shards {
-        for node in unheeded(status) {
-            let condition = conditions.entry(node).or_default();
-            *condition.unheeded_in.get_or_insert(0) += 1;
+        for node in stale_members(status) {
+            let health = health_by_node.entry(node).or_default();
+            *health.unheeded_in.get_or_insert(0) += 1;
             if is_beyond_repair(status) {
-                *condition.beyond_repair_in.get_or_insert(0) += 1;
+                *health.beyond_repair_in.get_or_insert(0) += 1;
             }
         }
     }
-    let mut asked = JoinSet::new();
+    let mut probes = JoinSet::new();
     for node in nodes {
         if let NodeState::Up(report) = &node.state {
             let (id, http) = (node.entry.id, report.http.clone());
-            asked.spawn(async move { (id, public_address::missing(&http).await) });
+            probes.spawn(async move { (id, public_address::missing(&http).await) });
         }
     }
-    for (node, missing) in asked.join_all().await {
+    for (node, missing) in probes.join_all().await {
         if !missing.is_empty() {
-            conditions.entry(node).or_default().missing = missing;
+            health_by_node.entry(node).or_default().missing = missing;
         }
     }
-    conditions
+    health_by_node
 }
 
 /// The members whose votes do not count in a shard, because their disk is not the one that it knows. Its leader says so, or without a
 /// leader everybody.
-pub fn unheeded(status: &ShardStatus) -> BTreeSet<NodeId> {
+pub fn stale_members(status: &ShardStatus) -> BTreeSet<NodeId> {
     let leader = status.leader.and_then(|leader| status.replicas.get(&leader));
-    let told = leader.map_or_else(|| status.replicas.values().collect(), |leader| vec![leader]);
-    told.into_iter().flat_map(|report| report.unheeded.iter().copied()).collect()
+    let reports = leader.map_or_else(|| status.replicas.values().collect(), |leader| vec![leader]);
+    reports.into_iter().flat_map(|report| report.unheeded.iter().copied()).collect()
 }
 
 /// What an operator can do when most of a shard's disks are lost.
@@ -115,12 +116,12 @@ pub const BEYOND_REPAIR: &str =
 
 /// Whether so many of a shard's voters have new disks that the others are no majority. Such a shard cannot change its members.
 pub fn is_beyond_repair(status: &ShardStatus) -> bool {
-    let unheeded = unheeded(status);
+    let unheeded = stale_members(status);
     status.leader.is_none()
         && 2 * status.voters.iter().filter(|voter| unheeded.contains(voter)).count() >= status.voters.len()
 }
 
-impl Condition {
+impl NodeHealth {
     /// The same in sentences about `node`, each with what to do.
     pub fn sentences(&self, node: NodeId) -> Vec<String> {
         let unheeded = self.unheeded_in.map(|shards| {
@@ -132,9 +133,9 @@ impl Condition {
             format!("its disk is a new one, so its votes do not count in {shards}: {advice}")
         });
         // The first sentence says it better, and shards without a leader are listed anyway.
-        let is_said =
+        let is_shown =
             |missing: &&Missing| missing.what != "leader" && (missing.what != "incarnation" || unheeded.is_none());
-        let missing = self.missing.iter().filter(is_said).map(|missing| match missing.detail.as_str() {
+        let missing = self.missing.iter().filter(is_shown).map(|missing| match missing.detail.as_str() {
             "" => format!("it is not ready ({})", missing.what),
             detail => detail.to_owned(),
         });
@@ -169,24 +170,24 @@ mod tests {
         let led = test_data::shard(&[1, 2, 3], &[], &[3]);
         let leaderless = ShardStatus { leader: None, ..led.clone() };
         let sound = test_data::shard(&[1, 2, 3], &[], &[]);
-        let conditions = ask(&[], &[led, leaderless, sound]).await;
-        assert_eq!(conditions.keys().collect::<Vec<_>>(), [&N3]);
-        let said = conditions[&N3].sentences(N3);
-        assert!(said[0].contains("2 shards") && said[0].contains("`icefarm admin repair n3`"), "{said:?}");
+        let health_by_node = collect(&[], &[led, leaderless, sound]).await;
+        assert_eq!(health_by_node.keys().collect::<Vec<_>>(), [&N3]);
+        let lines = health_by_node[&N3].sentences(N3);
+        assert!(lines[0].contains("2 shards") && lines[0].contains("`icefarm admin repair n3`"), "{lines:?}");
     }
 
     #[test]
     fn everything_is_said_once() {
         let all =
             vec![missing("incarnation", "another disk"), missing("leader", "none"), missing("disk", "it is full")];
-        let condition = Condition { unheeded_in: Some(1), missing: all, ..Condition::default() };
-        assert_eq!(condition.sentences(N3)[1..], ["it is full"]);
-        let condition = Condition {
+        let health = NodeHealth { unheeded_in: Some(1), missing: all, ..NodeHealth::default() };
+        assert_eq!(health.sentences(N3)[1..], ["it is full"]);
+        let health = NodeHealth {
             unheeded_in: None,
             missing: vec![missing("incarnation", ""), missing("copy", "old")],
-            ..Condition::default()
+            ..NodeHealth::default()
         };
-        assert_eq!(condition.sentences(N3), ["it is not ready (incarnation)", "old"]);
+        assert_eq!(health.sentences(N3), ["it is not ready (incarnation)", "old"]);
     }
 
     #[test]

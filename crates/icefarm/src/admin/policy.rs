@@ -1,7 +1,7 @@
 //! `admin policy show` and `admin policy apply`: the default read levels and the placement policy, which the cluster stores.
 
 use super::diff;
-use super::query::{ask, nonsense};
+use super::query::{query_directory, unexpected_answer};
 use crate::output::failure::{Exit, Failure};
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -19,7 +19,7 @@ use world::World;
 use world::rules::Difference;
 
 /// How long other verbs wait for the report. The directory may have no leader.
-const PATIENCE: Duration = Duration::from_secs(2);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 /// The most entries that one order takes, so that it fits into a request.
 const MAX_ENTRIES: usize = 1_024;
 
@@ -43,22 +43,22 @@ pub enum PolicyVerb {
 
 /// The report on the policy, if the cluster gives one soon.
 pub async fn report(session: &Session<'_>) -> Option<PolicyReport> {
-    match timeout(PATIENCE, session.client.directory(DirectoryAsk::Policy)).await {
+    match timeout(REPORT_TIMEOUT, session.client.directory(DirectoryAsk::Policy)).await {
         Ok(Ok(DirectoryAnswer::Policy(report))) => Some(*report),
         _ => None,
     }
 }
 
-async fn ask_report(session: &Session<'_>, doing: &str) -> Result<PolicyReport, Failure> {
-    let DirectoryAnswer::Policy(report) = ask(session, doing, DirectoryAsk::Policy).await? else {
-        return Err(nonsense(doing));
+async fn query_report(session: &Session<'_>, action: &str) -> Result<PolicyReport, Failure> {
+    let DirectoryAnswer::Policy(report) = query_directory(session, action, DirectoryAsk::Policy).await? else {
+        return Err(unexpected_answer(action));
     };
     Ok(*report)
 }
 
 /// Prints the policy in force, as a file that `apply` takes.
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
-    let report = ask_report(session, "admin policy show").await?;
+    let report = query_report(session, "admin policy show").await?;
     let policy = ClusterPolicy { book: Some(report.book.clone()), replace_after_s: Some(report.replace_after_s) };
     if session.globals.json {
         let mut answer = summary(&report);
@@ -77,24 +77,24 @@ pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
 /// Shows what the policy in `file` changes, and puts it into force if the cluster can meet it.
 pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
     let name = file.display().to_string();
-    let doing = format!("admin policy apply {name}");
+    let action = format!("admin policy apply {name}");
     let text = read_text(file).map_err(|error| Failure::usage(format!("{name}: {error}")))?;
-    let now = ask_report(session, &doing).await?;
+    let now = query_report(session, &action).await?;
     let next = parse(session, &name, &text, now.shards)?;
     let changes = differences(&now, &next);
     let is_fragile = next.book.iter().flat_map(|book| &book.policies).any(|entry| entry.replicas == Some(1));
-    ask(session, &doing, DirectoryAsk::ApplyPolicy { policy: Box::new(next), dry_run }).await?;
+    query_directory(session, &action, DirectoryAsk::ApplyPolicy { policy: Box::new(next), dry_run }).await?;
     if is_fragile {
-        stdout::aside(format_args!("{name}: with replicas = 1, one lost disk loses the land of its shards for good"));
+        stdout::note(format_args!("{name}: with replicas = 1, one lost disk loses the land of its shards for good"));
     }
     if session.globals.json {
-        let changes: Vec<Value> = changes.iter().map(diff::described).collect();
+        let changes: Vec<Value> = changes.iter().map(diff::to_json).collect();
         return stdout::json(&json!({ "outcome": if dry_run { "planned" } else { "changed" }, "changes": changes }));
     }
     if changes.is_empty() {
         return stdout::text("this policy is in force already\n");
     }
-    diff::show(session, &changes)?;
+    diff::print(session, &changes)?;
     stdout::text(&if dry_run {
         format!("{} would change\n", text::count(changes.len() as u64, "value"))
     } else {
@@ -111,7 +111,7 @@ fn parse(session: &Session<'_>, name: &str, text: &str, shards: u32) -> Result<C
             return Err(Failure::usage(format!("{name}: this is another world, since its seed or landscape differs")));
         }
         if !session.client.rules().differences(&world.rules).is_empty() {
-            stdout::aside(format_args!(
+            stdout::note(format_args!(
                 "{name}: its rules are not those in force: `icefarm admin rules apply` changes them"
             ));
         }
@@ -143,7 +143,7 @@ pub async fn warn_if_different(session: &Session<'_>, name: &str, text: &str) {
     let Some(now) = report(session).await else { return };
     let is_same = |book: PolicyBook| now.book.differences(&book, now.shards).is_empty();
     if !PolicyBook::parse(name, text, now.shards).is_ok_and(is_same) {
-        stdout::aside(format_args!(
+        stdout::note(format_args!(
             "{name}: its [[policies]] and [[reads]] are not those in force, and are left out here: `icefarm admin policy apply {name}` applies them"
         ));
     }
@@ -178,7 +178,7 @@ pub fn warnings(report: &PolicyReport) -> Vec<String> {
         format!(
             "{} {what}: {}. If this lasts, {advice}",
             text::count(shards.len() as u64, "shard"),
-            text::some(&numbers)
+            text::abbreviated(&numbers)
         )
     });
     files.into_iter().flatten().chain(unmet).collect()

@@ -9,30 +9,34 @@ use std::time::Duration;
 use wire::{DirectoryAnswer, DirectoryAsk};
 
 /// How often a node that is catching up is looked at.
-pub const LOOK_EVERY: Duration = Duration::from_millis(250);
+pub const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Asks the directory.
-pub async fn ask(session: &Session<'_>, doing: &str, ask: DirectoryAsk) -> Result<DirectoryAnswer, Failure> {
-    session.client.directory(ask).await.map_err(|error| match &error {
+pub async fn query_directory(
+    session: &Session<'_>,
+    action: &str,
+    request: DirectoryAsk,
+) -> Result<DirectoryAnswer, Failure> {
+    session.client.directory(request).await.map_err(|error| match &error {
         // The reason says what is in the way, and nothing of it is about the game.
-        Error::Invalid { reason } => Failure::new(Exit::Rejected, format!("{doing}: {reason}")),
-        _ => session.explain(doing, &error),
+        Error::Invalid { reason } => Failure::new(Exit::Rejected, format!("{action}: {reason}")),
+        _ => session.explain(action, &error),
     })
 }
 
-pub fn nonsense(doing: &str) -> Failure {
-    Failure::new(Exit::Bug, format!("{doing}: the cluster answered something else"))
+pub fn unexpected_answer(action: &str) -> Failure {
+    Failure::new(Exit::Bug, format!("{action}: the cluster answered something else"))
 }
 
-pub async fn ask_nodes(session: &Session<'_>, doing: &str) -> Result<Vec<NodeStatus>, Failure> {
-    session.client.nodes().await.map_err(|error| session.explain(doing, &error))
+pub async fn query_nodes(session: &Session<'_>, action: &str) -> Result<Vec<NodeStatus>, Failure> {
+    session.client.nodes().await.map_err(|error| session.explain(action, &error))
 }
 
-pub async fn ask_shards(session: &Session<'_>, doing: &str) -> Result<Shards, Failure> {
-    let shards = session.client.shards().await.map_err(|error| session.explain(doing, &error))?;
+pub async fn query_shards(session: &Session<'_>, action: &str) -> Result<Shards, Failure> {
+    let shards = session.client.shards().await.map_err(|error| session.explain(action, &error))?;
     if shards.shards.is_empty() {
         let missing: Vec<NodeId> = shards.missing.keys().copied().collect();
-        return Err(Failure::unavailable(format!("{doing}: no node answers"), Reason::NotConnected, &missing)
+        return Err(Failure::unavailable(format!("{action}: no node answers"), Reason::NotConnected, &missing)
             .hint("start the nodes, or name another cluster with --cluster"));
     }
     Ok(shards)

@@ -1,6 +1,6 @@
 //! `admin regions` and `admin move-home`: where a cluster's nodes stand, how far that is apart, and where shards are led from.
 
-use super::query::{ask, nonsense};
+use super::query::{query_directory, unexpected_answer};
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -9,9 +9,9 @@ use placement::ShardId;
 use serde_json::json;
 use wire::{DirectoryAnswer, DirectoryAsk, RegionReport};
 
-async fn all(session: &Session<'_>, doing: &str) -> Result<Vec<RegionReport>, Failure> {
-    let DirectoryAnswer::Regions(regions) = ask(session, doing, DirectoryAsk::Regions).await? else {
-        return Err(nonsense(doing));
+async fn all(session: &Session<'_>, action: &str) -> Result<Vec<RegionReport>, Failure> {
+    let DirectoryAnswer::Regions(regions) = query_directory(session, action, DirectoryAsk::Regions).await? else {
+        return Err(unexpected_answer(action));
     };
     Ok(regions)
 }
@@ -50,14 +50,14 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
 
 /// Has a shard's leader stay in a region.
 pub async fn move_home(session: &Session<'_>, shard: ShardId, region: &str) -> Result<(), Failure> {
-    let doing = format!("admin move-home {shard} {region}");
-    let regions = all(session, &doing).await?;
+    let action = format!("admin move-home {shard} {region}");
+    let regions = all(session, &action).await?;
     let Some(node) = regions.iter().find(|report| report.region == region).and_then(|report| report.nodes.first())
     else {
         let known = text::list(regions.iter().map(|report| &report.region));
         return Err(Failure::usage(format!("there is no region {region}")).hint(format!("name one of {known}")));
     };
-    ask(session, &doing, DirectoryAsk::Home(shard, *node)).await?;
+    query_directory(session, &action, DirectoryAsk::Home(shard, *node)).await?;
     if session.globals.json {
         return stdout::json(&json!({ "outcome": "changed", "shard": shard.0, "region": region }));
     }

@@ -5,12 +5,12 @@
 //! shard by shard, so the repair can be interrupted at any moment and repeated.
 
 use super::node_health;
-use super::query::{LOOK_EVERY, ask_nodes};
+use super::query::{POLL_INTERVAL, query_nodes};
 use super::replica::change;
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
-use crate::session::errors::starting;
+use crate::session::errors::start_command;
 use client::{NodeState, NodeStatus, Reason, ShardStatus};
 use paxos::NodeId;
 use placement::ShardId;
@@ -32,8 +32,8 @@ pub async fn run(session: &Session<'_>, node: NodeId, dry_run: bool) -> Result<(
     if !dry_run {
         for (done, task) in tasks.iter().enumerate() {
             for &step in &task.steps {
-                let doing = format!("[{}/{}] shard {}: {}", done + 1, tasks.len(), task.shard, word(&step));
-                change(session, &doing, task.shard, step).await.map_err(|failure| {
+                let action = format!("[{}/{}] shard {}: {}", done + 1, tasks.len(), task.shard, step_name(&step));
+                change(session, &action, task.shard, step).await.map_err(|failure| {
                     failure.hint(format!("run `icefarm admin repair {node}` again: it continues where it stopped"))
                 })?;
             }
@@ -50,13 +50,13 @@ fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) ->
         let outcome = if dry_run { "ok" } else { "changed" };
         let shards: Vec<Value> = tasks
             .iter()
-            .map(|task| json!({ "shard": task.shard.0, "steps": task.steps.iter().map(word).collect::<Vec<_>>() }))
+            .map(|task| json!({ "shard": task.shard.0, "steps": task.steps.iter().map(step_name).collect::<Vec<_>>() }))
             .collect();
         return stdout::json(&json!({ "outcome": outcome, "node": node.to_string(), "shards": shards }));
     }
     if dry_run {
         let line = |task: &Task| {
-            let steps: Vec<&str> = task.steps.iter().map(word).collect();
+            let steps: Vec<&str> = task.steps.iter().map(step_name).collect();
             format!("shard {}: {}\n", task.shard, steps.join(", "))
         };
         let lines: String = tasks.iter().map(line).collect();
@@ -68,51 +68,51 @@ fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) ->
 /// Says what is left to do. Waits until the others have heard `node`, for only then do they know which life of its disk it has, and
 /// until each shard has a leader: those that `node` led elect another one.
 async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure> {
-    let doing = format!("repairing {node}");
+    let action = format!("repairing {node}");
     let begin = Instant::now();
     loop {
-        let nodes = ask_nodes(session, &doing).await?;
+        let nodes = query_nodes(session, &action).await?;
         let Some(status) = nodes.iter().find(|status| status.entry.id == node) else {
             return Err(
-                Failure::usage(format!("{doing}: there is no such node")).hint("`icefarm admin nodes` lists them")
+                Failure::usage(format!("{action}: there is no such node")).hint("`icefarm admin nodes` lists them")
             );
         };
-        let obstacle = if let Some(why) = unheard(&status.state, node, &nodes) {
-            Failure::unavailable(format!("{doing}: {why}"), Reason::NotConnected, &[node]).hint(what_to_do(
+        let obstacle = if let Some(why) = unreachable_reason(&status.state, node, &nodes) {
+            Failure::unavailable(format!("{action}: {why}"), Reason::NotConnected, &[node]).hint(advice(
                 &status.state,
                 node,
                 &session.globals.cluster,
             ))
         } else {
-            let shards = session.client.shards().await.map_err(|error| session.explain(&doing, &error))?;
-            match shards.shards.iter().find_map(|status| unknown(&doing, status)) {
+            let shards = session.client.shards().await.map_err(|error| session.explain(&action, &error))?;
+            match shards.shards.iter().find_map(|status| membership_unknown(&action, status)) {
                 Some(obstacle) => obstacle,
-                None => return Ok(left(node, &shards.shards)),
+                None => return Ok(remaining_tasks(node, &shards.shards)),
             }
         };
         if begin.elapsed() >= session.globals.timeout {
             return Err(obstacle);
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Why not every node that is up has heard `node`.
-fn unheard(state: &NodeState, node: NodeId, nodes: &[NodeStatus]) -> Option<String> {
+fn unreachable_reason(state: &NodeState, node: NodeId, nodes: &[NodeStatus]) -> Option<String> {
     if let NodeState::Down(why) = state {
         return Some(format!("it does not answer: {why}"));
     }
-    let deaf = nodes.iter().filter_map(|status| match &status.state {
+    let cut_off = nodes.iter().filter_map(|status| match &status.state {
         NodeState::Up(report) if report.node != node && !report.hears.contains(&node) => Some(report.node),
         _ => None,
     });
-    deaf.min().map(|deaf| format!("{deaf} does not hear from it"))
+    cut_off.min().map(|cut_off| format!("{cut_off} does not hear from it"))
 }
 
 /// What to do about a node that others do not hear. One that runs may keep silent on purpose: its data may be an older copy.
-fn what_to_do(state: &NodeState, node: NodeId, cluster: &Path) -> String {
+fn advice(state: &NodeState, node: NodeId, cluster: &Path) -> String {
     match state {
-        NodeState::Down(_) => format!("start it: {}", starting(cluster, node)),
+        NodeState::Down(_) => format!("start it: {}", start_command(cluster, node)),
         NodeState::Up(report) => {
             format!("it runs: `/readyz` at {} says what is in its way, and so does `icefarm admin status`", report.http)
         }
@@ -120,29 +120,29 @@ fn what_to_do(state: &NodeState, node: NodeId, cluster: &Path) -> String {
 }
 
 /// Why nobody knows who the members of a shard are.
-fn unknown(doing: &str, status: &ShardStatus) -> Option<Failure> {
+fn membership_unknown(action: &str, status: &ShardStatus) -> Option<Failure> {
     if node_health::is_beyond_repair(status) {
-        let lost = text::list(node_health::unheeded(status));
+        let lost = text::list(node_health::stale_members(status));
         let what = format!(
-            "{doing}: shard {} cannot be repaired, since {lost} have lost their disks and the others are no majority",
+            "{action}: shard {} cannot be repaired, since {lost} have lost their disks and the others are no majority",
             status.shard
         );
         return Some(Failure::unavailable(what, Reason::NoLeader, &[]).hint(node_health::BEYOND_REPAIR));
     }
     let Some(leader) = status.leader else {
         return Some(
-            Failure::unavailable(format!("{doing}: shard {} has no leader", status.shard), Reason::NoLeader, &[])
+            Failure::unavailable(format!("{action}: shard {} has no leader", status.shard), Reason::NoLeader, &[])
                 .hint("a majority of its voters must be up: see `icefarm admin status`"),
         );
     };
     (!status.replicas.contains_key(&leader)).then(|| {
-        let what = format!("{doing}: the leader of shard {} did not say who its members are", status.shard);
+        let what = format!("{action}: the leader of shard {} did not say who its members are", status.shard);
         Failure::unavailable(what, Reason::NotConnected, &[]).hint("try again")
     })
 }
 
 /// The shards in which there is something left to do.
-fn left(node: NodeId, shards: &[ShardStatus]) -> Vec<Task> {
+fn remaining_tasks(node: NodeId, shards: &[ShardStatus]) -> Vec<Task> {
     let task = |status: &ShardStatus| Task { shard: status.shard, steps: steps(node, status) };
     shards.iter().map(task).filter(|task| !task.steps.is_empty()).collect()
 }
@@ -150,10 +150,10 @@ fn left(node: NodeId, shards: &[ShardStatus]) -> Vec<Task> {
 /// What is left to do in a shard. An even number of voters says that a change was left half-way: this one, interrupted. (Who is
 /// no member was none before: a member that has lost its disk is added in the place of what it was, at once.)
 fn steps(node: NodeId, status: &ShardStatus) -> Vec<Change> {
-    let heeded = !node_health::unheeded(status).contains(&node);
+    let is_current = !node_health::stale_members(status).contains(&node);
     let (votes, listens) = (status.voters.contains(&node), status.standbys.contains(&node));
     let short = status.voters.len().is_multiple_of(2);
-    match (votes, listens, heeded) {
+    match (votes, listens, is_current) {
         (true, _, false) => vec![Change::Add(node), Change::Promote(node)],
         (false, true, false) if short => vec![Change::Add(node), Change::Promote(node)],
         (false, true, false) => vec![Change::Add(node)],
@@ -162,7 +162,7 @@ fn steps(node: NodeId, status: &ShardStatus) -> Vec<Change> {
     }
 }
 
-fn word(step: &Change) -> &'static str {
+fn step_name(step: &Change) -> &'static str {
     match step {
         Change::Remove(_) => "remove",
         Change::Add(_) => "add",

@@ -1,13 +1,13 @@
 //! Changes the replicas of a shard: each command asks the shard's leader, waits for what has to happen first, and reports progress.
 
-use super::query::LOOK_EVERY;
+use super::query::POLL_INTERVAL;
 use crate::args::parse_shard;
 use crate::output::failure::{Exit, Failure};
 use crate::output::stdout;
 use crate::session::Session;
 use clap::Subcommand;
 use client::{Error, Reason};
-use json::Problem;
+use json::Refusal;
 use paxos::NodeId;
 use placement::ShardId;
 use serde_json::json;
@@ -62,8 +62,8 @@ pub enum ReplicaVerb {
 pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure> {
     match verb {
         ReplicaVerb::Add { shard, node } => {
-            let doing = format!("adding {node} to shard {shard}");
-            change(session, &doing, shard, Change::Add(node)).await?;
+            let action = format!("adding {node} to shard {shard}");
+            change(session, &action, shard, Change::Add(node)).await?;
             done(
                 session,
                 shard,
@@ -71,23 +71,23 @@ pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure
             )
         }
         ReplicaVerb::Promote { shard, node } => {
-            let doing = format!("promoting {node} in shard {shard}");
-            change(session, &doing, shard, Change::Promote(node)).await?;
+            let action = format!("promoting {node} in shard {shard}");
+            change(session, &action, shard, Change::Promote(node)).await?;
             done(session, shard, &format!("{node} votes in shard {shard}"))
         }
         ReplicaVerb::Remove { shard, node } => {
-            let doing = format!("removing {node} from shard {shard}");
-            change(session, &doing, shard, Change::Remove(node)).await?;
+            let action = format!("removing {node} from shard {shard}");
+            change(session, &action, shard, Change::Remove(node)).await?;
             done(session, shard, &format!("{node} no longer holds shard {shard}"))
         }
         ReplicaVerb::Replace { shard, old, new } => {
-            let doing = format!("replacing {old} by {new} in shard {shard}");
+            let action = format!("replacing {old} by {new} in shard {shard}");
             let swap = Change::Replace { old, new };
             // If the node is already a standby or a voter, it does not have to be added.
             if !is_member(session, shard, new).await? {
-                change(session, &doing, shard, Change::Add(new)).await?;
+                change(session, &action, shard, Change::Add(new)).await?;
             }
-            change(session, &doing, shard, swap).await?;
+            change(session, &action, shard, swap).await?;
             done(session, shard, &format!("{new} votes in shard {shard} in place of {old}"))
         }
     }
@@ -95,23 +95,23 @@ pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure
 
 /// Lets `node` lead `shard`, and waits until it does.
 pub async fn transfer(session: &Session<'_>, shard: ShardId, node: NodeId) -> Result<(), Failure> {
-    let doing = format!("letting {node} lead shard {shard}");
-    change(session, &doing, shard, Change::Lead(node)).await?;
+    let action = format!("letting {node} lead shard {shard}");
+    change(session, &action, shard, Change::Lead(node)).await?;
     let begin = Instant::now();
     loop {
-        let shards = session.client.shards().await.map_err(|error| session.explain(&doing, &error))?;
+        let shards = session.client.shards().await.map_err(|error| session.explain(&action, &error))?;
         if shards.shards.iter().any(|status| status.shard == shard && status.leader == Some(node)) {
             return done(session, shard, &format!("{node} leads shard {shard}"));
         }
         if begin.elapsed() >= session.globals.timeout {
             return Err(Failure::new(
                 Exit::Unavailable,
-                format!("{doing}: it does not lead after {:?}", session.globals.timeout),
+                format!("{action}: it does not lead after {:?}", session.globals.timeout),
             )
             .hint(format!("see `icefarm admin shard {shard}`, and try again"))
-            .with_problem(Problem::unavailable("no", "timeout", &[node], 500)));
+            .with_refusal(Refusal::unavailable("no", "timeout", &[node], 500)));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
@@ -122,8 +122,8 @@ async fn is_member(session: &Session<'_>, shard: ShardId, node: NodeId) -> Resul
 }
 
 /// Asks for the change until it is made. Who is catching up is waited for as long as it gets anywhere.
-pub async fn change(session: &Session<'_>, doing: &str, shard: ShardId, change: Change) -> Result<(), Failure> {
-    let (mut least, mut moved) = (u64::MAX, Instant::now());
+pub async fn change(session: &Session<'_>, action: &str, shard: ShardId, change: Change) -> Result<(), Failure> {
+    let (mut min_lag, mut progressed_at) = (u64::MAX, Instant::now());
     let on_terminal = std::io::stderr().is_terminal() && !session.globals.json;
     let clear = |shown: bool| {
         if shown && on_terminal {
@@ -133,25 +133,25 @@ pub async fn change(session: &Session<'_>, doing: &str, shard: ShardId, change: 
     loop {
         match session.client.change(shard, change).await {
             Ok(()) => {
-                clear(least < u64::MAX);
+                clear(min_lag < u64::MAX);
                 return Ok(());
             }
             Err(Error::Unavailable { reason: Reason::CatchingUp(slots), .. })
-                if moved.elapsed() < session.globals.timeout || slots < least =>
+                if progressed_at.elapsed() < session.globals.timeout || slots < min_lag =>
             {
-                if slots < least {
-                    (least, moved) = (slots, Instant::now());
+                if slots < min_lag {
+                    (min_lag, progressed_at) = (slots, Instant::now());
                     if on_terminal {
-                        eprint!("\r{doing}: {slots} slots behind\x1b[K");
+                        eprint!("\r{action}: {slots} slots behind\x1b[K");
                     } else if !session.globals.json {
-                        eprintln!("{doing}: {slots} slots behind");
+                        eprintln!("{action}: {slots} slots behind");
                     }
                 }
-                tokio::time::sleep(LOOK_EVERY).await;
+                tokio::time::sleep(POLL_INTERVAL).await;
             }
             Err(error) => {
-                clear(least < u64::MAX);
-                let mut failure = session.explain(doing, &error);
+                clear(min_lag < u64::MAX);
+                let mut failure = session.explain(action, &error);
                 if matches!(error, Error::Invalid { .. }) && is_unknown(session, change).await {
                     failure.message.push_str(". But `icefarm admin nodes` lists no such node");
                 }

@@ -1,6 +1,6 @@
 //! `admin rules apply`: a running world goes on with other rules.
 
-use super::query::{LOOK_EVERY, ask, nonsense};
+use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use super::{diff, policy};
 use crate::output::failure::{Exit, Failure};
 use crate::output::{stdout, text};
@@ -14,7 +14,7 @@ use wire::{DirectoryAnswer, DirectoryAsk};
 use world::World;
 
 /// Shards that change their leader need no more than this.
-const PATIENCE: Duration = Duration::from_secs(30);
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The rules of the running world.
 #[derive(Clone, Debug, Subcommand)]
@@ -34,7 +34,7 @@ pub enum RulesVerb {
 
 /// Shows what a map file's rules change, and puts them into force in every shard.
 pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<(), Failure> {
-    let doing = format!("admin rules apply {}", file.display());
+    let action = format!("admin rules apply {}", file.display());
     let unread = |error: String| Failure::usage(format!("{}: {error}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| unread(error.to_string()))?;
     let text = world::text::decode(bytes).map_err(|error| unread(error.to_string()))?;
@@ -53,18 +53,18 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
         now.check_successor(&next.rules).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         world::rules::version::check(Some(now.version), next.rules.version)
             .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
-        diff::show(session, &changes)?;
+        diff::print(session, &changes)?;
     }
     let version = next.rules.version;
     if !dry_run {
         if !changes.is_empty() || version != now.version {
-            ask(session, &doing, DirectoryAsk::Adopt(Box::new(next.rules))).await?;
+            query_directory(session, &action, DirectoryAsk::Adopt(Box::new(next.rules))).await?;
         }
-        wait(session, &doing, version).await?;
+        wait(session, &action, version).await?;
     }
     let outcome = if dry_run { "planned" } else { "changed" };
     if session.globals.json {
-        let changes: Vec<Value> = changes.iter().map(diff::described).collect();
+        let changes: Vec<Value> = changes.iter().map(diff::to_json).collect();
         return stdout::json(&json!({ "outcome": outcome, "version": version, "changes": changes }));
     }
     stdout::text(&match (dry_run, changes.len()) {
@@ -75,27 +75,28 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
 }
 
 /// Waits until every shard has the rules, as long as more and more do.
-async fn wait(session: &Session<'_>, doing: &str, wanted: u32) -> Result<(), Failure> {
-    let (mut told, mut since) = (None, Instant::now());
+async fn wait(session: &Session<'_>, action: &str, wanted: u32) -> Result<(), Failure> {
+    let (mut printed, mut since) = (None, Instant::now());
     loop {
-        let DirectoryAnswer::Rules { version, behind } = ask(session, doing, DirectoryAsk::Rules).await? else {
-            return Err(nonsense(doing));
+        let DirectoryAnswer::Rules { version, behind } = query_directory(session, action, DirectoryAsk::Rules).await?
+        else {
+            return Err(unexpected_answer(action));
         };
         if version >= wanted && behind == 0 {
             return Ok(());
         }
-        if told.replace(behind) != Some(behind) {
+        if printed.replace(behind) != Some(behind) {
             eprintln!("{} to go", text::count(behind.into(), "shard"));
             since = Instant::now();
         }
-        if since.elapsed() >= PATIENCE.max(session.globals.timeout) {
+        if since.elapsed() >= STALL_TIMEOUT.max(session.globals.timeout) {
             let shards = text::count(behind.into(), "shard");
             return Err(Failure::new(
                 Exit::Unavailable,
-                format!("{doing}: the rules are ordered, and {shards} will get them once there is a leader"),
+                format!("{action}: the rules are ordered, and {shards} will get them once there is a leader"),
             )
             .hint("see `icefarm admin status`; run this again to wait"));
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
 }

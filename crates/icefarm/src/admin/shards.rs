@@ -1,6 +1,6 @@
 //! `icefarm admin shards` and `admin shard`: each shard's leader, members and progress.
 
-use super::query::ask_shards;
+use super::query::query_shards;
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use wire::ReplicaReport;
 
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
-    let shards = ask_shards(session, "admin shards").await?;
+    let shards = query_shards(session, "admin shards").await?;
     if session.globals.json {
         let rows: Vec<json::Shard> = shards.shards.iter().map(json::Shard::from).collect();
         return stdout::json(&json!({ "shards": rows, "missing": missing(&shards) }));
@@ -22,7 +22,7 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
 }
 
 pub async fn show(session: &Session<'_>, id: ShardId) -> Result<(), Failure> {
-    let shards = ask_shards(session, &format!("admin shard {id}")).await?;
+    let shards = query_shards(session, &format!("admin shard {id}")).await?;
     let Some(status) = shards.shards.iter().find(|status| status.shard == id) else {
         if shards.unseen() > 0 {
             let silent: Vec<NodeId> = shards.missing.keys().copied().collect();

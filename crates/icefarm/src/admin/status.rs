@@ -1,7 +1,7 @@
 //! The operator's commands.
 
-use super::node_health::Condition;
-use super::query::{ask_nodes, ask_shards};
+use super::node_health::NodeHealth;
+use super::query::{query_nodes, query_shards};
 use super::shards::{lag, leader};
 use super::{node_health, policy};
 use crate::output::failure::{Exit, Failure};
@@ -14,11 +14,11 @@ use std::collections::BTreeMap;
 use world::Bucket;
 
 pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
-    let (nodes, shards) = tokio::join!(ask_nodes(session, "admin nodes"), session.client.shards());
+    let (nodes, shards) = tokio::join!(query_nodes(session, "admin nodes"), session.client.shards());
     let nodes = nodes?;
-    let (conditions, _) = node_health::of(session, &nodes, &shards.unwrap_or_default().shards).await;
+    let (health_by_node, _) = node_health::of(session, &nodes, &shards.unwrap_or_default().shards).await;
     if session.globals.json {
-        let row = |node: &NodeStatus| Row { node: json::Node::from(node), condition: conditions.get(&node.entry.id) };
+        let row = |node: &NodeStatus| Row { node: json::Node::from(node), health: health_by_node.get(&node.entry.id) };
         return stdout::json(&json!({ "nodes": nodes.iter().map(row).collect::<Vec<_>>() }));
     }
     let heading = [
@@ -42,7 +42,9 @@ pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
                 report.quic.clone(),
                 report.http.clone(),
                 report.data.clone(),
-                conditions.get(&node.entry.id).map_or_else(String::new, |it| it.sentences(node.entry.id).join("; ")),
+                health_by_node
+                    .get(&node.entry.id)
+                    .map_or_else(String::new, |it| it.sentences(node.entry.id).join("; ")),
             ],
             NodeState::Down(why) => vec![id, "down".into(), node.entry.region.clone(), why.clone()],
         });
@@ -56,18 +58,19 @@ struct Row<'a> {
     #[serde(flatten)]
     node: json::Node,
     #[serde(flatten)]
-    condition: Option<&'a Condition>,
+    health: Option<&'a NodeHealth>,
 }
 
 pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
-    let (nodes, shards) = tokio::join!(ask_nodes(session, "admin status"), ask_shards(session, "admin status"));
+    let (nodes, shards) = tokio::join!(query_nodes(session, "admin status"), query_shards(session, "admin status"));
     let (nodes, shards) = (nodes?, shards?);
-    let ((conditions, on_hold), policy) =
+    let ((health_by_node, on_hold), policy) =
         tokio::join!(node_health::of(session, &nodes, &shards.shards), policy::report(session));
     let down: Vec<&NodeStatus> = nodes.iter().filter(|node| matches!(node.state, NodeState::Down(_))).collect();
     let leaderless: Vec<u32> =
         shards.shards.iter().filter(|status| status.leader.is_none()).map(|status| status.shard.0).collect();
-    let short: Vec<u32> = shards.shards.iter().filter(|status| is_short(status)).map(|status| status.shard.0).collect();
+    let short: Vec<u32> =
+        shards.shards.iter().filter(|status| is_under_replicated(status)).map(|status| status.shard.0).collect();
     let fields: u64 = shards.shards.iter().map(|status| status.fields).sum();
     let lag = shards.shards.iter().map(lag).max().unwrap_or(0);
     let unseen = shards.unseen();
@@ -86,7 +89,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
                 "up": nodes.len() - down.len(),
                 "down": down.iter().map(|node| node.entry.id.to_string()).collect::<Vec<_>>(),
                 "why": nodes.iter().filter_map(why).collect::<BTreeMap<_, _>>(),
-                "conditions": conditions.iter().map(|(node, condition)| (node.to_string(), condition)).collect::<BTreeMap<_, _>>(),
+                "conditions": health_by_node.iter().map(|(node, health)| (node.to_string(), health)).collect::<BTreeMap<_, _>>(),
             },
             "shards": { "total": shards.shards.len(), "leaderless": leaderless, "short": short, "leads": leads },
             "unseen_percent": percent(unseen),
@@ -95,7 +98,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "fields": fields,
             "max_lag": lag,
         }))?;
-        return unserved(&leaderless, unseen, down.len()).map_err(Failure::told);
+        return check_served(&leaderless, unseen, down.len()).map_err(Failure::json_printed);
     }
     let mut lines = vec![format!("nodes   {} of {} up", nodes.len() - down.len(), nodes.len())];
     for node in &down {
@@ -103,22 +106,23 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             lines.push(format!("        {} is down: {why}", node.entry.id));
         }
     }
-    for (node, condition) in &conditions {
-        lines.extend(condition.sentences(*node).iter().map(|what| format!("        {node}: {what}")));
+    for (node, health) in &health_by_node {
+        lines.extend(health.sentences(*node).iter().map(|what| format!("        {node}: {what}")));
     }
     let led: Vec<String> = leads.iter().map(|(node, count)| format!("{node} leads {count}")).collect();
     let led = if led.is_empty() { String::new() } else { format!(" ({})", led.join(", ")) };
     let (with, total) = (shards.shards.len() - leaderless.len(), shards.shards.len());
     lines.push(format!("shards  {with} of {total} have a leader{led}"));
     if !leaderless.is_empty() {
-        lines.push(format!("        without one: {}", text::some(&leaderless)));
+        lines.push(format!("        without one: {}", text::abbreviated(&leaderless)));
     }
     if unseen > 0 {
         lines.push(format!("        none for {} % of the land: no node that has it answers", percent(unseen)));
     }
     if !short.is_empty() {
         let shards = text::count(short.len() as u64, "shard");
-        lines.push(format!("        {shards} with fewer replicas than they should have: {}", text::some(&short)));
+        lines
+            .push(format!("        {shards} with fewer replicas than they should have: {}", text::abbreviated(&short)));
     }
     if on_hold == Some(true) {
         lines.push(
@@ -133,7 +137,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     lines.push(format!("land    {} owned", text::count(fields, "field")));
     lines.push(format!("lag     the slowest replica is {} behind", text::count(lag, "slot")));
     stdout::text(&(lines.join("\n") + "\n"))?;
-    unserved(&leaderless, unseen, down.len())
+    check_served(&leaderless, unseen, down.len())
 }
 
 /// The part of the land that so many buckets are, rounded up.
@@ -142,14 +146,14 @@ fn percent(buckets: u32) -> u32 {
 }
 
 /// Whether a replica is missing that should be there: its node does not answer, has none, or must get its data back first.
-fn is_short(status: &ShardStatus) -> bool {
-    let unheeded = node_health::unheeded(status);
+fn is_under_replicated(status: &ShardStatus) -> bool {
+    let unheeded = node_health::stale_members(status);
     let mut members = status.voters.iter().chain(&status.standbys);
     members.any(|node| !status.replicas.contains_key(node) || unheeded.contains(node))
 }
 
 /// Nodes report a leader only while it would choose a write. A shard without one takes no claims, nor does one that no node has: scripts see it by the exit status.
-fn unserved(leaderless: &[u32], unseen: u32, down: usize) -> Result<(), Failure> {
+fn check_served(leaderless: &[u32], unseen: u32, down: usize) -> Result<(), Failure> {
     let what = match (leaderless.len(), percent(unseen)) {
         (0, 0) => return Ok(()),
         (0, percent) => format!("{percent} % of the land on no node that answers"),

@@ -1,6 +1,6 @@
 //! `icefarm admin top`: how busy the nodes are, updated regularly.
 
-use super::query::{ask_nodes, ask_shards};
+use super::query::{query_nodes, query_shards};
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::runtime;
@@ -15,19 +15,19 @@ use tokio::signal::unix::SignalKind;
 use wire::{NodeFigures, NodeReport};
 
 /// To the upper left corner; what is below goes once the new picture stands.
-const HOME: &str = "\x1b[H";
+const CURSOR_HOME: &str = "\x1b[H";
 const CLEAR_BELOW: &str = "\x1b[J";
 
 /// One look at every node.
-struct Look {
+struct Sample {
     at: Instant,
     nodes: Vec<NodeStatus>,
     shards: Shards,
 }
 
-impl Look {
+impl Sample {
     async fn take(session: &Session<'_>) -> Result<Self, Failure> {
-        let (nodes, shards) = tokio::join!(ask_nodes(session, "admin top"), ask_shards(session, "admin top"));
+        let (nodes, shards) = tokio::join!(query_nodes(session, "admin top"), query_shards(session, "admin top"));
         Ok(Self { at: Instant::now(), nodes: nodes?, shards: shards? })
     }
 }
@@ -67,36 +67,36 @@ impl Rates {
 
 /// Looks every so often, for so many rounds or until interrupted. On a terminal each picture takes the place of the last.
 pub async fn run(session: &Session<'_>, every: Duration, rounds: Option<u32>) -> Result<(), Failure> {
-    let mut before = Look::take(session).await?;
+    let mut before = Sample::take(session).await?;
     let redraws = std::io::stdout().is_terminal() && !session.globals.json;
     if redraws {
         stdout::text("\x1b[2J")?;
     }
     // Taking the figures can last as long as the time limit for a silent node.
-    let look = async || {
+    let sample = async || {
         tokio::time::sleep(every).await;
-        Look::take(session).await
+        Sample::take(session).await
     };
     let mut interrupt = runtime::signal(SignalKind::interrupt())?;
     let mut round = 0;
     while rounds.is_none_or(|rounds| round < rounds) {
         round += 1;
         let now = tokio::select! {
-            now = look() => now?,
+            now = sample() => now?,
             _ = interrupt.recv() => return Ok(()),
         };
         let rates = rates(&before, &now);
-        let listened = if session.globals.json {
-            stdout::json_line(&object(&now, &rates))?
+        let is_open = if session.globals.json {
+            stdout::try_json(&to_json(&now, &rates))?
         } else {
-            let picture = picture(&now, &rates);
-            stdout::heard(&if redraws {
-                format!("{HOME}{}{CLEAR_BELOW}", to_line_ends(&picture))
+            let screen = render(&now, &rates);
+            stdout::try_text(&if redraws {
+                format!("{CURSOR_HOME}{}{CLEAR_BELOW}", clear_line_ends(&screen))
             } else {
-                picture + "\n"
+                screen + "\n"
             })?
         };
-        if !listened {
+        if !is_open {
             return Ok(());
         }
         before = now;
@@ -104,14 +104,14 @@ pub async fn run(session: &Session<'_>, every: Duration, rounds: Option<u32>) ->
     Ok(())
 }
 
-fn rates(before: &Look, now: &Look) -> BTreeMap<NodeId, Rates> {
+fn rates(before: &Sample, now: &Sample) -> BTreeMap<NodeId, Rates> {
     let passed = now.at - before.at;
-    let reports = |look: &Look| -> BTreeMap<NodeId, NodeReport> {
+    let reports = |sample: &Sample| -> BTreeMap<NodeId, NodeReport> {
         let report = |node: &NodeStatus| match &node.state {
             NodeState::Up(report) => Some((node.entry.id, (**report).clone())),
             NodeState::Down(_) => None,
         };
-        look.nodes.iter().filter_map(report).collect()
+        sample.nodes.iter().filter_map(report).collect()
     };
     let earlier = reports(before);
     let of = |(node, now): (NodeId, NodeReport)| {
@@ -121,18 +121,18 @@ fn rates(before: &Look, now: &Look) -> BTreeMap<NodeId, Rates> {
 }
 
 /// Each line's old rest goes with it.
-fn to_line_ends(picture: &str) -> String {
-    picture.replace('\n', "\x1b[K\n")
+fn clear_line_ends(screen: &str) -> String {
+    screen.replace('\n', "\x1b[K\n")
 }
 
-fn picture(look: &Look, rates: &BTreeMap<NodeId, Rates>) -> String {
+fn render(sample: &Sample, rates: &BTreeMap<NodeId, Rates>) -> String {
     let up = rates.len();
-    let led = look.shards.shards.iter().filter(|status| status.leader.is_some()).count();
+    let led = sample.shards.shards.iter().filter(|status| status.leader.is_some()).count();
     let sum = |of: fn(&Rates) -> f64| whole(rates.values().map(of).sum());
     let mut text = format!(
         "{up} of {} nodes up, {led} of {} shards have a leader; a second: {} commands, {} reads, {} refusals\n\n",
-        look.nodes.len(),
-        look.shards.shards.len(),
+        sample.nodes.len(),
+        sample.shards.shards.len(),
         sum(|rates| rates.commands),
         sum(|rates| rates.reads),
         sum(|rates| rates.refusals),
@@ -156,7 +156,7 @@ fn picture(look: &Look, rates: &BTreeMap<NodeId, Rates>) -> String {
         "log on disk",
     ];
     let mut rows = vec![heading.map(str::to_owned).to_vec()];
-    for node in &look.nodes {
+    for node in &sample.nodes {
         let id = node.entry.id.to_string();
         rows.push(match &node.state {
             NodeState::Up(report) => {
@@ -187,8 +187,8 @@ fn picture(look: &Look, rates: &BTreeMap<NodeId, Rates>) -> String {
     text
 }
 
-fn object(look: &Look, rates: &BTreeMap<NodeId, Rates>) -> Value {
-    let nodes: Vec<Value> = look
+fn to_json(sample: &Sample, rates: &BTreeMap<NodeId, Rates>) -> Value {
+    let nodes: Vec<Value> = sample
         .nodes
         .iter()
         .map(|node| match &node.state {
@@ -217,8 +217,8 @@ fn object(look: &Look, rates: &BTreeMap<NodeId, Rates>) -> Value {
             NodeState::Down(why) => json!({ "node": node.entry.id.to_string(), "state": "down", "why": why }),
         })
         .collect();
-    let leaderless = look.shards.shards.iter().filter(|status| status.leader.is_none());
-    json!({ "nodes": nodes, "shards": { "total": look.shards.shards.len(), "leaderless": leaderless.count() } })
+    let leaderless = sample.shards.shards.iter().filter(|status| status.leader.is_none());
+    json!({ "nodes": nodes, "shards": { "total": sample.shards.shards.len(), "leaderless": leaderless.count() } })
 }
 
 fn whole(rate: f64) -> String {

@@ -1,6 +1,6 @@
 //! `icefarm admin upgrade`: shows the cluster's feature level, raises it, or holds it.
 
-use super::query::LOOK_EVERY;
+use super::query::POLL_INTERVAL;
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -34,11 +34,11 @@ pub enum UpgradeVerb {
 pub async fn run(session: &Session<'_>, verb: UpgradeVerb) -> Result<(), Failure> {
     match verb {
         UpgradeVerb::Status => {
-            let report = ask(session, "admin upgrade status", UpgradeOrder::Status).await?;
+            let report = request(session, "admin upgrade status", UpgradeOrder::Status).await?;
             show(session, &report)
         }
         UpgradeVerb::Hold { off } => {
-            let report = ask(session, "admin upgrade hold", UpgradeOrder::Hold(!off)).await?;
+            let report = request(session, "admin upgrade hold", UpgradeOrder::Hold(!off)).await?;
             if session.globals.json {
                 return stdout::json(&as_json(&report));
             }
@@ -52,20 +52,20 @@ pub async fn run(session: &Session<'_>, verb: UpgradeVerb) -> Result<(), Failure
     }
 }
 
-async fn ask(session: &Session<'_>, doing: &str, order: UpgradeOrder) -> Result<UpgradeReport, Failure> {
-    session.client.upgrade(order).await.map_err(|error| session.explain(doing, &error))
+async fn request(session: &Session<'_>, action: &str, order: UpgradeOrder) -> Result<UpgradeReport, Failure> {
+    session.client.upgrade(order).await.map_err(|error| session.explain(action, &error))
 }
 
 /// Raises the cluster, and waits until it is there. Interrupted, the cluster goes on by itself.
 async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
     const DOING: &str = "admin upgrade finalize";
-    let before = ask(session, DOING, UpgradeOrder::Status).await?;
-    if let Some(failure) = in_the_way(&before) {
+    let before = request(session, DOING, UpgradeOrder::Status).await?;
+    if let Some(failure) = obstacle(&before) {
         return Err(failure);
     }
-    let mut report = ask(session, DOING, UpgradeOrder::Finalize).await?;
+    let mut report = request(session, DOING, UpgradeOrder::Finalize).await?;
     let target = report.target;
-    let mut told = String::new();
+    let mut printed = String::new();
     while !detach && !is_done(&report, target) {
         let raised = report.nodes.iter().filter(|node| node.data >= target).count();
         let (nodes, behind) = (report.nodes.len(), text::count(report.behind.into(), "shard"));
@@ -74,15 +74,15 @@ async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
         } else {
             format!("{behind} to go")
         };
-        if now != told && session.globals.json {
+        if now != printed && session.globals.json {
             stdout::json(&json!({ "outcome": "raising", "step": now }))?;
-        } else if now != told {
+        } else if now != printed {
             eprintln!("{now}");
         }
-        told = now;
-        tokio::time::sleep(LOOK_EVERY).await;
+        printed = now;
+        tokio::time::sleep(POLL_INTERVAL).await;
         // If a node goes down in the meantime, wait for it: the others cannot continue without its report.
-        report = ask(session, DOING, UpgradeOrder::Status).await?;
+        report = request(session, DOING, UpgradeOrder::Status).await?;
     }
     if session.globals.json {
         return stdout::json(&as_json(&report));
@@ -100,7 +100,7 @@ fn is_done(report: &UpgradeReport, target: FeatureLevel) -> bool {
 }
 
 /// Nodes that do not let the cluster go on: those that are not heard, or run a program that reads less than another's.
-fn in_the_way(report: &UpgradeReport) -> Option<Failure> {
+fn obstacle(report: &UpgradeReport) -> Option<Failure> {
     let silent: Vec<NodeId> = report.nodes.iter().filter(|node| !node.heard).map(|node| node.node).collect();
     let refused = |message: String, hint: String, nodes: &[NodeId]| {
         Some(Failure::unavailable(message, Reason::NotConnected, nodes).hint(hint))

@@ -3,7 +3,7 @@
 use crate::args::Globals;
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
-use json::Problem;
+use json::Refusal;
 use node::NodeError;
 use placement::Membership;
 use serde_json::{Value, json};
@@ -15,26 +15,26 @@ use std::time::{Duration, Instant};
 use storage::{DataError, InspectedShard, Inspection, Progress};
 
 /// Between two words about how far it is.
-const TELL_EVERY: Duration = Duration::from_secs(2);
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
 /// Between two looks whether somebody has let go of the data.
-const LOOK: Duration = Duration::from_millis(50);
+const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads all data under `path`: of one node, or of each node of a local cluster. Nothing is changed.
 pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
     let (mut rows, mut damaged, mut in_use, begin) = (Vec::new(), Vec::new(), 0, Instant::now());
     for data in data_dirs(path)? {
-        let mut teller = Teller::new(&data);
-        match inspect(&data, begin, &mut teller) {
+        let mut printer = ProgressPrinter::new(&data);
+        match inspect(&data, begin, &mut printer) {
             Ok(found) => {
-                teller.clear();
+                printer.clear();
                 if !globals.json {
-                    stdout::text(&page(&data, &found))?;
+                    stdout::text(&render(&data, &found))?;
                 }
-                rows.push(object(&data, &found));
+                rows.push(to_json(&data, &found));
             }
             Err(error) => {
-                teller.clear();
-                rows.push(damage(&data, &error));
+                printer.clear();
+                rows.push(error_json(&data, &error));
                 in_use += usize::from(matches!(error, NodeError::Data(DataError::InUse { .. })));
                 damaged.push(error.to_string());
             }
@@ -51,7 +51,7 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
         };
         return Err(Failure::machine(message.clone())
             .hint(hint)
-            .with_problem(Problem::Damaged { message, nodes: rows }));
+            .with_refusal(Refusal::Damaged { message, nodes: rows }));
     }
     if globals.json {
         return stdout::json(&json!({ "outcome": "ok", "nodes": rows }));
@@ -60,15 +60,15 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
 }
 
 /// Looks at what is in `data`. Whoever has it is waited for a while, counted from `begin`: it may be about to end.
-fn inspect(data: &Path, begin: Instant, teller: &mut Teller<'_>) -> Result<Inspection, NodeError> {
-    let mut told = false;
+fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Result<Inspection, NodeError> {
+    let mut printed = false;
     loop {
-        match node::inspect(data, |progress| teller.tell(progress)) {
+        match node::inspect(data, |progress| printer.print(progress)) {
             Err(error @ NodeError::Data(DataError::InUse { .. })) if begin.elapsed() < node::LOCK_TIMEOUT => {
-                if !std::mem::replace(&mut told, true) {
+                if !std::mem::replace(&mut printed, true) {
                     eprintln!("{error}; waiting up to {} s for it to finish", node::LOCK_TIMEOUT.as_secs());
                 }
-                thread::sleep(LOOK);
+                thread::sleep(LOCK_POLL_INTERVAL);
             }
             looked => return looked,
         }
@@ -78,7 +78,7 @@ fn inspect(data: &Path, begin: Instant, teller: &mut Teller<'_>) -> Result<Inspe
 /// The data directories of the nodes whose homes are in `path`, or of the one whose home it is; or `path` itself.
 pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     let is_data = |path: &Path| ["VERSION", "log", "pages.redb"].iter().any(|name| path.join(name).exists());
-    let homes = fs::read_dir(path).map_err(|error| Failure::cannot("read", path, &error))?;
+    let homes = fs::read_dir(path).map_err(|error| Failure::io("read", path, &error))?;
     let mut homes: Vec<PathBuf> = homes.flatten().map(|entry| entry.path()).collect();
     homes.push(path.to_owned());
     let mut found: Vec<PathBuf> =
@@ -97,23 +97,23 @@ pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
 }
 
 /// Says now and then how far it is.
-struct Teller<'a> {
+struct ProgressPrinter<'a> {
     data: &'a Path,
     on_terminal: bool,
-    told: Instant,
+    printed: Instant,
     shown: bool,
 }
 
-impl<'a> Teller<'a> {
+impl<'a> ProgressPrinter<'a> {
     fn new(data: &'a Path) -> Self {
-        Self { data, on_terminal: std::io::stderr().is_terminal(), told: Instant::now(), shown: false }
+        Self { data, on_terminal: std::io::stderr().is_terminal(), printed: Instant::now(), shown: false }
     }
 
-    fn tell(&mut self, progress: Progress) {
-        if self.told.elapsed() < TELL_EVERY {
+    fn print(&mut self, progress: Progress) {
+        if self.printed.elapsed() < PROGRESS_INTERVAL {
             return;
         }
-        self.told = Instant::now();
+        self.printed = Instant::now();
         let (done, of, what) = match progress {
             Progress::Log(done, of) => (done, of, "segment"),
             Progress::Pages(done, of) => (done, of, "page"),
@@ -134,7 +134,7 @@ impl<'a> Teller<'a> {
     }
 }
 
-fn page(data: &Path, found: &Inspection) -> String {
+fn render(data: &Path, found: &Inspection) -> String {
     let log = &found.log;
     let torn = if log.torn { ", a torn tail that the next start cuts" } else { "" };
     let mut text = format!(
@@ -175,7 +175,7 @@ fn last(found: &InspectedShard) -> u64 {
     logged.or_else(|| recovered.map(|recovered| recovered.applied.0)).unwrap_or(0)
 }
 
-fn object(data: &Path, found: &Inspection) -> Value {
+fn to_json(data: &Path, found: &Inspection) -> Value {
     let shard = |(shard, found): (&placement::ShardId, &InspectedShard)| match (&found.recovered, found.membership) {
         (_, Some(Membership::Left(_))) | (None, _) => json!({ "shard": shard.0, "left": true }),
         (Some(recovered), _) => json!({
@@ -203,7 +203,7 @@ fn object(data: &Path, found: &Inspection) -> Value {
     })
 }
 
-fn damage(data: &Path, error: &NodeError) -> Value {
+fn error_json(data: &Path, error: &NodeError) -> Value {
     let place = match error {
         NodeError::Data(error) => error.place(),
         _ => None,

@@ -16,11 +16,11 @@ use world::grid::CHUNK;
 use world::{Block, Bucket, ChunkId, FieldId, FieldView, Rect, Zoom};
 
 /// Between two looks at replicas that are not equally far.
-const LOOK_EVERY: Duration = Duration::from_millis(300);
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
 /// Fields named of one shard; the first ones lead to the others.
-const NAMED: usize = 10;
+const MAX_LISTED_FIELDS: usize = 10;
 /// A field that changes while it is read may look different everywhere: it is read so often before it counts.
-const LOOKS: usize = 5;
+const CONFIRMING_READS: usize = 5;
 
 /// What the replicas of one shard held after a slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,19 +50,20 @@ pub async fn run(session: &Session<'_>) -> Result<(), Failure> {
     let (mut compared, mut silent, mut behind) = (BTreeMap::new(), Vec::new(), Vec::new());
     while begin.elapsed() < session.globals.timeout {
         let answers = session.client.checksums().await.map_err(|error| session.explain(DOING, &error))?;
-        let (said, failed): (Vec<_>, Vec<_>) = answers.into_iter().partition(|(_, answer)| answer.is_ok());
+        let (reports, failed): (Vec<_>, Vec<_>) = answers.into_iter().partition(|(_, answer)| answer.is_ok());
         if let Some((node, Err(error @ Error::Invalid { .. }))) =
             failed.iter().find(|(_, answer)| matches!(answer, Err(Error::Invalid { .. })))
         {
             return Err(session.explain(&format!("{DOING}: {node}"), error));
         }
         silent = failed.into_iter().map(|(node, _)| node).collect();
-        let said: BTreeMap<_, _> = said.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))).collect();
-        behind = compare(&said, &mut compared);
+        let reports: BTreeMap<_, _> =
+            reports.into_iter().filter_map(|(node, answer)| Some((node, answer.ok()?))).collect();
+        behind = compare(&reports, &mut compared);
         if behind.is_empty() {
             break;
         }
-        tokio::time::sleep(LOOK_EVERY).await;
+        tokio::time::sleep(POLL_INTERVAL).await;
     }
     let mut differing = Vec::new();
     for (shard, found) in compared.iter().filter(|(_, found)| found.differ()) {
@@ -73,9 +74,12 @@ pub async fn run(session: &Session<'_>) -> Result<(), Failure> {
 }
 
 /// Compares what can be; says in which shards there is nothing yet that two replicas have in common.
-fn compare(said: &BTreeMap<NodeId, Vec<ReplicaChecksums>>, compared: &mut BTreeMap<ShardId, Compared>) -> Vec<ShardId> {
+fn compare(
+    reports: &BTreeMap<NodeId, Vec<ReplicaChecksums>>,
+    compared: &mut BTreeMap<ShardId, Compared>,
+) -> Vec<ShardId> {
     let mut shards: BTreeMap<ShardId, BTreeMap<NodeId, &ReplicaChecksums>> = BTreeMap::new();
-    for (&node, reports) in said {
+    for (&node, reports) in reports {
         for report in reports {
             shards.entry(report.shard).or_default().insert(node, report);
         }
@@ -112,19 +116,19 @@ async fn fields_that_differ(client: &Client, shard: ShardId, found: &Compared) -
     };
     let is_here = |chunk: &ChunkId| (buckets.0..=buckets.1).contains(&Bucket::of_chunk(client.seed(), *chunk).0);
     let mut differing = Vec::new();
-    for chunk in settled_chunks(client, found).await.into_iter().filter(is_here) {
+    for chunk in owned_chunks(client, found).await.into_iter().filter(is_here) {
         let Some(corner) = chunk.field(0) else { continue };
         let Ok(rect) = Rect::new(corner, CHUNK, CHUNK) else { continue };
         let mut fields: BTreeMap<FieldId, BTreeSet<(u32, Option<String>)>> = BTreeMap::new();
         for &node in found.sums.keys() {
             let Ok(view) = client.touched(rect, ReadOptions::eventual().from(node)).await else { continue };
             for field in &view.fields {
-                fields.entry(field.field).or_default().insert(print(field));
+                fields.entry(field.field).or_default().insert(fingerprint(field));
             }
         }
         for (field, _) in fields.into_iter().filter(|(_, seen)| seen.len() > 1) {
             differing.extend(owners(client, field, found).await.map(|owners| (field, owners)));
-            if differing.len() >= NAMED {
+            if differing.len() >= MAX_LISTED_FIELDS {
                 return differing;
             }
         }
@@ -133,50 +137,50 @@ async fn fields_that_differ(client: &Client, shard: ShardId, found: &Compared) -
 }
 
 /// The chunks in which anybody has land, as any of the replicas has it.
-async fn settled_chunks(client: &Client, found: &Compared) -> BTreeSet<ChunkId> {
-    let mut askings = vec![ReadOptions::eventual()];
-    askings.extend(found.sums.keys().map(|&node| ReadOptions::eventual().from(node)));
+async fn owned_chunks(client: &Client, found: &Compared) -> BTreeSet<ChunkId> {
+    let mut sources = vec![ReadOptions::eventual()];
+    sources.extend(found.sums.keys().map(|&node| ReadOptions::eventual().from(node)));
     let (whole, chunks) = (Zoom::all().last().unwrap_or(Zoom::CHUNKS), Zoom::CHUNKS);
-    let mut settled = BTreeSet::new();
-    for asking in askings {
+    let mut owned = BTreeSet::new();
+    for options in sources {
         let Ok(world) = Block::new(whole, 0, 0) else { continue };
         // (A node without a replica of every shard cannot show the whole world.)
-        let Ok(seen) = client.census(world, asking).await else { continue };
+        let Ok(seen) = client.census(world, options).await else { continue };
         let per_cell = whole.side() / (chunks.side() * CHUNK);
         for (cell, _) in seen.cells {
             let (x, y) = (u32::from(cell) % CHUNK * per_cell, u32::from(cell) / CHUNK * per_cell);
             for (bx, by) in (0..per_cell).flat_map(|dy| (0..per_cell).map(move |dx| (x + dx, y + dy))) {
                 let Ok(block) = Block::new(chunks, bx, by) else { continue };
-                let Ok(seen) = client.census(block, asking).await else { continue };
+                let Ok(seen) = client.census(block, options).await else { continue };
                 let at = |cell: u16| (bx * CHUNK + u32::from(cell) % CHUNK, by * CHUNK + u32::from(cell) / CHUNK);
-                settled.extend(seen.cells.iter().filter_map(|(cell, _)| {
+                owned.extend(seen.cells.iter().filter_map(|(cell, _)| {
                     let (cx, cy) = at(*cell);
                     ChunkId::new(cx, cy).ok()
                 }));
             }
         }
     }
-    settled
+    owned
 }
 
-fn print(field: &FieldView) -> (u32, Option<String>) {
+fn fingerprint(field: &FieldView) -> (u32, Option<String>) {
     (field.version, field.owner.map(|owner| owner.to_string()))
 }
 
 /// Whose `field` is at each replica, if they do not agree though it is read again and again.
 async fn owners(client: &Client, field: FieldId, found: &Compared) -> Option<Owners> {
     let mut owners = Owners::new();
-    for _ in 0..LOOKS {
+    for _ in 0..CONFIRMING_READS {
         let mut seen = BTreeSet::new();
         for &node in found.sums.keys() {
             let read = client.field(field, ReadOptions::eventual().from(node)).await.ok()?;
-            seen.insert(print(&read.field));
+            seen.insert(fingerprint(&read.field));
             owners.insert(node, read.field.owner.map(|owner| owner.to_string()));
         }
         if seen.len() < 2 {
             return None;
         }
-        tokio::time::sleep(LOOK_EVERY / 3).await;
+        tokio::time::sleep(POLL_INTERVAL / 3).await;
     }
     Some(owners)
 }
@@ -189,7 +193,7 @@ fn report(
     behind: &[ShardId],
 ) -> Result<(), Failure> {
     let replicas: usize = compared.values().map(|found| found.sums.len()).sum();
-    let looked_at =
+    let checked =
         format!("{} of {}", text::count(replicas as u64, "replica"), text::count(compared.len() as u64, "shard"));
     let missing = silent;
     let silent: Vec<String> = silent.iter().map(ToString::to_string).collect();
@@ -201,13 +205,13 @@ fn report(
         if !session.globals.json {
             return Err(failure);
         }
-        let rows: Vec<Value> = differing.iter().map(object).collect();
+        let rows: Vec<Value> = differing.iter().map(to_json).collect();
         stdout::json(&json!({ "outcome": "differ", "shards": rows, "silent": silent }))?;
-        return Err(failure.told());
+        return Err(failure.json_printed());
     }
     if !behind.is_empty() {
         let message = format!(
-            "{looked_at} agree; in {} more, some replica is too far behind to be compared",
+            "{checked} agree; in {} more, some replica is too far behind to be compared",
             text::count(behind.len() as u64, "shard")
         );
         return Err(Failure::unavailable(message, Reason::Behind, &[]).hint("try again, with a longer --timeout"));
@@ -215,7 +219,7 @@ fn report(
     let alone = compared.values().filter(|found| found.sums.len() < 2).count();
     if alone > 0 && !silent.is_empty() {
         let message = format!(
-            "{looked_at} agree, but of {} only one replica answers: start {}",
+            "{checked} agree, but of {} only one replica answers: start {}",
             text::count(alone as u64, "shard"),
             text::list(&silent)
         );
@@ -227,16 +231,16 @@ fn report(
         );
     }
     let but = if silent.is_empty() { String::new() } else { format!("; {} did not answer", text::list(&silent)) };
-    stdout::text(&format!("{looked_at} agree{but}\n"))
+    stdout::text(&format!("{checked} agree{but}\n"))
 }
 
 fn line(Difference { shard, found, fields }: &Difference) -> String {
-    let mut camps: BTreeMap<u64, Vec<String>> = BTreeMap::new();
+    let mut groups: BTreeMap<u64, Vec<String>> = BTreeMap::new();
     for (node, sum) in &found.sums {
-        camps.entry(*sum).or_default().push(node.to_string());
+        groups.entry(*sum).or_default().push(node.to_string());
     }
-    let camps: Vec<String> = camps.into_values().map(|nodes| nodes.join(" and ")).collect();
-    let mut lines = vec![format!("shard {shard}: {} differ after slot {}", camps.join(" / "), found.slot)];
+    let groups: Vec<String> = groups.into_values().map(|nodes| nodes.join(" and ")).collect();
+    let mut lines = vec![format!("shard {shard}: {} differ after slot {}", groups.join(" / "), found.slot)];
     for (field, owners) in fields {
         let owner =
             |(node, owner): (&NodeId, &Option<String>)| format!("{} on {node}", owner.as_deref().unwrap_or("nobody"));
@@ -246,7 +250,7 @@ fn line(Difference { shard, found, fields }: &Difference) -> String {
     lines.join("\n")
 }
 
-fn object(Difference { shard, found, fields }: &Difference) -> Value {
+fn to_json(Difference { shard, found, fields }: &Difference) -> Value {
     let named = |owners: &Owners| {
         owners.iter().map(|(node, owner)| (node.to_string(), json!(owner))).collect::<serde_json::Map<_, _>>()
     };
@@ -270,12 +274,12 @@ mod tests {
     #[test]
     fn replicas_are_compared_after_the_last_slot_that_most_of_them_have_applied() {
         let mut compared = BTreeMap::new();
-        let said = [
+        let reports = [
             (NodeId(1), vec![report(1, &[(64, 7), (70, 8)]), report(2, &[(5, 1)])]),
             (NodeId(2), vec![report(1, &[(64, 7), (70, 8)]), report(2, &[(6, 2)])]),
             (NodeId(3), vec![report(1, &[(64, 9), (69, 3)])]),
         ];
-        assert_eq!(compare(&said.into(), &mut compared), [ShardId(2)], "nothing in common yet");
+        assert_eq!(compare(&reports.into(), &mut compared), [ShardId(2)], "nothing in common yet");
         let first = &compared[&ShardId(1)];
         assert_eq!((first.slot, first.sums.len(), first.differ()), (Slot(64), 3, true));
         let later = [(NodeId(1), vec![report(2, &[(6, 2)])]), (NodeId(2), vec![report(2, &[(6, 2)])])];

@@ -1,7 +1,7 @@
 //! `icefarm admin why`: explains a shard's placement, its quorum, and which failures it survives.
 
 use super::node_health;
-use super::query::{ask, nonsense};
+use super::query::{query_directory, unexpected_answer};
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
 use crate::session::Session;
@@ -21,20 +21,20 @@ use world::{Bucket, Millis};
 /// Says why a shard is where it is.
 pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
     const DOING: &str = "admin why";
-    let DirectoryAnswer::Why(why) = ask(session, DOING, DirectoryAsk::Why(shard)).await? else {
-        return Err(nonsense(DOING));
+    let DirectoryAnswer::Why(why) = query_directory(session, DOING, DirectoryAsk::Why(shard)).await? else {
+        return Err(unexpected_answer(DOING));
     };
     let (nodes, shards) = tokio::join!(session.client.nodes(), session.client.shards());
-    let state = State::of(shard, &why, &nodes.unwrap_or_default(), &shards.unwrap_or_default().shards);
+    let state = VoterState::of(shard, &why, &nodes.unwrap_or_default(), &shards.unwrap_or_default().shards);
     if session.globals.json {
-        return stdout::json(&Reasons { why: WhyAnswer::new(shard, &why), state });
+        return stdout::json(&Explanation { why: WhyAnswer::new(shard, &why), state });
     }
-    stdout::text(&format!("{}\n", reasons(shard, why, &state, session.client.time()).join("\n")))
+    stdout::text(&format!("{}\n", explain(shard, why, &state, session.client.time()).join("\n")))
 }
 
 /// What the directory does not know of a shard.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
-struct State {
+struct VoterState {
     /// Voters that its leader does not hear.
     silent: Vec<String>,
     /// Voters that must be repaired before their votes count.
@@ -44,14 +44,14 @@ struct State {
 }
 
 #[derive(Serialize)]
-struct Reasons {
+struct Explanation {
     #[serde(flatten)]
     why: WhyAnswer,
     #[serde(flatten)]
-    state: State,
+    state: VoterState,
 }
 
-impl State {
+impl VoterState {
     fn of(shard: ShardId, why: &Why, nodes: &[NodeStatus], shards: &[ShardStatus]) -> Self {
         let Some(view) = &why.view else {
             // If other shards have all the land, there is none left for this one.
@@ -66,7 +66,7 @@ impl State {
         let is_silent =
             |node: &&NodeId| **node != view.leader && leader.is_some_and(|leader| !leader.hears.contains(node));
         let status = shards.iter().find(|status| status.shard == shard);
-        let unheeded = status.map(node_health::unheeded).unwrap_or_default();
+        let unheeded = status.map(node_health::stale_members).unwrap_or_default();
         Self {
             silent: view.voters.iter().filter(is_silent).map(ToString::to_string).collect(),
             unheeded: view.voters.iter().filter(|node| unheeded.contains(node)).map(ToString::to_string).collect(),
@@ -81,12 +81,12 @@ impl State {
 }
 
 /// The same for people, line by line.
-fn reasons(shard: ShardId, why: Why, state: &State, now: Millis) -> Vec<String> {
+fn explain(shard: ShardId, why: Why, state: &VoterState, now: Millis) -> Vec<String> {
     let place = match &why.view {
         None if state.ended => format!("there is no shard {shard} any more: it was merged with another one"),
         None => format!("shard {shard} has no leader just now"),
         Some(view) => {
-            let quorum = view.quorum.as_deref().and_then(decides).unwrap_or_default();
+            let quorum = view.quorum.as_deref().and_then(describe_quorum).unwrap_or_default();
             format!("{} leads shard {shard}; {} vote{quorum}", view.leader, text::list(&view.voters))
         }
     };
@@ -98,7 +98,7 @@ fn reasons(shard: ShardId, why: Why, state: &State, now: Millis) -> Vec<String> 
     let survives = why.survives.zip(quorum).map(|(survives, quorum)| {
         let all = quorum.voters().iter().all(|node| state.counts(*node));
         let them = if all { "them" } else { "the others" };
-        let nodes = match spare(&quorum, state) {
+        let nodes = match tolerated_failures(&quorum, state) {
             0 => return format!("it needs all of {them} to go on"),
             1 => "any one".to_owned(),
             nodes => format!("any {nodes}"),
@@ -110,13 +110,13 @@ fn reasons(shard: ShardId, why: Why, state: &State, now: Millis) -> Vec<String> 
         format!("it goes on without {nodes} of {them}{regions}")
     });
     let home = why.home.map(|home| {
-        let who = match home.chosen {
+        let require_player = match home.chosen {
             Chosen::Policy => "the map file says so",
             Chosen::Operator => "an operator asked for it",
             Chosen::Players => "most of those who write there are near",
         };
         let ago = text::duration(now.0.saturating_sub(home.since.0));
-        format!("its leader should be in {} since {ago} ago: {who}", home.region)
+        format!("its leader should be in {} since {ago} ago: {require_player}", home.region)
     });
     let moving =
         why.moving.map(|next| format!("a replica is on its way from {} to {}: {}", next.from, next.to, next.reason));
@@ -137,18 +137,18 @@ fn reasons(shard: ShardId, why: Why, state: &State, now: Millis) -> Vec<String> 
 }
 
 /// How many more voters a shard can lose and still go on, whichever they are.
-fn spare(quorum: &QuorumSystem, state: &State) -> u32 {
-    let there: Vec<NodeId> = quorum.voters().iter().copied().filter(|node| state.counts(*node)).collect();
+fn tolerated_failures(quorum: &QuorumSystem, state: &VoterState) -> u32 {
+    let working: Vec<NodeId> = quorum.voters().iter().copied().filter(|node| state.counts(*node)).collect();
     // At most 16 vote, so there are few enough sets of them to try.
     let is_fatal = |lost: &u32| {
-        let votes = |node| there.iter().position(|voter| *voter == node).is_some_and(|nth| lost >> nth & 1 == 0);
+        let votes = |node| working.iter().position(|voter| *voter == node).is_some_and(|nth| lost >> nth & 1 == 0);
         !quorum.prepare_quorum_where(votes) || !quorum.accept_quorum_where(votes)
     };
-    (1..1_u32 << there.len()).filter(is_fatal).map(u32::count_ones).min().unwrap_or(0).saturating_sub(1)
+    (1..1_u32 << working.len()).filter(is_fatal).map(u32::count_ones).min().unwrap_or(0).saturating_sub(1)
 }
 
 /// Who decides, if it is not any majority.
-fn decides(quorum: &QuorumSystem) -> Option<String> {
+fn describe_quorum(quorum: &QuorumSystem) -> Option<String> {
     match quorum.spec() {
         QuorumSpec::Flexible { prepare, accept, .. } => {
             Some(format!(": any {accept} of them decide, and any {prepare} elect a leader"))
@@ -186,19 +186,21 @@ mod tests {
         Why { view: Some(view), survives: Some(Survival::default()), home: None, moving: None, past: Vec::new() }
     }
 
-    fn said(voters: &[u32], silent: &[&str], unheeded: &[&str]) -> String {
+    fn explained(voters: &[u32], silent: &[&str], unheeded: &[&str]) -> String {
         let names = |nodes: &[&str]| nodes.iter().map(ToString::to_string).collect();
-        let state = State { silent: names(silent), unheeded: names(unheeded), ended: false };
-        reasons(ShardId(1), why(voters), &state, Millis(0)).join("\n")
+        let state = VoterState { silent: names(silent), unheeded: names(unheeded), ended: false };
+        explain(ShardId(1), why(voters), &state, Millis(0)).join("\n")
     }
 
     #[test]
     fn what_a_shard_survives_depends_on_who_is_there() {
-        assert!(said(&[1, 2, 3], &[], &[]).contains("it goes on without any one of them"));
-        assert!(said(&[1, 2, 3], &["n3"], &[]).contains("n3 cannot be heard now\nit needs all of the others to go on"));
-        assert!(said(&[1, 2, 3], &[], &["n2"]).contains("`icefarm admin repair n2`\nit needs all of the others"));
-        assert!(said(&[1, 2, 3, 4, 5], &["n5"], &[]).contains("it goes on without any one of the others"));
-        assert!(said(&[1], &[], &[]).contains("it needs all of them to go on"));
+        assert!(explained(&[1, 2, 3], &[], &[]).contains("it goes on without any one of them"));
+        assert!(
+            explained(&[1, 2, 3], &["n3"], &[]).contains("n3 cannot be heard now\nit needs all of the others to go on")
+        );
+        assert!(explained(&[1, 2, 3], &[], &["n2"]).contains("`icefarm admin repair n2`\nit needs all of the others"));
+        assert!(explained(&[1, 2, 3, 4, 5], &["n5"], &[]).contains("it goes on without any one of the others"));
+        assert!(explained(&[1], &[], &[]).contains("it needs all of them to go on"));
     }
 
     #[test]
@@ -206,7 +208,7 @@ mod tests {
         let none = Why { view: None, survives: None, home: None, moving: None, past: Vec::new() };
         let (mut whole, part) = (test_data::shard(&[1], &[], &[]), test_data::shard(&[1], &[], &[]));
         whole.buckets = (0, u16::MAX);
-        let ended = |shard, shards: &[ShardStatus]| State::of(ShardId(shard), &none, &[], shards).ended;
+        let ended = |shard, shards: &[ShardStatus]| VoterState::of(ShardId(shard), &none, &[], shards).ended;
         assert!(ended(2, std::slice::from_ref(&whole)));
         assert!(!ended(2, &[part]) && !ended(1, &[whole]));
     }

@@ -1,7 +1,7 @@
 //! `icefarm cluster add-node`: makes the folder of a new node. The node joins when it is started: its certificate lets it in.
 
-use super::files::{Site, folders, founded, was_removed, write};
-use super::init::{Keys, make_home, parse_site, profile_nodes};
+use super::files::{NodeAddress, node_dirs, read_cluster_file, was_removed, write};
+use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::wan;
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
@@ -35,52 +35,52 @@ pub struct AddNodeArgs {
 /// Makes the folder. A number that a node once had is not given again, even if its folder is gone.
 pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let dir = &args.dir;
-    if founded(dir)?.is_none() {
+    if read_cluster_file(dir)?.is_none() {
         return Err(Failure::usage(format!("{} holds no cluster", dir.display()))
             .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
     }
-    let site = parse_site(&args.node)?;
+    let address = parse_node_address(&args.node)?;
     let counter = dir.join("ca/last-node");
-    let (last, model) = homes(dir)?;
+    let (last, template) = last_node_and_template(dir)?;
     let counted = fs::read_to_string(&counter).ok().and_then(|text| text.trim().parse::<u32>().ok());
     let id = NodeId(counted.map_or(last.0, |counted| counted.max(last.0)) + 1);
     let mut file: NodeFile =
-        toml::from_str(&model.1).map_err(|error| Failure::machine(format!("{}: {error}", model.0.display())))?;
-    let site = Site { region: args.region.clone().unwrap_or(site.region), ..site };
+        toml::from_str(&template.1).map_err(|error| Failure::machine(format!("{}: {error}", template.0.display())))?;
+    let address = NodeAddress { region: args.region.clone().unwrap_or(address.region), ..address };
     let homes = own_rows(dir)?;
     let is_gone = |node: NodeId| args.replaces == Some(node) || was_removed(dir, node);
-    check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &site)?;
+    check_free(homes.iter().filter(|(node, _)| !is_gone(**node)), &address)?;
     let profile = Profile::load(&dir.join("client.toml")).ok();
     let learned = profile.as_ref().map_or(&[][..], |profile| &profile.nodes);
-    let others = others(&file.nodes, homes, learned);
+    let others = known_nodes(&file.nodes, homes, learned);
     if let Some(lost) = args.replaces.filter(|lost| !others.contains_key(lost)) {
         return Err(Failure::usage(format!("--replaces {lost}: {} knows no such node", dir.display())));
     }
     // The address of a node whose folder was deleted may be taken without the flag.
     let displaced: Vec<NodeId> =
-        others.iter().filter(|(_, row)| row.quic == site.quic).map(|(node, _)| *node).collect();
-    file.nodes = present(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
-    check_region(&file.nodes, &site, args.region.is_some() || args.node.matches(',').count() > 1)?;
-    wan::add(dir, &site)?;
-    let row = NodeRow { node: id.to_string(), region: site.region, quic: site.quic, http: site.http };
+        others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
+    file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
+    check_region(&file.nodes, &address, args.region.is_some() || args.node.matches(',').count() > 1)?;
+    wan::add(dir, &address)?;
+    let row = NodeRow { node: id.to_string(), region: address.region, quic: address.quic, http: address.http };
     file.node = id.to_string();
     file.nodes.retain(|known| known.node != row.node);
     file.nodes.push(row.clone());
-    let cluster = file.cluster.parse().map_err(|error| Failure::broken("read the cluster's id", error))?;
+    let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
     let ca = dir.join("ca");
     let keys = Keys {
-        ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::broken("read the cluster's authority", error))?,
+        ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::cannot("read the cluster's authority", error))?,
         tokens: TokenKey::load(&ca.join("token.key"))
-            .map_err(|error| Failure::broken("read the tokens' key", error))?,
-        players: TokenKey::load(&model.0.with_file_name("keys").join(node::PLAYERS_KEY))
-            .map_err(|error| Failure::broken("read the players' key", error))?,
+            .map_err(|error| Failure::cannot("read the tokens' key", error))?,
+        players: TokenKey::load(&template.0.with_file_name("keys").join(node::PLAYERS_KEY))
+            .map_err(|error| Failure::cannot("read the players' key", error))?,
     };
     write(&counter, &format!("{}\n", id.0))?;
-    make_home(dir, id, cluster, &keys, &file)?;
+    create_node_dir(dir, id, cluster, &keys, &file)?;
     if let Some(mut profile) = profile {
         profile.nodes.retain(|known| known.id != id && !displaced.contains(&known.id));
         profile.nodes.extend(profile_nodes(&[row])?);
-        profile.save(&dir.join("client.toml")).map_err(|error| Failure::broken("save the client's profile", error))?;
+        profile.save(&dir.join("client.toml")).map_err(|error| Failure::cannot("save the client's profile", error))?;
     }
     if as_json {
         let home = dir.join(id.to_string()).display().to_string();
@@ -106,12 +106,16 @@ fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
         let rows = toml::from_str::<NodeFile>(&text).ok()?.nodes;
         Some((node, rows.into_iter().find(|row| row.node == node.to_string())?))
     };
-    Ok(folders(dir)?.into_iter().filter_map(row).collect())
+    Ok(node_dirs(dir)?.into_iter().filter_map(row).collect())
 }
 
 /// The nodes by which a new one finds the cluster. Those that another node's file names may all have left since: so this adds the nodes that
 /// have a folder, and those that clients have heard of.
-fn others(named: &[NodeRow], homes: BTreeMap<NodeId, NodeRow>, learned: &[NodeEntry]) -> BTreeMap<NodeId, NodeRow> {
+fn known_nodes(
+    named: &[NodeRow],
+    homes: BTreeMap<NodeId, NodeRow>,
+    learned: &[NodeEntry],
+) -> BTreeMap<NodeId, NodeRow> {
     let learned = learned.iter().filter_map(|NodeEntry { id, quic, http, region }| {
         let (quic, http) = (quic.parse().ok()?, http.parse().ok()?);
         Some((*id, NodeRow { node: id.to_string(), region: region.clone(), quic, http }))
@@ -122,7 +126,11 @@ fn others(named: &[NodeRow], homes: BTreeMap<NodeId, NodeRow>, learned: &[NodeEn
 
 /// Leaves out the nodes that have left, as far as it can: a node starts only if its file names as many, itself among them, as each shard had
 /// `voters` when the world was founded.
-fn present(nodes: BTreeMap<NodeId, NodeRow>, voters: usize, has_left: impl Fn(NodeId) -> bool) -> Vec<NodeRow> {
+fn without_departed(
+    nodes: BTreeMap<NodeId, NodeRow>,
+    voters: usize,
+    has_left: impl Fn(NodeId) -> bool,
+) -> Vec<NodeRow> {
     let (left, mut present): (Vec<_>, Vec<_>) = nodes.into_iter().partition(|(node, _)| has_left(*node));
     let missing = voters.saturating_sub(present.len() + 1);
     present.extend(left.into_iter().take(missing));
@@ -130,24 +138,27 @@ fn present(nodes: BTreeMap<NodeId, NodeRow>, voters: usize, has_left: impl Fn(No
 }
 
 /// Refuses a node without a region where all others have one: it would count as a region of its own.
-fn check_region(others: &[NodeRow], site: &Site, is_named: bool) -> Result<(), Failure> {
+fn check_region(others: &[NodeRow], address: &NodeAddress, is_named: bool) -> Result<(), Failure> {
     let regions: BTreeSet<&str> = others.iter().map(|row| row.region.as_str()).collect();
-    if is_named || regions.is_empty() || regions.contains(site.region.as_str()) {
+    if is_named || regions.is_empty() || regions.contains(address.region.as_str()) {
         return Ok(());
     }
     let regions: Vec<&str> = regions.into_iter().collect();
     Err(Failure::usage(format!(
         "say in which region {} is: the other nodes are in {}",
-        site.quic,
+        address.quic,
         text::list(&regions)
     ))
     .hint("add `--region NAME`"))
 }
 
 /// Refuses the address of a node that has a folder.
-fn check_free<'a>(homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>, site: &Site) -> Result<(), Failure> {
+fn check_free<'a>(
+    homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>,
+    address: &NodeAddress,
+) -> Result<(), Failure> {
     for (node, own) in homes {
-        let taken = [(&own.quic, &site.quic), (&own.http, &site.http)].into_iter().find(|(own, new)| own == new);
+        let taken = [(&own.quic, &address.quic), (&own.http, &address.http)].into_iter().find(|(own, new)| own == new);
         if let Some((taken, _)) = taken {
             return Err(Failure::usage(format!("{taken} is the address of {node}")).hint(format!(
                 "name another port; if {node} is lost for good, or was removed from the cluster, add `--replaces {node}`"
@@ -158,8 +169,8 @@ fn check_free<'a>(homes: impl Iterator<Item = (&'a NodeId, &'a NodeRow)>, site: 
 }
 
 /// The highest node that has a folder, and the configuration of the lowest, to be copied.
-fn homes(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
-    let nodes = folders(dir)?;
+fn last_node_and_template(dir: &Path) -> Result<(NodeId, (PathBuf, String)), Failure> {
+    let nodes = node_dirs(dir)?;
     let configured = nodes.iter().find_map(|node| {
         let path = dir.join(node.to_string()).join("node.toml");
         Some((path.clone(), read_text(&path).ok()?))
@@ -182,7 +193,7 @@ mod tests {
         };
         let named = |voters| {
             let nodes = (1..=5).map(|node| (NodeId(node), row(node))).collect();
-            let rows = present(nodes, voters, |node| node.0 <= 2);
+            let rows = without_departed(nodes, voters, |node| node.0 <= 2);
             rows.into_iter().map(|row| row.node).collect::<Vec<_>>()
         };
         assert_eq!(named(3), ["n3", "n4", "n5"]);

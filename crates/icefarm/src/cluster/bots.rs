@@ -18,27 +18,27 @@ use world::{
 /// Where the bots live: the land that the first steps look at.
 const VILLAGE: (u32, u32) = (30_960, 8_180);
 /// What they leave to people: the fields that the first steps claim, and some around.
-const CLEARING: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
+const RESERVED: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
 /// How far from the village's corner they settle.
 const SPREAD: u64 = 60;
 /// How far a bot walks from home.
-const STROLL: u64 = 6;
+const RADIUS: u64 = 6;
 /// How often a bot looks around for a place before it thinks of something else.
-const TRIES: usize = 16;
+const MAX_TRIES: usize = 16;
 /// Between two deeds, in milliseconds: at least, and so much more at most.
-const PAUSE: (u64, u64) = (400, 1_600);
+const THINK_MS: (u64, u64) = (400, 1_600);
 /// A bot that has this much land gives some up.
-const ENOUGH: usize = 40;
+const MAX_FIELDS: usize = 40;
 /// A bot looks once in so many times whether a neighbour sells something.
-const SHOPPING: u64 = 12;
+const SHOP_ONE_IN: u64 = 12;
 /// A bot looks once in so many times at what it is offered, and offers something itself.
-const BARTERING: u64 = 16;
+const TRADE_ONE_IN: u64 = 16;
 /// How long its offers stand, in milliseconds.
-const STANDS_MS: u64 = 120_000;
+const OFFER_LIFETIME_MS: u64 = 120_000;
 /// What a bot asks for a field: at least, and so much more at most.
 const PRICE: (u64, u64) = (5, 45);
 /// After trouble.
-const REST: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Lets `count` bots play until `stop` is done.
 pub async fn run(client: Client, count: usize) {
@@ -63,28 +63,31 @@ struct Bot {
     home: (u64, u64),
     /// What it owns, and when what grows there is ripe.
     land: BTreeMap<FieldId, Option<Millis>>,
-    dice: u64,
+    rng: u64,
 }
 
 impl Bot {
     fn new(client: Client, player: Player, rules: Arc<RuleBook>, number: u64) -> Self {
         // Each start gives a different walk; the client's clock is random enough for that.
         let mut bot = Self {
-            dice: client.time().0 ^ (number << 32) | 1,
+            rng: client.time().0 ^ (number << 32) | 1,
             client,
             player,
             rules,
             home: (0, 0),
             land: BTreeMap::new(),
         };
-        bot.settle();
+        bot.choose_home();
         bot
     }
 
     /// Looks for a home on land that can be claimed.
-    fn settle(&mut self) {
-        for _ in 0..TRIES {
-            self.home = (u64::from(VILLAGE.0) + self.roll(SPREAD), u64::from(VILLAGE.1) + self.roll(SPREAD / 2));
+    fn choose_home(&mut self) {
+        for _ in 0..MAX_TRIES {
+            self.home = (
+                u64::from(VILLAGE.0) + self.random_below(SPREAD),
+                u64::from(VILLAGE.1) + self.random_below(SPREAD / 2),
+            );
             if self.claimable(self.home).is_some() {
                 return;
             }
@@ -93,32 +96,33 @@ impl Bot {
 
     /// A field near home that can be claimed, unless somebody has been first.
     fn nearby(&mut self) -> Option<FieldId> {
-        (0..TRIES).find_map(|_| {
-            let (x, y) = (self.home.0 + self.roll(2 * STROLL + 1), self.home.1 + self.roll(2 * STROLL + 1));
-            let field = self.claimable((x.checked_sub(STROLL)?, y.checked_sub(STROLL)?))?;
+        (0..MAX_TRIES).find_map(|_| {
+            let (x, y) =
+                (self.home.0 + self.random_below(2 * RADIUS + 1), self.home.1 + self.random_below(2 * RADIUS + 1));
+            let field = self.claimable((x.checked_sub(RADIUS)?, y.checked_sub(RADIUS)?))?;
             (!self.land.contains_key(&field)).then_some(field)
         })
     }
 
     fn claimable(&self, (x, y): (u64, u64)) -> Option<FieldId> {
         let field = FieldId::new(u32::try_from(x).ok()?, u32::try_from(y).ok()?).ok()?;
-        let free = self.client.terrain().at(field).claimable() && !is_left_to_people(field);
+        let free = self.client.terrain().at(field).claimable() && !is_reserved(field);
         free.then_some(field)
     }
 
     async fn play(mut self) {
         while let Err(error) = self.player.register().await {
             tracing::debug!(player = %self.player.name(), %error, "not registered yet");
-            sleep(REST).await;
+            sleep(RETRY_INTERVAL).await;
         }
         loop {
-            let pause = PAUSE.0 + self.roll(PAUSE.1);
+            let pause = THINK_MS.0 + self.random_below(THINK_MS.1);
             sleep(Duration::from_millis(pause)).await;
-            if self.roll(BARTERING) == 0 {
+            if self.random_below(TRADE_ONE_IN) == 0 {
                 self.barter().await;
                 continue;
             }
-            let command = if self.roll(SHOPPING) == 0 { self.shop().await } else { self.choose() };
+            let command = if self.random_below(SHOP_ONE_IN) == 0 { self.shop().await } else { self.choose() };
             let Some(command) = command else { continue };
             match self.player.command(command).await {
                 Ok(done) => {
@@ -131,7 +135,9 @@ impl Bot {
                 }
                 Err(Error::Rejected(rejection, _)) => self.learn(command, rejection),
                 Err(Error::Closed) => return,
-                Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => sleep(REST).await,
+                Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => {
+                    sleep(RETRY_INTERVAL).await
+                }
             }
         }
     }
@@ -143,19 +149,19 @@ impl Bot {
             return Some(Command::Harvest { field });
         }
         let empty = self.land.iter().find(|(_, ripe)| ripe.is_none()).map(|(&field, _)| field);
-        let any = self.land.keys().nth(usize::try_from(self.dice >> 8).unwrap_or(0) % self.land.len().max(1)).copied();
-        match (self.roll(10), empty, any) {
+        let any = self.land.keys().nth(usize::try_from(self.rng >> 8).unwrap_or(0) % self.land.len().max(1)).copied();
+        match (self.random_below(10), empty, any) {
             (0..=3, Some(field), _) => Some(Command::Plant { field, crop: CropId(self.entry(self.rules.crops.len())) }),
             (4, _, Some(field)) => Some(Command::Tend { field }),
             (5, _, Some(field)) => {
                 let building = BuildingId(self.entry(self.rules.buildings.len()));
                 Some(Command::build(field, building, self.rules.building(building)?.costs))
             }
-            (7, _, Some(field)) if self.land.len() >= ENOUGH / 2 => {
-                Some(Command::Offer { field, price: Some(Acorns(PRICE.0 + self.roll(PRICE.1))) })
+            (7, _, Some(field)) if self.land.len() >= MAX_FIELDS / 2 => {
+                Some(Command::Offer { field, price: Some(Acorns(PRICE.0 + self.random_below(PRICE.1))) })
             }
-            (6, _, Some(field)) if self.land.len() >= ENOUGH => Some(Command::Abandon { field }),
-            _ if self.land.len() >= ENOUGH => None,
+            (6, _, Some(field)) if self.land.len() >= MAX_FIELDS => Some(Command::Abandon { field }),
+            _ if self.land.len() >= MAX_FIELDS => None,
             _ => {
                 let field = self.nearby()?;
                 Some(Command::Claim { field, character: CharacterId(self.entry(self.rules.characters.len())) })
@@ -165,19 +171,19 @@ impl Bot {
 
     /// Looks for the cheapest field that a neighbour sells.
     async fn shop(&mut self) -> Option<Command> {
-        let offers = self.others().await?.into_iter().filter_map(|field| Some((field.price?, field.field)));
+        let offers =
+            self.neighbouring_fields().await?.into_iter().filter_map(|field| Some((field.price?, field.field)));
         offers.min().map(|(at_most, field)| Command::Buy { field, at_most })
     }
 
     /// The land of the neighbours.
-    async fn others(&self) -> Option<Vec<FieldView>> {
-        let (side, reach) = (u32::try_from(2 * STROLL + 1).ok()?, STROLL);
+    async fn neighbouring_fields(&self) -> Option<Vec<FieldView>> {
+        let (side, reach) = (u32::try_from(2 * RADIUS + 1).ok()?, RADIUS);
         let at = |home: u64| u32::try_from(home.checked_sub(reach)?).ok();
         let corner = FieldId::new(at(self.home.0)?, at(self.home.1)?).ok()?;
         let around = self.client.view(Rect::new(corner, side, side).ok()?, ReadOptions::eventual()).await.ok()?;
         let me = self.player.name();
-        let is_others =
-            |field: &FieldView| field.owner.is_some_and(|owner| owner != me) && !is_left_to_people(field.field);
+        let is_others = |field: &FieldView| field.owner.is_some_and(|owner| owner != me) && !is_reserved(field.field);
         Some(around.fields.into_iter().filter(is_others).collect())
     }
 
@@ -209,12 +215,13 @@ impl Bot {
 
     /// Acorns for a neighbour's field, and sometimes a field of its own as well.
     async fn offer(&mut self) -> Option<Bargain> {
-        let others = self.others().await?;
-        let liked = others.get(usize::try_from(self.roll(others.len() as u64)).ok()?)?;
-        let own = self.land.keys().next().copied().filter(|_| self.roll(2) == 0);
-        let gives = Goods { fields: own.into_iter().collect(), acorns: Acorns(self.roll(PRICE.0 + PRICE.1)) };
+        let neighbouring_fields = self.neighbouring_fields().await?;
+        let liked =
+            neighbouring_fields.get(usize::try_from(self.random_below(neighbouring_fields.len() as u64)).ok()?)?;
+        let own = self.land.keys().next().copied().filter(|_| self.random_below(2) == 0);
+        let gives = Goods { fields: own.into_iter().collect(), acorns: Acorns(self.random_below(PRICE.0 + PRICE.1)) };
         let wants = Goods { fields: vec![liked.field], acorns: Acorns::ZERO };
-        Some(Bargain::Offer { with: liked.owner?, gives, wants, for_ms: STANDS_MS })
+        Some(Bargain::Offer { with: liked.owner?, gives, wants, for_ms: OFFER_LIFETIME_MS })
     }
 
     /// What the rules said tells something about the land.
@@ -236,21 +243,21 @@ impl Bot {
                 self.land.insert(field, None);
             }
             // There is little room left here.
-            _ if matches!(command, Command::Claim { .. }) => self.settle(),
+            _ if matches!(command, Command::Claim { .. }) => self.choose_home(),
             _ => {}
         }
     }
 
     fn entry(&mut self, count: usize) -> u8 {
-        u8::try_from(self.roll(count as u64)).unwrap_or(0)
+        u8::try_from(self.random_below(count as u64)).unwrap_or(0)
     }
 
     /// A number below `below` (xorshift: good enough for a squirrel).
-    fn roll(&mut self, below: u64) -> u64 {
-        self.dice ^= self.dice << 13;
-        self.dice ^= self.dice >> 7;
-        self.dice ^= self.dice << 17;
-        if below == 0 { 0 } else { self.dice % below }
+    fn random_below(&mut self, below: u64) -> u64 {
+        self.rng ^= self.rng << 13;
+        self.rng ^= self.rng >> 7;
+        self.rng ^= self.rng << 17;
+        if below == 0 { 0 } else { self.rng % below }
     }
 }
 
@@ -259,8 +266,8 @@ fn worth(goods: &Goods) -> u64 {
     goods.acorns.0.saturating_add(goods.fields.len() as u64 * (PRICE.0 + PRICE.1 / 2))
 }
 
-fn is_left_to_people(field: FieldId) -> bool {
-    CLEARING.0.contains(&field.x()) && CLEARING.1.contains(&field.y())
+fn is_reserved(field: FieldId) -> bool {
+    RESERVED.0.contains(&field.x()) && RESERVED.1.contains(&field.y())
 }
 
 #[cfg(test)]
@@ -274,7 +281,7 @@ mod tests {
         let mut claimed = 0;
         for rest in tour.split("claim ").skip(1) {
             let Some(Ok(field)) = rest.split(' ').next().map(str::parse) else { continue };
-            assert!(is_left_to_people(field), "a bot may have been at {field}");
+            assert!(is_reserved(field), "a bot may have been at {field}");
             claimed += 1;
         }
         assert!(claimed > 4, "the first steps claim {claimed} fields");

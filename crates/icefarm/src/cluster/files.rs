@@ -29,7 +29,7 @@ pub const REMOVED: &str = "removed";
 /// What a cluster is founded with.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Founded {
+pub struct ClusterFile {
     /// The cluster's id.
     pub cluster: String,
     /// How many nodes.
@@ -44,7 +44,7 @@ pub struct Founded {
 
 /// One node to be.
 #[derive(Clone, Debug)]
-pub struct Site {
+pub struct NodeAddress {
     /// Where peers and clients find it.
     pub quic: Address,
     /// Where it is found for HTTP.
@@ -54,20 +54,20 @@ pub struct Site {
 }
 
 /// What a directory's cluster was founded with; `None`: there is none.
-pub fn founded(dir: &Path) -> Result<Option<Founded>, Failure> {
+pub fn read_cluster_file(dir: &Path) -> Result<Option<ClusterFile>, Failure> {
     let path = dir.join("cluster.toml");
     match fs::read_to_string(&path) {
         Ok(text) => toml::from_str(&text)
             .map(Some)
             .map_err(|error| Failure::machine(format!("{} is damaged: {error}", path.display()))),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(None),
-        Err(error) => Err(Failure::cannot("read", &path, &error)),
+        Err(error) => Err(Failure::io("read", &path, &error)),
     }
 }
 
 /// The nodes that have a folder in `dir`, the lowest first.
-pub fn folders(dir: &Path) -> Result<Vec<NodeId>, Failure> {
-    let entries = fs::read_dir(dir).map_err(|error| Failure::cannot("read", dir, &error))?;
+pub fn node_dirs(dir: &Path) -> Result<Vec<NodeId>, Failure> {
+    let entries = fs::read_dir(dir).map_err(|error| Failure::io("read", dir, &error))?;
     let mut nodes: Vec<NodeId> = entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
     nodes.sort_unstable();
     Ok(nodes)
@@ -80,7 +80,7 @@ pub fn was_removed(dir: &Path, node: NodeId) -> bool {
 
 /// The first node of a founded cluster that runs on another machine. What is in its folder here was only copied there: a node started from
 /// it would take the real one's place, with an empty disk.
-pub fn elsewhere(dir: &Path) -> Option<NodeEntry> {
+pub fn first_remote_node(dir: &Path) -> Option<NodeEntry> {
     let is_here = |quic: &str| match quic.to_socket_addrs() {
         Ok(mut addrs) => addrs.any(|addr| UdpSocket::bind((addr.ip(), 0)).is_ok()),
         // (A name that nobody knows just now says nothing.)
@@ -99,7 +99,7 @@ pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
             // It was removed from the cluster since, and its folder deleted.
             continue;
         }
-        let text = read_text(&path).map_err(|error| Failure::cannot("read", &path, &error))?;
+        let text = read_text(&path).map_err(|error| Failure::io("read", &path, &error))?;
         let mut file: NodeFile =
             toml::from_str(&text).map_err(|error| Failure::machine(format!("{}: {error}", path.display())))?;
         // Users may have edited the file, and a file that is already right is not put at risk.
@@ -124,11 +124,11 @@ pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
         }
     }
     if changed {
-        profile.save(&path).map_err(|error| Failure::broken("save the client's profile", error))?;
+        profile.save(&path).map_err(|error| Failure::cannot("save the client's profile", error))?;
     }
     Ok(())
 }
 
 pub fn write(path: &Path, text: &str) -> Result<(), Failure> {
-    replace_durably(path, text.as_bytes()).map_err(|error| Failure::cannot("write", path, &error))
+    replace_durably(path, text.as_bytes()).map_err(|error| Failure::io("write", path, &error))
 }

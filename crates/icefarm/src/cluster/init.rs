@@ -1,6 +1,6 @@
 //! Founds a cluster: creates its authority, its nodes' identities and configurations, its world, and a client's profile.
 
-use super::files::{Founded, Site, founded, write};
+use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
 use super::wan;
 use super::wan::RegionsText;
 use crate::output::failure::Failure;
@@ -48,7 +48,7 @@ pub struct InitArgs {
 #[derive(Debug)]
 pub struct Plan {
     /// The nodes, n1 first.
-    pub sites: Vec<Site>,
+    pub addresses: Vec<NodeAddress>,
     /// Voters of each shard.
     pub voters: usize,
     /// Shards.
@@ -88,64 +88,64 @@ pub fn read_world(file: Option<&Path>) -> Result<WorldText, Failure> {
 /// How `node.toml` divides the world among these nodes.
 fn layout(plan: &Plan, ids: &[NodeId]) -> Layout {
     let placed: Vec<(NodeId, &str)> =
-        ids.iter().zip(&plan.sites).map(|(id, site)| (*id, site.region.as_str())).collect();
+        ids.iter().zip(&plan.addresses).map(|(id, address)| (*id, address.region.as_str())).collect();
     let order = interleave(&placed);
     let founders = if order == ids { Vec::new() } else { order.iter().map(ToString::to_string).collect() };
     Layout { shards: plan.shards, voters: plan.voters, founders }
 }
 
 /// Makes a cluster's files in `dir`, which must be empty or not there.
-pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
+pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
     world::rules::version::check(None, plan.world.world.rules.version)
         .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
-    let ids: Vec<NodeId> = (1..).map(NodeId).take(plan.sites.len()).collect();
+    let ids: Vec<NodeId> = (1..).map(NodeId).take(plan.addresses.len()).collect();
     // Report impossible settings before anything is written.
     ShardMap::initial(plan.shards, &ids, plan.voters).map_err(Failure::usage)?;
     let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards).map_err(Failure::usage)?;
     let mut regions: BTreeMap<&str, usize> = BTreeMap::new();
-    for site in &plan.sites {
-        *regions.entry(&site.region).or_default() += 1;
+    for address in &plan.addresses {
+        *regions.entry(&address.region).or_default() += 1;
     }
     for lack in policies.obstacles(&regions, (plan.shards, plan.voters)) {
         // (Other nodes may join later.)
-        stdout::aside(format_args!("{}: [[policies]] {lack}", plan.world.file));
+        stdout::note(format_args!("{}: [[policies]] {lack}", plan.world.file));
     }
-    for (nth, site) in plan.sites.iter().enumerate() {
-        if let Some(other) = plan.sites[..nth].iter().position(|other| other.http == site.http) {
+    for (nth, address) in plan.addresses.iter().enumerate() {
+        if let Some(other) = plan.addresses[..nth].iter().position(|other| other.http == address.http) {
             // (They may get others before they are started.)
-            let (one, other, http) = (other + 1, nth + 1, &site.http);
-            stdout::aside(format_args!(
+            let (one, other, http) = (other + 1, nth + 1, &address.http);
+            stdout::note(format_args!(
                 "n{one} and n{other} have the same HTTP address, {http}: only one can run there"
             ));
             break;
         }
     }
     if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
-        let holds = if founded(dir)?.is_some() {
+        let holds = if read_cluster_file(dir)?.is_some() {
             "holds a cluster already"
         } else {
             "is not empty, and does not hold a cluster"
         };
         return Err(Failure::machine(format!("{} {holds}", dir.display())).hint("name another directory"));
     }
-    let cluster = draw_cluster_id().map_err(|error| Failure::broken("draw random bits", error))?;
+    let cluster = draw_cluster_id().map_err(|error| Failure::cannot("draw random bits", error))?;
     let ca_dir = dir.join("ca");
-    fs::create_dir_all(&ca_dir).map_err(|error| Failure::cannot("create", &ca_dir, &error))?;
-    let ca = ClusterCa::create(cluster).map_err(|error| Failure::broken("make the cluster's authority", error))?;
-    ca.save(&ca_dir).map_err(|error| Failure::broken("save the cluster's authority", error))?;
-    let key = TokenKey::create().map_err(|error| Failure::broken("make the tokens' key", error))?;
-    key.save(&ca_dir.join("token.key")).map_err(|error| Failure::broken("save the tokens' key", error))?;
-    let players = TokenKey::create().map_err(|error| Failure::broken("make the players' key", error))?;
+    fs::create_dir_all(&ca_dir).map_err(|error| Failure::io("create", &ca_dir, &error))?;
+    let ca = ClusterCa::create(cluster).map_err(|error| Failure::cannot("make the cluster's authority", error))?;
+    ca.save(&ca_dir).map_err(|error| Failure::cannot("save the cluster's authority", error))?;
+    let key = TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?;
+    key.save(&ca_dir.join("token.key")).map_err(|error| Failure::cannot("save the tokens' key", error))?;
+    let players = TokenKey::create().map_err(|error| Failure::cannot("make the players' key", error))?;
     write(&dir.join("world.toml"), &plan.world.text)?;
     if let Some(regions) = &plan.regions {
-        wan::found(dir, regions, &plan.sites)?;
+        wan::create(dir, regions, &plan.addresses)?;
     }
-    let rows: Vec<NodeRow> = (plan.sites.iter().zip(&ids))
-        .map(|(site, id)| NodeRow {
+    let rows: Vec<NodeRow> = (plan.addresses.iter().zip(&ids))
+        .map(|(address, id)| NodeRow {
             node: id.to_string(),
-            region: site.region.clone(),
-            quic: site.quic.clone(),
-            http: site.http.clone(),
+            region: address.region.clone(),
+            quic: address.quic.clone(),
+            http: address.http.clone(),
         })
         .collect();
     let keys = Keys { ca, tokens: key, players };
@@ -165,14 +165,14 @@ pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
             http: Http::default(),
             nodes: rows.clone(),
         };
-        make_home(dir, *id, cluster, &keys, &file)?;
+        create_node_dir(dir, *id, cluster, &keys, &file)?;
     }
     let key = keys.tokens;
     let token = key.issue(&Token { cluster, subject: Subject::LocalOperator, issued: now(), expires: None });
     let ca = dir.join("ca/ca.crt");
     let profile = Profile { cluster, ca, token, nodes: profile_nodes(&rows)?, player: None };
-    profile.save(&dir.join("client.toml")).map_err(|error| Failure::broken("save the client's profile", error))?;
-    let founded = Founded {
+    profile.save(&dir.join("client.toml")).map_err(|error| Failure::cannot("save the client's profile", error))?;
+    let founded = ClusterFile {
         cluster: cluster.to_string(),
         nodes: u32::try_from(ids.len()).unwrap_or(u32::MAX),
         voters: plan.voters,
@@ -180,7 +180,7 @@ pub fn found(dir: &Path, plan: &Plan) -> Result<Founded, Failure> {
         world: plan.world.world.name.clone(),
     };
     // This file comes last: a directory without it was never finished.
-    let text = toml::to_string(&founded).map_err(|error| Failure::broken("write cluster.toml", error))?;
+    let text = toml::to_string(&founded).map_err(|error| Failure::cannot("write cluster.toml", error))?;
     write(&dir.join("cluster.toml"), &text)?;
     Ok(founded)
 }
@@ -196,17 +196,23 @@ pub struct Keys {
 }
 
 /// Makes a node's folder, ready for `icefarm node`. Its `node.toml` comes last: a folder without it was never finished.
-pub fn make_home(dir: &Path, id: NodeId, cluster: ClusterId, keys: &Keys, file: &NodeFile) -> Result<(), Failure> {
+pub fn create_node_dir(
+    dir: &Path,
+    id: NodeId,
+    cluster: ClusterId,
+    keys: &Keys,
+    file: &NodeFile,
+) -> Result<(), Failure> {
     let home = dir.join(id.to_string());
     let folder = home.join("keys");
-    fs::create_dir_all(&folder).map_err(|error| Failure::cannot("create", &folder, &error))?;
-    let identity = keys.ca.issue_node(id).map_err(|error| Failure::broken("issue a node's certificate", error))?;
-    identity.save(&folder).map_err(|error| Failure::broken("save a node's identity", error))?;
+    fs::create_dir_all(&folder).map_err(|error| Failure::io("create", &folder, &error))?;
+    let identity = keys.ca.issue_node(id).map_err(|error| Failure::cannot("issue a node's certificate", error))?;
+    identity.save(&folder).map_err(|error| Failure::cannot("save a node's identity", error))?;
     keys.players
         .save(&folder.join(node::PLAYERS_KEY))
-        .map_err(|error| Failure::broken("save the players' key", error))?;
+        .map_err(|error| Failure::cannot("save the players' key", error))?;
     let token = keys.tokens.issue(&Token { cluster, subject: Subject::Gateway(id), issued: now(), expires: None });
-    token.save(&folder.join(node::GATEWAY_TOKEN)).map_err(|error| Failure::broken("save a gateway's token", error))?;
+    token.save(&folder.join(node::GATEWAY_TOKEN)).map_err(|error| Failure::cannot("save a gateway's token", error))?;
     write(&home.join("node.toml"), &file.render())
 }
 
@@ -217,30 +223,30 @@ pub fn default_voters(nodes: usize) -> usize {
 
 /// `icefarm cluster init`.
 pub fn run(args: &InitArgs) -> Result<(), Failure> {
-    let sites = args.nodes.iter().map(|text| parse_site(text)).collect::<Result<Vec<_>, _>>()?;
+    let addresses = args.nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
     // (The HTTP port may yet change where a node is started.)
     let mut taken = BTreeSet::new();
-    if let Some(site) = sites.iter().find(|site| !taken.insert(site.quic.to_string())) {
-        return Err(Failure::usage(format!("--node: two nodes have the address {}", site.quic))
+    if let Some(address) = addresses.iter().find(|address| !taken.insert(address.quic.to_string())) {
+        return Err(Failure::usage(format!("--node: two nodes have the address {}", address.quic))
             .hint("nodes on the same machine need ports of their own"));
     }
     let world = read_world(args.world.as_deref())?;
-    let voters = args.voters.unwrap_or_else(|| default_voters(sites.len()));
-    let plan = Plan { sites, voters, shards: args.shards, world, regions: None };
-    let founded = found(&args.dir, &plan)?;
+    let voters = args.voters.unwrap_or_else(|| default_voters(addresses.len()));
+    let plan = Plan { addresses, voters, shards: args.shards, world, regions: None };
+    let founded = create(&args.dir, &plan)?;
     let dir = args.dir.display();
     let folder =
         |index| format!("  {dir}/n{index} and {dir}/world.toml, then: icefarm node --config n{index}/node.toml\n");
-    let folders: String = (1..=founded.nodes).map(folder).collect();
+    let node_dirs: String = (1..=founded.nodes).map(folder).collect();
     stdout::text(&format!(
         "founded cluster {} of {} nodes in {dir}\n\nCopy a node's folder and the world to each machine, and start the node there:\n\
-        {folders}\
+        {node_dirs}\
         Players and operators use {dir}/client.toml. Keep {dir}/ca somewhere safe: it can make new nodes.\n",
         founded.cluster, founded.nodes
     ))
 }
 
-pub fn parse_site(text: &str) -> Result<Site, Failure> {
+pub fn parse_node_address(text: &str) -> Result<NodeAddress, Failure> {
     let wrong = |what: &str| {
         Failure::usage(format!("--node {text}: {what}")).hint(
             "write HOST:QUIC-PORT,HTTP-PORT[,REGION], for example 10.0.0.1:4400,8080 or n1.farm.example:4400,8080,VA",
@@ -259,12 +265,12 @@ pub fn parse_site(text: &str) -> Result<Site, Failure> {
         return Err(wrong("there are too many parts, or an empty one"));
     }
     let http = quic.with_port(port);
-    Ok(Site { quic, http, region })
+    Ok(NodeAddress { quic, http, region })
 }
 
 pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {
     let entry = |row: &NodeRow| {
-        let id = row.node.parse().map_err(|error| Failure::broken("name the nodes", error))?;
+        let id = row.node.parse().map_err(|error| Failure::cannot("name the nodes", error))?;
         let (quic, http) = (row.quic.to_string(), row.http.to_string());
         Ok(NodeEntry { id, quic, http, region: row.region.clone() })
     };

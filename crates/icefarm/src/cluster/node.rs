@@ -24,8 +24,8 @@ use tracing_subscriber::{Registry, fmt, reload};
 /// Log files kept, one a day.
 const LOGS_KEPT: usize = 7;
 /// A node that starts again finds its own ports in use until the last connections are gone: for so long at most, and it tries this often.
-const RELEASED_WITHIN: Duration = Duration::from_secs(10);
-const AGAIN_EVERY: Duration = Duration::from_millis(50);
+const PORT_RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
+const PORT_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
 /// `icefarm node`.
 #[derive(Clone, Debug, clap::Args)]
@@ -56,11 +56,11 @@ pub struct NodeArgs {
 /// Runs the node until it is told to stop (SIGTERM, Ctrl-C), or must not go on.
 pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     let is_permanent = Cell::new(false);
-    let refused = |error: &NodeError| {
+    let to_failure = |error: &NodeError| {
         is_permanent.set(error.is_permanent());
-        refused(error)
+        to_failure(error)
     };
-    serve(args, &refused).map_err(|mut failure| {
+    serve(args, &to_failure).map_err(|mut failure| {
         if args.supervised && failure.status == Exit::Machine && !is_permanent.get() {
             failure.status = Exit::Temporary;
         }
@@ -68,26 +68,26 @@ pub fn run(args: &NodeArgs) -> Result<(), Failure> {
     })
 }
 
-fn serve(args: &NodeArgs, refused: &dyn Fn(&NodeError) -> Failure) -> Result<(), Failure> {
+fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<(), Failure> {
     let level = start_logging(args)?;
-    let mut config = NodeConfig::load(&args.config).map_err(|error| refused(&error.into()))?;
-    let level = Level { asked: args.log, set: level };
-    level.follow(&config);
+    let mut config = NodeConfig::load(&args.config).map_err(|error| to_failure(&error.into()))?;
+    let level = LogLevel { from_args: args.log, set: level };
+    level.apply(&config);
     config.listen = args.listen.unwrap_or(config.listen);
     config.listen_http = args.listen_http.unwrap_or(config.listen_http);
     let name = config.node;
     // This thread runs the turns and QUIC; the gateway and the two stores have threads of their own.
     let result = runtime::block_on(async {
         let mut stop = std::pin::pin!(stop_signal(args.until_stdin_closes)?);
-        let live = follow_files(&args.config, &config, level)?;
+        let live = reload_on_sighup(&args.config, &config, level)?;
         let mut ended: Option<Instant> = None;
         loop {
             let node = match Node::open(config.clone(), live.clone()).await {
-                Err(error) if error.is_port_in_use() && ended.is_some_and(|at| at.elapsed() < RELEASED_WITHIN) => {
-                    sleep(AGAIN_EVERY).await;
+                Err(error) if error.is_port_in_use() && ended.is_some_and(|at| at.elapsed() < PORT_RELEASE_TIMEOUT) => {
+                    sleep(PORT_RETRY_INTERVAL).await;
                     continue;
                 }
-                opened => opened.map_err(|error| refused(&error))?,
+                opened => opened.map_err(|error| to_failure(&error))?,
             };
             // Not earlier: now the node holds its data directory, so no other process is running the same node.
             let _pid = PidFile::write(&args.config)?;
@@ -103,7 +103,7 @@ fn serve(args: &NodeArgs, refused: &dyn Fn(&NodeError) -> Failure) -> Result<(),
                         // The error says it too, so it does not matter if this cannot be written.
                         let _ = File::create(args.config.with_file_name(REMOVED));
                     }
-                    return ended.map_err(|error| refused(&error));
+                    return ended.map_err(|error| to_failure(&error));
                 }
             }
             ended = Some(Instant::now());
@@ -118,36 +118,36 @@ fn serve(args: &NodeArgs, refused: &dyn Fn(&NodeError) -> Failure) -> Result<(),
 }
 
 /// How much is logged.
-struct Level {
+struct LogLevel {
     /// On the command line.
-    asked: LevelFilter,
+    from_args: LevelFilter,
     set: reload::Handle<LevelFilter, Registry>,
 }
 
-impl Level {
+impl LogLevel {
     /// As `live.toml` says, or else the command line.
-    fn follow(&self, config: &NodeConfig) {
-        let level = config.public.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.asked);
+    fn apply(&self, config: &NodeConfig) {
+        let level = config.public.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.from_args);
         // An error means that logging has already ended.
         let _ = self.set.reload(level);
     }
 }
 
 /// Reads the node's files again whenever the process is told to (SIGHUP). What may not change while it runs waits for the next start.
-fn follow_files(
+fn reload_on_sighup(
     path: &Path,
     config: &NodeConfig,
-    level: Level,
+    level: LogLevel,
 ) -> Result<watch::Receiver<node::ReloadableSettings>, Failure> {
-    let mut told = runtime::signal(SignalKind::hangup())?;
-    let (live, follower) = watch::channel(config.public.live.clone());
+    let mut hangup = runtime::signal(SignalKind::hangup())?;
+    let (live, receiver) = watch::channel(config.public.live.clone());
     let speaks_https = config.public.live.certificate.is_some();
     let path = path.to_owned();
     tokio::spawn(async move {
-        while told.recv().await.is_some() {
+        while hangup.recv().await.is_some() {
             match NodeConfig::load(&path) {
                 Ok(config) => {
-                    level.follow(&config);
+                    level.apply(&config);
                     if config.public.live.certificate.is_some() != speaks_https {
                         let (now, then) = if speaks_https { ("HTTPS", "HTTP") } else { ("HTTP", "HTTPS") };
                         tracing::warn!(
@@ -161,7 +161,7 @@ fn follow_files(
             }
         }
     });
-    Ok(follower)
+    Ok(receiver)
 }
 
 fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry>, Failure> {
@@ -219,7 +219,7 @@ impl PidFile {
             file.write_all(pid.as_bytes())?;
             file.set_len(pid.len() as u64)
         });
-        written.map_err(|error| Failure::cannot("write", &path, &error))?;
+        written.map_err(|error| Failure::io("write", &path, &error))?;
         Ok(Self { path })
     }
 }
@@ -234,7 +234,7 @@ impl Drop for PidFile {
 }
 
 /// A configuration's mistake is the caller's, a thread's that ended without a word ours; everything else is this machine's.
-fn refused(error: &NodeError) -> Failure {
+fn to_failure(error: &NodeError) -> Failure {
     let status = match error {
         NodeError::Config(_) => Exit::Usage,
         NodeError::Thread(_) => Exit::Bug,

@@ -9,13 +9,13 @@ use std::ops::Range;
 /// node starts, also for the second time.
 const PORTS: Range<u16> = 20_000..32_768;
 /// After so many ports in use, any other one will do.
-const TRIES: usize = 1_000;
+const MAX_TRIES: usize = 1_000;
 
 /// `count` free UDP ports of this machine.
 pub fn free_udp_ports(count: usize) -> Result<Vec<SocketAddr>, Failure> {
     let sockets = listen(count, |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)));
     let addrs = sockets.and_then(|sockets| sockets.iter().map(UdpSocket::local_addr).collect());
-    addrs.map_err(|error| Failure::broken("find free UDP ports", error))
+    addrs.map_err(|error| Failure::cannot("find free UDP ports", error))
 }
 
 /// HTTP addresses for `count` nodes: `base` and the ports after it, or free ones where its port is 0.
@@ -23,7 +23,7 @@ pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Fai
     if base.port() == 0 {
         let listeners = listen(count, |port| TcpListener::bind((base.ip(), port)));
         let addrs = listeners.and_then(|listeners| listeners.iter().map(TcpListener::local_addr).collect());
-        return addrs.map_err(|error| Failure::broken("find free TCP ports", error));
+        return addrs.map_err(|error| Failure::cannot("find free TCP ports", error));
     }
     (0..count)
         .map(|index| {
@@ -38,13 +38,13 @@ pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Fai
 /// Listens on `count` free ports.
 fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<T>> {
     let mut free = Vec::new();
-    for _ in 0..TRIES {
+    for _ in 0..MAX_TRIES {
         if free.len() == count {
             break;
         }
         // (Clusters that are founded at the same time should not meet.)
-        let lot = getrandom::u32().map_err(io::Error::other)? % u32::from(PORTS.end - PORTS.start);
-        match on(PORTS.start + u16::try_from(lot).unwrap_or(0)) {
+        let offset = getrandom::u32().map_err(io::Error::other)? % u32::from(PORTS.end - PORTS.start);
+        match on(PORTS.start + u16::try_from(offset).unwrap_or(0)) {
             Ok(listener) => free.push(listener),
             Err(error) if error.kind() == ErrorKind::AddrInUse => {}
             Err(error) => return Err(error),

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 
 /// How much of a node's last words to show.
-const LAST_WORDS: u64 = 4_096;
+const STDERR_TAIL_BYTES: u64 = 4_096;
 
 /// One node, started by us.
 #[derive(Debug)]
@@ -18,7 +18,7 @@ pub struct NodeProcess {
     home: PathBuf,
     child: Child,
     /// Closed when we end, however we end: then the node stops too.
-    _lifeline: Option<ChildStdin>,
+    _stdin: Option<ChildStdin>,
     ended: bool,
 }
 
@@ -26,9 +26,9 @@ impl NodeProcess {
     /// Starts the node whose files are in `home`.
     pub fn start(home: &Path, name: &str) -> Result<Self, Failure> {
         let logs = home.join("logs");
-        fs::create_dir_all(&logs).map_err(|error| Failure::cannot("create", &logs, &error))?;
+        fs::create_dir_all(&logs).map_err(|error| Failure::io("create", &logs, &error))?;
         let stderr_path = logs.join("stderr.log");
-        let stderr = File::create(&stderr_path).map_err(|error| Failure::cannot("create", &stderr_path, &error))?;
+        let stderr = File::create(&stderr_path).map_err(|error| Failure::io("create", &stderr_path, &error))?;
         let program = std::env::current_exe()
             .map_err(|error| Failure::machine(format!("cannot find this program's own file: {error}")))?;
         let mut child = Command::new(&program)
@@ -44,9 +44,9 @@ impl NodeProcess {
             // A Ctrl-C on the terminal is meant for this process, which then stops the nodes.
             .process_group(0)
             .spawn()
-            .map_err(|error| Failure::cannot("start", &program, &error))?;
-        let lifeline = child.stdin.take();
-        Ok(Self { name: name.to_owned(), home: home.to_owned(), child, _lifeline: lifeline, ended: false })
+            .map_err(|error| Failure::io("start", &program, &error))?;
+        let pipe = child.stdin.take();
+        Ok(Self { name: name.to_owned(), home: home.to_owned(), child, _stdin: pipe, ended: false })
     }
 
     /// `n1`, `n2`, ...
@@ -60,7 +60,7 @@ impl NodeProcess {
     }
 
     /// Whether it has ended since the last call, and how.
-    pub fn poll_ended(&mut self) -> Option<ExitStatus> {
+    pub fn poll_exit(&mut self) -> Option<ExitStatus> {
         if self.ended {
             return None;
         }
@@ -69,17 +69,17 @@ impl NodeProcess {
         Some(status)
     }
 
-    /// Whether [`NodeProcess::poll_ended`] has said that it has ended.
-    pub fn has_reported_end(&self) -> bool {
+    /// Whether [`NodeProcess::poll_exit`] has said that it has ended.
+    pub fn has_exited(&self) -> bool {
         self.ended
     }
 
     /// What it last wrote to stderr.
-    pub fn last_words(&self) -> String {
+    pub fn stderr_tail(&self) -> String {
         let read = || -> std::io::Result<String> {
             let mut file = File::open(self.home.join("logs/stderr.log"))?;
             let len = file.metadata()?.len();
-            file.seek(SeekFrom::Start(len.saturating_sub(LAST_WORDS)))?;
+            file.seek(SeekFrom::Start(len.saturating_sub(STDERR_TAIL_BYTES)))?;
             let mut bytes = Vec::new();
             file.read_to_end(&mut bytes)?;
             Ok(String::from_utf8_lossy(&bytes).trim().to_owned())
@@ -113,7 +113,7 @@ pub fn running(home: &Path) -> Option<u32> {
 
 /// Whether that process is still there: it takes back its pid file a moment before it lets go of its data, and one that was
 /// killed holds them as long as any thread of it is in a sync.
-pub fn is_there(pid: u32) -> bool {
+pub fn is_alive(pid: u32) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
     threads.flatten().any(|thread| {
         let stat = fs::read_to_string(thread.path().join("stat")).unwrap_or_default();

@@ -18,12 +18,12 @@ use tokio_rustls::TlsConnector;
 use transport::Address;
 
 /// A node that does not answer for so long does not serve.
-const PATIENCE: Duration = Duration::from_secs(2);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// As much of an answer is read.
-const ANSWER: u64 = 64 << 10;
+const MAX_RESPONSE_BYTES: u64 = 64 << 10;
 
 /// See the module.
-pub struct Door {
+pub struct PublicAddress {
     /// As others find it.
     name: Address,
     /// As this machine does.
@@ -31,18 +31,18 @@ pub struct Door {
     tls: Option<TlsConnector>,
 }
 
-impl Door {
+impl PublicAddress {
     /// Of the node that is configured so.
     pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
         let tls = config.public.live.certificate.as_ref().map(|files| {
             let expected = files.own().map_err(Failure::machine)?;
             let provider = Arc::new(ring::default_provider());
-            let only = Arc::new(Only { expected, provider: provider.clone() });
+            let verifier = Arc::new(PinnedCertificate { expected, provider: provider.clone() });
             let config = ClientConfig::builder_with_provider(provider)
                 .with_safe_default_protocol_versions()
                 .map_err(|error| Failure::new(Exit::Bug, format!("TLS: {error}")))?
                 .dangerous()
-                .with_custom_certificate_verifier(only)
+                .with_custom_certificate_verifier(verifier)
                 .with_no_client_auth();
             Ok(TlsConnector::from(Arc::new(config)))
         });
@@ -56,7 +56,7 @@ impl Door {
 
     /// Why the node does not serve; `None`: it does.
     pub async fn not_ready(&self) -> Option<String> {
-        match timeout(PATIENCE, self.ask()).await {
+        match timeout(PROBE_TIMEOUT, self.probe()).await {
             Err(_) => Some("it does not answer on HTTP".into()),
             Ok(Err(error)) => Some(format!("it does not answer on HTTP: {error}")),
             Ok(Ok(answer)) if answer.starts_with(b"HTTP/1.1 200") => None,
@@ -67,11 +67,11 @@ impl Door {
         }
     }
 
-    async fn ask(&self) -> io::Result<Vec<u8>> {
+    async fn probe(&self) -> io::Result<Vec<u8>> {
         let stream = TcpStream::connect(self.addr).await?;
         match &self.tls {
-            None => ready(stream).await,
-            Some(tls) => ready(tls.connect(ServerName::from(self.addr.ip()), stream).await?).await,
+            None => get_readyz(stream).await,
+            Some(tls) => get_readyz(tls.connect(ServerName::from(self.addr.ip()), stream).await?).await,
         }
     }
 }
@@ -89,12 +89,12 @@ pub struct Missing {
 /// What keeps the node at this HTTP address from serving, as far as it says so. (Without its certificate, nobody can ask one that speaks
 /// HTTPS.)
 pub async fn missing(http: &str) -> Vec<Missing> {
-    let ask = async { ready(TcpStream::connect(http).await?).await };
-    let answer = timeout(PATIENCE, ask).await.ok().and_then(Result::ok).unwrap_or_default();
-    listed(&answer)
+    let probe = async { get_readyz(TcpStream::connect(http).await?).await };
+    let answer = timeout(PROBE_TIMEOUT, probe).await.ok().and_then(Result::ok).unwrap_or_default();
+    parse_missing(&answer)
 }
 
-fn listed(answer: &[u8]) -> Vec<Missing> {
+fn parse_missing(answer: &[u8]) -> Vec<Missing> {
     #[derive(Deserialize)]
     struct Problem {
         missing: Vec<Missing>,
@@ -104,15 +104,15 @@ fn listed(answer: &[u8]) -> Vec<Missing> {
     let mut missing = serde_json::from_str(body).map_or_else(|_| Vec::new(), |problem: Problem| problem.missing);
     // Without HTTPS anybody may have written this, and it is shown on a terminal.
     for text in missing.iter_mut().flat_map(|missing| [&mut missing.what, &mut missing.detail]) {
-        text.retain(|sign| !sign.is_control());
+        text.retain(|c| !c.is_control());
     }
     missing
 }
 
-async fn ready(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<Vec<u8>> {
+async fn get_readyz(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<Vec<u8>> {
     stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").await?;
     let mut answer = Vec::new();
-    match stream.take(ANSWER).read_to_end(&mut answer).await {
+    match stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut answer).await {
         // (A server that closes without a TLS goodbye has still sent its whole answer.)
         Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
         _ => Ok(answer),
@@ -122,12 +122,12 @@ async fn ready(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Result<Ve
 /// Takes this certificate and no other, whatever name it is for: it is the node's own, which is for the name that the world
 /// knows.
 #[derive(Debug)]
-struct Only {
+struct PinnedCertificate {
     expected: CertificateDer<'static>,
     provider: Arc<CryptoProvider>,
 }
 
-impl ServerCertVerifier for Only {
+impl ServerCertVerifier for PinnedCertificate {
     fn verify_server_cert(
         &self,
         shown: &CertificateDer<'_>,
@@ -173,11 +173,11 @@ mod tests {
     #[test]
     fn what_a_node_misses_is_read_from_its_answer_and_anything_else_says_nothing() {
         let problem = r#"{"missing":[{"detail":"it is \u001bfull","what":"disk"},{"what":"copy"}],"status":503}"#;
-        let read = listed(format!("HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\n{problem}").as_bytes());
+        let read = parse_missing(format!("HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\n{problem}").as_bytes());
         let read: Vec<_> = read.iter().map(|missing| (missing.what.as_str(), missing.detail.as_str())).collect();
         assert_eq!(read, [("disk", "it is full"), ("copy", "")]);
         for other in ["", "\u{15}\u{3}", "HTTP/1.1 200 OK\r\n\r\nready\n", "HTTP/1.1 502 Bad Gateway\r\n\r\n{}"] {
-            assert_eq!(listed(other.as_bytes()), []);
+            assert_eq!(parse_missing(other.as_bytes()), []);
         }
     }
 }

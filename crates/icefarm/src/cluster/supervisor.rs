@@ -1,8 +1,8 @@
 //! The supervisor of `icefarm up`: starts the node processes, waits until they are ready, reports those that exit, and stops them.
 
-use super::files::Founded;
+use super::files::ClusterFile;
 use super::processes::{NodeProcess, describe};
-use super::public_address::Door;
+use super::public_address::PublicAddress;
 use super::{bots, files, processes};
 use crate::output::failure::{Exit, Failure};
 use crate::output::stdout;
@@ -15,23 +15,23 @@ use std::time::Duration;
 use tokio::time::{Instant, interval};
 
 /// Between two looks at the nodes.
-const LOOK: Duration = Duration::from_millis(50);
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Without any node for so long, `up` ends.
-const DESERTED: Duration = Duration::from_secs(5);
+const ALL_DOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// How long the nodes may take to serve.
-const START: Duration = Duration::from_mins(1);
+const START_TIMEOUT: Duration = Duration::from_mins(1);
 
 /// How long a stop may take before it is forced; a second remains for the rest.
-const STOP: Duration = Duration::from_secs(8);
+const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 
 /// How soon a killed process is gone.
-const GONE: Duration = Duration::from_secs(1);
+const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The nodes to start: those that the cluster was founded with and those added since, without those removed.
-fn homes(data: &Path, founded: &Founded) -> Result<Vec<String>, Failure> {
-    let mut nodes = files::folders(data)?;
+fn nodes_to_start(data: &Path, founded: &ClusterFile) -> Result<Vec<String>, Failure> {
+    let mut nodes = files::node_dirs(data)?;
     nodes.extend((1..=founded.nodes).map(NodeId));
     nodes.sort_unstable();
     nodes.dedup();
@@ -43,39 +43,39 @@ fn homes(data: &Path, founded: &Founded) -> Result<Vec<String>, Failure> {
     }
     for node in gone {
         let folder = if data.join(node.to_string()).is_dir() { "no finished folder" } else { "no folder" };
-        stdout::aside(format_args!("node {node} has {folder} in {}, so it is not started", data.display()));
+        stdout::note(format_args!("node {node} has {folder} in {}, so it is not started", data.display()));
     }
     Ok(here.into_iter().filter(|node| !files::was_removed(data, *node)).map(|node| node.to_string()).collect())
 }
 
 /// The running nodes.
-pub struct Cluster {
+pub struct Supervisor {
     data: PathBuf,
     nodes: Vec<NodeProcess>,
     stop: StopSignals,
 }
 
-impl Cluster {
-    pub async fn run(data: &Path, founded: &Founded, bots: usize) -> Result<(), Failure> {
+impl Supervisor {
+    pub async fn run(data: &Path, founded: &ClusterFile, bots: usize) -> Result<(), Failure> {
         let mut cluster = Self { data: data.to_owned(), nodes: Vec::new(), stop: StopSignals::install()? };
         let result = cluster.serve(founded, bots).await;
         cluster.stop().await;
         result
     }
 
-    async fn serve(&mut self, founded: &Founded, bots: usize) -> Result<(), Failure> {
-        for name in homes(&self.data, founded)? {
+    async fn serve(&mut self, founded: &ClusterFile, bots: usize) -> Result<(), Failure> {
+        for name in nodes_to_start(&self.data, founded)? {
             let process = NodeProcess::start(&self.data.join(&name), &name)?;
             self.nodes.push(process);
         }
-        let doors = self.configs()?.iter().map(Door::of).collect::<Result<Vec<_>, _>>()?;
-        if !self.until_ready(&doors).await? {
+        let addresses = self.configs()?.iter().map(PublicAddress::of).collect::<Result<Vec<_>, _>>()?;
+        if !self.until_ready(&addresses).await? {
             return Ok(());
         }
         // (Those that have ended were removed from the cluster.)
-        let first = self.nodes.iter().position(|node| !node.has_reported_end());
-        self.nodes.retain(|node| !node.has_reported_end());
-        let Some(first) = first.map(|first| doors[first].url()) else {
+        let first = self.nodes.iter().position(|node| !node.has_exited());
+        self.nodes.retain(|node| !node.has_exited());
+        let Some(first) = first.map(|first| addresses[first].url()) else {
             return Err(Failure::machine("all nodes were removed from the cluster"));
         };
         let profile = self.data.join("client.toml");
@@ -90,19 +90,19 @@ impl Cluster {
 
     /// Waits until every node serves; `false`: told to stop meanwhile. A node that ends now is a failure, unless it was
     /// removed from the cluster.
-    async fn until_ready(&mut self, doors: &[Door]) -> Result<bool, Failure> {
-        let deadline = Instant::now() + START;
-        let mut look = interval(LOOK);
+    async fn until_ready(&mut self, addresses: &[PublicAddress]) -> Result<bool, Failure> {
+        let deadline = Instant::now() + START_TIMEOUT;
+        let mut poll = interval(POLL_INTERVAL);
         loop {
             tokio::select! {
-                _ = look.tick() => {}
+                _ = poll.tick() => {}
                 () = self.stop.recv() => return Ok(false),
             }
             for node in &mut self.nodes {
-                if let Some(status) = node.poll_ended() {
-                    let words = node.last_words();
+                if let Some(status) = node.poll_exit() {
+                    let stderr = node.stderr_tail();
                     if node.name().parse().is_ok_and(|node| files::was_removed(&self.data, node)) {
-                        stdout::aside(words);
+                        stdout::note(stderr);
                         continue;
                     }
                     let status = match status.code() {
@@ -110,14 +110,14 @@ impl Cluster {
                         Some(6) => Exit::Machine,
                         _ => Exit::Bug,
                     };
-                    return Err(Failure::new(status, format!("node {} did not start: {words}", node.name())));
+                    return Err(Failure::new(status, format!("node {} did not start: {stderr}", node.name())));
                 }
             }
             let mut waiting = None;
-            for (node, door) in self.nodes.iter().zip(doors).filter(|(node, _)| !node.has_reported_end()) {
+            for (node, address) in self.nodes.iter().zip(addresses).filter(|(node, _)| !node.has_exited()) {
                 // Another program may answer at the node's address. A node that has written its process id has bound its ports.
                 let began = processes::running(&self.data.join(node.name())) == Some(node.pid());
-                let why = if began { door.not_ready().await } else { Some("it has not started".to_owned()) };
+                let why = if began { address.not_ready().await } else { Some("it has not started".to_owned()) };
                 if let Some(why) = why {
                     waiting = Some((node.name().to_owned(), why));
                     break;
@@ -129,7 +129,7 @@ impl Cluster {
                     let logs = self.data.join(&name).join("logs");
                     return Err(Failure::new(
                         Exit::Unavailable,
-                        format!("node {name} is not ready after {} s: {why}", START.as_secs()),
+                        format!("node {name} is not ready after {} s: {why}", START_TIMEOUT.as_secs()),
                     )
                     .hint(format!("its log is in {}", logs.display())));
                 }
@@ -138,7 +138,7 @@ impl Cluster {
         }
     }
 
-    fn table(&self, founded: &Founded) -> Result<String, Failure> {
+    fn table(&self, founded: &ClusterFile) -> Result<String, Failure> {
         let (shards, voters, world) = (founded.shards, founded.voters, &founded.world);
         let mut rows = vec![
             format!("{shards} shards with {voters} voters each, world '{world}'"),
@@ -186,7 +186,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         if count == 0 {
             return Ok(None);
         }
-        let profile = Profile::load(profile).map_err(|error| Failure::broken("read the profile", error))?;
+        let profile = Profile::load(profile).map_err(|error| Failure::cannot("read the profile", error))?;
         let client = Client::connect(profile, client::Options::default())
             .await
             .map_err(|error| Failure::new(Exit::Unavailable, format!("the bots cannot connect: {error}")))?;
@@ -196,31 +196,30 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
 
     /// Tells of nodes that end, until told to stop. Where all have ended and nobody starts one, there is nothing left to watch.
     async fn watch(&mut self) -> Result<(), Failure> {
-        let mut look = interval(LOOK);
-        let mut lively = Instant::now();
+        let mut poll = interval(POLL_INTERVAL);
+        let mut last_alive = Instant::now();
         loop {
             tokio::select! {
-                _ = look.tick() => {}
+                _ = poll.tick() => {}
                 () = self.stop.recv() => return Ok(()),
             }
-            let runs = |node: &NodeProcess| {
-                !node.has_reported_end() || processes::running(&self.data.join(node.name())).is_some()
-            };
+            let runs =
+                |node: &NodeProcess| !node.has_exited() || processes::running(&self.data.join(node.name())).is_some();
             if self.nodes.iter().any(runs) {
-                lively = Instant::now();
-            } else if lively.elapsed() >= DESERTED {
+                last_alive = Instant::now();
+            } else if last_alive.elapsed() >= ALL_DOWN_TIMEOUT {
                 return Err(Failure::machine("all nodes have ended, and none was started again")
                     .hint("the lines above say why; `icefarm up` continues with the same data"));
             }
             for node in &mut self.nodes {
-                if let Some(status) = node.poll_ended() {
-                    let words = node.last_words();
-                    stdout::aside(format_args!("node {} has ended: {}", node.name(), describe(status)));
-                    if !words.is_empty() {
-                        stdout::aside(words);
+                if let Some(status) = node.poll_exit() {
+                    let stderr = node.stderr_tail();
+                    stdout::note(format_args!("node {} has ended: {}", node.name(), describe(status)));
+                    if !stderr.is_empty() {
+                        stdout::note(stderr);
                     }
                     let config = self.data.join(node.name()).join("node.toml");
-                    stdout::aside(format_args!("  to restart it: icefarm node --config {}", config.display()));
+                    stdout::note(format_args!("  to restart it: icefarm node --config {}", config.display()));
                 }
             }
         }
@@ -239,16 +238,16 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         for &pid in &others {
             processes::terminate(pid);
         }
-        let deadline = Instant::now() + STOP;
-        let mut look = interval(LOOK);
+        let deadline = Instant::now() + STOP_TIMEOUT;
+        let mut poll = interval(POLL_INTERVAL);
         while self.any_alive(&others) && Instant::now() < deadline {
-            look.tick().await;
+            poll.tick().await;
         }
         if !self.any_alive(&others) {
             return;
         }
-        for node in self.nodes.iter_mut().filter(|node| !node.has_reported_end()) {
-            stdout::aside(format_args!(
+        for node in self.nodes.iter_mut().filter(|node| !node.has_exited()) {
+            stdout::note(format_args!(
                 "node {} did not stop and was killed (nothing acknowledged is lost)",
                 node.name()
             ));
@@ -258,17 +257,17 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             processes::kill(pid);
         }
         // The processes take a moment to end, and only then is their data free.
-        let deadline = Instant::now() + GONE;
+        let deadline = Instant::now() + KILL_TIMEOUT;
         while self.any_alive(&others) && Instant::now() < deadline {
-            look.tick().await;
+            poll.tick().await;
         }
     }
 
     /// Reaps all child processes that have exited. Returns whether any child, or any of the processes `others`, is still alive.
     fn any_alive(&mut self, others: &[u32]) -> bool {
         for node in &mut self.nodes {
-            node.poll_ended();
+            node.poll_exit();
         }
-        self.nodes.iter().any(|node| !node.has_reported_end()) || others.iter().any(|&pid| processes::is_there(pid))
+        self.nodes.iter().any(|node| !node.has_exited()) || others.iter().any(|&pid| processes::is_alive(pid))
     }
 }

@@ -1,8 +1,8 @@
 //! `icefarm up`: runs a whole cluster on this machine, with every node in a process of its own.
 
-use super::files::{Founded, Site};
+use super::files::{ClusterFile, NodeAddress};
 use super::init::Plan;
-use super::supervisor::Cluster;
+use super::supervisor::Supervisor;
 use super::{files, init, ports, processes, wan};
 use crate::args::parse_listen;
 use crate::output::failure::Failure;
@@ -16,7 +16,7 @@ use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
 
 /// Where the first node of a new cluster serves players.
-const HTTP: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8080);
+const DEFAULT_HTTP: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 8080);
 
 /// `icefarm up`.
 #[derive(Clone, Debug, clap::Args)]
@@ -58,17 +58,17 @@ pub struct UpArgs {
 /// Runs the cluster until it is told to stop.
 pub fn run(args: &UpArgs) -> Result<(), Failure> {
     let world = init::read_world(args.world.as_deref())?;
-    let mut known = files::founded(&args.data)?;
-    if let Some(node) = known.as_ref().and_then(|_| files::elsewhere(&args.data)) {
+    let mut known = files::read_cluster_file(&args.data)?;
+    if let Some(node) = known.as_ref().and_then(|_| files::first_remote_node(&args.data)) {
         let (id, data) = (node.id, args.data.display());
         return Err(Failure::machine(format!("{id} of {data} runs on another machine, {}", node.quic))
             .hint(format!("start each node on its own machine: icefarm node --config {id}/node.toml")));
     }
-    let mut held = match &known {
-        Some(_) => Some(hold(&args.data)?),
+    let mut lock = match &known {
+        Some(_) => Some(lock_dir(&args.data)?),
         None => None,
     };
-    if args.fresh && held.is_some() {
+    if args.fresh && lock.is_some() {
         if let Some((name, pid)) = still_running(&args.data) {
             return Err(Failure::machine(format!(
                 "--fresh: node {name} of {} is still running (process {pid})",
@@ -76,9 +76,9 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
             ))
             .hint(format!("stop it first: kill {pid}")));
         }
-        fs::remove_dir_all(&args.data).map_err(|error| Failure::cannot("delete", &args.data, &error))?;
+        fs::remove_dir_all(&args.data).map_err(|error| Failure::io("delete", &args.data, &error))?;
         known = None;
-        held = None;
+        lock = None;
     }
     let is_new = known.is_none();
     let founded = match known {
@@ -86,22 +86,22 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
             check_same(args, &founded, &world)?;
             founded
         }
-        None => found(args, world)?,
+        None => create(args, world)?,
     };
-    let held = match held {
-        Some(held) => held,
-        None => hold(&args.data)?,
+    let lock = match lock {
+        Some(lock) => lock,
+        None => lock_dir(&args.data)?,
     };
     if let (Some(http), false) = (args.http, is_new) {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
-    let result = runtime::block_on(Cluster::run(&args.data, &founded, args.bots));
-    drop(held);
+    let result = runtime::block_on(Supervisor::run(&args.data, &founded, args.bots));
+    drop(lock);
     result
 }
 
 /// Takes the directory for this process; the file names who has it.
-fn hold(data: &Path) -> Result<File, Failure> {
+fn lock_dir(data: &Path) -> Result<File, Failure> {
     let path = data.join("LOCK");
     let mut file = File::options()
         .read(true)
@@ -109,11 +109,11 @@ fn hold(data: &Path) -> Result<File, Failure> {
         .create(true)
         .truncate(false)
         .open(&path)
-        .map_err(|error| Failure::cannot("open", &path, &error))?;
+        .map_err(|error| Failure::io("open", &path, &error))?;
     match file.try_lock() {
         Ok(()) => {
             let named = file.set_len(0).and_then(|()| writeln!(file, "{}", std::process::id()));
-            named.map_err(|error| Failure::cannot("write", &path, &error))?;
+            named.map_err(|error| Failure::io("write", &path, &error))?;
             Ok(file)
         }
         Err(TryLockError::WouldBlock) => {
@@ -126,20 +126,20 @@ fn hold(data: &Path) -> Result<File, Failure> {
             ))
             .hint("stop that one first, or name another --data directory"))
         }
-        Err(TryLockError::Error(error)) => Err(Failure::cannot("lock", &path, &error)),
+        Err(TryLockError::Error(error)) => Err(Failure::io("lock", &path, &error)),
     }
 }
 
 /// A node that runs from a folder in `data`, and its process.
 fn still_running(data: &Path) -> Option<(NodeId, u32)> {
-    files::folders(data)
+    files::node_dirs(data)
         .ok()?
         .into_iter()
         .find_map(|node| Some((node, processes::running(&data.join(node.to_string()))?)))
 }
 
 /// Asking for another cluster than the data's is a mistake, not a wish to change it.
-fn check_same(args: &UpArgs, founded: &Founded, world: &init::WorldText) -> Result<(), Failure> {
+fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> Result<(), Failure> {
     let differs = |what: &str, asked: String, has: String| {
         Err(Failure::usage(format!("{what} {asked}: the cluster in {} was founded with {has}", args.data.display()))
             .hint(format!("leave {what} out to continue with it, or add --fresh to delete it and start over")))
@@ -160,7 +160,7 @@ fn check_same(args: &UpArgs, founded: &Founded, world: &init::WorldText) -> Resu
     }
     if let Some(file) = &args.world {
         let path = args.data.join("world.toml");
-        let kept = fs::read_to_string(&path).map_err(|error| Failure::cannot("read", &path, &error))?;
+        let kept = fs::read_to_string(&path).map_err(|error| Failure::io("read", &path, &error))?;
         if kept != world.text {
             return differs("--world", file.display().to_string(), format!("the world in {}", path.display()));
         }
@@ -168,7 +168,7 @@ fn check_same(args: &UpArgs, founded: &Founded, world: &init::WorldText) -> Resu
     Ok(())
 }
 
-fn found(args: &UpArgs, world: init::WorldText) -> Result<Founded, Failure> {
+fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure> {
     let regions = args.regions.as_deref().map(wan::read_regions).transpose()?;
     let names: Vec<String> = match &regions {
         Some(read) => read.regions.iter().map(|(name, _)| name.to_string()).collect(),
@@ -181,18 +181,18 @@ fn found(args: &UpArgs, world: init::WorldText) -> Result<Founded, Failure> {
     }
     let count = nodes as usize;
     let quic = ports::free_udp_ports(count)?;
-    let http = ports::http_addrs(args.http.unwrap_or(HTTP), count)?;
+    let http = ports::http_addrs(args.http.unwrap_or(DEFAULT_HTTP), count)?;
     // Neighbours in this order share shards, and so they are in different regions.
-    let sites = quic.into_iter().zip(http).zip(names.iter().cycle());
-    let site = |((quic, http), region): ((SocketAddr, SocketAddr), &String)| Site {
+    let addresses = quic.into_iter().zip(http).zip(names.iter().cycle());
+    let address = |((quic, http), region): ((SocketAddr, SocketAddr), &String)| NodeAddress {
         quic: quic.into(),
         http: http.into(),
         region: region.clone(),
     };
-    let sites = sites.map(site).collect();
+    let addresses = addresses.map(address).collect();
     let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
-    let plan = Plan { sites, voters, shards: args.shards.unwrap_or(64), world, regions };
-    let founded = init::found(&args.data, &plan)?;
+    let plan = Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions };
+    let founded = init::create(&args.data, &plan)?;
     stdout::text(&format!("founded a cluster of {nodes} nodes in {}\n", args.data.display()))?;
     Ok(founded)
 }

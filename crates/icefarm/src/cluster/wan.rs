@@ -1,7 +1,7 @@
 //! `icefarm wan`: the network between the regions of a cluster that `icefarm up --regions` has founded. The distances
 //! are emulated, so lines can be cut, slowed and healed while everything runs.
 
-use super::files::{Site, write};
+use super::files::{NodeAddress, write};
 use crate::args::{Globals, parse_time};
 use crate::output::failure::{Exit, Failure};
 use crate::output::{stdout, text};
@@ -87,32 +87,32 @@ pub fn read_regions(path: &Path) -> Result<RegionsText, Failure> {
 }
 
 /// Puts the network between these nodes into the cluster's folder.
-pub fn found(dir: &Path, regions: &RegionsText, sites: &[Site]) -> Result<(), Failure> {
+pub fn create(dir: &Path, regions: &RegionsText, addresses: &[NodeAddress]) -> Result<(), Failure> {
     write(&dir.join(REGIONS), &regions.text)?;
     let mut file = WanFile { regions: REGIONS.into(), nodes: BTreeMap::new(), troubles: Vec::new() };
-    for site in sites {
-        place(&mut file, site)?;
+    for address in addresses {
+        add_node(&mut file, address)?;
     }
     save(&dir.join(FILE), &file)
 }
 
 /// Adds a node to the network of the cluster in this folder, if it has one.
-pub fn add(dir: &Path, site: &Site) -> Result<(), Failure> {
+pub fn add(dir: &Path, address: &NodeAddress) -> Result<(), Failure> {
     let path = dir.join(FILE);
     if !path.exists() {
         return Ok(());
     }
     let wan = load(&path)?;
     let mut file = wan.file().clone();
-    place(&mut file, site)?;
+    add_node(&mut file, address)?;
     // (With a region that the network does not have, no node could read the file any more.)
     let changed = Wan::new(wan.regions().clone(), file).map_err(Failure::usage)?;
     save(&path, changed.file())
 }
 
-fn place(file: &mut WanFile, site: &Site) -> Result<(), Failure> {
-    let region = site.region.parse().map_err(Failure::usage)?;
-    file.nodes.insert(site.quic.listen(), region);
+fn add_node(file: &mut WanFile, address: &NodeAddress) -> Result<(), Failure> {
+    let region = address.region.parse().map_err(Failure::usage)?;
+    file.nodes.insert(address.quic.listen(), region);
     Ok(())
 }
 

@@ -136,7 +136,7 @@ fn search(args: &LabArgs, json: bool) -> Result<(), Failure> {
     for check in Check::all().iter().filter(wanted) {
         let finding = check.run();
         // Together the searches take a while, so each is reported when it ends.
-        if !json && !stdout::heard(&print::finding(check, &finding, !args.names.is_empty()))? {
+        if !json && !stdout::try_text(&print::finding(check, &finding, !args.names.is_empty()))? {
             return Ok(());
         }
         findings.push(finding);
@@ -151,7 +151,9 @@ fn search(args: &LabArgs, json: bool) -> Result<(), Failure> {
 fn check<'a>(args: &LabArgs, surprising: impl Iterator<Item = &'a str>) -> Result<(), Failure> {
     match text::list(surprising) {
         names if names.is_empty() || !args.check => Ok(()),
-        names => Err(Failure::new(Exit::Rejected, format!("the outcome is not the expected one for {names}")).told()),
+        names => {
+            Err(Failure::new(Exit::Rejected, format!("the outcome is not the expected one for {names}")).json_printed())
+        }
     }
 }
 
@@ -159,10 +161,10 @@ fn write_svg<'a>(args: &LabArgs, panels: impl Iterator<Item = (String, &'a Trace
     let Some(path) = &args.svg else { return Ok(()) };
     let panels: Vec<_> = panels.collect();
     if panels.is_empty() {
-        stdout::aside(format!("no fault was found, so {} is not written", path.display()));
+        stdout::note(format!("no fault was found, so {} is not written", path.display()));
         return Ok(());
     }
-    std::fs::write(path, diagram::svg(&panels)).map_err(|error| Failure::cannot("write", path, &error))
+    std::fs::write(path, diagram::svg(&panels)).map_err(|error| Failure::io("write", path, &error))
 }
 
 fn usage(message: impl std::fmt::Display) -> Failure {

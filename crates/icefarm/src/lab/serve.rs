@@ -35,7 +35,7 @@ pub struct Lab {
 /// Serves until the process is interrupted.
 pub fn run(address: SocketAddr, lab: Lab) -> Result<(), Failure> {
     runtime::block_on(async {
-        let cannot_listen = |error| Failure::broken(&format!("listen on {address}"), error);
+        let cannot_listen = |error| Failure::cannot(&format!("listen on {address}"), error);
         let listener = tokio::net::TcpListener::bind(address).await.map_err(cannot_listen)?;
         stdout::text(&format!("The lab is at http://{}/\n", listener.local_addr().map_err(cannot_listen)?))?;
         axum::serve(listener, routes(lab)).await.map_err(cannot_listen)

@@ -1,7 +1,7 @@
 //! How the program ends: with a status that scripts rely on, a sentence for people, and what to do next.
 
 use client::Reason;
-use json::Problem;
+use json::Refusal;
 use paxos::NodeId;
 use std::path::Path;
 use std::process::ExitCode;
@@ -44,15 +44,15 @@ pub struct Failure {
     /// What to do next.
     pub hint: Option<String>,
     /// What `--json` says; `None`: what follows from the status.
-    problem: Option<Box<Problem>>,
+    refusal: Option<Box<Refusal>>,
     /// Whether scripts have been told already.
-    pub told: bool,
+    pub json_printed: bool,
 }
 
 impl Failure {
     /// With this status and sentence.
     pub fn new(status: Exit, message: impl Into<String>) -> Self {
-        Self { status, message: message.into(), hint: None, problem: None, told: false }
+        Self { status, message: message.into(), hint: None, refusal: None, json_printed: false }
     }
 
     /// A mistake in the arguments, or in a file that they name.
@@ -67,17 +67,17 @@ impl Failure {
 
     /// The cluster is unavailable for `reason`, because of the nodes `missing`. Nothing was applied.
     pub fn unavailable(message: String, reason: Reason, missing: &[NodeId]) -> Self {
-        Self::new(Exit::Unavailable, message).with_problem(Problem::unavailable("no", reason.word(), missing, 1_000))
+        Self::new(Exit::Unavailable, message).with_refusal(Refusal::unavailable("no", reason.word(), missing, 1_000))
     }
 
     /// This machine cannot do something with a file.
-    pub fn cannot(doing: &str, path: &Path, error: &io::Error) -> Self {
-        Self::new(Exit::Machine, format!("cannot {doing} {}: {error}", path.display()))
+    pub fn io(action: &str, path: &Path, error: &io::Error) -> Self {
+        Self::new(Exit::Machine, format!("cannot {action} {}: {error}", path.display()))
     }
 
     /// This machine cannot do something.
-    pub fn broken(doing: &str, error: impl fmt::Display) -> Self {
-        Self::new(Exit::Machine, format!("cannot {doing}: {error}"))
+    pub fn cannot(action: &str, error: impl fmt::Display) -> Self {
+        Self::new(Exit::Machine, format!("cannot {action}: {error}"))
     }
 
     /// With a word about what to do next.
@@ -88,32 +88,32 @@ impl Failure {
 
     /// With more to say to scripts than the status tells.
     #[must_use]
-    pub fn with_problem(self, problem: Problem) -> Self {
-        Self { problem: Some(Box::new(problem)), ..self }
+    pub fn with_refusal(self, refusal: Refusal) -> Self {
+        Self { refusal: Some(Box::new(refusal)), ..self }
     }
 
     /// After the object that says so.
     #[must_use]
-    pub fn told(self) -> Self {
-        Self { told: true, ..self }
+    pub fn json_printed(self) -> Self {
+        Self { json_printed: true, ..self }
     }
 
     /// What `--json` says.
-    pub fn problem(&self) -> Problem {
-        if let Some(problem) = &self.problem {
-            return (**problem).clone();
+    pub fn refusal(&self) -> Refusal {
+        if let Some(refusal) = &self.refusal {
+            return (**refusal).clone();
         }
         let message = self.message.clone();
         match self.status {
-            Exit::Usage => Problem::Invalid { message },
-            Exit::NotAllowed => Problem::NotAllowed { message },
-            Exit::Unavailable => Problem::not_applied("not_ready"),
-            Exit::Done | Exit::Bug | Exit::Rejected | Exit::Machine | Exit::Temporary => Problem::Failed { message },
+            Exit::Usage => Refusal::Invalid { message },
+            Exit::NotAllowed => Refusal::NotAllowed { message },
+            Exit::Unavailable => Refusal::not_applied("not_ready"),
+            Exit::Done | Exit::Bug | Exit::Rejected | Exit::Machine | Exit::Temporary => Refusal::Failed { message },
         }
     }
 
     /// What stderr says.
-    pub fn for_people(&self) -> String {
+    pub fn render(&self) -> String {
         match &self.hint {
             Some(hint) => format!("icefarm: {}\n  {hint}", self.message),
             None => format!("icefarm: {}", self.message),
@@ -148,7 +148,7 @@ mod tests {
         ];
         for (status, number, object) in cases {
             assert_eq!(status as u8, number);
-            assert_eq!(serde_json::to_string(&Failure::new(status, "why").problem()).unwrap(), object);
+            assert_eq!(serde_json::to_string(&Failure::new(status, "why").refusal()).unwrap(), object);
         }
         assert_eq!((Exit::Done as u8, Exit::Rejected as u8), (0, 3));
     }
@@ -156,6 +156,6 @@ mod tests {
     #[test]
     fn people_read_what_happened_and_then_what_to_do() {
         let failure = Failure::usage("there is no crop called 'oats'").hint("see `icefarm rules`");
-        assert_eq!(failure.for_people(), "icefarm: there is no crop called 'oats'\n  see `icefarm rules`");
+        assert_eq!(failure.render(), "icefarm: there is no crop called 'oats'\n  see `icefarm rules`");
     }
 }

@@ -28,14 +28,14 @@ pub struct Scene<'a> {
 }
 
 /// Colours that can be told apart on dark and on light ground, for neighbours.
-const NEIGHBOURS: [u8; 12] = [31, 64, 94, 97, 130, 133, 136, 167, 66, 103, 29, 168];
+const NEIGHBOUR_COLOURS: [u8; 12] = [31, 64, 94, 97, 130, 133, 136, 167, 66, 103, 29, 168];
 /// The colour of one's own land.
-const OWN: u8 = 220;
+const OWN_COLOUR: u8 = 220;
 /// Signs for neighbours, but for those that the rule book uses; after the last one everybody else shares a sign.
-const LETTERS: &str = "123456789abcdefghijklmnopqrstuvwxyz";
-const MANY: char = '*';
+const NEIGHBOUR_GLYPHS: &str = "123456789abcdefghijklmnopqrstuvwxyz";
+const SHARED_GLYPH: char = '*';
 /// A column of the ruler.
-const RULER: u32 = 10;
+const RULER_STEP: u32 = 10;
 
 /// A drawing with coordinates at its edges and a legend below.
 pub fn draw(scene: &Scene<'_>, colour: bool) -> String {
@@ -52,16 +52,16 @@ pub fn draw(scene: &Scene<'_>, colour: bool) -> String {
         let mut run = Run::new(colour, columns);
         for x in corner.x()..corner.x() + rect.w() {
             let Ok(field) = FieldId::new(x, y) else { continue };
-            let (sign, style) = if let Some(view) = owned.get(&field) {
-                owned_sign(scene, view, &neighbours)
+            let (glyph, style) = if let Some(view) = owned.get(&field) {
+                owned_glyph(scene, view, &neighbours)
             } else {
                 let terrain = scene.terrain.at(field);
                 if !seen.contains(&terrain) {
                     seen.push(terrain);
                 }
-                terrain_sign(terrain)
+                terrain_glyph(terrain)
             };
-            run.push(&mut text, sign, style);
+            run.push(&mut text, glyph, style);
         }
         run.end(&mut text);
         text.push('\n');
@@ -73,8 +73,8 @@ pub fn draw(scene: &Scene<'_>, colour: bool) -> String {
 
 /// How many columns of the terminal a field takes.
 fn columns(rules: &RuleBook) -> usize {
-    let signs = rules.crops.iter().map(|crop| crop.glyph).chain(rules.characters.iter().map(|entry| entry.glyph));
-    signs.filter_map(char::width).max().unwrap_or(1)
+    let glyphs = rules.crops.iter().map(|crop| crop.glyph).chain(rules.characters.iter().map(|entry| entry.glyph));
+    glyphs.filter_map(char::width).max().unwrap_or(1)
 }
 
 /// The x of every tenth field, as far as it fits.
@@ -84,13 +84,13 @@ fn ruler(rect: Rect, edge: usize, columns: usize) -> String {
     let mut x = corner.x();
     while x < corner.x() + rect.w() {
         let label = x.to_string();
-        let room = columns * RULER.min(corner.x() + rect.w() - x) as usize;
+        let room = columns * RULER_STEP.min(corner.x() + rect.w() - x) as usize;
         if label.len() < room || x == corner.x() {
             let _ = write!(line, "{label:<room$}");
         } else {
             line.push_str(&" ".repeat(room));
         }
-        x += RULER;
+        x += RULER_STEP;
     }
     line.truncate(line.trim_end().len());
     line.push('\n');
@@ -105,34 +105,35 @@ fn neighbours(scene: &Scene<'_>) -> BTreeMap<PlayerName, char> {
     names.retain(|name| Some(*name) != scene.player);
     let crops = scene.rules.crops.iter().map(|crop| crop.glyph);
     let taken: Vec<char> = crops.chain(scene.rules.characters.iter().map(|entry| entry.glyph)).collect();
-    let letters = LETTERS.chars().filter(|letter| !taken.contains(letter)).chain(std::iter::repeat(MANY));
+    let letters =
+        NEIGHBOUR_GLYPHS.chars().filter(|letter| !taken.contains(letter)).chain(std::iter::repeat(SHARED_GLYPH));
     names.into_iter().zip(letters).collect()
 }
 
-fn owned_sign(scene: &Scene<'_>, view: &FieldView, neighbours: &BTreeMap<PlayerName, char>) -> (char, Style) {
-    let Some(owner) = view.owner else { return terrain_sign(view.terrain) };
+fn owned_glyph(scene: &Scene<'_>, view: &FieldView, neighbours: &BTreeMap<PlayerName, char>) -> (char, Style) {
+    let Some(owner) = view.owner else { return terrain_glyph(view.terrain) };
     if Some(owner) == scene.player {
         let crop = view.crop.and_then(|crop| scene.rules.crop(crop.crop)).map(|crop| crop.glyph);
         let character = view.character.and_then(|id| scene.rules.character(id)).map(|entry| entry.glyph);
         return (crop.or(character).unwrap_or('@'), own_style());
     }
-    (neighbours.get(&owner).copied().unwrap_or(MANY), neighbour_style(&owner))
+    (neighbours.get(&owner).copied().unwrap_or(SHARED_GLYPH), neighbour_style(&owner))
 }
 
 fn own_style() -> Style {
-    let ground = Some(Color::Ansi256(Ansi256Color(OWN)));
-    Style::new().bg_color(ground).fg_color(Some(Color::Ansi256(Ansi256Color(16)))).effects(Effects::BOLD)
+    let background = Some(Color::Ansi256(Ansi256Color(OWN_COLOUR)));
+    Style::new().bg_color(background).fg_color(Some(Color::Ansi256(Ansi256Color(16)))).effects(Effects::BOLD)
 }
 
 /// A neighbour keeps its colour from one drawing to the next.
 fn neighbour_style(name: &PlayerName) -> Style {
     let sum = name.as_str().bytes().fold(7_usize, |sum, byte| sum.wrapping_mul(31).wrapping_add(byte.into()));
-    let ground = Some(Color::Ansi256(Ansi256Color(NEIGHBOURS[sum % NEIGHBOURS.len()])));
-    Style::new().bg_color(ground).fg_color(Some(Color::Ansi256(Ansi256Color(231))))
+    let background = Some(Color::Ansi256(Ansi256Color(NEIGHBOUR_COLOURS[sum % NEIGHBOUR_COLOURS.len()])));
+    Style::new().bg_color(background).fg_color(Some(Color::Ansi256(Ansi256Color(231))))
 }
 
-fn terrain_sign(terrain: Terrain) -> (char, Style) {
-    let (sign, colour) = match terrain {
+fn terrain_glyph(terrain: Terrain) -> (char, Style) {
+    let (glyph, colour) = match terrain {
         Terrain::Ice => ('-', 159),
         Terrain::Snow => ('.', 255),
         Terrain::Tundra => (',', 143),
@@ -140,7 +141,7 @@ fn terrain_sign(terrain: Terrain) -> (char, Style) {
         Terrain::Lake => ('~', 27),
         Terrain::Rock => ('#', 244),
     };
-    (sign, Style::new().fg_color(Some(Color::Ansi256(Ansi256Color(colour)))))
+    (glyph, Style::new().fg_color(Some(Color::Ansi256(Ansi256Color(colour)))))
 }
 
 fn legend(
@@ -150,35 +151,35 @@ fn legend(
     colour: bool,
     text: &mut String,
 ) {
-    let mut entry = |sign: char, style: Style, meaning: &str| {
+    let mut entry = |glyph: char, style: Style, meaning: &str| {
         let mut run = Run::new(colour, 1);
-        run.push(text, sign, style);
+        run.push(text, glyph, style);
         run.end(text);
         let _ = write!(text, " {meaning}   ");
     };
     for terrain in Terrain::ALL.into_iter().filter(|terrain| seen.contains(terrain)) {
-        let (sign, style) = terrain_sign(terrain);
-        entry(sign, style, terrain.word());
+        let (glyph, style) = terrain_glyph(terrain);
+        entry(glyph, style, terrain.word());
     }
     let own: Vec<&FieldView> =
         scene.fields.iter().filter(|view| view.owner.is_some() && view.owner == scene.player).collect();
-    let mut signs: BTreeMap<char, (Style, String)> = BTreeMap::new();
+    let mut glyphs: BTreeMap<char, (Style, String)> = BTreeMap::new();
     for view in &own {
-        let (sign, style) = owned_sign(scene, view, neighbours);
+        let (glyph, style) = owned_glyph(scene, view, neighbours);
         let crop = view.crop.and_then(|crop| scene.rules.crop(crop.crop)).map(|entry| &entry.name);
         let character = view.character.and_then(|id| scene.rules.character(id)).map(|entry| &entry.name);
         let meaning = crop.or(character).map_or_else(|| "yours".to_owned(), |name| format!("your {name}"));
-        signs.entry(sign).or_insert((style, meaning));
+        glyphs.entry(glyph).or_insert((style, meaning));
     }
-    for (sign, (style, meaning)) in &signs {
-        entry(*sign, *style, meaning);
+    for (glyph, (style, meaning)) in &glyphs {
+        entry(*glyph, *style, meaning);
     }
-    for (name, sign) in neighbours.iter().filter(|(_, sign)| **sign != MANY) {
-        entry(*sign, neighbour_style(name), name.as_str());
+    for (name, glyph) in neighbours.iter().filter(|(_, glyph)| **glyph != SHARED_GLYPH) {
+        entry(*glyph, neighbour_style(name), name.as_str());
     }
-    let others = neighbours.values().filter(|sign| **sign == MANY).count();
+    let others = neighbours.values().filter(|glyph| **glyph == SHARED_GLYPH).count();
     if others > 0 {
-        entry(MANY, Style::new(), &format!("{others} others"));
+        entry(SHARED_GLYPH, Style::new(), &format!("{others} others"));
     }
     text.truncate(text.trim_end().len());
     text.push('\n');
@@ -201,14 +202,14 @@ impl Run {
         Self { colour, columns, style: None }
     }
 
-    fn push(&mut self, text: &mut String, sign: char, style: Style) {
+    fn push(&mut self, text: &mut String, glyph: char, style: Style) {
         if self.colour && self.style != Some(style) {
             self.end(text);
             let _ = write!(text, "{}", style.render());
             self.style = Some(style);
         }
-        text.push(sign);
-        text.extend((sign.width().unwrap_or(1)..self.columns).map(|_| ' '));
+        text.push(glyph);
+        text.extend((glyph.width().unwrap_or(1)..self.columns).map(|_| ' '));
     }
 
     fn end(&mut self, text: &mut String) {
@@ -262,9 +263,9 @@ mod tests {
         let text = drawing("scrat", false);
         let rows: Vec<&str> = text.lines().collect();
         assert_eq!(rows[0], "     30960");
-        let signs = |row: &str| row.split_once(' ').unwrap().1.chars().collect::<Vec<_>>();
-        assert_eq!((signs(rows[1])[1], signs(rows[1])[2], signs(rows[2])[3]), ('M', '2', '1'));
-        assert_eq!(signs(rows[1]).len(), 12);
+        let glyphs = |row: &str| row.split_once(' ').unwrap().1.chars().collect::<Vec<_>>();
+        assert_eq!((glyphs(rows[1])[1], glyphs(rows[1])[2], glyphs(rows[2])[3]), ('M', '2', '1'));
+        assert_eq!(glyphs(rows[1]).len(), 12);
         for meaning in ["M your mammoth", "1 diego", "2 sid"] {
             assert!(text.contains(meaning), "{text}");
         }
@@ -297,14 +298,14 @@ mod tests {
         let terrain = TerrainMap::new(WorldSeed(7));
         let (rules, now) = (&world.rules, Millis(0));
         let scene = Scene { rect, fields: &fields, terrain: &terrain, rules, player: None, now };
-        let signs = neighbours(&scene);
-        assert!(signs.values().any(|sign| *sign == MANY), "more neighbours than signs");
-        let mut known: Vec<char> = signs.values().copied().filter(|sign| *sign != MANY).collect();
+        let glyphs = neighbours(&scene);
+        assert!(glyphs.values().any(|glyph| *glyph == SHARED_GLYPH), "more neighbours than signs");
+        let mut known: Vec<char> = glyphs.values().copied().filter(|glyph| *glyph != SHARED_GLYPH).collect();
         let distinct = known.len();
         known.extend(rules.crops.iter().map(|crop| crop.glyph));
         known.extend(rules.characters.iter().map(|entry| entry.glyph));
-        known.extend(Terrain::ALL.map(|terrain| terrain_sign(terrain).0));
-        known.push(MANY);
+        known.extend(Terrain::ALL.map(|terrain| terrain_glyph(terrain).0));
+        known.push(SHARED_GLYPH);
         let all = known.len();
         known.sort_unstable();
         known.dedup();
@@ -317,12 +318,12 @@ mod tests {
         assert!(!plain.contains('\x1b'));
         assert!(coloured.contains('\x1b'));
         let mut stripped = String::new();
-        let mut signs = coloured.chars();
-        while let Some(sign) = signs.next() {
-            if sign == '\x1b' {
-                signs.by_ref().find(|sign| *sign == 'm');
+        let mut glyphs = coloured.chars();
+        while let Some(glyph) = glyphs.next() {
+            if glyph == '\x1b' {
+                glyphs.by_ref().find(|glyph| *glyph == 'm');
             } else {
-                stripped.push(sign);
+                stripped.push(glyph);
             }
         }
         assert_eq!(stripped, plain);

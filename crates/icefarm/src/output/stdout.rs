@@ -8,28 +8,28 @@ use std::io::{self, ErrorKind, Write};
 
 /// Writes text as it is.
 pub fn text(text: &str) -> Result<(), Failure> {
-    heard(text).map(|_| ())
+    try_text(text).map(|_| ())
 }
 
 /// The same; says whether anybody still listens.
-pub fn heard(text: &str) -> Result<bool, Failure> {
-    written(write_to(&mut io::stdout().lock(), text.as_bytes()))
+pub fn try_text(text: &str) -> Result<bool, Failure> {
+    check_write(write_to(&mut io::stdout().lock(), text.as_bytes()))
 }
 
 /// Writes an object on a line of its own.
 pub fn json(object: &impl Serialize) -> Result<(), Failure> {
-    json_line(object).map(|_| ())
+    try_json(object).map(|_| ())
 }
 
 /// The same; says whether anybody still listens.
-pub fn json_line(object: &impl Serialize) -> Result<bool, Failure> {
+pub fn try_json(object: &impl Serialize) -> Result<bool, Failure> {
     let mut line = serde_json::to_string(object).expect("our objects have a JSON form");
     line.push('\n');
-    heard(&line)
+    try_text(&line)
 }
 
 /// Says something on stderr, on the side: where nobody listens any more, what is being done goes on.
-pub fn aside(text: impl fmt::Display) {
+pub fn note(text: impl fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
 
@@ -37,7 +37,7 @@ fn write_to(out: &mut impl Write, bytes: &[u8]) -> io::Result<()> {
     out.write_all(bytes).and_then(|()| out.flush())
 }
 
-fn written(result: io::Result<()>) -> Result<bool, Failure> {
+fn check_write(result: io::Result<()>) -> Result<bool, Failure> {
     match result {
         Err(error) if error.kind() != ErrorKind::BrokenPipe => {
             Err(Failure::machine(format!("cannot write to stdout: {error}"))
@@ -60,13 +60,13 @@ mod tests {
         drop(reader);
         let result = write_to(&mut writer, b"land");
         assert_eq!(result.as_ref().unwrap_err().kind(), ErrorKind::BrokenPipe);
-        assert_eq!(written(result), Ok(false));
+        assert_eq!(check_write(result), Ok(false));
     }
 
     #[test]
     fn an_answer_that_is_lost_is_told() {
         let mut full = File::options().write(true).open("/dev/full").unwrap();
-        let failure = written(write_to(&mut full, b"land")).unwrap_err();
+        let failure = check_write(write_to(&mut full, b"land")).unwrap_err();
         assert_eq!(failure.status, Exit::Machine);
     }
 }

@@ -49,8 +49,8 @@ pub fn effects(Effects { harvest, ripening, tending }: Effects) -> String {
         (ripening, format!("ripens {ripening} % sooner")),
         (tending, format!("tending helps {tending} % more")),
     ];
-    let said: Vec<String> = all.into_iter().filter(|(percent, _)| *percent > 0).map(|(_, words)| words).collect();
-    if said.is_empty() { "-".to_owned() } else { said.join(", ") }
+    let phrases: Vec<String> = all.into_iter().filter(|(percent, _)| *percent > 0).map(|(_, words)| words).collect();
+    if phrases.is_empty() { "-".to_owned() } else { phrases.join(", ") }
 }
 
 /// `1,234,567`
@@ -113,7 +113,7 @@ pub fn table(rows: &[Vec<String>]) -> String {
 }
 
 /// The first few shards, and how many more there are.
-pub fn some(shards: &[u32]) -> String {
+pub fn abbreviated(shards: &[u32]) -> String {
     const LISTED: usize = 8;
     let more = shards.len().saturating_sub(LISTED);
     if more == 0 {

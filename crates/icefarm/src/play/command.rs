@@ -8,7 +8,7 @@ use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, FromArgMatches, Subcommand, value_parser};
 use client::{Done, Error, Player, ReadOptions};
-use json::{Argument, Words, building_name, character_name, crop_name};
+use json::{Argument, Arguments, building_name, character_name, crop_name};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -16,25 +16,25 @@ use world::{Deed, FieldId, PlayerName, Rect, Verb};
 
 /// The character that lives on a field unless the player names another. If the rule book does not know it, its first
 /// character is used.
-const USUAL_CHARACTER: &str = "squirrel";
+const DEFAULT_CHARACTER: &str = "squirrel";
 
 /// The option of `buy` that names a version of the field. (`--version` is the program's.)
 const IF_VERSION: &str = "if-version";
 
 /// A command as it was typed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Typed {
+pub struct FieldCommand {
     verb: Verb,
     field: FieldId,
     /// The argument that goes with the verb.
-    words: Words,
+    arguments: Arguments,
     /// How many fields, if not only this one.
     size: Option<(u32, u32)>,
 }
 
-impl Subcommand for Typed {
+impl Subcommand for FieldCommand {
     fn augment_subcommands(command: clap::Command) -> clap::Command {
-        command.subcommands(Verb::ALL.iter().map(|&verb| describe(verb)))
+        command.subcommands(Verb::ALL.iter().map(|&verb| subcommand(verb)))
     }
 
     fn augment_subcommands_for_update(command: clap::Command) -> clap::Command {
@@ -46,7 +46,7 @@ impl Subcommand for Typed {
     }
 }
 
-impl FromArgMatches for Typed {
+impl FromArgMatches for FieldCommand {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let missing = || clap::Error::new(ErrorKind::MissingSubcommand);
         let (name, typed) = matches.subcommand().ok_or_else(missing)?;
@@ -55,7 +55,7 @@ impl FromArgMatches for Typed {
         // To clap, it is an error to ask for an argument that the verb does not take; here it means that there is none.
         let text = |argument: Argument| typed.try_get_one::<String>(argument.name()).ok().flatten().cloned();
         let price = typed.try_get_one::<Price>(Argument::Price.name()).ok().flatten();
-        let words = Words {
+        let arguments = Arguments {
             character: text(Argument::Character),
             crop: text(Argument::Crop),
             building: text(Argument::Building),
@@ -64,7 +64,7 @@ impl FromArgMatches for Typed {
             version: typed.try_get_one(IF_VERSION).ok().flatten().copied(),
         };
         let size = typed.get_one("size").copied();
-        Ok(Self { verb, field, words, size })
+        Ok(Self { verb, field, arguments, size })
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -74,11 +74,12 @@ impl FromArgMatches for Typed {
 }
 
 /// Describes how a verb is typed.
-fn describe(verb: Verb) -> clap::Command {
+fn subcommand(verb: Verb) -> clap::Command {
     let field = Arg::new("field").value_name("FIELD").help("The field, as X,Y").required(true);
     let command = clap::Command::new(verb.word()).about(verb.about());
     let size = Arg::new("size").long("size").value_name("WxH").value_parser(ValueParser::new(parse_size));
-    let size = size.help(format!("All fields of a rectangle, with FIELD in its north-west corner; at most {MANY}"));
+    let size =
+        size.help(format!("All fields of a rectangle, with FIELD in its north-west corner; at most {MAX_FIELDS}"));
     let command = command.arg(field.value_parser(value_parser!(FieldId))).arg(size);
     let examples: &[&str] = match Argument::of(verb) {
         None => &[""],
@@ -89,7 +90,7 @@ fn describe(verb: Verb) -> clap::Command {
         Some(Argument::AtMost) => &["", " --at-most 250", " --if-version 7"],
     };
     let lines: Vec<String> =
-        examples.iter().map(|words| format!("  icefarm {verb} 30980,8190{words} --as scrat")).collect();
+        examples.iter().map(|arguments| format!("  icefarm {verb} 30980,8190{arguments} --as scrat")).collect();
     let command =
         command.after_help(format!("Example{}:\n{}", if lines.len() > 1 { "s" } else { "" }, lines.join("\n")));
     let version = Arg::new(IF_VERSION).long(IF_VERSION).value_name("VERSION").value_parser(value_parser!(u32));
@@ -103,16 +104,16 @@ fn describe(verb: Verb) -> clap::Command {
 
 /// Describes how a verb's argument is typed: behind the field, or as an option if it has a usual value.
 fn argument_of(argument: Argument) -> Arg {
-    let behind = |value_name, help| Arg::new(argument.name()).value_name(value_name).help(help).required(true);
+    let positional = |value_name, help| Arg::new(argument.name()).value_name(value_name).help(help).required(true);
     match argument {
         Argument::Character => Arg::new(argument.name())
             .long("character")
             .value_name("NAME")
             .help("Who will live there (see `icefarm rules`) [default: squirrel, or the first one listed]"),
-        Argument::Crop => behind("CROP", "What to sow (see `icefarm rules`)"),
-        Argument::Building => behind("BUILDING", "Which building (see `icefarm rules`)"),
+        Argument::Crop => positional("CROP", "What to sow (see `icefarm rules`)"),
+        Argument::Building => positional("BUILDING", "Which building (see `icefarm rules`)"),
         Argument::Price => {
-            behind("PRICE", "The price in acorns, or `none`").value_parser(ValueParser::new(parse_price))
+            positional("PRICE", "The price in acorns, or `none`").value_parser(ValueParser::new(parse_price))
         }
         Argument::AtMost => Arg::new(argument.name())
             .long("at-most")
@@ -123,11 +124,11 @@ fn argument_of(argument: Argument) -> Arg {
 }
 
 /// The most fields that one command may name.
-const MANY: usize = 256;
+const MAX_FIELDS: usize = 256;
 /// How much longer than its first command a player's entrance may take.
-const WELCOME: Duration = Duration::from_secs(1);
+const REGISTER_GRACE: Duration = Duration::from_secs(1);
 /// How many of the fields on which nothing was done are listed.
-const LISTED: usize = 10;
+const MAX_LISTED_FAILURES: usize = 10;
 
 /// A price, or none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -148,68 +149,68 @@ fn parse_price(text: &str) -> Result<Price, String> {
 }
 
 /// Gives the command to the cluster, and reports the result.
-pub async fn run(session: &Session<'_>, typed: &Typed) -> Result<(), Failure> {
-    let Typed { verb, field, mut words, size } = typed.clone();
-    let fields = named(field, size)?;
-    if session.rules().character_named(USUAL_CHARACTER).is_ok() {
-        words.character.get_or_insert_with(|| USUAL_CHARACTER.to_owned());
+pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Failure> {
+    let FieldCommand { verb, field, mut arguments, size } = typed.clone();
+    let fields = fields_of(field, size)?;
+    if session.rules().character_named(DEFAULT_CHARACTER).is_ok() {
+        arguments.character.get_or_insert_with(|| DEFAULT_CHARACTER.to_owned());
     }
-    let asks_prices = verb == Verb::Buy && words.at_most.is_none();
-    let prices = if asks_prices { prices_now(session, field, size).await? } else { BTreeMap::new() };
+    let asks_prices = verb == Verb::Buy && arguments.at_most.is_none();
+    let prices = if asks_prices { current_prices(session, field, size).await? } else { BTreeMap::new() };
     let mut rules = session.rules();
-    if !asks_prices && words.command(verb, field, &rules).is_err() {
+    if !asks_prices && arguments.command(verb, field, &rules).is_err() {
         // The word may be a new one.
         rules = session.latest_rules().await;
     }
     let command = |field| {
-        let mut words = words.clone();
+        let mut arguments = arguments.clone();
         if asks_prices {
             // Without a price nothing is for sale, and the shard says so in its own words.
-            words.at_most = Some(prices.get(&field).copied().unwrap_or(0));
+            arguments.at_most = Some(prices.get(&field).copied().unwrap_or(0));
         }
-        let command = words.command(verb, field, &rules);
+        let command = arguments.command(verb, field, &rules);
         command.map_err(Failure::usage)
     };
-    let doing = format!("{verb} {field}");
-    let name = session.who()?;
+    let action = format!("{verb} {field}");
+    let name = session.require_player()?;
     if session.globals.from.is_some() || session.globals.read.is_some() {
-        return Err(Failure::usage(format!("{doing}: --from and --read only work with reads"))
+        return Err(Failure::usage(format!("{action}: --from and --read only work with reads"))
             .hint("leave them out: commands always go to the leader of the field's shard"));
     }
-    let explain = |error: &Error| session.explain(&doing, error);
+    let explain = |error: &Error| session.explain(&action, error);
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     // A new player enters the world with the first command. The two requests are sent together, unless the command needs the wallet.
     let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
-    let purchase = commands.first().and_then(|command| words.purchase(*command));
+    let purchase = commands.first().and_then(|command| arguments.purchase(*command));
     let mut outcomes = if commands.iter().any(|command| command.funds().is_some()) {
         // (If nobody answers for the wallet, nobody could pay from it either.)
-        enter(&player).await.map_err(|error| explain(&error))?;
+        register(&player).await.map_err(|error| explain(&error))?;
         match purchase {
             Some(purchase) => vec![player.answer_purchase(purchase, None).await.result],
             None => player.each(commands).await,
         }
     } else {
-        enter_and(&player, player.each(commands)).await
+        register_during(&player, player.each(commands)).await
     };
     if size.is_some() {
-        return tell_each(session, &fields, &outcomes);
+        return report_each(session, &fields, &outcomes);
     }
     let done = outcomes.swap_remove(0).map_err(|error| match (&error, purchase) {
         (Error::Rejected(why, receipt), Some(purchase)) if purchase.is_outdated(why) => {
-            Failure::new(Exit::Rejected, format!("{doing}: the field is not at version {}", purchase.version))
+            Failure::new(Exit::Rejected, format!("{action}: the field is not at version {}", purchase.version))
                 .hint(format!("nothing was paid; see what is on it now: icefarm field {field}"))
-                .with_problem(json::Problem::field_changed(receipt))
+                .with_refusal(json::Refusal::field_changed(receipt))
         }
         _ => explain(&error),
     })?;
     if session.globals.json {
         return stdout::json(&json::Done::new(&done, &session.rules()));
     }
-    stdout::text(&format!("{}\n", told(session, name, &done)))
+    stdout::text(&format!("{}\n", describe_outcome(session, name, &done)))
 }
 
 /// Has the player enter the world.
-async fn enter(player: &Player) -> Result<(), Error> {
+async fn register(player: &Player) -> Result<(), Error> {
     let registered = player.register().await?;
     if registered.new {
         eprintln!("welcome, {}: your wallet holds {} acorns", player.name(), registered.player.acorns);
@@ -218,36 +219,36 @@ async fn enter(player: &Player) -> Result<(), Error> {
 }
 
 /// Has the player enter the world beside what it does there, which is not held up for long if nobody answers for the player's wallet.
-async fn enter_and<T>(player: &Player, does: impl Future<Output = T>) -> T {
-    let enters = async {
-        if let Err(error) = enter(player).await {
+async fn register_during<T>(player: &Player, work: impl Future<Output = T>) -> T {
+    let registration = async {
+        if let Err(error) = register(player).await {
             let name = player.name();
             eprintln!("nobody could say whether {name} has a wallet ({error}); the next command asks again");
         }
     };
-    tokio::pin!(enters, does);
+    tokio::pin!(registration, work);
     tokio::select! {
-        () = &mut enters => does.await,
-        done = &mut does => {
-            let _ = timeout(WELCOME, enters).await;
+        () = &mut registration => work.await,
+        done = &mut work => {
+            let _ = timeout(REGISTER_GRACE, registration).await;
             done
         }
     }
 }
 
 /// The field, or those of the rectangle that begins with it.
-fn named(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, Failure> {
+fn fields_of(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, Failure> {
     let Some((w, h)) = size else { return Ok(vec![corner]) };
     let usage = |why: String| Failure::usage(format!("--size {w}x{h}: {why}"));
-    if !(1..=MANY as u64).contains(&(u64::from(w) * u64::from(h))) {
-        return Err(usage(format!("name 1 to {MANY} fields")));
+    if !(1..=MAX_FIELDS as u64).contains(&(u64::from(w) * u64::from(h))) {
+        return Err(usage(format!("name 1 to {MAX_FIELDS} fields")));
     }
     let rect = Rect::new(corner, w, h).map_err(|error| usage(error.to_string()))?;
     Ok(rect.fields().collect())
 }
 
 /// What came of the same command on many fields. It has failed if nothing was done.
-fn tell_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
+fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
     let explain = |(field, outcome): (&FieldId, &Result<Done, Error>)| {
         outcome.as_ref().err().map(|error| session.explain(&field.to_string(), error))
     };
@@ -255,14 +256,14 @@ fn tell_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done,
     let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
     if session.globals.json {
         stdout::json(&json::Each::new(outcomes, &session.rules()))?;
-        return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.told())) } else { Ok(()) };
+        return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };
     }
     // (If nothing was done, the first reason is told last.)
     let first = if done == 0 { failures.next() } else { None };
     let failures: Vec<Failure> = failures.collect();
-    failures.iter().take(LISTED).for_each(|failure| eprintln!("{failure}"));
-    if failures.len() > LISTED {
-        eprintln!("and {} more", failures.len() - LISTED);
+    failures.iter().take(MAX_LISTED_FAILURES).for_each(|failure| eprintln!("{failure}"));
+    if failures.len() > MAX_LISTED_FAILURES {
+        eprintln!("and {} more", failures.len() - MAX_LISTED_FAILURES);
     }
     if let Some(first) = first {
         return Err(first);
@@ -271,7 +272,7 @@ fn tell_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done,
 }
 
 /// What was done, in a sentence.
-fn told(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
+fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
     let field = &done.field;
     let crop = field.crop.map(|crop| crop_name(&session.rules(), crop.crop));
     let ripe = field.crop.map(|crop| text::until(crop.ripe, session.client.time()));
@@ -300,7 +301,7 @@ fn told(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
 }
 
 /// What the owners ask for their fields at this moment. Whoever names no price agrees to these and to no others.
-async fn prices_now(
+async fn current_prices(
     session: &Session<'_>,
     corner: FieldId,
     size: Option<(u32, u32)>,
@@ -317,28 +318,30 @@ mod tests {
     use super::*;
     use crate::test_data;
 
-    fn typed(line: &str) -> Typed {
+    fn typed(line: &str) -> FieldCommand {
         test_data::parse(line).unwrap_or_else(|error| panic!("{line}: {error}"))
     }
 
     #[test]
     fn the_argument_of_a_verb_is_read() {
-        let price = |line| typed(line).words.price;
+        let price = |line| typed(line).arguments.price;
         assert_eq!((price("icefarm offer 1,2 none"), price("icefarm offer 1,2 7")), (None, Some(7)));
-        let word = |words: Words| [words.character, words.crop, words.building].into_iter().flatten().next();
+        let word = |arguments: Arguments| {
+            [arguments.character, arguments.crop, arguments.building].into_iter().flatten().next()
+        };
         for (line, named) in [
             ("icefarm claim 1,2", None),
             ("icefarm claim 1,2 --character mammoth", Some("mammoth")),
             ("icefarm plant 1,2 lichen", Some("lichen")),
             ("icefarm build 1,2 hut", Some("hut")),
         ] {
-            assert_eq!(word(typed(line).words).as_deref(), named, "{line}");
+            assert_eq!(word(typed(line).arguments).as_deref(), named, "{line}");
         }
     }
 
     #[test]
     fn the_examples_in_the_help_can_be_typed() {
-        let mut command = Typed::augment_subcommands(clap::Command::new("icefarm"));
+        let mut command = FieldCommand::augment_subcommands(clap::Command::new("icefarm"));
         for &verb in Verb::ALL {
             let help = command.find_subcommand_mut(verb.word()).expect("each verb is there").render_help().to_string();
             let examples: Vec<&str> = help.lines().filter_map(|line| line.strip_prefix("  icefarm ")).collect();

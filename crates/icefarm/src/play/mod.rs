@@ -16,7 +16,7 @@ use crate::args::{Globals, parse_size};
 use crate::output::failure::Failure;
 use crate::session::with_session;
 use clap::Subcommand;
-use command::Typed;
+use command::FieldCommand;
 use trade::TradeVerb;
 use world::{FieldId, PlayerName};
 
@@ -24,7 +24,7 @@ use world::{FieldId, PlayerName};
 pub enum PlayVerb {
     /// What players do with a field
     #[command(flatten)]
-    Command(Typed),
+    Command(FieldCommand),
     /// Trade fields and acorns with other players
     #[command(subcommand)]
     Trade(TradeVerb),

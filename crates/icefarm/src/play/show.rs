@@ -15,7 +15,7 @@ pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure>
         return stdout::json(&json::FieldAnswer::new(&read, &session.rules()));
     }
     let description = describe(&read.field, &session.rules(), session.client.time());
-    stdout::text(&format!("{description}{}\n", worth(&read.receipt)))
+    stdout::text(&format!("{description}{}\n", describe_receipt(&read.receipt)))
 }
 
 fn describe(view: &FieldView, rules: &RuleBook, now: Millis) -> String {
@@ -43,7 +43,7 @@ fn describe(view: &FieldView, rules: &RuleBook, now: Millis) -> String {
     lines.join("\n") + "\n"
 }
 
-fn worth(receipt: &wire::Receipt) -> String {
+fn describe_receipt(receipt: &wire::Receipt) -> String {
     let wire::Receipt { shard, node, slot, level, bound_ms } = receipt;
     let bound = match bound_ms {
         Some(0) => "nothing newer had been acknowledged when it was asked".to_owned(),
@@ -61,11 +61,11 @@ pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) ->
     if session.globals.json {
         return stdout::json(&json::ViewAnswer::new(rect, &read, &session.rules()));
     }
-    stdout::text(&picture(session, rect, &read.fields))
+    stdout::text(&draw_map(session, rect, &read.fields))
 }
 
 /// Draws a piece of land.
-pub fn picture(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> String {
+pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> String {
     let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
     let scene = map::Scene {
         rect,
@@ -81,7 +81,7 @@ pub fn picture(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> Strin
 pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(), Failure> {
     let name = match name {
         Some(name) => name,
-        None => session.who()?,
+        None => session.require_player()?,
     };
     let options = session.read_options();
     let read = session.client.player_summary(name.as_str(), options).await;

@@ -12,7 +12,7 @@ use tokio::task::JoinSet;
 use world::{Acorns, Bargain, FieldId, Goods, PlayerName, Rejection, Trade, TradeId, TradeState};
 
 /// The longest time for which an offer stands.
-const LONGEST: Duration = Duration::from_millis(world::trade::LONGEST_MS);
+const MAX_LIFETIME: Duration = Duration::from_millis(world::trade::LONGEST_MS);
 
 /// Trades with other players.
 #[derive(Clone, Debug, PartialEq, Eq, Subcommand)]
@@ -32,7 +32,7 @@ pub enum TradeVerb {
         #[arg(long, value_name = "PLAYER")]
         with: PlayerName,
         /// How long the offer stands, for example 30min or 2d; at most 7d
-        #[arg(long = "for", value_name = "TIME", default_value = "1d", value_parser = parse_stands)]
+        #[arg(long = "for", value_name = "TIME", default_value = "1d", value_parser = parse_lifetime)]
         stands: Duration,
     },
     /// Accept an offer: all of it changes hands, or nothing
@@ -78,9 +78,9 @@ impl FromStr for Item {
     }
 }
 
-fn parse_stands(text: &str) -> Result<Duration, String> {
+fn parse_lifetime(text: &str) -> Result<Duration, String> {
     let time = parse_time(text)?;
-    if time > LONGEST { Err("an offer stands for at most 7d".into()) } else { Ok(time) }
+    if time > MAX_LIFETIME { Err("an offer stands for at most 7d".into()) } else { Ok(time) }
 }
 
 fn goods(items: &[Item]) -> Goods {
@@ -91,7 +91,7 @@ fn goods(items: &[Item]) -> Goods {
 
 /// Carries out one of the verbs.
 pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure> {
-    let (doing, wanted) = match verb {
+    let (action, wanted) = match verb {
         TradeVerb::List => return list(session).await,
         TradeVerb::Offer { give, want, with, stands } => {
             let for_ms = u64::try_from(stands.as_millis()).unwrap_or(u64::MAX);
@@ -101,12 +101,12 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
         TradeVerb::Accept { trade } => (format!("accept {trade}"), Bargain::Accept(*trade)),
         TradeVerb::Decline { trade } => (format!("decline {trade}"), Bargain::Decline(*trade)),
     };
-    let name = session.who()?;
+    let name = session.require_player()?;
     if let TradeVerb::Offer { give, .. } = verb {
-        check_owned(session, name, &doing, &goods(give)).await?;
+        check_owned(session, name, &action, &goods(give)).await?;
     }
     let explain = |error: &Error| {
-        let failure = refused(session, &doing, error);
+        let failure = refused(session, &action, error);
         match error {
             Error::Unavailable { applied: Applied::Unknown, .. } => {
                 failure.hint("it may still take effect: check with `icefarm trade list` before you try again")
@@ -131,47 +131,47 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
 }
 
 /// Refuses to offer what belongs to somebody else: otherwise only the other player would hear of it, after accepting.
-async fn check_owned(session: &Session<'_>, name: PlayerName, doing: &str, gives: &Goods) -> Result<(), Failure> {
-    let look = |&field: &FieldId| {
+async fn check_owned(session: &Session<'_>, name: PlayerName, action: &str, gives: &Goods) -> Result<(), Failure> {
+    let read_field = |&field: &FieldId| {
         let client = session.client.clone();
         async move { client.field(field, ReadOptions::strong()).await }
     };
     // All at once: the fields may be far away.
-    let reads: JoinSet<_> = gives.fields.iter().map(look).collect();
+    let reads: JoinSet<_> = gives.fields.iter().map(read_field).collect();
     for read in reads.join_all().await {
-        let read = read.map_err(|error| refused(session, doing, &error))?;
+        let read = read.map_err(|error| refused(session, action, &error))?;
         let (field, owner) = (read.field.field, read.field.owner);
         if owner != Some(name) {
             let rejected = Error::Rejected(Rejection::NotOwner { field, owner }, read.receipt);
-            return Err(refused(session, doing, &rejected));
+            return Err(refused(session, action, &rejected));
         }
     }
     Ok(())
 }
 
 /// Why a trade did not come about. Scripts hear also which of its fields is in the way.
-fn refused(session: &Session<'_>, doing: &str, error: &Error) -> Failure {
-    session.explain(doing, error).with_problem(json::Problem::of_trade(error, &session.client.rules()))
+fn refused(session: &Session<'_>, action: &str, error: &Error) -> Failure {
+    session.explain(action, error).with_refusal(json::Refusal::of_trade(error, &session.client.rules()))
 }
 
 /// What a player gives and gets.
 fn terms(offer: &world::Offer, player: PlayerName) -> String {
     let (gives, gets) = sides(offer, player);
-    format!("you give {}, and get {}", listed(gives), listed(gets))
+    format!("you give {}, and get {}", describe_goods(gives), describe_goods(gets))
 }
 
 fn sides(offer: &world::Offer, player: PlayerName) -> (&Goods, &Goods) {
     if offer.id.by == player { (&offer.gives, &offer.wants) } else { (&offer.wants, &offer.gives) }
 }
 
-fn listed(goods: &Goods) -> String {
+fn describe_goods(goods: &Goods) -> String {
     let acorns = (goods.acorns > Acorns::ZERO).then(|| text::count(goods.acorns.0, "acorn"));
     let all: Vec<String> = goods.fields.iter().map(FieldId::to_string).chain(acorns).collect();
     if all.is_empty() { "nothing".into() } else { text::list(all) }
 }
 
 async fn list(session: &Session<'_>) -> Result<(), Failure> {
-    let name = session.who()?;
+    let name = session.require_player()?;
     let explain = |error: &Error| session.explain("trade list", error);
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     let (trades, receipt) = player.trades().await.map_err(|error| explain(&error))?;
@@ -189,7 +189,7 @@ async fn list(session: &Session<'_>) -> Result<(), Failure> {
             TradeState::Open => format!("open, ends {}", text::until(offer.until, session.client.time())),
             ended => ended.word().replace('_', " "),
         };
-        rows.push(vec![offer.id.to_string(), other.to_string(), listed(gives), listed(gets), state]);
+        rows.push(vec![offer.id.to_string(), other.to_string(), describe_goods(gives), describe_goods(gets), state]);
     }
     stdout::text(&text::table(&rows))
 }
@@ -203,8 +203,8 @@ mod tests {
     fn items_are_fields_and_acorns_in_any_order() {
         let offer = parse("trade offer --give 1,2 30 3,4 12 --want 7 --with sid --for 2d --as scrat").unwrap();
         let TradeVerb::Offer { give, want, stands, .. } = offer else { panic!("{offer:?}") };
-        assert_eq!(listed(&goods(&give)), "1,2, 3,4 and 42 acorns");
-        assert_eq!((listed(&goods(&want)), listed(&goods(&[]))), ("7 acorns".into(), "nothing".into()));
+        assert_eq!(describe_goods(&goods(&give)), "1,2, 3,4 and 42 acorns");
+        assert_eq!((describe_goods(&goods(&want)), describe_goods(&goods(&[]))), ("7 acorns".into(), "nothing".into()));
         assert_eq!(stands, Duration::from_hours(48));
         for line in [
             "--give 7 --with sid --for 8d",

@@ -18,12 +18,12 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     let explain = |error: &Error| session.explain_read(&format!("watch {corner}"), error);
     let (view, mut watch) = session.client.watch(rect, options).await.map_err(|error| explain(&error))?;
     let json = session.globals.json;
-    let listened = if json {
-        stdout::json_line(&json::ViewAnswer::new(rect, &view, &session.rules()))?
+    let is_open = if json {
+        stdout::try_json(&json::ViewAnswer::new(rect, &view, &session.rules()))?
     } else {
-        stdout::heard(&show::picture(session, rect, &view.fields))?
+        stdout::try_text(&show::draw_map(session, rect, &view.fields))?
     };
-    if !listened {
+    if !is_open {
         return Ok(());
     }
     let mut shown: BTreeMap<FieldId, FieldView> = view.fields.into_iter().map(|view| (view.field, view)).collect();
@@ -38,45 +38,45 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
             Event::Silent { .. } => None,
         };
         if let Some(shard) = heard_from.filter(|shard| silent.remove(shard)) {
-            stdout::aside(format!("shard {shard} answers again; nothing was missed"));
+            stdout::note(format!("shard {shard} answers again; nothing was missed"));
         }
-        let listened = match event {
+        let is_open = match event {
             Event::Changed { field, receipt } if json => {
-                stdout::json_line(&json::Changed::new(&field, &receipt, &session.rules()))?
+                stdout::try_json(&json::Changed::new(&field, &receipt, &session.rules()))?
             }
             Event::Changed { field, .. } => {
-                let told = told(shown.get(&field.field), &field, &session.rules(), session.client.time());
+                let line = describe_change(shown.get(&field.field), &field, &session.rules(), session.client.time());
                 shown.insert(field.field, field);
-                stdout::heard(&format!("{told}\n"))?
+                stdout::try_text(&format!("{line}\n"))?
             }
             Event::Still { .. } => true,
             Event::Silent { shard, error } => {
                 if silent.insert(shard) {
-                    stdout::aside(format!("shard {shard} does not answer; asking again: {error}"));
+                    stdout::note(format!("shard {shard} does not answer; asking again: {error}"));
                 }
                 true
             }
         };
-        if !listened {
+        if !is_open {
             return Ok(());
         }
     }
 }
 
 /// What has become of a field, in a sentence.
-fn told(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Millis) -> String {
-    let mut news = Vec::new();
+fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Millis) -> String {
+    let mut changes = Vec::new();
     let owner_before = before.and_then(|before| before.owner);
     // Whoever buys or trades a field gets it with everything on it. But somebody may have given it up in between.
     let (last, before) = (before, before.filter(|_| owner_before == now.owner));
     match (owner_before, now.owner) {
         (None, Some(owner)) => {
-            let who = now.character.map(|id| character_name(rules, id)).unwrap_or_default();
-            news.push(format!("claimed by {owner}, a {who} lives there"));
+            let require_player = now.character.map(|id| character_name(rules, id)).unwrap_or_default();
+            changes.push(format!("claimed by {owner}, a {require_player} lives there"));
         }
-        (Some(owner), None) => news.push(format!("given up by {owner}")),
-        (Some(old), Some(owner)) if old != owner => news.push(format!("now owned by {owner}, before that by {old}")),
-        (None, None) => news.push("claimed and given up again".to_owned()),
+        (Some(owner), None) => changes.push(format!("given up by {owner}")),
+        (Some(old), Some(owner)) if old != owner => changes.push(format!("now owned by {owner}, before that by {old}")),
+        (None, None) => changes.push("claimed and given up again".to_owned()),
         _ => {}
     }
     let crop_before = last.and_then(|last| last.crop).filter(|crop| before.is_some() || now.crop == Some(*crop));
@@ -84,33 +84,33 @@ fn told(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Mil
         (Some(old), Some(crop)) if old == crop => {}
         (Some(old), Some(crop)) if old.planted == crop.planted => {
             let ripe = text::until(crop.ripe, time);
-            news.push(format!("the {} was tended, ripe {ripe}", crop_name(rules, crop.crop)));
+            changes.push(format!("the {} was tended, ripe {ripe}", crop_name(rules, crop.crop)));
         }
         (_, Some(crop)) => {
             let ripe = text::until(crop.ripe, time);
-            news.push(format!("{} grows there, ripe {ripe}", crop_name(rules, crop.crop)));
+            changes.push(format!("{} grows there, ripe {ripe}", crop_name(rules, crop.crop)));
         }
-        (Some(old), None) => news.push(format!("the {} was harvested", crop_name(rules, old.crop))),
+        (Some(old), None) => changes.push(format!("the {} was harvested", crop_name(rules, old.crop))),
         (None, None) => {}
     }
-    let stood = last.filter(|last| before.is_some() || now.structures.starts_with(&last.structures));
-    let stood = stood.map_or(0, |last| last.structures.len());
-    let built: Vec<String> = now.structures.iter().skip(stood).map(|id| building_name(rules, *id)).collect();
+    let known_buildings = last.filter(|last| before.is_some() || now.structures.starts_with(&last.structures));
+    let known_buildings = known_buildings.map_or(0, |last| last.structures.len());
+    let built: Vec<String> = now.structures.iter().skip(known_buildings).map(|id| building_name(rules, *id)).collect();
     if !built.is_empty() {
-        news.push(format!("{} built", text::list(built)));
+        changes.push(format!("{} built", text::list(built)));
     }
     match (before.and_then(|before| before.price), now.price) {
         (old, Some(price)) if old != Some(price) => {
-            news.push(format!("for sale at {}", text::count(price.0, "acorn")));
+            changes.push(format!("for sale at {}", text::count(price.0, "acorn")));
         }
-        (Some(_), None) => news.push("no longer for sale".to_owned()),
+        (Some(_), None) => changes.push("no longer for sale".to_owned()),
         _ => {}
     }
-    if news.is_empty() {
+    if changes.is_empty() {
         // Several changes that cancel each other out were seen at once.
-        news.push("unchanged".to_owned());
+        changes.push("unchanged".to_owned());
     }
-    format!("{}: {}", now.field, news.join("; "))
+    format!("{}: {}", now.field, changes.join("; "))
 }
 
 #[cfg(test)]
@@ -139,27 +139,28 @@ mod tests {
     #[test]
     fn a_change_is_told_by_what_is_new() {
         let rules = test_data::rules();
-        let told = |before: Option<&FieldView>, now: &FieldView| told(before, now, &rules, Millis(1_000));
+        let describe_change =
+            |before: Option<&FieldView>, now: &FieldView| describe_change(before, now, &rules, Millis(1_000));
         let (free, scrats, mannys) = (field(None, 2), field(Some("scrat"), 1), field(Some("manny"), 3));
         let character = character_name(&rules, CharacterId(0));
-        assert_eq!(told(None, &scrats), format!("5,6: claimed by scrat, a {character} lives there"));
-        assert_eq!(told(Some(&scrats), &free), "5,6: given up by scrat");
-        assert_eq!(told(Some(&scrats), &mannys), "5,6: now owned by manny, before that by scrat");
-        assert_eq!(told(None, &free), "5,6: claimed and given up again");
+        assert_eq!(describe_change(None, &scrats), format!("5,6: claimed by scrat, a {character} lives there"));
+        assert_eq!(describe_change(Some(&scrats), &free), "5,6: given up by scrat");
+        assert_eq!(describe_change(Some(&scrats), &mannys), "5,6: now owned by manny, before that by scrat");
+        assert_eq!(describe_change(None, &free), "5,6: claimed and given up again");
         let lichen = crop_name(&rules, world::CropId(0));
         let sown = FieldView { crop: Some(crop(1_000, 21_000)), version: 2, ..scrats.clone() };
-        assert_eq!(told(Some(&scrats), &sown), format!("5,6: {lichen} grows there, ripe in 20 s"));
+        assert_eq!(describe_change(Some(&scrats), &sown), format!("5,6: {lichen} grows there, ripe in 20 s"));
         let tended = FieldView { crop: Some(crop(1_000, 11_000)), version: 3, ..sown.clone() };
-        assert_eq!(told(Some(&sown), &tended), format!("5,6: the {lichen} was tended, ripe in 10 s"));
+        assert_eq!(describe_change(Some(&sown), &tended), format!("5,6: the {lichen} was tended, ripe in 10 s"));
         let harvested = FieldView { crop: None, version: 4, ..tended.clone() };
-        assert_eq!(told(Some(&tended), &harvested), format!("5,6: the {lichen} was harvested"));
+        assert_eq!(describe_change(Some(&tended), &harvested), format!("5,6: the {lichen} was harvested"));
         let offered = FieldView { price: Some(Acorns(5)), version: 5, ..harvested.clone() };
-        assert_eq!(told(Some(&harvested), &offered), "5,6: for sale at 5 acorns");
-        assert_eq!(told(Some(&offered), &harvested), "5,6: no longer for sale");
+        assert_eq!(describe_change(Some(&harvested), &offered), "5,6: for sale at 5 acorns");
+        assert_eq!(describe_change(Some(&offered), &harvested), "5,6: no longer for sale");
         let hut = building_name(&rules, world::BuildingId(0));
         let built = FieldView { structures: vec![world::BuildingId(0)], version: 6, ..offered.clone() };
-        assert_eq!(told(Some(&offered), &built), format!("5,6: {hut} built"));
-        assert_eq!(told(Some(&offered), &offered), "5,6: unchanged");
+        assert_eq!(describe_change(Some(&offered), &built), format!("5,6: {hut} built"));
+        assert_eq!(describe_change(Some(&offered), &offered), "5,6: unchanged");
     }
 
     #[test]
@@ -169,10 +170,10 @@ mod tests {
         let before = FieldView { crop: Some(crop(0, 500)), structures: huts(1), ..field(Some("scrat"), 1) };
         let sold = FieldView { owner: Some(test_data::name("manny")), version: 2, ..before.clone() };
         let sale = "5,6: now owned by manny, before that by scrat";
-        assert_eq!(told(Some(&before), &sold, &rules, Millis(1_000)), sale);
+        assert_eq!(describe_change(Some(&before), &sold, &rules, Millis(1_000)), sale);
         let hut = building_name(&rules, world::BuildingId(0));
         let extended = FieldView { structures: huts(2), ..sold };
-        assert_eq!(told(Some(&before), &extended, &rules, Millis(1_000)), format!("{sale}; {hut} built"));
+        assert_eq!(describe_change(Some(&before), &extended, &rules, Millis(1_000)), format!("{sale}; {hut} built"));
     }
 
     #[test]
@@ -181,7 +182,7 @@ mod tests {
         let before = FieldView { price: Some(Acorns(5)), ..field(Some("scrat"), 1) };
         let now = FieldView { crop: Some(crop(0, 500)), ..field(Some("manny"), 4) };
         let lichen = crop_name(&rules, world::CropId(0));
-        let told = told(Some(&before), &now, &rules, Millis(1_000));
-        assert_eq!(told, format!("5,6: now owned by manny, before that by scrat; {lichen} grows there, ripe now"));
+        let line = describe_change(Some(&before), &now, &rules, Millis(1_000));
+        assert_eq!(line, format!("5,6: now owned by manny, before that by scrat; {lichen} grows there, ripe now"));
     }
 }

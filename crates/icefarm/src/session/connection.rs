@@ -16,7 +16,7 @@ use wire::Level;
 use world::{PlayerName, RuleBook};
 
 /// How long the client may take to say goodbye: enough for the message to leave.
-const GOODBYE: Duration = Duration::from_millis(50);
+const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 
 /// A connection to the cluster, and what is needed to put its answers into words.
 pub struct Session<'a> {
@@ -37,7 +37,7 @@ pub fn with_session(
 ) -> Result<(), Failure> {
     let profile = load_profile(&globals.cluster)?;
     if needs_player && globals.player.or(profile.player).is_none() {
-        return Err(nobody_plays());
+        return Err(no_player());
     }
     if let Some(node) = globals.from.filter(|node| profile.node(*node).is_none()) {
         let known = text::list(profile.nodes.iter().map(|entry| entry.id));
@@ -52,14 +52,14 @@ pub fn with_session(
         options.connect_timeout = options.connect_timeout.min(globals.timeout);
         let named = profile.clone();
         let connected = match &globals.region {
-            Some(region) => Client::connect_from(far(globals, region)?, profile, options).await,
+            Some(region) => Client::connect_from(emulated_region(globals, region)?, profile, options).await,
             None => Client::connect(profile, options).await,
         };
         let client =
             connected.map_err(|error| errors::not_connected(&error, &globals.cluster.display().to_string()))?;
         let session = Session { client, globals, player };
         if let Some(path) = &globals.session {
-            resume(&session.client, path, cluster).await?;
+            load_session(&session.client, path, cluster).await?;
         }
         let result = work(&session).await;
         // The next command finds the cluster even if all the nodes that the profile names have left. (Without a place to write, it
@@ -67,17 +67,17 @@ pub fn with_session(
         let _ = named.remember(&globals.cluster, &session.client.known_nodes());
         // What the client has seen counts, whatever the result was.
         let result = match &globals.session {
-            Some(path) => result.and(remember(&session.client, path, cluster).await),
+            Some(path) => result.and(save_session(&session.client, path, cluster).await),
             None => result,
         };
         // A node that is down would not hear the goodbye, however long we wait.
-        let _ = tokio::time::timeout(GOODBYE, session.client.close()).await;
+        let _ = tokio::time::timeout(CLOSE_TIMEOUT, session.client.close()).await;
         result
     })
 }
 
 /// A place in a region of the cluster, which must have distances that are emulated.
-fn far(globals: &Globals, region: &str) -> Result<Far, Failure> {
+fn emulated_region(globals: &Globals, region: &str) -> Result<Far, Failure> {
     let usage = |error: String| {
         Failure::usage(format!("--region {region}: {error}"))
             .hint("only a cluster of `icefarm up --regions FILE` has distances that are emulated")
@@ -88,11 +88,11 @@ fn far(globals: &Globals, region: &str) -> Result<Far, Failure> {
 /// Resumes the session that the file remembers, if there is one yet: the file holds a token, and in the next line the
 /// cluster that the token belongs to. (Another cluster's slots mean nothing here: the client would wait for slots that
 /// never come.)
-async fn resume(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), Failure> {
+async fn load_session(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), Failure> {
     let text = match std::fs::read_to_string(path) {
         Ok(text) => text,
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => return Ok(()),
-        Err(error) => return Err(session_trouble("read", path, &error)),
+        Err(error) => return Err(session_file_error("read", path, &error)),
     };
     // Scripts create the file of a new session with `mktemp`.
     if text.trim().is_empty() {
@@ -110,14 +110,14 @@ async fn resume(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), 
     client.resume(token).await.map_err(|error| Failure::new(Exit::Bug, error.to_string()))
 }
 
-async fn remember(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), Failure> {
+async fn save_session(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), Failure> {
     let token = client.session().await.map_err(|error| Failure::new(Exit::Bug, error.to_string()))?;
     storage::replace_durably(path, format!("{token}\n{cluster}\n").as_bytes())
-        .map_err(|error| session_trouble("write", path, &error))
+        .map_err(|error| session_file_error("write", path, &error))
 }
 
-fn session_trouble(doing: &str, path: &Path, error: &std::io::Error) -> Failure {
-    Failure::machine(format!("cannot {doing} the session {}: {error}", path.display()))
+fn session_file_error(action: &str, path: &Path, error: &std::io::Error) -> Failure {
+    Failure::machine(format!("cannot {action} the session {}: {error}", path.display()))
         .hint("name another file with --session")
 }
 
@@ -153,27 +153,27 @@ impl Session<'_> {
     }
 
     /// Turns the error of an operation into a failure. `doing` names the operation, like `claim 5,6`.
-    pub fn explain(&self, doing: &str, error: &Error) -> Failure {
-        self.explain_at(doing, None, error)
+    pub fn explain(&self, action: &str, error: &Error) -> Failure {
+        self.explain_at(action, None, error)
     }
 
     /// Like [`Session::explain`], for a read with [`Session::read_options`].
-    pub fn explain_read(&self, doing: &str, error: &Error) -> Failure {
-        self.explain_at(doing, self.read_options().level, error)
+    pub fn explain_read(&self, action: &str, error: &Error) -> Failure {
+        self.explain_at(action, self.read_options().level, error)
     }
 
-    fn explain_at(&self, doing: &str, level: Option<Level>, error: &Error) -> Failure {
+    fn explain_at(&self, action: &str, level: Option<Level>, error: &Error) -> Failure {
         let (now, player, rules) = (self.client.time(), self.player, self.rules());
-        errors::failure(error, Context { doing, rules: &rules, now, level, player, cluster: &self.globals.cluster })
+        errors::failure(error, Context { action, rules: &rules, now, level, player, cluster: &self.globals.cluster })
     }
 
     /// The player of this session.
-    pub fn who(&self) -> Result<PlayerName, Failure> {
-        self.player.ok_or_else(nobody_plays)
+    pub fn require_player(&self) -> Result<PlayerName, Failure> {
+        self.player.ok_or_else(no_player)
     }
 }
 
-fn nobody_plays() -> Failure {
+fn no_player() -> Failure {
     Failure::usage("nobody is playing: the profile names no player")
         .hint("say who plays with --as NAME; a new name is registered on first use")
 }

@@ -4,7 +4,7 @@ use crate::cluster::files;
 use crate::output::failure::{Exit, Failure};
 use crate::output::text;
 use client::{Applied, ConnectError, Error, Reason};
-use json::{Problem, building_name, crop_name};
+use json::{Refusal, building_name, crop_name};
 use paxos::NodeId;
 use std::path::Path;
 use wire::Level;
@@ -14,7 +14,7 @@ use world::{Millis, PlayerName, Rejection, RuleBook, TradeState};
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
     /// What was tried, for example `claim 31000,8200`.
-    pub doing: &'a str,
+    pub action: &'a str,
     /// Names.
     pub rules: &'a RuleBook,
     /// The cluster's time.
@@ -29,23 +29,23 @@ pub struct Context<'a> {
 
 /// An operation failed.
 pub fn failure(error: &Error, context: Context<'_>) -> Failure {
-    let doing = context.doing;
+    let action = context.action;
     match error {
         Error::Rejected(rejection, _) => {
             let (message, hint) = explain(rejection, context);
-            let mut failure = Failure::new(Exit::Rejected, format!("{doing}: {message}"));
+            let mut failure = Failure::new(Exit::Rejected, format!("{action}: {message}"));
             failure.hint = hint;
-            failure.with_problem(Problem::of(error, context.rules))
+            failure.with_refusal(Refusal::of(error, context.rules))
         }
         Error::Unavailable { applied, reason, missing, .. } => {
-            Failure::new(Exit::Unavailable, format!("{doing}: {error}"))
+            Failure::new(Exit::Unavailable, format!("{action}: {error}"))
                 .hint(unavailable_hint(*applied, *reason, missing, context))
-                .with_problem(Problem::of(error, context.rules))
+                .with_refusal(Refusal::of(error, context.rules))
         }
-        Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, format!("{doing}: {error}"))
+        Error::NotAllowed { .. } => Failure::new(Exit::NotAllowed, format!("{action}: {error}"))
             .hint("ask the cluster's operator for a profile whose token allows it"),
-        Error::Invalid { .. } => Failure::usage(format!("{doing}: {error}")),
-        Error::Closed => Failure::new(Exit::Bug, format!("{doing}: {error}")),
+        Error::Invalid { .. } => Failure::usage(format!("{action}: {error}")),
+        Error::Closed => Failure::new(Exit::Bug, format!("{action}: {error}")),
     }
 }
 
@@ -71,7 +71,7 @@ fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], contex
         _ => format!(
             "nothing was done; restart {} ({}), and see `icefarm admin nodes`, which says why if they run",
             text::list(missing.iter()),
-            starting(context.cluster, missing[0])
+            start_command(context.cluster, missing[0])
         ),
     }
 }
@@ -112,7 +112,7 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
         Rejection::NotForSale { field, owner: None } => {
             (format!("nobody owns {field}"), Some(format!("claim it, that costs nothing: icefarm claim {field}")))
         }
-        Rejection::CostsMore { .. } if context.doing.starts_with("build ") => {
+        Rejection::CostsMore { .. } if context.action.starts_with("build ") => {
             (own, Some("the price has just changed: try again".into()))
         }
         Rejection::CostsMore { field, price } => {
@@ -132,15 +132,15 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
 
 /// There is no such player.
 pub fn no_such_player(name: &str, receipt: Option<&wire::Receipt>) -> Failure {
-    let problem = Problem::no_such_player(name, receipt);
+    let refusal = Refusal::no_such_player(name, receipt);
     Failure::new(Exit::Rejected, format!("nobody called '{name}' has entered the world"))
         .hint(format!("a player enters with the first command: icefarm claim X,Y --as {}", text::quoted(name)))
-        .with_problem(problem)
+        .with_refusal(refusal)
 }
 
 /// How a node is started. Where a cluster was made, all its nodes' files are beside the profile, but a node that runs on another machine has
 /// its data there.
-pub fn starting(cluster: &Path, node: NodeId) -> String {
+pub fn start_command(cluster: &Path, node: NodeId) -> String {
     let home = cluster.with_file_name(node.to_string());
     let beside = home.join("node.toml");
     if beside.exists() && home.join("data").exists() {
@@ -159,7 +159,7 @@ pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
     match error {
         ConnectError::Nobody(tried) => {
             let missing: Vec<NodeId> = tried.iter().map(|tried| tried.node).collect();
-            let problem = Problem::unavailable("no", Reason::NotConnected.word(), &missing, 500);
+            let refusal = Refusal::unavailable("no", Reason::NotConnected.word(), &missing, 500);
             // Most reasons already name the node.
             let why = tried.iter().map(|tried| {
                 let why = tried.why.to_string();
@@ -168,7 +168,7 @@ pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
             let why: Vec<String> = why.collect();
             let dir = Path::new(profile).parent().filter(|dir| dir.join("cluster.toml").exists());
             let start = match dir.filter(|dir| *dir != Path::new("./icefarm-data")) {
-                Some(dir) if let Some(node) = files::elsewhere(dir) => {
+                Some(dir) if let Some(node) = files::first_remote_node(dir) => {
                     format!("start {0} on its machine: `icefarm node --config {0}/node.toml`", node.id)
                 }
                 Some(dir) => format!("`icefarm up --data {}` starts all its nodes on this machine", dir.display()),
@@ -176,7 +176,7 @@ pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
             };
             Failure::new(Exit::Unavailable, format!("no node can be reached: {}", why.join("; ")))
                 .hint(format!("is the cluster of {profile} running? {start}"))
-                .with_problem(problem)
+                .with_refusal(refusal)
         }
         _ => Failure::machine(error).hint(format!("the profile in use is {profile}")),
     }
@@ -193,7 +193,7 @@ mod tests {
         failure(
             error,
             Context {
-                doing: "plant 5,6",
+                action: "plant 5,6",
                 rules: &rules,
                 now: Millis(1_000),
                 level: Some(Level::Session),
@@ -204,7 +204,7 @@ mod tests {
     }
 
     fn object(failure: &Failure) -> String {
-        serde_json::to_string(&failure.problem()).unwrap()
+        serde_json::to_string(&failure.refusal()).unwrap()
     }
 
     #[test]
@@ -274,7 +274,7 @@ mod tests {
             retry_after_ms: 500,
         };
         let failure = of(&error);
-        assert_eq!((failure.status, failure.problem()), (Exit::Unavailable, Problem::not_applied("too_stale")));
+        assert_eq!((failure.status, failure.refusal()), (Exit::Unavailable, Refusal::not_applied("too_stale")));
         assert!(failure.hint.as_deref().unwrap_or_default().contains("'session'"), "{failure}");
     }
 

@@ -1,8 +1,10 @@
 //! Requests from viewers, and what they are told.
 
-use super::{Ask, HubState, Key, LOOKS_PER_S, LookError, Scene, Sure, Upto, Viewer, ViewerId, What};
-use crate::access::rate_limits::Limit;
-use crate::live::fetcher::Question;
+use super::{
+    Cache, Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, Scene, SceneKey, ViewError, Viewer, ViewerId,
+};
+use crate::access::rate_limits::RateLimit;
+use crate::live::fetcher::Query;
 use crate::live::{chunk_cache, tile_cache};
 use crate::protocol::messages::Have;
 use paxos::Slot;
@@ -12,42 +14,42 @@ use wire::Level;
 use world::{Block, Zoom};
 
 impl HubState {
-    pub(super) async fn asked(&mut self, ask: Ask) {
-        match ask {
-            Ask::Join(id, mailbox) => {
+    pub(super) async fn on_message(&mut self, message: HubMessage) {
+        match message {
+            HubMessage::Join(id, mailbox) => {
                 let viewer = Viewer {
                     mailbox,
-                    looks: Limit::new(LOOKS_PER_S),
-                    sure: Sure::Session,
+                    looks: RateLimit::new(NEW_BLOCKS_PER_S),
+                    consistency: Consistency::Session,
                     view: BTreeMap::new(),
                     full: false,
                     behind: BTreeSet::new(),
-                    elsewhere: BTreeMap::new(),
+                    session_slots: BTreeMap::new(),
                 };
                 self.viewers.insert(id, viewer);
             }
-            Ask::Look { viewer, sure, blocks, done } => {
+            HubMessage::Look { viewer, consistency, blocks, done } => {
                 // A viewer that has gone in the meantime does not wait for the answer.
-                let _ = done.send(self.look(viewer, sure, blocks).await);
+                let _ = done.send(self.look(viewer, consistency, blocks).await);
             }
-            Ask::Seen(id, shard, slot) => {
+            HubMessage::Seen(id, shard, slot) => {
                 if let Some(viewer) = self.viewers.get_mut(&id) {
                     viewer.has_seen(shard, slot);
                 }
             }
-            Ask::Drained(id) => {
+            HubMessage::Drained(id) => {
                 let Some(viewer) = self.viewers.get_mut(&id) else { return };
                 viewer.full = false;
-                let keys: Vec<Key> =
+                let keys: Vec<SceneKey> =
                     std::mem::take(&mut viewer.behind).into_iter().map(|block| viewer.key(block)).collect();
                 for key in keys {
-                    self.bring(id, key);
+                    self.deliver(id, key);
                 }
             }
-            Ask::Leave(id) => {
+            HubMessage::Leave(id) => {
                 if let Some(viewer) = self.viewers.remove(&id) {
                     for block in viewer.view.keys() {
-                        self.turn_away(id, viewer.key(*block));
+                        self.remove_viewer(id, viewer.key(*block));
                     }
                     viewer.mailbox.close();
                 }
@@ -58,39 +60,39 @@ impl HubState {
     pub(super) async fn look(
         &mut self,
         id: ViewerId,
-        sure: Sure,
+        consistency: Consistency,
         blocks: Vec<(Block, Option<Have>)>,
-    ) -> Result<(), LookError> {
+    ) -> Result<(), ViewError> {
         let Some(viewer) = self.viewers.get(&id) else { return Ok(()) };
-        let same = viewer.sure.level() == sure.level();
+        let same = viewer.consistency.level() == consistency.level();
         let is_new = |block: &Block| !same || !viewer.view.contains_key(block);
         let new = blocks.iter().filter(|(block, _)| is_new(block)).count();
         let cost = u32::try_from(1 + blocks.len() / 16 + new).unwrap_or(u32::MAX);
-        viewer.looks.take(cost).map_err(|retry_after_ms| LookError::TooFast { retry_after_ms })?;
-        let keys = blocks.iter().map(|(block, _)| Key { block: *block, at: sure.level() });
+        viewer.looks.take(cost).map_err(|retry_after_ms| ViewError::TooFast { retry_after_ms })?;
+        let keys = blocks.iter().map(|(block, _)| SceneKey { block: *block, level: consistency.level() });
         self.make_room(keys.collect()).await?;
 
         let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
         let before = std::mem::take(&mut viewer.view);
-        let old = viewer.sure.level();
-        viewer.sure = sure;
+        let old = viewer.consistency.level();
+        viewer.consistency = consistency;
         let wanted: BTreeSet<Block> = blocks.iter().map(|(block, _)| *block).collect();
         viewer.behind.retain(|block| same && wanted.contains(block));
         for block in before.keys().filter(|block| !same || !wanted.contains(block)) {
-            self.turn_away(id, Key { block: *block, at: old });
+            self.remove_viewer(id, SceneKey { block: *block, level: old });
         }
         let mut resumed = Vec::new();
         for (block, have) in blocks {
-            let key = Key { block, at: sure.level() };
+            let key = SceneKey { block, level: consistency.level() };
             let seen = before.get(&block).copied().filter(|_| same).flatten();
             let scene = self.scenes.entry(key).or_insert_with(|| Scene::new(block));
             scene.viewers.insert(id);
-            scene.left = None;
+            scene.idle_since = None;
             let Some(viewer) = self.viewers.get_mut(&id) else { return Ok(()) };
             viewer.view.insert(block, seen);
             match have {
                 Some(have) if seen.is_none() && block.zoom() == Zoom::FIELDS => resumed.push((key, have)),
-                _ if !before.contains_key(&block) || !same => self.bring(id, key),
+                _ if !before.contains_key(&block) || !same => self.deliver(id, key),
                 _ => {}
             }
         }
@@ -101,147 +103,148 @@ impl HubState {
     }
 
     /// Makes room for scenes with these keys: scenes without viewers are dropped, those unseen for the longest time first.
-    async fn make_room(&mut self, keys: Vec<Key>) -> Result<(), LookError> {
+    async fn make_room(&mut self, keys: Vec<SceneKey>) -> Result<(), ViewError> {
         let new = keys.iter().filter(|key| !self.scenes.contains_key(key)).count();
-        if self.scenes.len() + new <= self.room {
+        if self.scenes.len() + new <= self.max_scenes {
             return Ok(());
         }
-        let wanted: BTreeSet<Key> = keys.into_iter().collect();
-        let left = self.scenes.iter().filter(|(key, scene)| scene.is_left() && !wanted.contains(key));
-        let mut left: Vec<(u64, Key)> = left.map(|(key, scene)| (scene.left.unwrap_or_default(), *key)).collect();
+        let wanted: BTreeSet<SceneKey> = keys.into_iter().collect();
+        let left = self.scenes.iter().filter(|(key, scene)| scene.is_droppable() && !wanted.contains(key));
+        let mut left: Vec<(u64, SceneKey)> =
+            left.map(|(key, scene)| (scene.idle_since.unwrap_or_default(), *key)).collect();
         left.sort_unstable();
         // A few more are dropped than necessary, so that the next request need not search again.
-        for (_, key) in left.into_iter().take(new.max(self.room / 16)) {
+        for (_, key) in left.into_iter().take(new.max(self.max_scenes / 16)) {
             self.drop_scene(key).await;
         }
-        if self.scenes.len() + new <= self.room { Ok(()) } else { Err(LookError::TooMuch) }
+        if self.scenes.len() + new <= self.max_scenes { Ok(()) } else { Err(ViewError::TooMuch) }
     }
 
     /// A viewer holds a block from another node: it is told what has changed since.
-    pub(super) fn resume(&mut self, id: ViewerId, key: Key, Have(_, _, shard, slot): Have) {
+    pub(super) fn resume(&mut self, id: ViewerId, key: SceneKey, Have(_, _, shard, slot): Have) {
         let (shard, slot) = (ShardId(shard), Slot(slot));
         let Some(scene) = self.scenes.get_mut(&key) else { return };
-        let What::Land(land) = &mut scene.what else { return };
+        let Cache::Land(land) = &mut scene.cache else { return };
         if land.shard().is_some_and(|known| known != shard) {
             // The land has moved to another shard in the meantime.
-            return self.bring(id, key);
+            return self.deliver(id, key);
         }
         if matches!(land.update(Some((shard, slot)), Slot::ZERO), chunk_cache::Update::Unknown) {
-            let look = key.at.is_none() && !std::mem::replace(&mut scene.looked, true);
-            scene.asked += 1;
+            let subscribe = key.level.is_none() && !std::mem::replace(&mut scene.subscribed, true);
+            scene.in_flight += 1;
             if let Some(viewer) = self.viewers.get_mut(&id) {
                 // If the whole chunk must be read in the end, the viewer must not be shown an older state than it has.
                 viewer.has_seen(shard, slot);
             }
-            return self.sources.since(id, Question { key, losses: self.losses }, shard, slot, look);
+            return self.fetcher.delta(id, Query { key, loss_epoch: self.loss_epoch }, shard, slot, subscribe);
         }
         if let Some(seen) = self.viewers.get_mut(&id).and_then(|viewer| viewer.view.get_mut(&key.block)) {
-            *seen = Some(Upto::Land((shard, slot)));
+            *seen = Some(Cursor::Land((shard, slot)));
         }
-        self.bring(id, key);
+        self.deliver(id, key);
     }
 
-    pub(super) fn turn_away(&mut self, id: ViewerId, key: Key) {
+    pub(super) fn remove_viewer(&mut self, id: ViewerId, key: SceneKey) {
         if let Some(scene) = self.scenes.get_mut(&key) {
             scene.viewers.remove(&id);
             scene.waiting.remove(&id);
             if scene.waiting.is_empty() {
-                scene.waits = None;
+                scene.waiting_since = None;
             }
             if scene.viewers.is_empty() {
-                scene.left = Some(self.ticks);
-                scene.rest();
+                scene.idle_since = Some(self.ticks);
+                scene.stop_polling();
             }
         }
     }
 
     /// Tells a viewer everything new in a scene, as far as its mailbox has room.
-    pub(super) fn bring(&mut self, id: ViewerId, key: Key) {
+    pub(super) fn deliver(&mut self, id: ViewerId, key: SceneKey) {
         let (Some(viewer), Some(scene)) = (self.viewers.get_mut(&id), self.scenes.get_mut(&key)) else { return };
         let Some(seen) = viewer.view.get_mut(&key.block) else { return };
         if viewer.full {
             viewer.behind.insert(key.block);
             return;
         }
-        let updates = match &mut scene.what {
-            What::Land(land) => {
-                let elsewhere = land.shard().and_then(|shard| viewer.elsewhere.get(&shard)).copied();
-                let at_least = elsewhere.filter(|_| viewer.sure == Sure::Session).unwrap_or_default();
-                let told = if let Some(Upto::Land(told)) = *seen { Some(told) } else { None };
-                match land.update(told, at_least) {
+        let updates = match &mut scene.cache {
+            Cache::Land(land) => {
+                let session_slots = land.shard().and_then(|shard| viewer.session_slots.get(&shard)).copied();
+                let at_least = session_slots.filter(|_| viewer.consistency == Consistency::Session).unwrap_or_default();
+                let position = if let Some(Cursor::Land(position)) = *seen { Some(position) } else { None };
+                match land.update(position, at_least) {
                     chunk_cache::Update::Nothing => Vec::new(),
                     chunk_cache::Update::Frames(frames) => {
-                        frames.into_iter().map(|(frame, upto)| (frame, Upto::Land(upto))).collect()
+                        frames.into_iter().map(|(frame, cursor)| (frame, Cursor::Land(cursor))).collect()
                     }
                     chunk_cache::Update::Unknown => return self.wait(id, key),
                 }
             }
-            What::Tiles(tiles) => {
-                let told = if let Some(Upto::Tiles(version)) = *seen { Some(version) } else { None };
-                match tiles.update(told) {
+            Cache::Tiles(tiles) => {
+                let position = if let Some(Cursor::Tiles(version)) = *seen { Some(version) } else { None };
+                match tiles.update(position) {
                     tile_cache::Update::Nothing => Vec::new(),
-                    tile_cache::Update::Frame(frame, version) => vec![(frame, Upto::Tiles(version))],
+                    tile_cache::Update::Frame(frame, version) => vec![(frame, Cursor::Tiles(version))],
                     tile_cache::Update::Unknown => return self.wait(id, key),
                 }
             }
         };
         // Changes from before the viewer first saw the block do not count as delayed.
-        let since = self.since.filter(|_| seen.is_some());
-        for (frame, upto) in updates {
+        let since = self.oldest_unsent.filter(|_| seen.is_some());
+        for (frame, cursor) in updates {
             if !viewer.mailbox.put(&frame, since) {
                 viewer.full = true;
                 viewer.behind.insert(key.block);
                 self.meters.held_back.increment(1);
                 return;
             }
-            *seen = Some(upto);
+            *seen = Some(cursor);
         }
     }
 
     /// Lets a viewer wait until the scene has been read.
-    pub(super) fn wait(&mut self, id: ViewerId, key: Key) {
+    pub(super) fn wait(&mut self, id: ViewerId, key: SceneKey) {
         if !self.viewers.get(&id).is_some_and(|viewer| viewer.sees(key)) {
             return;
         }
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         // (If the viewer was waiting already, its waiting time goes on.)
-        scene.waits.get_or_insert(self.ticks);
+        scene.waiting_since.get_or_insert(self.ticks);
         scene.waiting.insert(id);
-        if scene.tries > 0 {
+        if scene.retries > 0 {
             // The scene was read a moment ago, and the answer was too old.
-            self.stalled.insert(key);
+            self.retry.insert(key);
         } else {
             self.read(key);
         }
     }
 
-    pub(super) fn read(&mut self, key: Key) {
+    pub(super) fn read(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         if std::mem::replace(&mut scene.reading, true) {
             return;
         }
-        let look = key.at.is_none() && !std::mem::replace(&mut scene.looked, true);
-        scene.asked += 1;
-        let question = Question { key, losses: self.losses };
-        match scene.what {
-            What::Land(_) => {
-                let level = key.at.or(scene.ahead.then_some(Level::Strong));
-                self.sources.whole(question, level.unwrap_or(Level::Eventual), look);
+        let subscribe = key.level.is_none() && !std::mem::replace(&mut scene.subscribed, true);
+        scene.in_flight += 1;
+        let query = Query { key, loss_epoch: self.loss_epoch };
+        match scene.cache {
+            Cache::Land(_) => {
+                let level = key.level.or(scene.read_from_leader.then_some(Level::Strong));
+                self.fetcher.snapshot(query, level.unwrap_or(Level::Eventual), subscribe);
             }
-            What::Tiles(_) => self.sources.count(question, look),
+            Cache::Tiles(_) => self.fetcher.count(query, subscribe),
         }
     }
 
     /// Tells the viewers that have waited, if that is possible now.
-    pub(super) fn relieve(&mut self, key: Key) {
+    pub(super) fn wake_waiting(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         for id in std::mem::take(&mut scene.waiting) {
-            self.bring(id, key);
+            self.deliver(id, key);
         }
         if let Some(scene) = self.scenes.get_mut(&key)
             && scene.waiting.is_empty()
         {
-            scene.waits = None;
+            scene.waiting_since = None;
         }
     }
 }

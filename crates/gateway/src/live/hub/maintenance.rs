@@ -1,6 +1,9 @@
 //! Periodic work: telling viewers how fresh their land is, and forgetting what is no longer needed.
 
-use super::{CACHED, FRESH_TICKS, HubState, KEPT_TICKS, Key, REMEMBERED, SHIFTS, Scene, Viewer, ViewerId, What, worst};
+use super::{
+    Cache, FRESHNESS_TICKS, HubState, IDLE_SCENE_TICKS, MAX_ENCODED_BYTES, MAX_FIELD_HISTORY, MAX_OWNER_HISTORY, Scene,
+    SceneKey, Viewer, ViewerId, worst,
+};
 use crate::live::frames;
 use crate::protocol::messages;
 use placement::ShardId;
@@ -10,18 +13,18 @@ use wire::Receipt;
 impl HubState {
     /// These are the node's own replicas now. Of one that has left the node nothing more is told: what is seen of it is read
     /// again, and then followed.
-    pub(super) fn replicas(&mut self, receipts: Vec<Receipt>) {
+    pub(super) fn set_local_replicas(&mut self, receipts: Vec<Receipt>) {
         let now = receipts.into_iter().map(|receipt| (receipt.shard, receipt)).collect();
         let mut left = std::mem::replace(&mut self.local, now);
         left.retain(|shard, _| !self.local.contains_key(shard));
         if !left.is_empty() {
-            self.lost(|shard| left.contains_key(&shard));
+            self.on_loss(|shard| left.contains_key(&shard));
         }
     }
 
     /// Tells each viewer how fresh the land is that it sees.
-    pub(super) fn tell_fresh(&mut self) {
-        let Some(time) = self.sources.link.now().map(|client| client.time()) else { return };
+    pub(super) fn send_freshness(&mut self) {
+        let Some(time) = self.fetcher.link.try_client().map(|client| client.time()) else { return };
         for (id, viewer) in self.up_to_date() {
             let receipts = self.freshness(*id, viewer);
             if !receipts.is_empty() {
@@ -42,17 +45,17 @@ impl HubState {
         let mut of_many = Vec::new();
         for block in viewer.view.keys() {
             let Some(scene) = self.scenes.get(&viewer.key(*block)) else { continue };
-            let since = scene.waits.filter(|_| scene.waiting.contains(&id));
-            if since.is_some_and(|since| self.ticks - since >= FRESH_TICKS) {
+            let since = scene.waiting_since.filter(|_| scene.waiting.contains(&id));
+            if since.is_some_and(|since| self.ticks - since >= FRESHNESS_TICKS) {
                 // No node could answer for a while.
                 of_many.push(None);
             }
-            let passed = u64::try_from(scene.heard.elapsed().as_millis()).unwrap_or(u64::MAX);
-            match &scene.what {
-                What::Land(land) => {
+            let passed = u64::try_from(scene.last_fetched.elapsed().as_millis()).unwrap_or(u64::MAX);
+            match &scene.cache {
+                Cache::Land(land) => {
                     let Some(receipt) = land.receipt() else { continue };
                     let now = match self.local.get(&receipt.shard) {
-                        Some(local) if scene.follower.is_none() => *local,
+                        Some(local) if scene.poller.is_none() => *local,
                         _ => Receipt { bound_ms: receipt.bound_ms.map(|bound| bound + passed), ..*receipt },
                     };
                     let of_shard = receipts.entry(receipt.shard).or_insert(now);
@@ -60,52 +63,54 @@ impl HubState {
                         *of_shard = now;
                     }
                 }
-                What::Tiles(tiles) if tiles.is_known() => {
+                Cache::Tiles(tiles) if tiles.is_known() => {
                     let bound = if scene.recount { tiles.bound_ms().map(|bound| bound + passed) } else { Some(0) };
                     of_many.push(worst([bound, local]));
                 }
-                What::Tiles(_) => {}
+                Cache::Tiles(_) => {}
             }
         }
-        let of_many = (!of_many.is_empty()).then(|| frames::of_all(&self.node.to_string(), worst(of_many)));
+        let of_many = (!of_many.is_empty()).then(|| frames::aggregate_receipt(&self.node.to_string(), worst(of_many)));
         receipts.values().map(Into::into).chain(of_many).collect()
     }
 
     /// Forgets scenes that have had no viewer for a while, and trims caches and remembered changes that have grown too large.
-    pub(super) async fn forget(&mut self) {
-        let old = |scene: &Scene| scene.is_left() && scene.left.is_some_and(|left| self.ticks - left >= KEPT_TICKS);
-        let gone: Vec<Key> = self.scenes.iter().filter(|(_, scene)| old(scene)).map(|(key, _)| *key).collect();
+    pub(super) async fn evict(&mut self) {
+        let old = |scene: &Scene| {
+            scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= IDLE_SCENE_TICKS)
+        };
+        let gone: Vec<SceneKey> = self.scenes.iter().filter(|(_, scene)| old(scene)).map(|(key, _)| *key).collect();
         for key in gone {
             self.drop_scene(key).await;
         }
-        let cached: usize = self.scenes.values().map(Scene::cached).sum();
-        if cached > CACHED {
-            self.scenes.values_mut().for_each(Scene::forget_cached);
+        let encoded_bytes: usize = self.scenes.values().map(Scene::encoded_bytes).sum();
+        if encoded_bytes > MAX_ENCODED_BYTES {
+            self.scenes.values_mut().for_each(Scene::drop_encoded);
         }
         let (mut changes, mut shifts) = (0, 0);
         for scene in self.scenes.values() {
-            match &scene.what {
-                What::Land(land) => changes += land.remembered(),
-                What::Tiles(tiles) => shifts += tiles.remembered(),
+            match &scene.cache {
+                Cache::Land(land) => changes += land.history_len(),
+                Cache::Tiles(tiles) => shifts += tiles.history_len(),
             }
         }
         for scene in self.scenes.values_mut() {
-            match &mut scene.what {
-                What::Land(land) if changes > REMEMBERED => land.forget_half(),
-                What::Tiles(tiles) if shifts > SHIFTS => tiles.forget_half(),
-                What::Land(_) | What::Tiles(_) => {}
+            match &mut scene.cache {
+                Cache::Land(land) if changes > MAX_FIELD_HISTORY => land.trim_history(),
+                Cache::Tiles(tiles) if shifts > MAX_OWNER_HISTORY => tiles.trim_history(),
+                Cache::Land(_) | Cache::Tiles(_) => {}
             }
         }
     }
 
     /// Drops a scene; changes there need no longer be reported.
-    pub(super) async fn drop_scene(&mut self, key: Key) {
+    pub(super) async fn drop_scene(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.remove(&key) else { return };
-        if let Some(follower) = scene.follower {
-            follower.abort();
+        if let Some(poller) = scene.poller {
+            poller.abort();
         }
-        if scene.looked {
-            self.sources.look_away(key.block).await;
+        if scene.subscribed {
+            self.fetcher.unsubscribe(key.block).await;
         }
     }
 }

@@ -3,11 +3,11 @@
 //! Looking is the gateway's own affair. Changes are ordered with the caller's token, so the cluster itself decides whether the caller may
 //! make them: a gateway has no such rights.
 
-use super::extract::{Body, Name};
-use super::responses::{ForOperators, FromOperators, Usual, fresh};
+use super::extract::{Body, PathParam};
+use super::responses::{AdminReadErrors, AdminWriteErrors, CommonErrors, no_store};
 use crate::protocol::problem::{Details, Problem};
 use crate::routes::operator_auth;
-use crate::state::App;
+use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -57,9 +57,9 @@ pub struct NewJob {
 }
 
 impl NewJob {
-    fn order(&self) -> Result<DirectoryAsk, Problem> {
+    fn to_request(&self) -> Result<DirectoryAsk, Problem> {
         let about = |task: fn(NodeId) -> Task| match (&self.node, self.shard.or(self.with)) {
-            (Some(node), None) => Ok(DirectoryAsk::Begin(task(named("node", node)?))),
+            (Some(node), None) => Ok(DirectoryAsk::Begin(task(parse("node", node)?))),
             (Some(_), Some(_)) => Err(Problem::bad_request("this is about a node: leave `shard` and `with` out")),
             (None, _) => Err(Problem::bad_request("the body needs a `node`, like \"n2\"")),
         };
@@ -93,7 +93,8 @@ pub struct NewLeader {
 /// Which replica shall move, and where to.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct NewPlace {
+#[schema(as = NewPlace)]
+pub struct MoveRequest {
     /// The voter that gives its replica up.
     #[schema(pattern = "^n[1-9][0-9]{0,8}$", example = "n1")]
     from: String,
@@ -104,12 +105,13 @@ pub struct NewPlace {
 
 /// It is done.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
-pub struct Ordered {
+#[schema(as = Ordered)]
+pub struct Acknowledged {
     /// `changed`
     outcome: &'static str,
 }
 
-const CHANGED: Ordered = Ordered { outcome: "changed" };
+const CHANGED: Acknowledged = Acknowledged { outcome: "changed" };
 
 /// The jobs under way, and the last ones.
 #[utoipa::path(
@@ -117,15 +119,15 @@ const CHANGED: Ordered = Ordered { outcome: "changed" };
     responses(
         (status = 200, description = "The jobs, by number.", body = json::Jobs),
         (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
-        ForOperators,
-        Usual,
+        AdminReadErrors,
+        CommonErrors,
     )
 )]
-pub async fn list(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+pub async fn list(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let DirectoryAnswer::Jobs(jobs) = app.client()?.directory(DirectoryAsk::Jobs).await? else {
         return Err(Problem::unexpected_answer());
     };
-    Ok(fresh(StatusCode::OK, &json::Jobs::from(&jobs[..])))
+    Ok(no_store(StatusCode::OK, &json::Jobs::from(&jobs[..])))
 }
 
 /// Begin a job. The cluster carries it out by itself.
@@ -134,21 +136,21 @@ pub async fn list(State(app): State<Arc<App>>) -> Result<Response, Problem> {
     responses(
         (status = 202, description = "The job has begun.", body = json::Job),
         (status = 400, description = "There is no such node or shard, or it cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
+        AdminWriteErrors,
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn begin(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
     Body(job): Body<NewJob>,
 ) -> Result<Response, Problem> {
-    let order = job.order()?;
+    let request = job.to_request()?;
     let operator = operator_auth::client(&app, &headers).await?;
-    let begun = report_of(&operator, order).await;
+    let begun = start_job(&operator, request).await;
     operator.close().await;
-    Ok(fresh(StatusCode::ACCEPTED, &begun?))
+    Ok(no_store(StatusCode::ACCEPTED, &begun?))
 }
 
 /// Pause a job.
@@ -156,14 +158,18 @@ pub async fn begin(
     post, path = "/v1/cluster/jobs/{job}/pause", tag = "operators", security(("token" = [])),
     params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
     responses(
-        (status = 200, description = "It is paused.", body = Ordered),
+        (status = 200, description = "It is paused.", body = Acknowledged),
         (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
-        Usual,
+        AdminWriteErrors,
+        CommonErrors,
     )
 )]
-pub async fn pause(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): Name) -> Result<Response, Problem> {
-    order(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, true)).await
+pub async fn pause(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(job): PathParam,
+) -> Result<Response, Problem> {
+    execute(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, true)).await
 }
 
 /// Let a paused job go on.
@@ -171,14 +177,18 @@ pub async fn pause(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): N
     post, path = "/v1/cluster/jobs/{job}/resume", tag = "operators", security(("token" = [])),
     params(("job" = String, Path, pattern = "^[0-9]{1,15}$", description = "Its `id`.")),
     responses(
-        (status = 200, description = "It goes on.", body = Ordered),
+        (status = 200, description = "It goes on.", body = Acknowledged),
         (status = 400, description = "There is no such job.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
-        Usual,
+        AdminWriteErrors,
+        CommonErrors,
     )
 )]
-pub async fn resume(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): Name) -> Result<Response, Problem> {
-    order(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, false)).await
+pub async fn resume(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(job): PathParam,
+) -> Result<Response, Problem> {
+    execute(&app, &headers, DirectoryAsk::Pause(number("job", &job).map(JobId)?, false)).await
 }
 
 /// Let a drained node hold and lead shards again.
@@ -186,14 +196,18 @@ pub async fn resume(State(app): State<Arc<App>>, headers: HeaderMap, Name(job): 
     post, path = "/v1/cluster/nodes/{node}/undrain", tag = "operators", security(("token" = [])),
     params(("node" = String, Path, pattern = "^n[1-9][0-9]{0,8}$", description = "The node.")),
     responses(
-        (status = 200, description = "It is back in service.", body = Ordered),
+        (status = 200, description = "It is back in service.", body = Acknowledged),
         (status = 400, description = "There is no such node.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
-        Usual,
+        AdminWriteErrors,
+        CommonErrors,
     )
 )]
-pub async fn undrain(State(app): State<Arc<App>>, headers: HeaderMap, Name(node): Name) -> Result<Response, Problem> {
-    order(&app, &headers, DirectoryAsk::Undrain(named("node", &node)?)).await
+pub async fn undrain(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(node): PathParam,
+) -> Result<Response, Problem> {
+    execute(&app, &headers, DirectoryAsk::Undrain(parse("node", &node)?)).await
 }
 
 /// What the job `rebalance` would move, and what that leads to.
@@ -202,15 +216,15 @@ pub async fn undrain(State(app): State<Arc<App>>, headers: HeaderMap, Name(node)
     responses(
         (status = 200, description = "The plan; nothing of it is done.", body = json::PlanAnswer),
         (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
-        ForOperators,
-        Usual,
+        AdminReadErrors,
+        CommonErrors,
     )
 )]
-pub async fn plan(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+pub async fn plan(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let DirectoryAnswer::Plan(plan) = app.client()?.directory(DirectoryAsk::Plan).await? else {
         return Err(Problem::unexpected_answer());
     };
-    Ok(fresh(StatusCode::OK, &json::PlanAnswer::from(&plan)))
+    Ok(no_store(StatusCode::OK, &json::PlanAnswer::from(&plan)))
 }
 
 /// Why a shard is where it is.
@@ -220,16 +234,16 @@ pub async fn plan(State(app): State<Arc<App>>) -> Result<Response, Problem> {
     responses(
         (status = 200, description = "Who holds it, and its last moves with their reasons.", body = json::WhyAnswer),
         (status = 400, description = "There is no such shard.", body = Details, content_type = "application/problem+json"),
-        ForOperators,
-        Usual,
+        AdminReadErrors,
+        CommonErrors,
     )
 )]
-pub async fn why(State(app): State<Arc<App>>, Name(shard): Name) -> Result<Response, Problem> {
+pub async fn why(State(app): State<Arc<AppState>>, PathParam(shard): PathParam) -> Result<Response, Problem> {
     let shard = ShardId(number("shard", &shard)?);
     let DirectoryAnswer::Why(why) = app.client()?.directory(DirectoryAsk::Why(shard)).await? else {
         return Err(Problem::unexpected_answer());
     };
-    Ok(fresh(StatusCode::OK, &json::WhyAnswer::new(shard, &why)))
+    Ok(no_store(StatusCode::OK, &json::WhyAnswer::new(shard, &why)))
 }
 
 /// Let another voter lead a shard.
@@ -237,52 +251,52 @@ pub async fn why(State(app): State<Arc<App>>, Name(shard): Name) -> Result<Respo
     post, path = "/v1/cluster/shards/{shard}/lead", tag = "operators", request_body = NewLeader, security(("token" = [])),
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
-        (status = 200, description = "The leader hands over as soon as the other has caught up.", body = Ordered),
+        (status = 200, description = "The leader hands over as soon as the other has caught up.", body = Acknowledged),
         (status = 400, description = "There is no such shard, or the node is none of its voters.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
+        AdminWriteErrors,
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn lead(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    Name(shard): Name,
+    PathParam(shard): PathParam,
     Body(leader): Body<NewLeader>,
 ) -> Result<Response, Problem> {
-    let (shard, node) = (ShardId(number("shard", &shard)?), named("node", &leader.node)?);
+    let (shard, node) = (ShardId(number("shard", &shard)?), parse("node", &leader.node)?);
     let operator = operator_auth::client(&app, &headers).await?;
     let changed = operator.change(shard, Change::Lead(node)).await;
     operator.close().await;
     changed?;
-    Ok(fresh(StatusCode::OK, &CHANGED))
+    Ok(no_store(StatusCode::OK, &CHANGED))
 }
 
 /// Move a replica of a shard to another node. It stays there until somebody asks for a rebalance.
 #[utoipa::path(
-    post, path = "/v1/cluster/shards/{shard}/move", tag = "operators", request_body = NewPlace, security(("token" = [])),
+    post, path = "/v1/cluster/shards/{shard}/move", tag = "operators", request_body = MoveRequest, security(("token" = [])),
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
-        (status = 200, description = "It has set out; the route `why` says when it is there.", body = Ordered),
+        (status = 200, description = "It has set out; the route `why` says when it is there.", body = Acknowledged),
         (status = 400, description = "It cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
-        FromOperators,
+        AdminWriteErrors,
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn place(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    Name(shard): Name,
-    Body(place): Body<NewPlace>,
+    PathParam(shard): PathParam,
+    Body(body): Body<MoveRequest>,
 ) -> Result<Response, Problem> {
-    let (from, to) = (named("from", &place.from)?, named("to", &place.to)?);
-    order(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
+    let (from, to) = (parse("from", &body.from)?, parse("to", &body.to)?);
+    execute(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
 }
 
 /// Begins a job, and looks at it.
-async fn report_of(operator: &Client, order: DirectoryAsk) -> Result<json::Job, Problem> {
-    let DirectoryAnswer::Done(Some(job)) = operator.directory(order).await? else {
+async fn start_job(operator: &Client, request: DirectoryAsk) -> Result<json::Job, Problem> {
+    let DirectoryAnswer::Done(Some(job)) = operator.directory(request).await? else {
         return Err(Problem::unexpected_answer());
     };
     let DirectoryAnswer::Jobs(jobs) = operator.directory(DirectoryAsk::Jobs).await? else {
@@ -292,19 +306,19 @@ async fn report_of(operator: &Client, order: DirectoryAsk) -> Result<json::Job, 
 }
 
 /// Gives an order that is carried out at once.
-async fn order(app: &App, headers: &HeaderMap, order: DirectoryAsk) -> Result<Response, Problem> {
+async fn execute(app: &AppState, headers: &HeaderMap, request: DirectoryAsk) -> Result<Response, Problem> {
     let operator = operator_auth::client(app, headers).await?;
-    let done = operator.directory(order).await;
+    let done = operator.directory(request).await;
     operator.close().await;
     done?;
-    Ok(fresh(StatusCode::OK, &CHANGED))
+    Ok(no_store(StatusCode::OK, &CHANGED))
 }
 
 fn number<T: FromStr>(what: &str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|_| Problem::bad_request(format!("{what} {text:?} is not a number")))
 }
 
-fn named<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T, Problem> {
+fn parse<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T, Problem> {
     text.parse().map_err(|error| Problem::bad_request(format!("{what} {text:?}: {error}")))
 }
 
@@ -314,13 +328,13 @@ fn named<T: FromStr<Err: std::fmt::Display>>(what: &str, text: &str) -> Result<T
     responses(
         (status = 200, description = "The regions, by name.", body = json::Regions),
         (status = 400, description = "This cluster has no directory yet.", body = Details, content_type = "application/problem+json"),
-        ForOperators,
-        Usual,
+        AdminReadErrors,
+        CommonErrors,
     )
 )]
-pub async fn regions(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+pub async fn regions(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let DirectoryAnswer::Regions(regions) = app.client()?.directory(DirectoryAsk::Regions).await? else {
         return Err(Problem::unexpected_answer());
     };
-    Ok(fresh(StatusCode::OK, &json::Regions::from(&regions[..])))
+    Ok(no_store(StatusCode::OK, &json::Regions::from(&regions[..])))
 }

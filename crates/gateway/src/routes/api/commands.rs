@@ -1,18 +1,18 @@
 //! The commands about fields: two routes for each verb of the world, for one field and for many, and their description.
 
-use super::extract::{Body, Field, Key, misread};
-use super::responses::{ForPlayers, Usual, fresh, refused};
-use super::session::Seen;
+use super::extract::{Body, Field, IdempotencyKey, invalid_body};
+use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
+use super::session::ClientSession;
 use crate::cluster::{commands, idempotency};
 use crate::protocol::problem::{Details, Problem};
-use crate::state::App;
+use crate::state::AppState;
 use axum::Router;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
 use client::{Answered, Given};
-use json::{Argument, Words};
+use json::{Argument, Arguments};
 use serde::Serialize;
 use serde_json::{Map, Value};
 use std::sync::Arc;
@@ -24,13 +24,13 @@ use wire::RequestNo;
 use world::{FieldId, PlayerName, Verb};
 
 /// What stands in the description for all verbs, until [`Verbs`] puts each in its place.
-const ANY: &str = "{verb}";
+const VERB_PLACEHOLDER: &str = "{verb}";
 
 /// A route for each verb.
-pub fn routes(router: Router<Arc<App>>) -> Router<Arc<App>> {
+pub fn routes(router: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
     Verb::ALL.iter().fold(router, |router, &verb| {
-        let one = move |state, field, headers, asked, body| give(verb, state, field, headers, asked, body);
-        let many = move |state, headers, key, body| give_each(verb, state, headers, key, body);
+        let one = move |state, field, headers, extracted, body| submit(verb, state, field, headers, extracted, body);
+        let many = move |state, headers, key, body| submit_each(verb, state, headers, key, body);
         router.route(&path(verb.word()), post(one)).route(&path_of_many(verb.word()), post(many))
     })
 }
@@ -54,46 +54,49 @@ fn path_of_many(verb: &str) -> String {
         (status = 200, description = "Done: the field as it is now.", body = json::Done),
         (status = 400, description = "Off the grid, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        ForPlayers,
-        Usual,
+        PlayerErrors,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
-async fn give(
+async fn submit(
     verb: Verb,
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     Field(field): Field,
     headers: HeaderMap,
-    (Key(key), seen): (Key, Seen),
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(body): Body<Map<String, Value>>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.access.commander(&headers)?;
+    let player = app.auth.require_player(&headers)?;
     let rules = client.rules();
-    let words = words(verb, body, verb == Verb::Buy)?;
-    let command = commands::command(verb, field, &words, &rules)?;
-    let purchase = words.purchase(command);
+    let arguments = arguments(verb, body, verb == Verb::Buy)?;
+    let command = commands::parse(verb, field, &arguments, &rules)?;
+    let purchase = arguments.purchase(command);
     app.charge_commands(player, 1)?;
     let Answered { result, receipts } = if let Some(purchase) = purchase {
         commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase)?).await
     } else {
-        commands::give(&client, player, command, numbered(&app, player, key, &json::as_said(command))?).await
+        commands::submit(&client, player, command, numbered(&app, player, key, &json::as_requested(command))?).await
     };
     let response = match result {
-        Ok(done) => fresh(StatusCode::OK, &json::Done::new(&done, &rules)),
-        Err(error) => refused(error, |error| json::Problem::of_command(error, purchase, &rules)),
+        Ok(done) => no_store(StatusCode::OK, &json::Done::new(&done, &rules)),
+        Err(error) => refused(error, |error| json::Refusal::of_command(error, purchase, &rules)),
     };
-    Ok(seen.tell(response, &receipts))
+    Ok(session.attach(response, &receipts))
 }
 
 /// The number under which a request with an `Idempotency-Key` is sent. Fails if the key came with another request before.
 fn numbered(
-    app: &App,
+    app: &AppState,
     player: PlayerName,
     key: Option<String>,
     request: &impl Serialize,
 ) -> Result<Option<(RequestNo, Given)>, Problem> {
-    key.map(|key| app.keys.note(player, &key, request).map(|()| idempotency::keyed(player, &key, request))).transpose()
+    key.map(|key| {
+        app.idempotency_keys.record(player, &key, request).map(|()| idempotency::for_key(player, &key, request))
+    })
+    .transpose()
 }
 
 #[utoipa::path(
@@ -108,31 +111,31 @@ fn numbered(
         (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
         (status = 422, description = "The same key came to this node with another command.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
-async fn give_each(
+async fn submit_each(
     verb: Verb,
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    (Key(key), seen): (Key, Seen),
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(mut body): Body<Map<String, Value>>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.access.commander(&headers)?;
+    let player = app.auth.require_player(&headers)?;
     let rules = client.rules();
     let fields = fields(body.remove(FIELDS))?;
-    let words = words(verb, body, false)?;
-    let commands = fields.into_iter().map(|field| commands::command(verb, field, &words, &rules));
+    let arguments = arguments(verb, body, false)?;
+    let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
     app.charge_commands(player, commands.len())?;
     if let Some(key) = &key {
-        app.keys.note(player, key, &idempotency::all_as_said(&commands))?;
+        app.idempotency_keys.record(player, key, &idempotency::all_as_requested(&commands))?;
     }
-    let answers = commands::give_each(&client, player, commands, key.as_deref()).await?.into_iter();
+    let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?.into_iter();
     let (outcomes, receipts): (Vec<_>, Vec<_>) = answers.map(|answer| (answer.result, answer.receipts)).unzip();
-    Ok(seen.tell(fresh(StatusCode::OK, &json::Each::new(&outcomes, &rules)), &receipts.concat()))
+    Ok(session.attach(no_store(StatusCode::OK, &json::Each::new(&outcomes, &rules)), &receipts.concat()))
 }
 
 /// The key of the fields in a body that names many.
@@ -141,20 +144,20 @@ const FIELDS: &str = "fields";
 fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
     let missing = || Problem::bad_request("the body: `fields` lists the fields, like [[30980, 8190], [30981, 8190]]");
     let named = named.filter(Value::is_array).ok_or_else(missing)?;
-    let places: Vec<json::Place> = serde_json::from_value(named).map_err(|error| misread(&error))?;
-    commands::check_field_count(places.len())?;
-    Ok(places.into_iter().map(|place| place.0).collect())
+    let pairs: Vec<json::Coordinates> = serde_json::from_value(named).map_err(|error| invalid_body(&error))?;
+    commands::check_field_count(pairs.len())?;
+    Ok(pairs.into_iter().map(|pair| pair.0).collect())
 }
 
 /// What the body says. A misspelt name must not count as one that was left out.
-fn words(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Result<Words, Problem> {
+fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Result<Arguments, Problem> {
     let takes = Argument::of(verb).map(Argument::name);
-    let is_taken = |name: &str| Some(name) == takes || takes_version && name == Words::VERSION;
+    let is_taken = |name: &str| Some(name) == takes || takes_version && name == Arguments::VERSION;
     if let Some(other) = body.keys().find(|name| !is_taken(name)) {
         let takes = takes.map_or_else(|| "nothing".to_owned(), |takes| format!("`{takes}`"));
         return Err(Problem::bad_request(format!("the body: {verb} takes {takes}, not `{other}`")));
     }
-    serde_json::from_value(Value::Object(body)).map_err(|error| misread(&error))
+    serde_json::from_value(Value::Object(body)).map_err(|error| invalid_body(&error))
 }
 
 /// Describes each verb as [`give`] is described, with a name and a body of its own.
@@ -162,8 +165,8 @@ pub struct Verbs;
 
 impl Modify for Verbs {
     fn modify(&self, document: &mut OpenApi) {
-        let Some(any) = document.paths.paths.remove(&path(ANY)) else { return };
-        let Some(many) = document.paths.paths.remove(&path_of_many(ANY)) else { return };
+        let Some(any) = document.paths.paths.remove(&path(VERB_PLACEHOLDER)) else { return };
+        let Some(many) = document.paths.paths.remove(&path_of_many(VERB_PLACEHOLDER)) else { return };
         for &verb in Verb::ALL {
             let mut item = any.clone();
             let body = Argument::of(verb).map(|argument| describe_body(verb, argument, document));
@@ -176,7 +179,7 @@ impl Modify for Verbs {
             let mut item = many.clone();
             if let Some(post) = &mut item.post {
                 post.operation_id = Some(format!("{verb}Each"));
-                post.summary = Some(format!("{}, on up to {} fields at once.", verb.about(), commands::MANY));
+                post.summary = Some(format!("{}, on up to {} fields at once.", verb.about(), commands::MAX_FIELDS));
                 post.request_body = Some(RefOr::T(describe_many(verb, document)));
             }
             document.paths.paths.insert(path_of_many(verb.word()), item);
@@ -192,32 +195,32 @@ fn describe_body(verb: Verb, argument: Argument, document: &mut OpenApi) -> Requ
         let about = "The version of the field that the buyer saw. At any other, nothing is bought: `field_changed`.";
         let version = ObjectBuilder::new().schema_type(SchemaType::Array(vec![Type::Integer, Type::Null]));
         let version = version.minimum(Some(0)).maximum(Some(u32::MAX)).description(Some(about));
-        body.properties.insert(Words::VERSION.to_owned(), version.build().into());
+        body.properties.insert(Arguments::VERSION.to_owned(), version.build().into());
     }
-    body_called(capital(verb), body, required, document)
+    register_body(capitalized(verb), body, required, document)
 }
 
 /// The same for many fields.
 fn describe_many(verb: Verb, document: &mut OpenApi) -> RequestBody {
-    let place = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
+    let pair = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
     let fields = ArrayBuilder::new()
-        .items(place.max_items(Some(2)))
+        .items(pair.max_items(Some(2)))
         .min_items(Some(1))
-        .max_items(Some(commands::MANY))
+        .max_items(Some(commands::MAX_FIELDS))
         .description(Some("The fields, as `[x, y]` each."))
         .examples([serde_json::json!([[30_960, 8_190], [30_961, 8_190]])]);
     let mut body = Argument::of(verb).map_or_else(Object::new, Argument::schema);
     body.properties.insert(FIELDS.to_owned(), fields.build().into());
     body.required.push(FIELDS.to_owned());
-    body_called(format!("{}Each", capital(verb)), body, Required::True, document)
+    register_body(format!("{}Each", capitalized(verb)), body, Required::True, document)
 }
 
-fn capital(verb: Verb) -> String {
+fn capitalized(verb: Verb) -> String {
     let (first, rest) = verb.word().split_at(1);
     first.to_uppercase() + rest
 }
 
-fn body_called(name: String, schema: Object, required: Required, document: &mut OpenApi) -> RequestBody {
+fn register_body(name: String, schema: Object, required: Required, document: &mut OpenApi) -> RequestBody {
     let schemas = &mut document.components.get_or_insert_default().schemas;
     schemas.insert(name.clone(), schema.into());
     let content = Content::new(Some(Ref::from_schema_name(name)));

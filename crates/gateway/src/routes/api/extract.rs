@@ -39,9 +39,9 @@ pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
 
 /// The last part of a path.
 #[derive(Clone, Debug)]
-pub struct Name(pub String);
+pub struct PathParam(pub String);
 
-impl<S: Send + Sync> FromRequestParts<S> for Name {
+impl<S: Send + Sync> FromRequestParts<S> for PathParam {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
@@ -52,14 +52,14 @@ impl<S: Send + Sync> FromRequestParts<S> for Name {
 
 /// A query, of which every key is known.
 #[derive(Clone, Debug)]
-pub struct Asked<T>(pub T);
+pub struct QueryParams<T>(pub T);
 
-impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for Asked<T> {
+impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for QueryParams<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
         let query = Query::<T>::from_request_parts(parts, state).await;
-        query.map(|Query(asked)| Self(asked)).map_err(|error| {
+        query.map(|Query(params)| Self(params)).map_err(|error| {
             let text = error.body_text();
             let what = text.strip_prefix("Failed to deserialize query string: ").unwrap_or(&text);
             Problem::bad_request(format!("the query: {what}"))
@@ -82,7 +82,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
             ),
             _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
         })?;
-        let text = match bytes.strip_prefix(MARK).unwrap_or(&bytes).trim_ascii() {
+        let text = match bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii() {
             b"" | b"null" => b"{}",
             text => text,
         };
@@ -93,12 +93,12 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
             );
             return Err(Problem::bad_request(what));
         }
-        serde_json::from_slice(text).map(Self).map_err(|error| misread(&error))
+        serde_json::from_slice(text).map(Self).map_err(|error| invalid_body(&error))
     }
 }
 
 /// The body is JSON, but not what was asked for.
-pub fn misread(error: &serde_json::Error) -> Problem {
+pub fn invalid_body(error: &serde_json::Error) -> Problem {
     let text = error.to_string();
     let at = format!(" at line {} column {}", error.line(), error.column());
     if !error.is_data() {
@@ -123,13 +123,13 @@ pub fn misread(error: &serde_json::Error) -> Problem {
 }
 
 /// What Windows puts before UTF-8.
-const MARK: &[u8] = "\u{feff}".as_bytes();
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// `Idempotency-Key`, if there is one.
 #[derive(Clone, Debug)]
-pub struct Key(pub Option<String>);
+pub struct IdempotencyKey(pub Option<String>);
 
-impl<S: Send + Sync> FromRequestParts<S> for Key {
+impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
@@ -148,13 +148,13 @@ impl<S: Send + Sync> FromRequestParts<S> for Key {
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct Read {
+pub struct ReadParams {
     /// `strong`, `bounded:MS`, `session` or `eventual`; by default what the map sets for the shard.
     #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
     read: Option<String>,
 }
 
-impl Read {
+impl ReadParams {
     pub fn level(&self) -> Result<client::ReadOptions, Problem> {
         level(self.read.as_deref())
     }
@@ -175,7 +175,7 @@ mod tests {
     fn a_body_that_is_json_but_wrong_is_refused_in_words_that_name_the_value() {
         let of = |text: &str| {
             let error = serde_json::from_str::<json::Goods>(text).unwrap_err();
-            misread(&error).details().sentence()
+            invalid_body(&error).details().sentence()
         };
         let cases = [
             (

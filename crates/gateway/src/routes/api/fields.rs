@@ -1,11 +1,11 @@
 //! The route that shows a field.
 
-use super::extract::Read;
-use super::extract::{Asked, Field};
-use super::responses::{Usual, fresh};
-use super::session::Seen;
+use super::extract::ReadParams;
+use super::extract::{Field, QueryParams};
+use super::responses::{CommonErrors, no_store};
+use super::session::ClientSession;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::App;
+use crate::state::AppState;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -17,23 +17,23 @@ use std::sync::Arc;
     params(
         ("x" = u32, Path, description = "Column, from the west", maximum = 999_999, example = 30_960),
         ("y" = u32, Path, description = "Row, from the north", maximum = 999_999, example = 8_190),
-        Read
+        ReadParams
     ),
     responses(
         (status = 200, description = "The field.", body = json::FieldAnswer),
         (status = 400, description = "Off the grid, or there is no such level.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn field(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     Field(field): Field,
-    seen: Seen,
-    Asked(read): Asked<Read>,
+    session: ClientSession,
+    QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let asked = client::Read::Field(field);
-    let read = seen.read(&client, asked, read.level()?, |options| client.field(field, options)).await?;
-    let answer = fresh(StatusCode::OK, &json::FieldAnswer::new(&read, &client.rules()));
-    Ok(seen.tell(answer, &[read.receipt]))
+    let query = client::Read::Field(field);
+    let read = session.read(&client, query, read.level()?, |options| client.field(field, options)).await?;
+    let answer = no_store(StatusCode::OK, &json::FieldAnswer::new(&read, &client.rules()));
+    Ok(session.attach(answer, &[read.receipt]))
 }

@@ -25,7 +25,7 @@ mod view;
 mod world;
 
 use super::operator_auth;
-use crate::state::App;
+use crate::state::AppState;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::{get, post};
@@ -35,15 +35,15 @@ pub use openapi::document;
 pub use session::SESSION;
 
 /// All of it but the WebSocket.
-pub fn routes(app: Arc<App>) -> Router {
-    let looking = Router::new()
+pub fn routes(app: Arc<AppState>) -> Router {
+    let admin_reads = Router::new()
         .route("/v1/cluster", get(world::cluster))
         .route("/v1/cluster/jobs", get(admin::list))
         .route("/v1/cluster/plan", get(admin::plan))
         .route("/v1/cluster/shards/{shard}/why", get(admin::why))
         .route("/v1/cluster/regions", get(admin::regions))
-        .route_layer(from_fn_with_state(app.clone(), operator_auth::only));
-    commands::routes(looking)
+        .route_layer(from_fn_with_state(app.clone(), operator_auth::require));
+    commands::routes(admin_reads)
         .route("/v1/players", post(players::enter))
         .route("/v1/players/{name}", get(players::player))
         .route("/v1/players/{name}/land", get(players::land))

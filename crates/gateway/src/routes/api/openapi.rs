@@ -32,7 +32,7 @@ use utoipa::{Modify, OpenApi};
     ),
     paths(
         players::enter, players::player, players::land,
-        fields::field, commands::give, commands::give_each, view::view, world::rules, world::cluster,
+        fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
         admin::place, trades::list, trades::offer, trades::accept, trades::decline,
     ),
@@ -58,9 +58,9 @@ struct Sessions;
 
 impl Modify for Sessions {
     fn modify(&self, document: &mut openapi::OpenApi) {
-        const CARRIED: [&str; 4] = ["/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
+        const SESSION_PATHS: [&str; 4] = ["/v1/players/", "/v1/fields/", "/v1/trades", "/v1/view"];
         let text = || ObjectBuilder::new().schema_type(Type::String).build();
-        let taken = ParameterBuilder::new()
+        let parameter = ParameterBuilder::new()
             .name("Icefarm-Session")
             .parameter_in(ParameterIn::Header)
             .description(Some(
@@ -68,18 +68,18 @@ impl Modify for Sessions {
             ))
             .schema(Some(text()))
             .build();
-        let told = HeaderBuilder::new()
+        let header = HeaderBuilder::new()
             .schema(Some(text()))
             .description(Some("What the caller has seen and written by now, for the next request, to whichever node"))
             .build();
-        let carried = |path: &str| CARRIED.iter().any(|begin| path.starts_with(begin));
-        for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| carried(path)) {
+        let has_session = |path: &str| SESSION_PATHS.iter().any(|begin| path.starts_with(begin));
+        for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| has_session(path)) {
             for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
-                operation.parameters.get_or_insert_default().push(RefOr::T(taken.clone()));
+                operation.parameters.get_or_insert_default().push(RefOr::T(parameter.clone()));
                 let answers = operation.responses.responses.iter_mut().filter(|(status, _)| status.starts_with('2'));
                 for (_, answer) in answers {
                     if let RefOr::T(answer) = answer {
-                        answer.headers.insert("Icefarm-Session".to_owned(), RefOr::T(told.clone()));
+                        answer.headers.insert("Icefarm-Session".to_owned(), RefOr::T(header.clone()));
                     }
                 }
             }
@@ -108,7 +108,11 @@ mod tests {
         for (path, verb, status) in [("/v1/players/{name}", "get", "200"), ("/v1/fields/claim", "post", "200")] {
             let operation = &document["paths"][path][verb];
             let parameters = operation["parameters"].as_array().unwrap();
-            assert_eq!(parameters.iter().filter(|taken| taken["name"] == "Icefarm-Session").count(), 1, "{path}");
+            assert_eq!(
+                parameters.iter().filter(|parameter| parameter["name"] == "Icefarm-Session").count(),
+                1,
+                "{path}"
+            );
             assert!(operation["responses"][status]["headers"]["Icefarm-Session"].is_object(), "{operation}");
         }
     }

@@ -1,13 +1,13 @@
 //! Entering the world; wallets and land.
 
-use super::extract::{Asked, Body, Key, Name, Read, level};
-use super::responses::{Usual, fresh, refused};
-use super::session::Seen;
+use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, level};
+use super::responses::{CommonErrors, no_store, refused};
+use super::session::ClientSession;
 use crate::access::player_names;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::server::http::Peer;
-use crate::state::App;
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
 use auth::Subject;
 use axum::Extension;
 use axum::extract::State;
@@ -21,10 +21,10 @@ use wire::RequestNo;
 use world::{Command, PlayerName};
 
 /// Asking every shard costs as much as so many more requests.
-const EVERY_SHARD: u32 = 4;
+const FAN_OUT_COST: u32 = 4;
 
 /// Chunks in one answer.
-const CHUNKS: usize = 1_000;
+const CHUNKS_PER_PAGE: usize = 1_000;
 
 /// Who wants to enter the world.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
@@ -44,7 +44,7 @@ pub struct NewPlayer {
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
-pub struct Continuation {
+pub struct PageParams {
     /// `next` from the previous answer.
     #[param(pattern = "^[0-9]{1,9}$")]
     after: Option<String>,
@@ -68,48 +68,50 @@ pub struct Continuation {
         (status = 403, description = "This is not the player's recovery code, or the token is neither a player's nor an operator's.", body = Details, content_type = "application/problem+json"),
         (status = 409, description = "`name_taken`: somebody else has this name, or one that looks the same.", body = json::Rejected),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn enter(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    Key(key): Key,
+    IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<NewPlayer>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     // A player that exists already keeps its name.
-    let old = proven(&app, &client, &headers, &body).await?;
-    let name = old.map_or_else(|| player_names::new(&body.name), Ok)?;
-    if old.is_none() && is_somebodys(&client, name).await? {
-        return Ok(fresh(StatusCode::CONFLICT, &json::Problem::name_taken(name.as_str(), None)));
+    let existing = authenticated_player(&app, &client, &headers, &body).await?;
+    let name = existing.map_or_else(|| player_names::validate(&body.name), Ok)?;
+    if existing.is_none() && is_name_taken(&client, name).await? {
+        return Ok(no_store(StatusCode::CONFLICT, &json::Refusal::name_taken(name.as_str(), None)));
     }
     match register(&client, name, key.as_deref()).await {
-        Ok(entered) if entered.new || old.is_some() => {
-            let (token, code) = (app.access.issue(name).to_hex(), app.access.recovery_code(name));
-            Ok(fresh(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
+        Ok(entered) if entered.new || existing.is_some() => {
+            let (token, code) = (app.auth.issue(name).to_hex(), app.auth.recovery_code(name));
+            Ok(no_store(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
         }
         Ok(entered) => {
-            Ok(fresh(StatusCode::CONFLICT, &json::Problem::name_taken(name.as_str(), Some(&entered.receipt))))
+            Ok(no_store(StatusCode::CONFLICT, &json::Refusal::name_taken(name.as_str(), Some(&entered.receipt))))
         }
-        Err(error) => Ok(refused(error, |error| json::Problem::of(error, &client.rules()))),
+        Err(error) => Ok(refused(error, |error| json::Refusal::of(error, &client.rules()))),
     }
 }
 
 /// The player who asks, if it is shown to be the one that it names.
-async fn proven(
-    app: &App,
+async fn authenticated_player(
+    app: &AppState,
     client: &Client,
     headers: &HeaderMap,
     body: &NewPlayer,
 ) -> Result<Option<PlayerName>, Problem> {
-    let subject = app.access.subject_of(headers)?;
+    let subject = app.auth.subject_of(headers)?;
     // A keyboard may write a name in another way than it was taken down, such as with wide letters.
-    let mut names: Vec<PlayerName> =
-        [PlayerName::new(body.name.trim()).ok(), player_names::new(&body.name).ok()].into_iter().flatten().collect();
+    let mut names: Vec<PlayerName> = [PlayerName::new(body.name.trim()).ok(), player_names::validate(&body.name).ok()]
+        .into_iter()
+        .flatten()
+        .collect();
     names.dedup();
     if let Some(code) = &body.recovery_code {
-        if let Some(name) = names.iter().find(|name| app.access.recovers(**name, code)) {
+        if let Some(name) = names.iter().find(|name| app.auth.recovers(**name, code)) {
             return Ok(Some(*name));
         }
         if names.is_empty() {
@@ -146,7 +148,7 @@ async fn register(client: &Client, name: PlayerName, key: Option<&str>) -> Resul
     let player = client.player(name.as_str())?;
     match key {
         Some(key) => {
-            let (number, given) = idempotency::keyed(name, key, &Command::Register);
+            let (number, given) = idempotency::for_key(name, key, &Command::Register);
             player.register_given(number, given).await
         }
         None => player.register().await,
@@ -154,16 +156,16 @@ async fn register(client: &Client, name: PlayerName, key: Option<&str>) -> Resul
 }
 
 /// Whether somebody is called like that, or nearly so. Otherwise nobody else will be from now on.
-async fn is_somebodys(client: &Client, name: PlayerName) -> Result<bool, Problem> {
-    for double in player_names::doubles(name) {
-        if is_player(client, double).await? {
+async fn is_name_taken(client: &Client, name: PlayerName) -> Result<bool, Problem> {
+    for lookalike in player_names::lookalikes(name) {
+        if is_player(client, lookalike).await? {
             return Ok(true);
         }
     }
     // If the name's own shard cannot answer, the player could not enter, and the stand-in must not either.
     let is_known = is_player(client, name).await?;
-    let (stand_in, (number, given)) = reservation(name);
-    let reserved = client.player(stand_in.as_str())?.register_given(number, given).await?;
+    let (placeholder, (number, given)) = reservation(name);
+    let reserved = client.player(placeholder.as_str())?.register_given(number, given).await?;
     // (Whether the caller is the player who has this very name is for the player's shard to say.)
     Ok(!reserved.new && !is_known)
 }
@@ -175,35 +177,35 @@ async fn is_player(client: &Client, name: PlayerName) -> Result<bool, Problem> {
 /// The stand-in of a new name, and the number under which it is registered. It is the same for all who ask for this name: if the
 /// player could not enter after all, the next attempt finds the name free. Of several at a time, only one enters.
 fn reservation(name: PlayerName) -> (PlayerName, (RequestNo, Given)) {
-    let stand_in = player_names::stand_in(name);
-    (stand_in, idempotency::keyed(stand_in, name.as_str(), &Command::Register))
+    let placeholder = player_names::placeholder(name);
+    (placeholder, idempotency::for_key(placeholder, name.as_str(), &Command::Register))
 }
 
 /// A player: its wallet, what is on its way there, and how many fields it has.
 #[utoipa::path(
     get, path = "/v1/players/{name}", tag = "players",
-    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), Read),
+    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), ReadParams),
     responses(
         (status = 200, description = "The player.", body = json::PlayerAnswer),
         (status = 400, description = "This cannot be a player's name, or there is no such level.", body = Details, content_type = "application/problem+json"),
         (status = 404, description = "No player of that name has entered the world.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn player(
-    State(app): State<Arc<App>>,
-    Extension(peer): Extension<Peer>,
-    Name(name): Name,
-    seen: Seen,
-    Asked(read): Asked<Read>,
+    State(app): State<Arc<AppState>>,
+    Extension(peer): Extension<ClientAddr>,
+    PathParam(name): PathParam,
+    session: ClientSession,
+    QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
     let options = read.level()?;
-    let client = app.patient_client(options.level)?;
-    app.charge(peer, EVERY_SHARD)?;
-    let asked = client::Read::Player(named(&name)?);
-    let read = seen.read(&client, asked, options, |options| client.player_summary(&name, options)).await?;
+    let client = app.fan_out_client(options.level)?;
+    app.charge(peer, FAN_OUT_COST)?;
+    let query = client::Read::Player(parse_name(&name)?);
+    let read = session.read(&client, query, options, |options| client.player_summary(&name, options)).await?;
     match json::PlayerAnswer::new(&read) {
-        Some(answer) => Ok(seen.tell(fresh(StatusCode::OK, &answer), &read.receipts)),
+        Some(answer) => Ok(session.attach(no_store(StatusCode::OK, &answer), &read.receipts)),
         None => Err(no_such_player(&name)),
     }
 }
@@ -211,36 +213,36 @@ pub async fn player(
 /// Where a player has land: chunks, and how many fields in each.
 #[utoipa::path(
     get, path = "/v1/players/{name}/land", tag = "players",
-    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), Continuation),
+    params(("name" = String, Path, description = "Its name", min_length = 1, max_length = 32, example = "scrat"), PageParams),
     responses(
         (status = 200, description = "Chunks, row by row; none if no player of that name has land.", body = json::EstateAnswer),
         (status = 400, description = "This cannot be a player's name, or there is no such level or page.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn land(
-    State(app): State<Arc<App>>,
-    Extension(peer): Extension<Peer>,
-    Name(name): Name,
-    seen: Seen,
-    Asked(page): Asked<Continuation>,
+    State(app): State<Arc<AppState>>,
+    Extension(peer): Extension<ClientAddr>,
+    PathParam(name): PathParam,
+    session: ClientSession,
+    QueryParams(page): QueryParams<PageParams>,
 ) -> Result<Response, Problem> {
     let after = page.after.as_deref().map(str::parse::<u32>).transpose();
     let after = after.map_err(|_| Problem::bad_request("`after` must be the `next` from an earlier answer"))?;
     let options = level(page.read.as_deref())?;
-    let client = app.patient_client(options.level)?;
-    app.charge(peer, EVERY_SHARD)?;
-    let asked = client::Read::Estate(named(&name)?);
-    match seen.read(&client, asked, options, |options| client.estate(&name, options)).await {
+    let client = app.fan_out_client(options.level)?;
+    app.charge(peer, FAN_OUT_COST)?;
+    let query = client::Read::Estate(parse_name(&name)?);
+    match session.read(&client, query, options, |options| client.estate(&name, options)).await {
         Ok(read) => {
-            let answer = fresh(StatusCode::OK, &json::EstateAnswer::new(&read, after, CHUNKS));
-            Ok(seen.tell(answer, &read.receipts))
+            let answer = no_store(StatusCode::OK, &json::EstateAnswer::new(&read, after, CHUNKS_PER_PAGE));
+            Ok(session.attach(answer, &read.receipts))
         }
-        Err(error) => Ok(refused(error, |error| json::Problem::of(error, &client.rules()))),
+        Err(error) => Ok(refused(error, |error| json::Refusal::of(error, &client.rules()))),
     }
 }
 
-fn named(name: &str) -> Result<PlayerName, Problem> {
+fn parse_name(name: &str) -> Result<PlayerName, Problem> {
     PlayerName::new(name).map_err(|error| Error::from(error).into())
 }
 
@@ -255,9 +257,9 @@ mod tests {
     #[test]
     fn whoever_asks_for_the_same_name_again_finds_it_free_and_whoever_asks_for_one_like_it_does_not() {
         let of = |name: &str| reservation(name.parse().unwrap());
-        let (stand_in, number) = of("scrat");
-        assert_eq!(of("scrat"), (stand_in, number));
+        let (placeholder, number) = of("scrat");
+        assert_eq!(of("scrat"), (placeholder, number));
         let (same, other) = of("Scrat");
-        assert!(same == stand_in && other != number, "the second one hears that the stand-in is there already");
+        assert!(same == placeholder && other != number, "the second one hears that the stand-in is there already");
     }
 }

@@ -11,7 +11,7 @@ use utoipa::IntoResponses;
 /// How any request may be refused.
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "it speaks for the document alone")]
-pub enum Usual {
+pub enum CommonErrors {
     #[response(
         status = 429,
         description = "Too many requests; `retry_after_ms` says when to come back.",
@@ -29,7 +29,7 @@ pub enum Usual {
 /// How a player's command may be refused.
 #[derive(IntoResponses)]
 #[expect(dead_code, clippy::large_enum_variant, reason = "it speaks for the document alone")]
-pub enum ForPlayers {
+pub enum PlayerErrors {
     #[response(
         status = 401,
         description = "The request has no valid token.",
@@ -51,7 +51,7 @@ pub enum ForPlayers {
 /// How a request is refused that only operators may look at.
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "it speaks for the document alone")]
-pub enum ForOperators {
+pub enum AdminReadErrors {
     #[response(
         status = 401,
         description = "This cluster shows it only to operators.",
@@ -69,7 +69,7 @@ pub enum ForOperators {
 /// How an order is refused that only operators may give.
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "it speaks for the document alone")]
-pub enum FromOperators {
+pub enum AdminWriteErrors {
     #[response(
         status = 401,
         description = "This needs an operator's token.",
@@ -81,14 +81,14 @@ pub enum FromOperators {
 }
 
 /// What changes with every command is kept by nobody.
-pub fn fresh(status: StatusCode, object: &impl Serialize) -> Response {
+pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
     (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
 }
 
 /// The response to a failed command: 409 with the `refusal` if the game's rules rejected it, and otherwise problem details.
-pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> json::Problem) -> Response {
+pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> json::Refusal) -> Response {
     if let Error::Rejected(..) = error {
-        fresh(StatusCode::CONFLICT, &refusal(&error))
+        no_store(StatusCode::CONFLICT, &refusal(&error))
     } else {
         Problem::from(error).into_response()
     }

@@ -13,13 +13,13 @@ pub static SESSION: HeaderName = HeaderName::from_static("icefarm-session");
 
 /// A header has room for so many shards. If a caller has seen more, the session forgets some of the others: what was seen there a while ago has
 /// nearly always reached all replicas. An answer from more shards than that leaves the session as it was.
-const MOST: usize = 256;
+const MAX_SHARDS: usize = 256;
 
 /// What the caller brings.
 #[derive(Clone, Debug, Default)]
-pub struct Seen(Option<Session>);
+pub struct ClientSession(Option<Session>);
 
-impl<S: Send + Sync> FromRequestParts<S> for Seen {
+impl<S: Send + Sync> FromRequestParts<S> for ClientSession {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
@@ -32,42 +32,42 @@ impl<S: Send + Sync> FromRequestParts<S> for Seen {
 }
 
 /// What was read, and what it is worth.
-pub trait Proven {
+pub trait HasReceipts {
     fn receipts(&mut self) -> &mut [Receipt];
 }
 
-impl Proven for FieldRead {
+impl HasReceipts for FieldRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         std::slice::from_mut(&mut self.receipt)
     }
 }
 
-impl Proven for ViewRead {
+impl HasReceipts for ViewRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
     }
 }
 
-impl Proven for PlayerRead {
+impl HasReceipts for PlayerRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
     }
 }
 
-impl Proven for EstateRead {
+impl HasReceipts for EstateRead {
     fn receipts(&mut self) -> &mut [Receipt] {
         &mut self.receipts
     }
 }
 
-impl Seen {
+impl ClientSession {
     /// Reads what is `asked` as sure as `options` say. At `session` that is what the caller has seen, wherever it was: the nearest replica
     /// has it mostly, and a strong read always does. A caller who brings nothing sees what went through this gateway, and hears of no more
     /// than an eventual read.
-    pub async fn read<T: Proven, F: Future<Output = Result<T, Error>>>(
+    pub async fn read<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
         client: &Client,
-        asked: client::Read,
+        query: client::Read,
         options: ReadOptions,
         read: impl Fn(ReadOptions) -> F,
     ) -> Result<T, Error> {
@@ -81,7 +81,7 @@ impl Seen {
         };
         let mut found = read(ReadOptions { level: Some(Level::Eventual), ..options }).await?;
         let receipts = found.receipts();
-        if !client.shows_all(session, asked, receipts) {
+        if !client.shows_all(session, query, receipts) {
             return read(ReadOptions { level: Some(Level::Strong), ..options }).await;
         }
         for receipt in receipts {
@@ -91,13 +91,13 @@ impl Seen {
     }
 
     /// Tells the caller what it has seen with this answer too.
-    pub fn tell(self, mut response: Response, receipts: &[Receipt]) -> Response {
+    pub fn attach(self, mut response: Response, receipts: &[Receipt]) -> Response {
         let mut session = self.0.unwrap_or_default();
-        if receipts.len() <= MOST {
+        if receipts.len() <= MAX_SHARDS {
             for receipt in receipts {
                 session.saw(receipt.shard, receipt.slot);
             }
-            session.shrink(MOST, |shard| receipts.iter().any(|receipt| receipt.shard == shard));
+            session.shrink(MAX_SHARDS, |shard| receipts.iter().any(|receipt| receipt.shard == shard));
         }
         if let Ok(value) = HeaderValue::from_str(&session.to_string()) {
             response.headers_mut().insert(SESSION.clone(), value);
@@ -119,14 +119,17 @@ mod tests {
             let receipt = |nth| Receipt { shard: ShardId(nth), node: NodeId(1), slot: Slot(7), level, bound_ms: None };
             shards.map(receipt).collect()
         };
-        let told = |before: &Session, receipts: &[Receipt]| -> Session {
-            let response = Seen(Some(before.clone())).tell(Response::default(), receipts);
+        let updated = |before: &Session, receipts: &[Receipt]| -> Session {
+            let response = ClientSession(Some(before.clone())).attach(Response::default(), receipts);
             response.headers()[&SESSION].to_str().unwrap().parse().unwrap()
         };
-        let full = told(&Session::default(), &receipts(0..256));
-        assert_eq!(full.shards(), MOST);
-        let after = told(&full, &receipts(300..302));
-        assert_eq!((after.shards(), after.slot(ShardId(300)), after.slot(ShardId(301))), (MOST, Slot(7), Slot(7)));
-        assert_eq!(told(&after, &receipts(0..4_096)), after);
+        let full = updated(&Session::default(), &receipts(0..256));
+        assert_eq!(full.shards(), MAX_SHARDS);
+        let after = updated(&full, &receipts(300..302));
+        assert_eq!(
+            (after.shards(), after.slot(ShardId(300)), after.slot(ShardId(301))),
+            (MAX_SHARDS, Slot(7), Slot(7))
+        );
+        assert_eq!(updated(&after, &receipts(0..4_096)), after);
     }
 }

@@ -1,11 +1,11 @@
 //! Trades between players: offering, accepting, declining, and the player's own.
 
-use super::extract::{Body, Key, Name};
-use super::responses::{ForPlayers, Usual, fresh, refused};
-use super::session::Seen;
+use super::extract::{Body, IdempotencyKey, PathParam};
+use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
+use super::session::ClientSession;
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Details, Problem};
-use crate::state::App;
+use crate::state::AppState;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
@@ -17,9 +17,9 @@ use world::trade::{LONGEST_MS, Odd};
 use world::{Bargain, PlayerName, Rejection};
 
 /// What a trade costs of a player's allowance: it concerns several shards.
-const COST: usize = 4;
+const TRADE_COST: usize = 4;
 /// How long an offer stands if it does not say so: a day.
-const USUAL_MS: u64 = 24 * 3_600_000;
+const DEFAULT_LIFETIME_MS: u64 = 24 * 3_600_000;
 
 /// An offer to another player.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
@@ -48,25 +48,25 @@ pub struct NewTrade {
         (status = 201, description = "The other player can accept it now.", body = json::TradeAnswer),
         (status = 400, description = "A field off the grid, or a name that no player can have.", body = Details, content_type = "application/problem+json"),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        ForPlayers,
-        Usual,
+        PlayerErrors,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
 pub async fn offer(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    (Key(key), seen): (Key, Seen),
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(body): Body<NewTrade>,
 ) -> Result<Response, Problem> {
-    let player = app.access.commander(&headers)?;
+    let player = app.auth.require_player(&headers)?;
     let with = PlayerName::new(body.with.trim()).map_err(|error| Problem::bad_request(format!("`with`: {error}")))?;
-    let for_ms = body.for_ms.unwrap_or(USUAL_MS);
+    let for_ms = body.for_ms.unwrap_or(DEFAULT_LIFETIME_MS);
     if for_ms > LONGEST_MS {
         return Err(Problem::bad_request("`for_ms`: an offer stands for at most 7 days"));
     }
-    let offer = Bargain::Offer { with, gives: body.give.read(), wants: body.want.read(), for_ms };
-    bargain(&app, player, key.as_deref(), seen, offer).await
+    let offer = Bargain::Offer { with, gives: body.give.to_world(), wants: body.want.to_world(), for_ms };
+    bargain(&app, player, key.as_deref(), session, offer).await
 }
 
 /// Accept an offer: everything in it changes hands, or nothing.
@@ -79,19 +79,19 @@ pub async fn offer(
     responses(
         (status = 200, description = "Everything has changed hands.", body = json::TradeAnswer),
         (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
-        ForPlayers,
-        Usual,
+        PlayerErrors,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
 pub async fn accept(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    (Key(key), seen): (Key, Seen),
-    Name(trade): Name,
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.access.commander(&headers)?;
-    bargain(&app, player, key.as_deref(), seen, Bargain::Accept(named(&trade)?)).await
+    let player = app.auth.require_player(&headers)?;
+    bargain(&app, player, key.as_deref(), session, Bargain::Accept(parse_trade_id(&trade)?)).await
 }
 
 /// Decline an offer, or take one's own back.
@@ -104,19 +104,19 @@ pub async fn accept(
     responses(
         (status = 200, description = "Nobody can accept it any more.", body = json::TradeAnswer),
         (status = 400, description = "This names no trade.", body = Details, content_type = "application/problem+json"),
-        ForPlayers,
-        Usual,
+        PlayerErrors,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
 pub async fn decline(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
-    (Key(key), seen): (Key, Seen),
-    Name(trade): Name,
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.access.commander(&headers)?;
-    bargain(&app, player, key.as_deref(), seen, Bargain::Decline(named(&trade)?)).await
+    let player = app.auth.require_player(&headers)?;
+    bargain(&app, player, key.as_deref(), session, Bargain::Decline(parse_trade_id(&trade)?)).await
 }
 
 /// The caller's trades: offers by and to the player, and the last ones that have ended.
@@ -127,49 +127,53 @@ pub async fn decline(
         (status = 400, description = "`Icefarm-Session` comes from no answer.", body = Details, content_type = "application/problem+json"),
         (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
         (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     ),
     security(("token" = []))
 )]
-pub async fn list(State(app): State<Arc<App>>, headers: HeaderMap, seen: Seen) -> Result<Response, Problem> {
+pub async fn list(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    session: ClientSession,
+) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.access.commander(&headers)?;
+    let player = app.auth.require_player(&headers)?;
     let (trades, receipt) = client.player(player.as_str())?.trades().await?;
-    Ok(seen.tell(fresh(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
+    Ok(session.attach(no_store(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
 }
 
-fn named(trade: &str) -> Result<world::TradeId, Problem> {
+fn parse_trade_id(trade: &str) -> Result<world::TradeId, Problem> {
     trade.parse().map_err(|error: world::trade::NotATrade| Problem::bad_request(error))
 }
 
 async fn bargain(
-    app: &App,
+    app: &AppState,
     player: PlayerName,
     key: Option<&str>,
-    seen: Seen,
+    session: ClientSession,
     wanted: Bargain,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     if wanted.is_too_much() {
         // (A node would not even read it.)
-        let refusal = json::Problem::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
-        return Ok(fresh(StatusCode::CONFLICT, &refusal));
+        let refusal = json::Refusal::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
+        return Ok(no_store(StatusCode::CONFLICT, &refusal));
     }
-    app.charge_commands(player, COST)?;
+    app.charge_commands(player, TRADE_COST)?;
     if let Some(key) = key {
-        app.keys.note(player, key, &wanted)?;
+        app.idempotency_keys.record(player, key, &wanted)?;
     }
-    let numbered = key.map(|key| idempotency::keyed(player, key, &wanted));
+    let numbered = key.map(|key| idempotency::for_key(player, key, &wanted));
     let who = client.player(player.as_str())?;
     match who.bargain(wanted.clone(), numbered).await {
         Ok(traded) => {
             let status = if matches!(wanted, Bargain::Offer { .. }) { StatusCode::CREATED } else { StatusCode::OK };
-            Ok(seen.tell(fresh(status, &json::TradeAnswer::new(&wanted, &traded)), &traded.receipts))
+            Ok(session.attach(no_store(status, &json::TradeAnswer::new(&wanted, &traded)), &traded.receipts))
         }
         Err(error) => {
             let receipt = if let Error::Rejected(_, receipt) = &error { Some(*receipt) } else { None };
-            let response = refused(error, |error| json::Problem::of_trade(error, &client.rules()));
-            Ok(seen.tell(response, receipt.as_slice()))
+            let response = refused(error, |error| json::Refusal::of_trade(error, &client.rules()));
+            Ok(session.attach(response, receipt.as_slice()))
         }
     }
 }

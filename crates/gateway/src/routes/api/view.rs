@@ -1,11 +1,11 @@
 //! Reading a rectangle of land.
 
-use super::extract::{Asked, field, level};
-use super::responses::{Usual, fresh};
-use super::session::Seen;
+use super::extract::{QueryParams, field, level};
+use super::responses::{CommonErrors, no_store};
+use super::session::ClientSession;
 use crate::protocol::problem::{Details, Kind, Problem};
-use crate::server::http::Peer;
-use crate::state::App;
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
 use axum::Extension;
 use axum::extract::State;
 use axum::http::StatusCode;
@@ -17,7 +17,7 @@ use world::Rect;
 use world::grid::GridError;
 
 /// Looking at so many fields costs as much as another request.
-const FIELDS_A_REQUEST: u32 = 1_024;
+const FIELDS_PER_REQUEST: u32 = 1_024;
 
 /// Which rectangle. Its numbers are text here, so that a wrong one can be refused in plain words.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
@@ -49,32 +49,32 @@ pub struct View {
         (status = 200, description = "The owned fields, and a receipt of each shard. There is no snapshot across shards.", body = json::ViewAnswer),
         (status = 400, description = "Off the grid, or there is no such level.", body = Details, content_type = "application/problem+json"),
         (status = 413, description = "More than 65,536 fields.", body = Details, content_type = "application/problem+json"),
-        Usual,
+        CommonErrors,
     )
 )]
 pub async fn view(
-    State(app): State<Arc<App>>,
-    Extension(peer): Extension<Peer>,
-    seen: Seen,
-    Asked(asked): Asked<View>,
+    State(app): State<Arc<AppState>>,
+    Extension(peer): Extension<ClientAddr>,
+    session: ClientSession,
+    QueryParams(params): QueryParams<View>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let View { x, y, w, h, read } = asked;
+    let View { x, y, w, h, read } = params;
     let (w, h) = (side("w", w.as_deref(), 64)?, side("h", h.as_deref(), 32)?);
     let rect = Rect::new(field(&x, &y)?, w, h).map_err(|error| match error {
         GridError::Size { w: 1.., h: 1.., .. } => Problem::new(Kind::TooLarge, error),
         _ => Problem::bad_request(error),
     })?;
     let options = level(read.as_deref())?;
-    app.charge(peer, rect.w() * rect.h() / FIELDS_A_REQUEST)?;
-    let read = seen.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await?;
-    let answer = fresh(StatusCode::OK, &json::ViewAnswer::new(rect, &read, &client.rules()));
-    Ok(seen.tell(answer, &read.receipts))
+    app.charge(peer, rect.w() * rect.h() / FIELDS_PER_REQUEST)?;
+    let read = session.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await?;
+    let answer = no_store(StatusCode::OK, &json::ViewAnswer::new(rect, &read, &client.rules()));
+    Ok(session.attach(answer, &read.receipts))
 }
 
 /// How many fields `text` says, or as many as usual.
-fn side(name: &str, text: Option<&str>, usual: u32) -> Result<u32, Problem> {
-    let Some(text) = text else { return Ok(usual) };
+fn side(name: &str, text: Option<&str>, default: u32) -> Result<u32, Problem> {
+    let Some(text) = text else { return Ok(default) };
     let wrong = |_| Problem::bad_request(format!("{name}={text}: a side has a whole number of fields, 1 to 65536"));
     text.parse().map_err(wrong)
 }

@@ -1,8 +1,8 @@
 //! The rule book; nodes and shards.
 
-use super::responses::{ForOperators, Usual, fresh};
+use super::responses::{AdminReadErrors, CommonErrors, no_store};
 use crate::protocol::problem::Problem;
-use crate::state::App;
+use crate::state::AppState;
 use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
@@ -13,12 +13,12 @@ use std::sync::Arc;
     get, path = "/v1/rules", tag = "world",
     responses(
         (status = 200, description = "The rule book in force.", body = json::RulesAnswer),
-        Usual,
+        CommonErrors,
     )
 )]
-pub async fn rules(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+pub async fn rules(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let client = app.client()?;
-    Ok(fresh(StatusCode::OK, &json::RulesAnswer::new(&client.rules())))
+    Ok(no_store(StatusCode::OK, &json::RulesAnswer::new(&client.rules())))
 }
 
 /// Nodes and shards, as of half a second ago.
@@ -26,11 +26,11 @@ pub async fn rules(State(app): State<Arc<App>>) -> Result<Response, Problem> {
     get, path = "/v1/cluster", tag = "world",
     responses(
         (status = 200, description = "Nodes and shards.", body = json::Cluster),
-        ForOperators,
-        Usual,
+        AdminReadErrors,
+        CommonErrors,
     )
 )]
-pub async fn cluster(State(app): State<Arc<App>>) -> Result<Response, Problem> {
+pub async fn cluster(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let cluster = app.cluster().await?;
-    Ok(fresh(StatusCode::OK, cluster.as_ref()))
+    Ok(no_store(StatusCode::OK, cluster.as_ref()))
 }

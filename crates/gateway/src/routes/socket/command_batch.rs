@@ -2,7 +2,7 @@
 
 use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
-use crate::state::App;
+use crate::state::AppState;
 use client::{Client, Error, Given};
 use std::sync::Arc;
 use tokio::sync::mpsc;
@@ -12,7 +12,7 @@ use wire::{ClientId, RequestNo};
 use world::{Command, PlayerName, Purchase, RuleBook, Verb};
 
 /// The result of a task that ran beside the session.
-pub struct Answered {
+pub struct Completion {
     pub answer: FromGateway,
     /// What the client has seen with it: a later view shows at least that.
     pub seen: Vec<Receipt>,
@@ -20,8 +20,8 @@ pub struct Answered {
 
 /// What all commands of a message have in common.
 #[derive(Clone)]
-pub struct Giving {
-    pub app: Arc<App>,
+pub struct CommandBatch {
+    pub app: Arc<AppState>,
     pub sdk: Client,
     pub rules: Arc<RuleBook>,
     pub player: PlayerName,
@@ -29,36 +29,36 @@ pub struct Giving {
     pub client: ClientId,
     pub floor: RequestNo,
     /// Whether the message holds one command only.
-    pub is_alone: bool,
+    pub is_single: bool,
     /// The form in which that command is sent, if it buys a field at a named version.
     pub purchase: Option<Purchase>,
     /// Where the answers go.
-    pub answers: mpsc::Sender<Answered>,
+    pub answers: mpsc::Sender<Completion>,
 }
 
-impl Giving {
+impl CommandBatch {
     /// Gives the commands, each in a task of its own. The message and its answers are told apart by ids from `id` on.
-    pub fn begin(self, id: u32, all: Vec<(RequestNo, Command)>) {
+    pub fn spawn(self, id: u32, all: Vec<(RequestNo, Command)>) {
         if all.len() > 1 && all.iter().all(|(_, command)| command.verb() == Some(Verb::Buy)) {
-            tokio::spawn(self.begin_purchases(id, all));
+            tokio::spawn(self.run_purchases(id, all));
             return;
         }
-        for (nth, (number, meant)) in (0..).zip(all) {
-            tokio::spawn(self.clone().give(id.wrapping_add(nth), number, meant));
+        for (nth, (number, command)) in (0..).zip(all) {
+            tokio::spawn(self.clone().run(id.wrapping_add(nth), number, command));
         }
     }
 
     /// One wallet pays for them all.
-    async fn begin_purchases(self, id: u32, all: Vec<(RequestNo, Command)>) {
-        let (numbers, mut meant): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+    async fn run_purchases(self, id: u32, all: Vec<(RequestNo, Command)>) {
+        let (numbers, mut command): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         let rounds = match self.sdk.player(self.player.as_str()) {
-            Ok(player) => player.share_out(&mut meant).await,
-            Err(_) => [(0..meant.len()).collect(), Vec::new()],
+            Ok(player) => player.share_out(&mut command).await,
+            Err(_) => [(0..command.len()).collect(), Vec::new()],
         };
         for round in rounds {
             let purchase = |nth: usize| {
                 let id = id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX));
-                self.clone().give(id, numbers[nth], meant[nth])
+                self.clone().run(id, numbers[nth], command[nth])
             };
             round.into_iter().map(purchase).collect::<JoinSet<()>>().join_all().await;
         }
@@ -68,7 +68,7 @@ impl Giving {
     ///
     /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
     /// send it.
-    async fn send(&self, number: RequestNo, meant: Command) -> client::Answered {
+    async fn send(&self, number: RequestNo, command: Command) -> client::Answered {
         let numbered = Some((number, Given { client: self.client, floor: self.floor }));
         if let Some(purchase) = self.purchase {
             let bought = commands::buy(&self.sdk, self.player, purchase, numbered).await;
@@ -76,27 +76,27 @@ impl Giving {
                 return bought;
             }
         }
-        commands::give(&self.sdk, self.player, meant, numbered).await
+        commands::submit(&self.sdk, self.player, command, numbered).await
     }
 
-    async fn give(self, id: u32, number: RequestNo, meant: Command) {
-        let given = self.send(number, meant).await;
+    async fn run(self, id: u32, number: RequestNo, command: Command) {
+        let given = self.send(number, command).await;
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match given.result {
-            result if idempotency::is_to_another(&meant, &result) => {
-                self.app.numbers.forget_number(self.client, number);
+            result if idempotency::answers_other_command(&command, &result) => {
+                self.app.request_numbers.forget_number(self.client, number);
                 let problem = idempotency::number_reused(number).details();
-                if self.is_alone {
+                if self.is_single {
                     FromGateway::Problem { id: Some(id), problem }
                 } else {
                     // (A problem would speak of all fields that the message names.)
-                    answered(Outcome::Refused(json::Problem::Invalid { message: problem.sentence() }))
+                    answered(Outcome::Refused(json::Refusal::Invalid { message: problem.sentence() }))
                 }
             }
             Ok(done) => answered(Outcome::Done(json::Done::new(&done, &self.rules))),
-            Err(error) => answered(Outcome::Refused(json::Problem::of_command(&error, self.purchase, &self.rules))),
+            Err(error) => answered(Outcome::Refused(json::Refusal::of_command(&error, self.purchase, &self.rules))),
         };
         // The client may have gone; it will ask again.
-        let _ = self.answers.send(Answered { answer, seen: given.receipts }).await;
+        let _ = self.answers.send(Completion { answer, seen: given.receipts }).await;
     }
 }

@@ -10,10 +10,10 @@ mod command_batch;
 mod session;
 mod viewport;
 
-pub use crate::cluster::commands::MANY as MAX_EACH;
+pub use crate::cluster::commands::MAX_FIELDS as MAX_EACH;
 use crate::protocol::messages::MAX_MESSAGE;
 use crate::protocol::problem::{Kind, Problem};
-use crate::state::App;
+use crate::state::AppState;
 use axum::Router;
 use axum::extract::State;
 use axum::extract::ws::WebSocketUpgrade;
@@ -31,18 +31,18 @@ const WRITE_BUFFER: usize = 64 << 10;
 /// The largest message to a client: the contents of a full mailbox, and one large frame.
 const MAX_WRITE: usize = 8 << 20;
 
-pub(crate) fn routes(app: Arc<App>) -> Router {
+pub(crate) fn routes(app: Arc<AppState>) -> Router {
     Router::new().route("/v1/ws", get(open)).with_state(app)
 }
 
 async fn open(
-    State(app): State<Arc<App>>,
+    State(app): State<Arc<AppState>>,
     headers: HeaderMap,
     upgrade: Result<WebSocketUpgrade, WebSocketUpgradeRejection>,
 ) -> Result<Response, Problem> {
     let upgrade =
         upgrade.map_err(|error| Problem::bad_request(format!("this is a WebSocket: {}", error.body_text())))?;
-    if !is_welcome(&app, &headers) {
+    if !is_origin_allowed(&app, &headers) {
         return Err(Problem::new(
             Kind::NotAllowed,
             "pages of this origin may not connect: see `allow_origins` in node.toml",
@@ -51,7 +51,7 @@ async fn open(
     if *app.stopping.borrow() {
         return Err(Problem::stopping());
     }
-    let Ok(place) = app.sockets.clone().try_acquire_owned() else {
+    let Ok(permit) = app.sockets.clone().try_acquire_owned() else {
         return Err(Problem::at_capacity("this node has as many WebSockets as it may: use another node"));
     };
     let upgrade = upgrade
@@ -60,11 +60,11 @@ async fn open(
         .read_buffer_size(READ_BUFFER)
         .write_buffer_size(WRITE_BUFFER)
         .max_write_buffer_size(MAX_WRITE);
-    Ok(upgrade.on_upgrade(move |socket| session::run(socket, app, place)).into_response())
+    Ok(upgrade.on_upgrade(move |socket| session::run(socket, app, permit)).into_response())
 }
 
 /// Whether pages from the request's origin may connect. (Other programs are not bound by this: they can name any origin.)
-fn is_welcome(app: &App, headers: &HeaderMap) -> bool {
+fn is_origin_allowed(app: &AppState, headers: &HeaderMap) -> bool {
     let (Some(allowed), Some(origin)) = (&app.origins, headers.get(header::ORIGIN)) else { return true };
     let own = headers.get(header::HOST).and_then(|host| host.to_str().ok());
     let origin = origin.to_str().unwrap_or_default();

@@ -4,17 +4,17 @@
 //! commands, which run in tasks of their own. While the network does not take what it sends, it does not read either: a client that does
 //! not read is not heard.
 
-use super::command_batch::{Answered, Giving};
+use super::command_batch::{CommandBatch, Completion};
 use super::viewport;
-use crate::access::rate_limits::Limit;
+use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
-use crate::live::{LookError, Mailbox, ViewerId, message, new_rules};
+use crate::live::{Mailbox, ViewError, ViewerId, message, new_rules};
 use crate::protocol::messages::{
     Command, Each, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, Outcome, PROTOCOL, ReadField, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
-use crate::server::http::told_to_stop;
-use crate::state::App;
+use crate::server::http::shutdown_signalled;
+use crate::state::AppState;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
 use client::{Client, FieldRead, ReadOptions};
 use futures_util::SinkExt;
@@ -29,28 +29,28 @@ use wire::{ClientId, Level, Receipt, RequestNo};
 use world::{FieldId, PlayerName};
 
 /// A connection without a hello after this long is closed.
-const HELLO_WITHIN: Duration = Duration::from_secs(10);
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// A client that takes no data for this long counts as gone.
-const TAKEN_WITHIN: Duration = Duration::from_secs(30);
+const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A client that is silent for this long counts as gone, so clients must ping. Browsers let a page in the background do so only once a
 /// minute.
-const HEARD_WITHIN: Duration = Duration::from_mins(3);
+const IDLE_TIMEOUT: Duration = Duration::from_mins(3);
 /// How many commands and reads of one client may be in progress at a time.
-const UNDER_WAY: usize = 512;
+const MAX_IN_FLIGHT: usize = 512;
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
 /// How many bytes a close frame has for the reason.
-const CLOSE_REASON: usize = 123;
+const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// After this many malformed messages the connection is closed.
-const MISTAKES: u32 = 16;
+const MAX_MALFORMED: u32 = 16;
 
 /// Why a connection ends.
-struct End {
+struct Close {
     code: u16,
     problem: Option<Problem>,
 }
 
-impl End {
+impl Close {
     fn gone() -> Self {
         Self { code: close_code::NORMAL, problem: None }
     }
@@ -65,9 +65,9 @@ impl End {
 }
 
 /// Serves one client until the client leaves, breaks the protocol, or the node stops.
-pub async fn run(mut socket: WebSocket, app: Arc<App>, place: OwnedSemaphorePermit) {
+pub async fn run(mut socket: WebSocket, app: Arc<AppState>, permit: OwnedSemaphorePermit) {
     let viewer = ViewerId(app.next_viewer());
-    let end = match greet(&mut socket, &app).await {
+    let end = match handshake(&mut socket, &app).await {
         Ok(session) => {
             let end = session.serve(&mut socket, viewer).await;
             app.hub.leave(viewer).await;
@@ -76,58 +76,58 @@ pub async fn run(mut socket: WebSocket, app: Arc<App>, place: OwnedSemaphorePerm
         Err(end) => end,
     };
     // A client that has gone gets no reason.
-    let _ = timeout(Duration::from_secs(2), part(&mut socket, end)).await;
-    drop(place);
+    let _ = timeout(Duration::from_secs(2), close(&mut socket, end)).await;
+    drop(permit);
 }
 
-async fn part(socket: &mut WebSocket, end: End) {
+async fn close(socket: &mut WebSocket, end: Close) {
     let reason = end.problem.as_ref().map_or_else(String::new, |problem| problem.details().sentence());
     if let Some(problem) = end.problem {
         let bye = FromGateway::Bye { problem: problem.details() };
-        let _ = socket.send(Message::Binary(encoded(&bye).into())).await;
+        let _ = socket.send(Message::Binary(encode(&bye).into())).await;
     }
-    let reason = &reason[..reason.floor_char_boundary(CLOSE_REASON)];
+    let reason = &reason[..reason.floor_char_boundary(MAX_CLOSE_REASON_BYTES)];
     let _ = socket.send(Message::Close(Some(CloseFrame { code: end.code, reason: reason.into() }))).await;
     let _ = socket.flush().await;
 }
 
 struct Session {
-    app: Arc<App>,
+    app: Arc<AppState>,
     client: Client,
     /// The player, and the client id under which its commands are numbered. `None` without a token.
     player: Option<(PlayerName, ClientId)>,
     seen: Vec<(u32, u64)>,
     /// The same: what the client had seen when it came.
-    brought: Arc<wire::Session>,
+    initial_session: Arc<wire::Session>,
     /// The version of the rules in the welcome.
     rules: u32,
     mailbox: Arc<Mailbox>,
 }
 
 /// Reads the first message, and answers it.
-async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
-    let first = timeout(HELLO_WITHIN, next(socket)).await.map_err(|_| {
-        let late = format!("no `hello` arrived within {} s", HELLO_WITHIN.as_secs());
-        End::refused(Problem::new(Kind::Late, late))
+async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Session, Close> {
+    let first = timeout(HELLO_TIMEOUT, next(socket)).await.map_err(|_| {
+        let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
+        Close::refused(Problem::new(Kind::Late, late))
     })??;
-    let hello = match understood(&first) {
+    let hello = match decode(&first) {
         Ok(ToGateway::Hello(hello)) => hello,
-        Ok(_) => return Err(End::refused(Problem::bad_request("the first message must be `hello`"))),
-        Err(problem) => return Err(End::with(close_code::PROTOCOL, problem)),
+        Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
+        Err(problem) => return Err(Close::with(close_code::PROTOCOL, problem)),
     };
     let Hello { protocol, client: instance, token, mut seen } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
-        return Err(End::refused(Problem::new(Kind::OtherProtocol, other)));
+        return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
     }
     let fits = (16..=64).contains(&instance.len())
         && instance.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
     if !fits {
         let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
-        return Err(End::refused(Problem::bad_request(what)));
+        return Err(Close::refused(Problem::bad_request(what)));
     }
-    let player = token.as_deref().map(|token| app.access.player(token)).transpose().map_err(End::refused)?;
-    let client = app.client().map_err(|problem| End::with(close_code::AGAIN, problem))?;
+    let player = token.as_deref().map(|token| app.auth.player(token)).transpose().map_err(Close::refused)?;
+    let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
     let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
@@ -138,78 +138,78 @@ async fn greet(socket: &mut WebSocket, app: &Arc<App>) -> Result<Session, End> {
         time_ms: client.time().0,
         player: player.map(|player| player.to_string()),
         rules: json::Rules::new(&rules),
-        each: u32::try_from(commands::MANY).expect("a few hundred"),
-        nodes: app.others.now(),
+        each: u32::try_from(commands::MAX_FIELDS).expect("a few hundred"),
+        nodes: app.peers.current(),
     };
-    send(socket, encoded(&FromGateway::Welcome(Box::new(welcome)))).await?;
-    let player = player.map(|player| (player, idempotency::instance(player, &instance)));
+    send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
+    let player = player.map(|player| (player, idempotency::for_instance(player, &instance)));
     let rules = rules.version;
-    let mut brought = wire::Session::default();
+    let mut initial_session = wire::Session::default();
     seen.truncate(MAX_SEEN);
     for (shard, slot) in &seen {
-        brought.saw(ShardId(*shard), Slot(*slot));
+        initial_session.saw(ShardId(*shard), Slot(*slot));
     }
-    let brought = Arc::new(brought);
-    Ok(Session { app: app.clone(), client, player, seen, brought, rules, mailbox: Arc::default() })
+    let initial_session = Arc::new(initial_session);
+    Ok(Session { app: app.clone(), client, player, seen, initial_session, rules, mailbox: Arc::default() })
 }
 
 impl Session {
-    async fn serve(self, socket: &mut WebSocket, viewer: ViewerId) -> End {
+    async fn serve(self, socket: &mut WebSocket, viewer: ViewerId) -> Close {
         let hub = self.app.hub.clone();
         hub.join(viewer, self.mailbox.clone()).await;
         for (shard, slot) in &self.seen {
             hub.seen(viewer, ShardId(*shard), Slot(*slot)).await;
         }
-        let (answers_in, mut answers) = mpsc::channel::<Answered>(UNDER_WAY);
-        let (mut under_way, mut mistakes, mut version) = (0, 0, self.rules);
+        let (answers_in, mut answers) = mpsc::channel::<Completion>(MAX_IN_FLIGHT);
+        let (mut in_flight, mut malformed, mut version) = (0, 0, self.rules);
         let mut stopping = self.app.stopping.clone();
-        let messages = Limit::new(MESSAGES_PER_S);
-        let mut deaf_until = None;
-        let mut heard_at = Instant::now();
+        let messages = RateLimit::new(MESSAGES_PER_S);
+        let mut throttled_until = None;
+        let mut last_received = Instant::now();
         loop {
             let done = tokio::select! {
-                () = sleep_until(deaf_until.unwrap_or_else(Instant::now)), if deaf_until.is_some() => {
-                    deaf_until = None;
+                () = sleep_until(throttled_until.unwrap_or_else(Instant::now)), if throttled_until.is_some() => {
+                    throttled_until = None;
                     Ok(())
                 }
-                told = timeout_at(heard_at + HEARD_WITHIN, next(socket)), if deaf_until.is_none() => {
-                    heard_at = Instant::now();
-                    deaf_until = messages.take(1).err().map(|wait_ms| Instant::now() + Duration::from_millis(wait_ms));
-                    let told = match told {
-                        Ok(Ok(told)) => told,
+                bytes = timeout_at(last_received + IDLE_TIMEOUT, next(socket)), if throttled_until.is_none() => {
+                    last_received = Instant::now();
+                    throttled_until = messages.take(1).err().map(|wait_ms| Instant::now() + Duration::from_millis(wait_ms));
+                    let bytes = match bytes {
+                        Ok(Ok(bytes)) => bytes,
                         Ok(Err(end)) => return end,
                         Err(_) => {
-                            let silent = format!("silent for {} s: clients must ping", HEARD_WITHIN.as_secs());
-                            return End::refused(Problem::new(Kind::Late, silent));
+                            let silent = format!("silent for {} s: clients must ping", IDLE_TIMEOUT.as_secs());
+                            return Close::refused(Problem::new(Kind::Late, silent));
                         }
                     };
-                    let heard = match understood(&told) {
-                        Ok(heard) => self.handle(heard, viewer, &answers_in, &mut under_way).await,
+                    let decoded = match decode(&bytes) {
+                        Ok(decoded) => self.handle(decoded, viewer, &answers_in, &mut in_flight).await,
                         Err(problem) => {
-                            mistakes += 1;
-                            if mistakes >= MISTAKES {
-                                return End::with(close_code::PROTOCOL, problem);
+                            malformed += 1;
+                            if malformed >= MAX_MALFORMED {
+                                return Close::with(close_code::PROTOCOL, problem);
                             }
-                            Some(FromGateway::Problem { id: label(&told), problem: problem.details() })
+                            Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
                         }
                     };
-                    match heard {
-                        Some(answer) => send(socket, encoded(&answer)).await,
+                    match decoded {
+                        Some(answer) => send(socket, encode(&answer)).await,
                         None => Ok(()),
                     }
                 }
-                Some(Answered { answer, seen }) = answers.recv() => {
-                    under_way -= 1;
+                Some(Completion { answer, seen }) = answers.recv() => {
+                    in_flight -= 1;
                     for Receipt { shard, slot, .. } in seen {
                         hub.seen(viewer, shard, slot).await;
                     }
-                    send(socket, encoded(&answer)).await
+                    send(socket, encode(&answer)).await
                 }
-                post = self.mailbox.take() => {
-                    let Some(post) = post else {
-                        return End::with(close_code::AWAY, Problem::stopping());
+                delivery = self.mailbox.take() => {
+                    let Some(delivery) = delivery else {
+                        return Close::with(close_code::AWAY, Problem::stopping());
                     };
-                    let (mut frames, rules) = (post.frames, self.client.rules());
+                    let (mut frames, rules) = (delivery.frames, self.client.rules());
                     if rules.version != version {
                         version = rules.version;
                         frames.push(new_rules(&rules));
@@ -217,14 +217,14 @@ impl Session {
                     let message = message(&frames);
                     let bytes = message.len();
                     let sent = send(socket, message).await;
-                    self.app.meters.sent(bytes, post.since.map(|since| since.elapsed()));
-                    if post.behind {
+                    self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
+                    if delivery.behind {
                         hub.drained(viewer).await;
                     }
                     sent
                 }
-                () = told_to_stop(&mut stopping) => {
-                    return End::with(close_code::AWAY, Problem::stopping());
+                () = shutdown_signalled(&mut stopping) => {
+                    return Close::with(close_code::AWAY, Problem::stopping());
                 }
             };
             if let Err(end) = done {
@@ -236,35 +236,35 @@ impl Session {
     /// Handles a message; returns the answer if there is one at once.
     async fn handle(
         &self,
-        heard: ToGateway,
+        decoded: ToGateway,
         viewer: ViewerId,
-        answers: &mpsc::Sender<Answered>,
-        under_way: &mut usize,
+        answers: &mpsc::Sender<Completion>,
+        in_flight: &mut usize,
     ) -> Option<FromGateway> {
-        match heard {
+        match decoded {
             ToGateway::Ping { id } => Some(FromGateway::Pong { id, time_ms: self.client.time().0 }),
             ToGateway::Hello(_) => {
                 let again = Problem::bad_request("`hello` was already sent");
                 Some(FromGateway::Problem { id: None, problem: again.details() })
             }
             ToGateway::Look(look) => Some(self.look(&look, viewer).await),
-            ToGateway::Command(command) => refused(command.id, self.command(&command, answers, under_way)),
-            ToGateway::Each(each) => refused(each.id, self.each(&each, answers, under_way)),
-            ToGateway::Field(field) => refused(field.id, self.field(&field, answers, under_way)),
+            ToGateway::Command(command) => refused(command.id, self.command(&command, answers, in_flight)),
+            ToGateway::Each(each) => refused(each.id, self.each(&each, answers, in_flight)),
+            ToGateway::Field(field) => refused(field.id, self.field(&field, answers, in_flight)),
         }
     }
 
     async fn look(&self, look: &Look, viewer: ViewerId) -> FromGateway {
         let seen = async {
-            let (blocks, sure) = (viewport::blocks(look)?, viewport::sure(look.read.as_deref())?);
+            let (blocks, consistency) = (viewport::blocks(look)?, viewport::consistency(look.read.as_deref())?);
             let count = u32::try_from(blocks.len()).expect("a view has few blocks");
-            let looked = self.app.hub.look(viewer, sure, blocks).await;
+            let looked = self.app.hub.look(viewer, consistency, blocks).await;
             looked.map(|()| count).map_err(|error| match error {
-                LookError::TooFast { retry_after_ms } => {
+                ViewError::TooFast { retry_after_ms } => {
                     self.app.meters.limited.increment(1);
                     Problem::too_many("this viewer", retry_after_ms)
                 }
-                LookError::TooMuch => Problem::at_capacity(error),
+                ViewError::TooMuch => Problem::at_capacity(error),
             })
         };
         match seen.await {
@@ -276,17 +276,17 @@ impl Session {
     fn command(
         &self,
         command: &Command,
-        answers: &mpsc::Sender<Answered>,
-        under_way: &mut usize,
+        answers: &mpsc::Sender<Completion>,
+        in_flight: &mut usize,
     ) -> Result<(), Problem> {
         let Command { id, number, floor, x, y, .. } = *command;
         let each =
             Each { id, number, floor, r#do: command.r#do.clone(), fields: vec![(x, y)], words: command.words.clone() };
-        self.each(&each, answers, under_way)
+        self.each(&each, answers, in_flight)
     }
 
     /// Gives the same command for every field that it names; all are admitted, or none.
-    fn each(&self, each: &Each, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
+    fn each(&self, each: &Each, answers: &mpsc::Sender<Completion>, in_flight: &mut usize) -> Result<(), Problem> {
         let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
         let (player, client) = self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))?;
         let Each { id, number, floor, .. } = *each;
@@ -304,56 +304,62 @@ impl Session {
         }
         let verb = each.r#do.parse().map_err(Problem::bad_request)?;
         let rules = self.client.rules();
-        let meant = |&(x, y): &(u32, u32)| {
+        let command = |&(x, y): &(u32, u32)| {
             let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
-            commands::command(verb, field, &each.words, &rules)
+            commands::parse(verb, field, &each.words, &rules)
         };
-        let all = each.fields.iter().map(meant).collect::<Result<Vec<_>, _>>()?;
-        let all: Vec<_> = (0..).zip(all).map(|(nth, meant)| (RequestNo(number + nth), meant)).collect();
+        let all = each.fields.iter().map(command).collect::<Result<Vec<_>, _>>()?;
+        let all: Vec<_> = (0..).zip(all).map(|(nth, command)| (RequestNo(number + nth), command)).collect();
         let purchase = all.first().and_then(|(_, command)| each.words.purchase(*command));
         if purchase.is_some() && all.len() > 1 {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
         self.app.charge_commands(player, all.len())?;
-        self.app.numbers.note_numbers(client, &all)?;
-        begin(under_way, all.len())?;
-        let giving = Giving {
+        self.app.request_numbers.record_numbers(client, &all)?;
+        reserve(in_flight, all.len())?;
+        let batch = CommandBatch {
             app: self.app.clone(),
             sdk: self.client.clone(),
             rules,
             player,
             client,
             floor: RequestNo(floor),
-            is_alone: all.len() == 1,
+            is_single: all.len() == 1,
             purchase,
             answers: answers.clone(),
         };
-        giving.begin(id, all);
+        batch.spawn(id, all);
         Ok(())
     }
 
-    fn field(&self, asked: &ReadField, answers: &mpsc::Sender<Answered>, under_way: &mut usize) -> Result<(), Problem> {
-        let field = FieldId::new(asked.x, asked.y).map_err(Problem::bad_request)?;
-        let options = viewport::level(asked.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
-        begin(under_way, 1)?;
-        let (sdk, answers, id, brought) = (self.client.clone(), answers.clone(), asked.id, self.brought.clone());
+    fn field(
+        &self,
+        request: &ReadField,
+        answers: &mpsc::Sender<Completion>,
+        in_flight: &mut usize,
+    ) -> Result<(), Problem> {
+        let field = FieldId::new(request.x, request.y).map_err(Problem::bad_request)?;
+        let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
+        reserve(in_flight, 1)?;
+        let (sdk, answers, id, initial_session) =
+            (self.client.clone(), answers.clone(), request.id, self.initial_session.clone());
         tokio::spawn(async move {
             let rules = sdk.rules();
             let mut read = sdk.field(field, options).await;
             // The SDK knows what has gone through this gateway. What the client saw before it came, a strong read always shows.
             if let Ok(FieldRead { receipt, .. }) = &read
                 && receipt.level == Level::Session
-                && !sdk.shows_all(&brought, client::Read::Field(field), &[*receipt])
+                && !sdk.shows_all(&initial_session, client::Read::Field(field), &[*receipt])
             {
                 read = sdk.field(field, ReadOptions::strong()).await;
             }
             let seen = read.iter().map(|read| read.receipt).collect();
             let result = match read {
                 Ok(read) => Outcome::Field(json::FieldAnswer::new(&read, &rules)),
-                Err(error) => Outcome::Refused(json::Problem::of(&error, &rules)),
+                Err(error) => Outcome::Refused(json::Refusal::of(&error, &rules)),
             };
             let answer = FromGateway::Answer { id, number: None, result };
-            let _ = answers.send(Answered { answer, seen }).await;
+            let _ = answers.send(Completion { answer, seen }).await;
         });
         Ok(())
     }
@@ -365,65 +371,65 @@ fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
 }
 
 /// Counts so many more requests in progress, if there is room.
-fn begin(under_way: &mut usize, count: usize) -> Result<(), Problem> {
-    if *under_way + count > UNDER_WAY {
+fn reserve(in_flight: &mut usize, count: usize) -> Result<(), Problem> {
+    if *in_flight + count > MAX_IN_FLIGHT {
         return Err(Problem::too_many("this connection", 50));
     }
-    *under_way += count;
+    *in_flight += count;
     Ok(())
 }
 
 /// The client's next message.
-async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, End> {
+async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, Close> {
     loop {
         match socket.recv().await {
             Some(Ok(Message::Binary(bytes))) => return Ok(bytes.into()),
             Some(Ok(Message::Text(_))) => {
                 let text = Problem::bad_request("messages are binary: MessagePack, not text");
-                return Err(End::with(close_code::UNSUPPORTED, text));
+                return Err(Close::with(close_code::UNSUPPORTED, text));
             }
             // (The library answers pings itself.)
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
-            Some(Ok(Message::Close(_))) | None => return Err(End::gone()),
+            Some(Ok(Message::Close(_))) | None => return Err(Close::gone()),
             Some(Err(error)) => {
                 let too_large = error.to_string().contains("too long");
                 if too_large {
                     let large = Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes"));
-                    return Err(End::with(close_code::SIZE, large));
+                    return Err(Close::with(close_code::SIZE, large));
                 }
-                return Err(End::gone());
+                return Err(Close::gone());
             }
         }
     }
 }
 
 /// The id of a malformed message, if it can be read, so that the client knows which message was refused.
-fn label(bytes: &[u8]) -> Option<u32> {
+fn message_id(bytes: &[u8]) -> Option<u32> {
     #[derive(Deserialize)]
-    struct Labelled {
+    struct WithId {
         id: u32,
     }
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    Labelled::deserialize(&mut reader).ok().map(|Labelled { id }| id)
+    WithId::deserialize(&mut reader).ok().map(|WithId { id }| id)
 }
 
-fn understood(bytes: &[u8]) -> Result<ToGateway, Problem> {
+fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     ToGateway::deserialize(&mut reader)
         .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
 }
 
-async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), End> {
-    match timeout(TAKEN_WITHIN, socket.send(Message::Binary(bytes.into()))).await {
+async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), Close> {
+    match timeout(WRITE_TIMEOUT, socket.send(Message::Binary(bytes.into()))).await {
         Ok(Ok(())) => Ok(()),
-        Ok(Err(_)) => Err(End::gone()),
+        Ok(Err(_)) => Err(Close::gone()),
         Err(_) => {
-            let slow = format!("the client read nothing for {} s", TAKEN_WITHIN.as_secs());
-            Err(End::refused(Problem::bad_request(slow)))
+            let slow = format!("the client read nothing for {} s", WRITE_TIMEOUT.as_secs());
+            Err(Close::refused(Problem::bad_request(slow)))
         }
     }
 }
 
-fn encoded(message: &FromGateway) -> Vec<u8> {
+fn encode(message: &FromGateway) -> Vec<u8> {
     rmp_serde::to_vec_named(message).expect("our messages have a MessagePack form")
 }

@@ -1,6 +1,6 @@
 //! Finds the blocks that a rectangle touches.
 
-use crate::live::Sure;
+use crate::live::Consistency;
 use crate::protocol::messages::{Have, Look};
 use crate::protocol::problem::{Kind, Problem};
 use wire::Level;
@@ -47,11 +47,11 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
 }
 
 /// The consistency that a client wants.
-pub fn sure(read: Option<&str>) -> Result<Sure, Problem> {
+pub fn consistency(read: Option<&str>) -> Result<Consistency, Problem> {
     Ok(match level(read)? {
-        None | Some(Level::Session) => Sure::Session,
-        Some(Level::Eventual) => Sure::Eventual,
-        Some(level @ (Level::Strong | Level::Bounded(_))) => Sure::At(level),
+        None | Some(Level::Session) => Consistency::Session,
+        Some(Level::Eventual) => Consistency::Eventual,
+        Some(level @ (Level::Strong | Level::Bounded(_))) => Consistency::At(level),
     })
 }
 
@@ -104,9 +104,9 @@ mod tests {
 
     #[test]
     fn levels_of_reading_are_words() {
-        assert_eq!(sure(None), Ok(Sure::Session));
-        assert_eq!(sure(Some("eventual")), Ok(Sure::Eventual));
-        assert_eq!(sure(Some("bounded:500")), Ok(Sure::At(Level::Bounded(500))));
-        assert!(sure(Some("certain")).is_err());
+        assert_eq!(consistency(None), Ok(Consistency::Session));
+        assert_eq!(consistency(Some("eventual")), Ok(Consistency::Eventual));
+        assert_eq!(consistency(Some("bounded:500")), Ok(Consistency::At(Level::Bounded(500))));
+        assert!(consistency(Some("certain")).is_err());
     }
 }

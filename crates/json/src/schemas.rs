@@ -30,10 +30,10 @@ pub fn rejected() -> Object {
 }
 
 /// Of fields, by column and row. (Programs that generate clients do not know tuples.)
-pub fn places() -> Array {
-    let place = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
+pub fn coordinates() -> Array {
+    let pair = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
     ArrayBuilder::new()
-        .items(place.max_items(Some(2)))
+        .items(pair.max_items(Some(2)))
         .max_items(Some(MAX_ITEMS))
         .examples([serde_json::json!([[30_980, 8_190]])])
         .build()
