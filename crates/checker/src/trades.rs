@@ -110,7 +110,7 @@ mod tests {
         trades.took_place(vec![(a, 5), (b, 9)]);
         trades.shown([(a, 4)], At(1), At(2));
         trades.shown([(a, 5)], At(3), At(10));
-        // Whoever asked before anybody knew may see what was.
+        // A read that began before any part of the trade was seen may see the old state.
         trades.shown([(b, 8)], At(10), At(20));
         trades.shown([(b, 9)], At(11), At(20));
         assert_eq!((trades.check(), trades.divisible()), (Ok(()), 1));

@@ -376,7 +376,7 @@ pub enum StartError {
     /// Nothing that was asked for lies in this shard.
     #[error("shard {0} has no part of that rectangle")]
     NotThere(ShardId),
-    /// No node has told yet which world this is.
+    /// No node has welcomed this client yet.
     #[error("no node has been heard from yet: wait for the first welcome")]
     NotWelcomed,
 }

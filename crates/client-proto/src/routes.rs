@@ -335,7 +335,7 @@ mod tests {
             let row = routes.row(Bucket(0x7000));
             assert!(routes.continues(row, ShardId(2), Slot(20)), "of what was seen by then, this half has the rest");
             assert!(!routes.continues(row, ShardId(2), Slot(21)) && !routes.continues(row, ShardId(1), Slot(0)));
-            // If it is split too before anything of it was shown, what was seen of the first one goes on there as well.
+            // A child that is split before any answer from it passes the parent's slot on to its own child.
             let (mut twice, quarter) = (map.clone(), map.next_at(Bucket(0x7800)));
             twice.learn(quarter);
             let mut known = Routes::new(&map, &routes).unwrap();

@@ -46,7 +46,7 @@ pub use layout::Layout;
 pub use map::{ShardId, ShardInfo, ShardMap};
 pub use membership::Membership;
 pub use merged_shards::Ended;
-pub use partition::{Balance, Partitioner};
+pub use partition::Partitioner;
 pub use policy::{Policies, Policy, PolicyBook, PolicyError, ReadLevels, Seat, Survive};
 pub use quorum_policy::{Deciding, Survival};
 pub use read_level::{Level, NotALevel};

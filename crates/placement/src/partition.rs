@@ -1,7 +1,7 @@
 //! How chunks are spread over the hash space, and so over the shards, and how well each way of doing it works.
 //!
 //! There are two conflicting goals: *balance* (a busy city is spread over many shards) and *fan-out* (a viewport
-//! touches few shards). [`Balance::of`] and [`fan_out`] measure them, so that the choice rests on figures.
+//! touches few shards). The tests measure both.
 //!
 //! | partitioner | balance | fan-out |
 //! |---|---|---|
@@ -91,46 +91,6 @@ impl FromStr for Partitioner {
 
     fn from_str(text: &str) -> Result<Self, NotAPartitioner> {
         Self::ALL.into_iter().find(|known| known.name() == text).ok_or_else(|| NotAPartitioner(text.to_owned()))
-    }
-}
-
-/// How evenly a set of chunks is spread over the shards of a map.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Balance {
-    /// The number of chunks counted.
-    pub chunks: u64,
-    /// The number of shards in the map.
-    pub shards: u64,
-    /// The number of chunks on the shard that has the fewest.
-    pub least: u64,
-    /// The number of chunks on the shard that has the most.
-    pub most: u64,
-}
-
-impl Balance {
-    /// Counts how `chunks` are spread: the whole world, a sample, or a city.
-    pub fn of(
-        partitioner: Partitioner,
-        seed: WorldSeed,
-        map: &ShardMap,
-        chunks: impl IntoIterator<Item = ChunkId>,
-    ) -> Self {
-        let mut counts = vec![0_u64; map.shards().len()];
-        for chunk in chunks {
-            let bucket = partitioner.bucket(seed, chunk);
-            counts[map.shards().partition_point(|info| info.last < bucket)] += 1;
-        }
-        Self {
-            chunks: counts.iter().sum(),
-            shards: counts.len() as u64,
-            least: counts.iter().copied().min().unwrap_or_default(),
-            most: counts.iter().copied().max().unwrap_or_default(),
-        }
-    }
-
-    /// The load of the fullest shard, in percent of its fair share; 100 is perfect. Without any chunks, 100.
-    pub fn fullest_percent(self) -> u64 {
-        (self.most * self.shards * 100).checked_div(self.chunks).unwrap_or(100)
     }
 }
 

@@ -132,7 +132,7 @@ mod tests {
             (Deciding::Majority, Survive::Node),
             (Deciding::Any(2), Survive::Region),
             (Deciding::Home(2), Survive::Region),
-            // One disk would hold what nobody else has.
+            // A write would be on one disk only.
             (Deciding::Any(1), Survive::Node),
             // The write quorum would be no smaller than a majority.
             (Deciding::Any(3), Survive::Node),

@@ -1,4 +1,4 @@
-//! Coordinates. x grows east, y grows south; both run from 0 to 999,999.
+//! Coordinates of fields, chunks and rectangles. x grows east, y grows south; both run from 0 to 999,999.
 //!
 //! A field packs as `y << 20 | x` and a chunk as `(y / 64) << 14 | (x / 64)`. Ids are checked when they are made or
 //! decoded, so code that holds one need not check it again.

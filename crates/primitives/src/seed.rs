@@ -1,4 +1,4 @@
-//! The seed that a world grows from.
+//! The world's seed, and the landscape that it selects.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;

@@ -1,4 +1,4 @@
-//! Text as people's editors save it: with a byte-order mark, in UTF-16, with non-breaking spaces.
+//! Decodes hand-edited text files: byte-order marks, UTF-16 and non-breaking spaces.
 
 /// Why a file is not text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]

@@ -236,39 +236,35 @@ impl ClientProto {
     /// Asks a node for a report about itself. There is only one attempt: it fails if the node is not connected or does
     /// not answer soon.
     pub fn start_node_report(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        self.admit(1)?;
-        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Node))
+        self.start_report(now, node, Body::Node)
     }
 
     /// Asks a node about its replicas. There is only one attempt, as for [`ClientProto::start_node_report`].
     pub fn start_shards_report(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        self.admit(1)?;
-        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Shards))
+        self.start_report(now, node, Body::Shards)
     }
 
     /// Asks a node about the cluster's feature level, or for a change of it. There is only one attempt, as for
     /// [`ClientProto::start_node_report`].
     pub fn start_upgrade(&mut self, now: Now, node: NodeId, order: UpgradeOrder) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        self.admit(1)?;
-        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Upgrade(order)))
+        self.start_report(now, node, Body::Upgrade(order))
     }
 
     /// Asks a node for its replicas' checksums. There is only one attempt, as for [`ClientProto::start_node_report`].
     pub fn start_checksums(&mut self, now: Now, node: NodeId) -> Result<OpId, StartError> {
-        self.advance_clock(now);
-        self.admit(1)?;
-        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Checksums))
+        self.start_report(now, node, Body::Checksums)
     }
 
     /// Asks a node what a player has on the land of the shards that it leads. There is only one attempt, as for
     /// [`ClientProto::start_node_report`].
     pub fn start_holdings(&mut self, now: Now, node: NodeId, player: PlayerName) -> Result<OpId, StartError> {
+        self.start_report(now, node, Body::Holdings(player))
+    }
+
+    fn start_report(&mut self, now: Now, node: NodeId, body: Body) -> Result<OpId, StartError> {
         self.advance_clock(now);
         self.admit(1)?;
-        Ok(self.begin_one(None, Target::Node(node), Some(node), Body::Holdings(player)))
+        Ok(self.begin_one(None, Target::Node(node), Some(node), body))
     }
 
     /// Returns an operation that has ended, and its outcome. The operation counts as under way until then.

@@ -78,7 +78,7 @@ pub enum OrderError<E> {
     /// There is no such job, or it has ended.
     #[error("no job {0} is under way: `icefarm admin jobs` lists them")]
     NoSuchJob(JobId),
-    /// The world cannot go on with these rules.
+    /// The rule book is not a valid successor of the current one.
     #[error(transparent)]
     NotASuccessor(#[from] E),
     /// Another order was applied after this one had been validated. A retry validates it again.

@@ -118,3 +118,34 @@ fn names_are_read_back_as_they_are_written() {
 fn an_empty_set_of_chunks_is_balanced() {
     assert_eq!(Balance::of(Partitioner::Hash, SEED, &map(64), []).fullest_percent(), 100);
 }
+
+/// How evenly a set of chunks is spread over the shards of a map.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Balance {
+    chunks: u64,
+    shards: u64,
+    least: u64,
+    most: u64,
+}
+
+impl Balance {
+    fn of(
+        partitioner: Partitioner,
+        seed: WorldSeed,
+        map: &ShardMap,
+        chunks: impl IntoIterator<Item = ChunkId>,
+    ) -> Self {
+        let mut counts = vec![0_u64; map.shards().len()];
+        for chunk in chunks {
+            let bucket = partitioner.bucket(seed, chunk);
+            counts[map.shards().partition_point(|info| info.last < bucket)] += 1;
+        }
+        let (least, most) = (*counts.iter().min().unwrap(), *counts.iter().max().unwrap());
+        Self { chunks: counts.iter().sum(), shards: counts.len() as u64, least, most }
+    }
+
+    /// The load of the fullest shard, in percent of its fair share.
+    fn fullest_percent(self) -> u64 {
+        (self.most * self.shards * 100).checked_div(self.chunks).unwrap_or(100)
+    }
+}

@@ -34,7 +34,7 @@ pub struct Inspection {
     pub pages: u64,
     /// Every shard that is in either store.
     pub shards: BTreeMap<ShardId, InspectedShard>,
-    /// The store of the checkpoints, for a closer look.
+    /// The page store, open read-only.
     pub store: FilePages,
 }
 
