@@ -83,7 +83,7 @@ pub enum Verb {
     Partitions(PartitionsArgs),
 }
 
-/// For every verb.
+/// The flags that all cluster benchmarks have.
 #[derive(Debug, Args)]
 pub struct Common {
     /// Print one JSON object on stdout
@@ -94,7 +94,6 @@ pub struct Common {
     pub data: Option<PathBuf>,
 }
 
-/// `run`
 #[derive(Debug, Args)]
 pub struct RunArgs {
     /// What to do: a TOML file; load/profiles has commented ones
@@ -154,7 +153,6 @@ fn part(text: &str) -> Result<(u32, u32), String> {
     }
 }
 
-/// `merge`
 #[derive(Debug, Args)]
 pub struct MergeArgs {
     /// The folders of the reports, one for each part of the run
@@ -165,7 +163,6 @@ pub struct MergeArgs {
     pub out: PathBuf,
 }
 
-/// `compare`
 #[derive(Debug, Args)]
 pub struct CompareArgs {
     /// One report: its folder, or its report.json
@@ -189,10 +186,8 @@ pub struct CompareArgs {
     pub json: bool,
 }
 
-/// `bench-claims`
 #[derive(Debug, Args)]
 pub struct BenchArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Players that claim in turn, one round of runs each
@@ -209,10 +204,8 @@ pub struct BenchArgs {
     pub seconds: u64,
 }
 
-/// `bench-scale`
 #[derive(Debug, Args)]
 pub struct ScaleArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Shards, all of them active
@@ -238,10 +231,8 @@ pub struct ScaleArgs {
     pub seconds: u64,
 }
 
-/// `bench-slow-disk`
 #[derive(Debug, Args)]
 pub struct SlowDiskArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Pairs of runs
@@ -258,10 +249,8 @@ pub struct SlowDiskArgs {
     pub seconds: u64,
 }
 
-/// `fill`
 #[derive(Debug, Args)]
 pub struct FillArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Fields to claim
@@ -278,10 +267,8 @@ pub struct FillArgs {
     pub scattered: bool,
 }
 
-/// `idle`
 #[derive(Debug, Args)]
 pub struct IdleArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Shards, a power of two
@@ -292,10 +279,8 @@ pub struct IdleArgs {
     pub seconds: u64,
 }
 
-/// `bench-viewers`
 #[derive(Debug, Args)]
 pub struct ViewersArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Number of viewers
@@ -315,10 +300,8 @@ pub struct ViewersArgs {
     pub seconds: u64,
 }
 
-/// `bench-reads`
 #[derive(Debug, Args)]
 pub struct ReadsArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Reads in flight, one run each
@@ -332,10 +315,8 @@ pub struct ReadsArgs {
     pub seconds: u64,
 }
 
-/// `bench-trades`
 #[derive(Debug, Args)]
 pub struct TradesArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Pairs of players who trade with each other, one run each
@@ -358,10 +339,8 @@ pub struct TradesArgs {
     pub crowd_seconds: u64,
 }
 
-/// `bench-failover`
 #[derive(Debug, Args)]
 pub struct FailoverArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Shards, a power of two; three nodes lead a third of them each
@@ -369,10 +348,8 @@ pub struct FailoverArgs {
     pub shards: u32,
 }
 
-/// `bench-restart`
 #[derive(Debug, Args)]
 pub struct RestartArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Fields claimed before
@@ -380,10 +357,8 @@ pub struct RestartArgs {
     pub fields: u64,
 }
 
-/// `bench-rebuild`
 #[derive(Debug, Args)]
 pub struct RebuildArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Fields claimed before, all in one shard
@@ -391,10 +366,8 @@ pub struct RebuildArgs {
     pub fields: u64,
 }
 
-/// `bench-growth`
 #[derive(Debug, Args)]
 pub struct GrowthArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Shards, a power of two
@@ -411,10 +384,8 @@ pub struct GrowthArgs {
     pub watchers: usize,
 }
 
-/// `bench-regions`
 #[derive(Debug, Args)]
 pub struct RegionsArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// The regions and their distances [default: eight regions of 2013]
@@ -438,10 +409,8 @@ pub struct RegionsArgs {
     pub lose: Option<String>,
 }
 
-/// `soak`
 #[derive(Debug, Args)]
 pub struct SoakArgs {
-    /// For every verb.
     #[command(flatten)]
     pub common: Common,
     /// Number of fields to work on
@@ -452,7 +421,6 @@ pub struct SoakArgs {
     pub rounds: u32,
 }
 
-/// `paths`
 #[derive(Debug, Args)]
 pub struct PathsArgs {
     /// Only this one
@@ -481,7 +449,6 @@ fn path_names() -> impl TypedValueParser<Value = Path> {
         .try_map(|name| Path::named(&name).ok_or("there is no such path"))
 }
 
-/// `partitions`
 #[derive(Debug, Args)]
 pub struct PartitionsArgs {
     /// Players, who live in the cities of the day profile

@@ -17,10 +17,11 @@
 //! | `out`, `signals` | stdout, and what ends the program early |
 //! | `cluster`, `process`, `bulk` | node processes, the kernel's figures for them, closed loops of any jobs |
 
-#![deny(clippy::print_stdout, reason = "`say!` goes on when nobody reads any more")]
+#![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
+#![allow(clippy::cast_precision_loss, reason = "counts become rates and ratios for reports")]
 
 #[macro_use]
-mod out;
+mod common;
 
 mod bench;
 mod bulk;
@@ -28,23 +29,19 @@ mod cli;
 mod cluster;
 mod crowd;
 mod play;
-mod process;
 mod profile;
 mod report;
 mod run;
 mod show;
-mod signals;
 mod truth;
 mod web;
 
 use clap::Parser;
 use cli::{Cli, Verb};
-use signals::{Interrupted, Signals};
+use common::Failure;
+use common::signals::{Interrupted, Signals};
 use std::pin::{Pin, pin};
 use std::process::ExitCode;
-
-/// An error, described in a sentence.
-pub type Failure = Box<dyn std::error::Error>;
 
 /// The cluster gave an answer that is not true: the worst that a run can find.
 #[derive(Debug, thiserror::Error)]
@@ -90,7 +87,7 @@ fn main() -> ExitCode {
     // Behind a pointer, the code of all verbs is compiled once, and not for each way in which tokio can run it.
     let work: Pin<&mut dyn Future<Output = _>> = pin!(run(cli.verb));
     let ended = if has_cluster {
-        runtime.block_on(async { Signals::listen()?.unless(work).await })
+        runtime.block_on(async { Signals::listen()?.interruptible(work).await })
     } else {
         runtime.block_on(work)
     };
@@ -101,12 +98,10 @@ fn main() -> ExitCode {
 }
 
 fn failed(failure: &Failure) -> ExitCode {
-    eprintln!("icefarm-load: {failure}");
-    let unavailable = failure.is::<NoAnswer>() || failure.is::<client::Error>() || failure.is::<client::ConnectError>();
-    if let Some(signal) = failure.downcast_ref::<Interrupted>() {
-        // As shells report a program that a signal has ended.
-        return ExitCode::from(128 + *signal as u8);
-    }
+    let unavailable = failure.is::<NoAnswer>()
+        || failure.is::<client::Error>()
+        || failure.is::<client::ConnectError>()
+        || matches!(failure.downcast_ref(), Some(harness::Error::TimedOut { .. } | harness::Error::EndedEarly { .. }));
     let status = match failure {
         failure if failure.is::<WrongAnswer>() => WRONG,
         failure if failure.is::<Usage>() => USAGE,
@@ -114,12 +109,12 @@ fn failed(failure: &Failure) -> ExitCode {
         _ if unavailable => UNAVAILABLE,
         _ => MACHINE,
     };
-    ExitCode::from(status)
+    common::exit_with(failure, status)
 }
 
 async fn run(verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Run(args) => play::run(&args).await,
+        Verb::Run(args) => Box::pin(play::run(&args)).await,
         Verb::Merge(args) => report::merge::run(&args),
         Verb::Compare(args) => report::compare::run(&args),
         Verb::BenchClaims(args) => bench::claims::bench(&args).await,

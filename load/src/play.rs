@@ -2,15 +2,16 @@
 
 use crate::cli::RunArgs;
 use crate::cluster::{Cluster, Shape};
+use crate::common::grouped;
+use crate::common::signals::Signals;
 use crate::crowd::Part;
 use crate::profile::{Changes, LocalCluster, Period, Profile, Rate};
 use crate::report::Report;
 use crate::run::results::{Results, Shown};
 use crate::run::servers::{self, Server};
 use crate::run::{self, Plan};
-use crate::show::{Show, grouped};
-use crate::signals::Signals;
-use crate::{Failure, Missed, NoAnswer, Usage, WrongAnswer};
+use crate::show::Show;
+use crate::{Failure, Missed, Usage};
 use client::{Client, Far};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -43,7 +44,11 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     let mut signals = Signals::listen()?;
     let cluster = Subject::find(args, &profile)?;
     if let (Subject::Own(own), true) = (&cluster, profile.groups.iter().any(|group| group.through.is_some())) {
-        own.admit_crowds()?;
+        // All players share this machine's address, so lift the gateways' rate limit.
+        for node in own.nodes() {
+            fs::write(own.home(node).join("live.toml"), "[http]\nrequests_per_s = 1_000_000\n")?;
+            own.signal(node, harness::Signal::HUP)?;
+        }
     }
     let (clients, token) = cluster.connect(&profile).await?;
     let mut plan = Plan { profile, seed, part, times, token, start_at: args.start_at };
@@ -66,22 +71,7 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
         say!("{}", report.summary());
         say!("report: {}", out.join("report.html").display());
     }
-    if report.wrong_answers > 0 {
-        return Err(WrongAnswer(format!("{} answers cannot be true", report.wrong_answers)).into());
-    }
-    if let Some(signal) = shown.interrupted {
-        return Err(signal.into());
-    }
-    if let Some(why) = report.unchecked {
-        return Err(NoAnswer(format!("what was claimed could not be looked at again: {why}")).into());
-    }
-    if !report.missed.is_empty() {
-        return Err(Missed(format!("less than {name} asks for: {}", report.missed.join("; "))).into());
-    }
-    if report.saturated {
-        return Err(Missed("the generator could not keep up, so these figures are its own".to_owned()).into());
-    }
-    Ok(())
+    report.verdict(shown.interrupted.map(Failure::from), "the generator")
 }
 
 /// Reads the profile and applies the changes from the command line. Returns its name too, and a factor for its rates.
@@ -150,7 +140,7 @@ impl Subject {
     async fn connect(&self, profile: &Profile) -> Result<(Vec<Client>, String), Failure> {
         let file = match self {
             Self::Running(file) => file.clone(),
-            Self::Own(cluster) => cluster.profile(),
+            Self::Own(cluster) => cluster.profile_file(),
         };
         let (mut clients, mut token) = (Vec::new(), String::new());
         // Without regions, everybody is near every node.
@@ -175,7 +165,7 @@ impl Subject {
     fn stop(self) -> Result<(), Failure> {
         match self {
             Self::Running(_) => Ok(()),
-            Self::Own(cluster) => cluster.stop(),
+            Self::Own(mut cluster) => Ok(cluster.shut_down()?),
         }
     }
 }
@@ -206,7 +196,6 @@ struct Step {
 }
 
 impl Step {
-    #[allow(clippy::cast_precision_loss, reason = "figures for people")]
     fn new(shown: &Shown) -> Self {
         let per_s = |count: u64| count as f64 / shown.time.as_secs_f64().max(f64::MIN_POSITIVE);
         let Results { due, done, all, .. } = &shown.results;

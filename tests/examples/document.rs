@@ -2,7 +2,7 @@
 //! argument is the path of its program. `cargo xtask test api` installs it and runs this example.
 
 use cluster_tests::http::ask;
-use cluster_tests::{Cluster, Options};
+use cluster_tests::{Cluster, Size};
 use paxos::NodeId;
 use std::fs;
 use std::process::{Command, ExitCode};
@@ -18,7 +18,7 @@ fn main() -> ExitCode {
         eprintln!("usage: document SCHEMATHESIS; `cargo xtask test api` runs this");
         return ExitCode::from(2);
     };
-    let mut cluster = Cluster::prepare("document", Options { nodes: 3, shards: 8 });
+    let mut cluster = Cluster::prepare("document", Size { nodes: 3, shards: 8 });
     cluster.found();
     for node in cluster.nodes() {
         // Otherwise the rate limit would refuse many of the requests.

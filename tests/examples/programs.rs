@@ -4,7 +4,7 @@
 
 use cluster_tests::http::get;
 use cluster_tests::program::run_to_end;
-use cluster_tests::{Cluster, Options};
+use cluster_tests::{Cluster, Size};
 use paxos::NodeId;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ fn main() -> ExitCode {
         eprintln!("usage: programs PYTHON_TOOLS TYPESCRIPT_TOOLS [--extended]; `cargo xtask test api` runs this");
         return ExitCode::from(2);
     };
-    let mut cluster = Cluster::start("programs", Options { nodes: 3, shards: 8 });
+    let mut cluster = Cluster::start("programs", Size { nodes: 3, shards: 8 });
     let gateway = format!("http://{}", cluster.http(NodeId(1)));
     let (_, document) = get(&cluster.http(NodeId(1)), "/openapi.json").expect("it answers");
     let home = cluster.folder().join("teams");
@@ -99,10 +99,10 @@ fn sdk_rust(home: &Path, profile: &Path) {
 }
 
 fn expect_yours(what: &str, output: &std::process::Output) {
-    let said = String::from_utf8_lossy(&output.stdout);
+    let printed = String::from_utf8_lossy(&output.stdout);
     let complaint = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && said.trim_end().ends_with("yours"), "{what}: {said}{complaint}");
-    println!("{what}: {}", said.trim_end());
+    assert!(output.status.success() && printed.trim_end().ends_with("yours"), "{what}: {printed}{complaint}");
+    println!("{what}: {}", printed.trim_end());
 }
 
 fn compile(home: &Path, tools: &Path, program: &str) {

@@ -1,4 +1,4 @@
-//! The command line, used as scripts use it.
+//! Runs the `icefarm` command line as scripts do, and asserts on its exit status, JSON and messages.
 
 use crate::program::{Program, icefarm};
 use serde_json::Value;
@@ -7,8 +7,8 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::time::Duration;
 
-/// Each request has a time limit of its own. What an operator orders takes as long as the cluster needs for it.
-const PATIENCE: Duration = Duration::from_mins(5);
+/// Generous, because each request has its own timeout, and an admin job takes as long as the cluster needs.
+const COMMAND_TIMEOUT: Duration = Duration::from_mins(5);
 
 /// The result of running the program.
 #[derive(Debug)]
@@ -24,10 +24,7 @@ pub struct Answer {
 }
 
 impl Answer {
-    /// Returns the answer if the program ended with this status.
-    ///
-    /// # Panics
-    /// If the program ended in any other way.
+    /// Asserts that the program ended with this status.
     #[must_use]
     pub fn expect(self, status: i32) -> Self {
         assert_eq!(self.status, Some(status), "{self:#?}");
@@ -35,9 +32,6 @@ impl Answer {
     }
 
     /// The single JSON object on stdout.
-    ///
-    /// # Panics
-    /// If stdout is anything else.
     pub fn json(&self) -> Value {
         let value: Value = serde_json::from_str(&self.stdout).unwrap_or_else(|error| panic!("{error} in {self:#?}"));
         assert!(value.is_object(), "not one object: {self:#?}");
@@ -45,12 +39,9 @@ impl Answer {
         value
     }
 
-    /// Returns the answer if stderr mentions each of `words`.
-    ///
-    /// # Panics
-    /// If one of them is missing.
+    /// Asserts that stderr mentions each of `words`.
     #[must_use]
-    pub fn says(self, words: &[&str]) -> Self {
+    pub fn mentions(self, words: &[&str]) -> Self {
         for word in words {
             assert!(self.stderr.contains(word), "stderr does not mention '{word}': {self:#?}");
         }
@@ -100,6 +91,14 @@ impl Cli {
         self.run(&words).expect(status).json()
     }
 
+    /// Repeats a command until it succeeds: a shard may be without a leader for a moment.
+    pub fn retry(&self, words: &str) {
+        crate::until(&format!("`{words}` succeeds"), crate::LONG, || match self.words(words) {
+            answer if answer.status == Some(0) => Ok(()),
+            answer => Err(format!("{answer:?}")),
+        });
+    }
+
     /// Runs the program with `words`, split at blanks.
     pub fn words(&self, words: &str) -> Answer {
         self.run(&words.split_whitespace().collect::<Vec<_>>())
@@ -111,6 +110,6 @@ pub fn run(command: &mut Command) -> Answer {
     let words: Vec<_> = command.get_args().map(|word| word.to_string_lossy().into_owned()).collect();
     let words = format!("icefarm {}", words.join(" "));
     let mut program = Program::start(&words, command);
-    let status = program.wait_ended(PATIENCE).code();
+    let status = program.wait_ended(COMMAND_TIMEOUT).code();
     Answer { words, status, stdout: program.stdout(), stderr: program.stderr() }
 }

@@ -5,7 +5,7 @@ use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-const PATIENCE: Duration = Duration::from_secs(15);
+const READ_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// A node's answer.
 #[derive(Clone, Debug)]
@@ -15,7 +15,7 @@ pub struct Reply {
     /// The status line and headers, in lower case.
     pub head: String,
     /// The status line and headers as they were received.
-    as_said: String,
+    raw_head: String,
     /// The body.
     pub body: String,
 }
@@ -23,23 +23,17 @@ pub struct Reply {
 impl Reply {
     /// The value of a header.
     pub fn header(&self, name: &str) -> Option<String> {
-        let mut headers = self.as_said.lines().filter_map(|line| line.split_once(": "));
+        let mut headers = self.raw_head.lines().filter_map(|line| line.split_once(": "));
         headers.find(|(known, _)| known.eq_ignore_ascii_case(name)).map(|(_, value)| value.to_owned())
     }
 
     /// The JSON object in the body; the status must be `status`.
-    ///
-    /// # Panics
-    /// If the status or the body is anything else.
     pub fn expect(&self, status: u16) -> Value {
         assert_eq!(self.status, status, "{self:#?}");
         serde_json::from_str(&self.body).unwrap_or_else(|error| panic!("{error} in {self:#?}"))
     }
 
     /// The last part of the `type` of the problem details in the body; the status must be `status`.
-    ///
-    /// # Panics
-    /// If the body holds no problem details, or the status is different.
     pub fn problem(&self, status: u16) -> String {
         assert!(self.head.contains("content-type: application/problem+json"), "{self:#?}");
         let details = self.expect(status);
@@ -54,7 +48,7 @@ impl Reply {
 pub fn ask(addr: &str, line: &str, headers: &[(&str, &str)], body: Option<&str>) -> Result<Reply, String> {
     let failed = |error: std::io::Error| format!("{line} at {addr}: {error}");
     let mut stream = TcpStream::connect(addr).map_err(failed)?;
-    stream.set_read_timeout(Some(PATIENCE)).map_err(failed)?;
+    stream.set_read_timeout(Some(READ_TIMEOUT)).map_err(failed)?;
     let mut lines = vec![format!("{line} HTTP/1.1"), format!("Host: {addr}"), "Connection: close".to_owned()];
     lines.extend(headers.iter().map(|(name, value)| format!("{name}: {value}")));
     if let Some(body) = body {
@@ -68,7 +62,7 @@ pub fn ask(addr: &str, line: &str, headers: &[(&str, &str)], body: Option<&str>)
     let status = answer.split(' ').nth(1).and_then(|status| status.parse().ok());
     let status = status.ok_or_else(|| format!("{line} at {addr}: {answer:?} is no answer"))?;
     let (head, body) = answer.split_once("\r\n\r\n").unwrap_or((&answer, ""));
-    Ok(Reply { status, head: head.to_lowercase(), as_said: head.to_owned(), body: body.to_owned() })
+    Ok(Reply { status, head: head.to_lowercase(), raw_head: head.to_owned(), body: body.to_owned() })
 }
 
 /// Sends `GET path` to `addr`; returns the status and the body.

@@ -1,47 +1,85 @@
-//! Harness for tests that cross crates: real node processes on this machine, real QUIC, real disk, real `kill -9`.
+//! Support for tests with real node processes, real QUIC, real disks and real `kill -9`. It builds on the crate `harness`, and panics
+//! where that returns errors. The files of a failed test are kept, and their location is printed.
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`cluster`] | founds, starts, kills, stops and restarts a cluster; nothing outlives its test |
-//! | `admission`, `ports` | let several clusters run at once |
-//! | [`program`] | one child process and its output |
+//! | `cluster`, `admission` | a test's cluster, and which clusters may run at the same time |
+//! | [`program`] | the programs under test, as child processes |
 //! | [`cli`] | the command line, used as scripts use it: exit status and JSON |
-//! | `observe` | what an operator sees of a node: `/readyz`, metrics and the log |
-//! | `operator` | the SDK for synchronous tests: reports, and what each replica holds |
-//! | [`storm`] | many clients that claim fields at once, and the answers they got |
-//! | [`http`] | just enough HTTP to send a node a request |
-//! | [`viewer`] | a client of a gateway's WebSocket, message by message |
-//! | [`raw`] | a client that sends what no SDK would send |
-//! | [`scratch`] | directories that are deleted after their test, unless it failed |
-//! | [`disk`] | damage to a node's files |
-//! | [`network`] | a private network for a cluster, whose links can be cut |
-//! | [`small_disk`] | a small disk for one node, which can be filled up |
-//! | [`wait`] | waiting for conditions, always with a deadline |
-//!
-//! The files of a failed test are kept, and their location is printed.
+//! | `monitoring` | a node's `/readyz`, metrics and log |
+//! | `operator` | a blocking SDK client: shard reports, and what each replica holds |
+//! | [`workload`] | many concurrent clients that claim fields, and checks of their history |
+//! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
+//! | [`log_damage`] | torn writes and flipped bits in a node's log |
+//! | `network` | a private network whose links can be cut |
+//! | `small_disk` | a small file system that can be filled up |
 
 mod admission;
 pub mod cli;
-pub mod cluster;
-pub mod disk;
+mod cluster;
 pub mod http;
-pub mod network;
-mod observe;
+pub mod log_damage;
+mod monitoring;
+mod network;
 mod operator;
-mod ports;
 pub mod program;
-pub mod raw;
-pub mod scratch;
-pub mod small_disk;
-pub mod storm;
+pub mod raw_client;
+mod small_disk;
 pub mod viewer;
-pub mod wait;
+pub mod workload;
 
 pub use cli::{Answer, Cli};
-pub use cluster::{Cluster, Options};
+pub use cluster::Cluster;
+pub use harness::{Signal, Size, TempDir};
 pub use network::Network;
 pub use operator::Operator;
 pub use program::Program;
-pub use scratch::Scratch;
 pub use small_disk::SmallDisk;
-pub use wait::until;
+
+use paxos::NodeId;
+use std::fmt::Display;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+/// The first node.
+pub const N1: NodeId = NodeId(1);
+/// The second node.
+pub const N2: NodeId = NodeId(2);
+/// The third node.
+pub const N3: NodeId = NodeId(3);
+/// The nodes of a cluster of three.
+pub const THREE: [NodeId; 3] = [N1, N2, N3];
+/// A cluster that starts quickly and still spreads its shards over three leaders.
+pub const SMALL: Size = Size { nodes: 3, shards: 8 };
+/// The time limit for everything that only has to finish.
+pub const LONG: Duration = Duration::from_mins(1);
+
+/// Like `unwrap`, with the error's message in place of its debug form.
+#[track_caller]
+pub fn must<T>(result: Result<T, impl Display>) -> T {
+    match result {
+        Ok(value) => value,
+        Err(error) => panic!("{error}"),
+    }
+}
+
+/// Polls `check` until it succeeds. After `timeout` this panics with the last reason that `check` gave.
+#[track_caller]
+pub fn until<T>(condition: &str, timeout: Duration, check: impl FnMut() -> Result<T, String>) -> T {
+    must(harness::poll(condition, timeout, check))
+}
+
+/// Polls `read` until its text contains `wanted`, and returns that text.
+#[track_caller]
+pub fn until_contains(wanted: &str, mut read: impl FnMut() -> String) -> String {
+    until(&format!("'{wanted}' appears"), LONG, || match read() {
+        text if text.contains(wanted) => Ok(text),
+        text => Err(text),
+    })
+}
+
+/// Copies a file or a directory with its attributes, as `cp -a` does.
+pub fn copy(from: &Path, to: &Path) {
+    program::run_to_end("cp", Command::new("cp").arg("-a").args([from, to]));
+}

@@ -25,9 +25,6 @@ pub struct Network {
 
 impl Network {
     /// Builds a network that connects this many nodes. Returns `None`, and says so, if the user who runs the tests may not create one.
-    ///
-    /// # Panics
-    /// If the network cannot be built for another reason.
     pub fn build(nodes: u32) -> Option<Self> {
         let (pid, nth) = (std::process::id(), BUILT.fetch_add(1, Ordering::Relaxed));
         let network = Self { name: format!("icf{pid}-{nth}"), prefix: format!("10.213.{}", (pid + nth) % 256), nodes };
@@ -46,16 +43,16 @@ impl Network {
                 return None;
             }
         }
-        done(&format!("addr add {prefix}.254/24 dev {name}b"));
-        done(&format!("link set {name}b up"));
+        must_ip(&format!("addr add {prefix}.254/24 dev {name}b"));
+        must_ip(&format!("link set {name}b up"));
         for node in network.nodes() {
-            let (space, outer) = (network.space(node), network.link(node));
-            done(&format!("netns add {space}"));
-            done(&format!("link add {outer} type veth peer name eth0 netns {space}"));
-            done(&format!("link set {outer} master {name}b up"));
-            done(&format!("-n {space} addr add {}/24 dev eth0", network.address(node)));
-            done(&format!("-n {space} link set eth0 up"));
-            done(&format!("-n {space} link set lo up"));
+            let (namespace, outer) = (network.namespace(node), network.link(node));
+            must_ip(&format!("netns add {namespace}"));
+            must_ip(&format!("link add {outer} type veth peer name eth0 netns {namespace}"));
+            must_ip(&format!("link set {outer} master {name}b up"));
+            must_ip(&format!("-n {namespace} addr add {}/24 dev eth0", network.address(node)));
+            must_ip(&format!("-n {namespace} link set eth0 up"));
+            must_ip(&format!("-n {namespace} link set lo up"));
         }
         Some(network)
     }
@@ -65,26 +62,26 @@ impl Network {
         self.nodes().map(|node| format!("{}:{QUIC},{HTTP}", self.address(node))).collect()
     }
 
-    /// A command that runs `program` in the namespace of `node`.
-    pub fn command(&self, node: NodeId, program: &std::path::Path) -> Command {
+    /// A command that runs `inner` in the namespace of `node`.
+    pub fn enter(&self, node: NodeId, inner: &Command) -> Command {
         let mut command = Command::new("ip");
-        command.args(["netns", "exec", &self.space(node)]).arg(program);
+        command.args(["netns", "exec", &self.namespace(node)]).arg(inner.get_program()).args(inner.get_args());
         command
     }
 
     /// Cuts a node's link completely: it can reach neither the other nodes nor the tests, nor they it.
     pub fn unplug(&self, node: NodeId) {
-        done(&format!("link set {} down", self.link(node)));
+        must_ip(&format!("link set {} down", self.link(node)));
     }
 
     /// Restores the link.
     pub fn plug_in(&self, node: NodeId) {
-        done(&format!("link set {} up", self.link(node)));
+        must_ip(&format!("link set {} up", self.link(node)));
     }
 
     /// Drops everything that `from` sends to `to`; the other direction still works.
     pub fn cut_one_way(&self, from: NodeId, to: NodeId) {
-        done(&format!("-n {} route add blackhole {}/32", self.space(from), self.address(to)));
+        must_ip(&format!("-n {} route add blackhole {}/32", self.namespace(from), self.address(to)));
     }
 
     /// Cuts the connection between two nodes, but none of their others.
@@ -97,7 +94,7 @@ impl Network {
     pub fn heal(&self) {
         for node in self.nodes() {
             // The command fails if there was nothing to flush.
-            let _ = ip(&format!("-n {} route flush type blackhole", self.space(node)));
+            let _ = ip(&format!("-n {} route flush type blackhole", self.namespace(node)));
         }
     }
 
@@ -105,7 +102,7 @@ impl Network {
         (1..=self.nodes).map(NodeId)
     }
 
-    fn space(&self, node: NodeId) -> String {
+    fn namespace(&self, node: NodeId) -> String {
         format!("{}n{}", self.name, node.0)
     }
 
@@ -122,7 +119,7 @@ impl Drop for Network {
     fn drop(&mut self) {
         for node in self.nodes() {
             // The link disappears with its namespace. Either may be missing if creating it failed.
-            let _ = ip(&format!("netns del {}", self.space(node)));
+            let _ = ip(&format!("netns del {}", self.namespace(node)));
             let _ = ip(&format!("link del {}", self.link(node)));
         }
         let _ = ip(&format!("link del {}b", self.name));
@@ -133,7 +130,7 @@ fn ip(words: &str) -> std::io::Result<Output> {
     Command::new("ip").args(words.split(' ')).output()
 }
 
-fn done(words: &str) {
+fn must_ip(words: &str) {
     let output = ip(words).unwrap_or_else(|error| panic!("ip {words}: {error}"));
     assert!(output.status.success(), "ip {words}: {}", String::from_utf8_lossy(&output.stderr));
 }

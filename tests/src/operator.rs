@@ -1,8 +1,8 @@
-//! The SDK for synchronous tests.
+//! A blocking SDK client with the operator's token: shard reports, and what each replica holds.
 
-use crate::wait::until;
+use crate::{must, until};
 use client::{Client, Options, Profile, ReadOptions, Shards};
-use paxos::{NodeId, Slot};
+use paxos::{Ballot, NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::Future;
@@ -23,13 +23,10 @@ pub struct Operator {
 
 impl Operator {
     /// Connects to the cluster.
-    ///
-    /// # Panics
-    /// If no node accepts the connection.
     pub fn connect(profile: Profile) -> Self {
         let runtime = Builder::new_multi_thread().worker_threads(1).enable_all().build().expect("a runtime");
         let client = runtime.block_on(Client::connect(profile, Options::default()));
-        let client = client.unwrap_or_else(|error| panic!("{error}"));
+        let client = must(client);
         Self { client, runtime }
     }
 
@@ -46,17 +43,29 @@ impl Operator {
     }
 
     /// The nodes' reports on their shards.
-    ///
-    /// # Panics
-    /// If the client is closed.
     pub fn shards(&self) -> Shards {
-        self.run(self.client.shards()).unwrap_or_else(|error| panic!("{error}"))
+        must(self.run(self.client.shards()))
+    }
+
+    /// The shards that `node` leads.
+    pub fn led_by(&self, node: NodeId) -> BTreeSet<ShardId> {
+        let shards = self.shards().shards.into_iter();
+        shards.filter(|shard| shard.leader == Some(node)).map(|shard| shard.shard).collect()
+    }
+
+    /// Waits until `node` leads some shards, and returns them. After a start on a busy machine, other nodes may lead all at first.
+    pub fn wait_leads(&self, node: NodeId) -> BTreeSet<ShardId> {
+        until(&format!("{node} leads a shard"), crate::LONG, || {
+            Some(self.led_by(node)).filter(|led| !led.is_empty()).ok_or_else(String::new)
+        })
+    }
+
+    /// The ballot of each shard's leader.
+    pub fn ballots(&self) -> BTreeMap<ShardId, Ballot> {
+        self.shards().shards.into_iter().map(|shard| (shard.shard, shard.ballot)).collect()
     }
 
     /// The node that leads the most shards, and the shards that it leads.
-    ///
-    /// # Panics
-    /// If no shard has a leader.
     pub fn busiest(&self) -> (NodeId, BTreeSet<ShardId>) {
         let mut led: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
         for shard in self.shards().shards {
@@ -68,9 +77,6 @@ impl Operator {
     }
 
     /// Waits until every voter of every shard answers and has applied everything that is chosen.
-    ///
-    /// # Panics
-    /// If that takes longer than `within`.
     pub fn wait_caught_up(&self, within: Duration) {
         until("every replica has caught up", within, || {
             let Shards { shards, missing } = self.shards();
@@ -90,9 +96,6 @@ impl Operator {
     }
 
     /// The owners of the land around `fields`, as the replicas of one node have them.
-    ///
-    /// # Panics
-    /// If the node does not answer.
     pub fn owners_at(&self, node: NodeId, fields: impl Iterator<Item = FieldId>) -> BTreeMap<FieldId, PlayerName> {
         let corner = |at: u32| at / SQUARE * SQUARE;
         let squares: BTreeSet<(u32, u32)> = fields.map(|field| (corner(field.y()), corner(field.x()))).collect();

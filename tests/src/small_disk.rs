@@ -20,9 +20,6 @@ pub struct SmallDisk {
 impl SmallDisk {
     /// Mounts an empty disk of this size on the empty folder `path`, which is created if necessary. Returns `None`, and says so, if the
     /// user who runs the tests may not mount anything.
-    ///
-    /// # Panics
-    /// If the disk cannot be mounted for another reason.
     pub fn mount(path: &Path, bytes: u64) -> Option<Self> {
         fs::create_dir_all(path).unwrap_or_else(|error| panic!("{}: {error}", path.display()));
         let options = CString::new(format!("size={bytes}")).expect("a number");
@@ -38,9 +35,6 @@ impl SmallDisk {
 
     /// Takes up all the free space except about this many bytes. It does so in one step: a node that notices a full disk in the meantime
     /// releases its reserve, and that space must not be taken too.
-    ///
-    /// # Panics
-    /// If this keeps failing, for example because another process repeatedly takes the space first.
     pub fn fill_but(&self, bytes: u64) {
         let nth = self.ballasts().len();
         let ballast = File::create(self.path.join(format!("{BALLAST}{nth}"))).expect("a file can be made");
@@ -55,9 +49,6 @@ impl SmallDisk {
     }
 
     /// Frees all the space that [`SmallDisk::fill_but`] took up.
-    ///
-    /// # Panics
-    /// If no space was taken up.
     pub fn clear(&self) {
         let ballasts = self.ballasts();
         assert!(!ballasts.is_empty(), "nothing was taken");
@@ -67,9 +58,6 @@ impl SmallDisk {
     }
 
     /// From now on, nothing on it can be changed.
-    ///
-    /// # Panics
-    /// If somebody still writes to it.
     pub fn make_read_only(&self) {
         mount_remount(&self.path, MountFlags::RDONLY, "").expect("nobody uses the disk");
     }

@@ -9,9 +9,9 @@ use std::time::{Duration, Instant};
 use tungstenite::{Message, WebSocket};
 
 /// The limit for a single message; none takes that long.
-const PATIENCE: Duration = Duration::from_secs(20);
+const MESSAGE_TIMEOUT: Duration = Duration::from_secs(20);
 /// The limit for a condition, as long as messages keep arriving: on a slow disk thousands of changes take a while.
-const PATIENCE_WITH_NEWS: Duration = Duration::from_mins(2);
+const CONDITION_TIMEOUT: Duration = Duration::from_mins(2);
 /// The position of the owner in a row.
 const OWNER: usize = 2;
 
@@ -50,18 +50,12 @@ pub struct Chunk {
 
 impl Viewer {
     /// Connects without sending a message.
-    ///
-    /// # Panics
-    /// If the gateway does not answer.
-    pub fn silent(http: &str) -> Self {
+    pub fn connect(http: &str) -> Self {
         Self::over(TcpStream::connect(http).unwrap_or_else(|error| panic!("{http}: {error}")), http)
     }
 
     /// Connects with a tiny receive buffer, and sends a hello.
-    ///
-    /// # Panics
-    /// If the gateway does not welcome the viewer.
-    pub fn narrow(http: &str, client: &str) -> Self {
+    pub fn with_small_buffer(http: &str, client: &str) -> Self {
         let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
         socket.set_recv_buffer_size(4 << 10).expect("a small one");
         let address: SocketAddr = http.parse().expect("an address");
@@ -72,51 +66,39 @@ impl Viewer {
     }
 
     fn over(stream: TcpStream, http: &str) -> Self {
-        stream.set_read_timeout(Some(PATIENCE)).expect("a socket has a time-out");
+        stream.set_read_timeout(Some(MESSAGE_TIMEOUT)).expect("a socket has a time-out");
         let (socket, _) = tungstenite::client(format!("ws://{http}/v1/ws"), stream).expect("a WebSocket");
         Self { socket, seen: Seen::default() }
     }
 
     fn hello(&mut self, client: &str, token: Option<&str>) -> Value {
-        self.say(&json!({"type": "hello", "protocol": 1, "client": client, "token": token}));
+        self.send(&json!({"type": "hello", "protocol": 1, "client": client, "token": token}));
         self.control("welcome")
     }
 
     /// Connects and sends a hello, as the player of `token` if there is one; also returns the welcome.
-    ///
-    /// # Panics
-    /// If the gateway does not welcome the viewer.
     pub fn welcomed(http: &str, client: &str, token: Option<&str>) -> (Self, Value) {
-        let mut viewer = Self::silent(http);
+        let mut viewer = Self::connect(http);
         let welcome = viewer.hello(client, token);
         (viewer, welcome)
     }
 
     /// Sends a message.
-    ///
-    /// # Panics
-    /// If the connection is closed.
-    pub fn say(&mut self, message: &Value) {
-        self.say_bytes(rmp_serde::to_vec_named(message).expect("JSON has a MessagePack form"));
+    pub fn send(&mut self, message: &Value) {
+        self.send_bytes(rmp_serde::to_vec_named(message).expect("JSON has a MessagePack form"));
     }
 
     /// Sends raw bytes.
-    ///
-    /// # Panics
-    /// If the connection is closed.
-    pub fn say_bytes(&mut self, bytes: Vec<u8>) {
-        self.socket.send(Message::Binary(bytes.into())).expect("somebody listens");
+    pub fn send_bytes(&mut self, bytes: Vec<u8>) {
+        self.socket.send(Message::Binary(bytes.into())).expect("the connection is open");
     }
 
     /// Sends these messages over and over without reading, until all buffers are full; returns how many it sent.
-    ///
-    /// # Panics
-    /// If the buffers never fill up.
-    pub fn say_until_nobody_listens(&mut self, messages: &[Value]) -> usize {
+    pub fn send_until_blocked(&mut self, messages: &[Value]) -> usize {
         const FULL: Duration = Duration::from_secs(1);
         self.socket.get_ref().set_write_timeout(Some(FULL)).expect("a socket has a time-out");
         for (nth, message) in messages.iter().cycle().enumerate() {
-            assert!(nth < 1_000_000, "it was heard a million times");
+            assert!(nth < 1_000_000, "the gateway read a million messages");
             let bytes = rmp_serde::to_vec_named(message).expect("JSON has a MessagePack form");
             match self.socket.send(Message::Binary(bytes.into())) {
                 Ok(()) => {}
@@ -128,24 +110,18 @@ impl Viewer {
     }
 
     /// Sends a text message.
-    ///
-    /// # Panics
-    /// If the connection is closed.
-    pub fn say_text(&mut self, text: &str) {
-        self.socket.send(Message::Text(text.into())).expect("somebody listens");
+    pub fn send_text(&mut self, text: &str) {
+        self.socket.send(Message::Text(text.into())).expect("the connection is open");
     }
 
     /// Looks at level 0, continuing from `have`; returns when every block has arrived.
-    ///
-    /// # Panics
-    /// If a block does not arrive.
     pub fn look(&mut self, (x, y, w, h): (u32, u32, u32, u32), have: &Value) {
-        self.say(&json!({"type": "look", "id": 1, "level": 0, "x": x, "y": y, "w": w, "h": h, "have": have}));
+        self.send(&json!({"type": "look", "id": 1, "level": 0, "x": x, "y": y, "w": w, "h": h, "have": have}));
         let blocks = self.control("looking")["blocks"].as_u64().expect("a number of blocks");
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + MESSAGE_TIMEOUT;
         while (self.seen.land.len() as u64) < blocks {
-            assert!(Instant::now() < until, "of {blocks} blocks only {:?} were told", self.seen.land.keys());
-            self.hear();
+            assert!(Instant::now() < until, "of {blocks} blocks only {:?} arrived", self.seen.land.keys());
+            self.receive();
         }
     }
 
@@ -172,26 +148,20 @@ impl Viewer {
     }
 
     /// Reads messages until `seen` holds.
-    ///
-    /// # Panics
-    /// If that does not happen in time.
     pub fn until(&mut self, what: &str, seen: impl Fn(&Self) -> bool) {
-        let until = Instant::now() + PATIENCE_WITH_NEWS;
+        let until = Instant::now() + CONDITION_TIMEOUT;
         while !seen(self) {
             assert!(Instant::now() < until, "waited in vain until {what}: {:?}", self.seen.land);
-            self.hear();
+            self.receive();
         }
     }
 
     /// Returns the next control message of this type, and takes in everything before it.
-    ///
-    /// # Panics
-    /// If none arrives.
     pub fn control(&mut self, kind: &str) -> Value {
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + MESSAGE_TIMEOUT;
         loop {
             assert!(Instant::now() < until, "no `{kind}` came");
-            if let Some(message) = self.hear() {
+            if let Some(message) = self.receive() {
                 assert!(message["type"] == kind || message["type"] == "pong", "instead of `{kind}`: {message}");
                 if message["type"] == kind {
                     return message;
@@ -201,12 +171,9 @@ impl Viewer {
     }
 
     /// Reads one message: returns it if it is a control message, and takes it in if it is a frame.
-    ///
-    /// # Panics
-    /// If no message arrives, or the connection ends.
-    pub fn hear(&mut self) -> Option<Value> {
-        let Message::Binary(bytes) = self.socket.read().expect("something is said") else { return None };
-        let message: Value = rmp_serde::from_slice(&bytes).expect("MessagePack that JSON can say");
+    pub fn receive(&mut self) -> Option<Value> {
+        let Message::Binary(bytes) = self.socket.read().expect("a message arrives") else { return None };
+        let message: Value = rmp_serde::from_slice(&bytes).expect("MessagePack that JSON can represent");
         let Value::Array(frames) = message else { return Some(message) };
         for frame in &frames {
             self.take(frame);
@@ -214,8 +181,8 @@ impl Viewer {
         None
     }
 
-    /// Like [`hear`](Self::hear), but returns `None` if the connection ends or the message is not a control message.
-    pub fn hear_or_end(&mut self) -> Option<Value> {
+    /// Like [`receive`](Self::hear), but returns `None` if the connection ends or the message is not a control message.
+    pub fn receive_control(&mut self) -> Option<Value> {
         match self.socket.read() {
             Ok(Message::Binary(bytes)) => rmp_serde::from_slice(&bytes).ok(),
             _ => None,
@@ -223,9 +190,6 @@ impl Viewer {
     }
 
     /// Why the gateway closed the connection: the code, the reason, and the problem in its goodbye.
-    ///
-    /// # Panics
-    /// If the gateway does not close it.
     pub fn closed(&mut self) -> (u16, String, Value) {
         let mut goodbye = Value::Null;
         loop {

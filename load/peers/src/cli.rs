@@ -55,7 +55,6 @@ pub enum Verb {
     Core(CoreTask),
 }
 
-/// `run`
 #[derive(Debug, Args)]
 pub struct RunArgs {
     /// The program that runs our nodes
@@ -90,14 +89,12 @@ pub struct RunArgs {
     pub data: Option<PathBuf>,
 }
 
-/// `show`
 #[derive(Debug, Args)]
 pub struct ShowArgs {
     /// The race.json that `run` has written
     pub file: PathBuf,
 }
 
-/// `profile`
 #[derive(Debug, Args)]
 pub struct ProfileArgs {
     /// The program that runs our nodes
@@ -123,7 +120,6 @@ pub struct ProfileArgs {
     pub data: Option<PathBuf>,
 }
 
-/// `paths`
 #[derive(Debug, Args)]
 pub struct PathsArgs {
     /// The load generator, which can run these paths
@@ -137,7 +133,6 @@ pub struct PathsArgs {
     pub out: PathBuf,
 }
 
-/// `drive`
 #[derive(Clone, Debug, Args)]
 pub struct Task {
     /// Whose client
@@ -163,7 +158,6 @@ pub struct Task {
     pub nth: u64,
 }
 
-/// `floor`
 #[derive(Clone, Debug, Args)]
 pub struct FloorTask {
     /// Which
@@ -180,7 +174,6 @@ pub struct FloorTask {
     pub data: PathBuf,
 }
 
-/// `core`
 #[derive(Clone, Debug, Args)]
 pub struct CoreTask {
     /// Which

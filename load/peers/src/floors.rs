@@ -1,22 +1,21 @@
-//! The floors: what no system can beat on this machine.
+//! Baselines ("floors") that no system can beat on this machine: echoes over QUIC and TCP, and appends with a sync.
 
 use crate::Failure;
 use crate::cli::FloorTask;
+use crate::common::log_floor::{self, Batch};
 use crate::meter::Measured;
-use bytes::Bytes;
+use crate::subprocess::Measurement;
+use crate::work::word;
 use clap::ValueEnum;
 use hdrhistogram::Histogram;
-use paxos::{Ballot, NodeId, Record, Slot, Value};
-use placement::{ClusterId, ShardId};
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::Write;
 use std::net::Ipv4Addr;
 use std::os::unix::fs::FileExt;
-use std::process::{Command, Stdio};
 use std::time::{Duration, Instant};
-use storage::{FileLog, Identity, Incarnation, Log, LogOptions, LogRecord};
+use storage::Log;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
@@ -76,7 +75,7 @@ pub async fn run(task: &FloorTask) -> Result<(), Failure> {
         Floor::QuicEcho => quic(task.in_flight, MESSAGE, time).await?,
         Floor::QuicView => quic(task.in_flight, VIEW, time).await?,
         Floor::TcpEcho => tcp(task.in_flight, time).await?,
-        Floor::AppendSync => three(task)?,
+        Floor::AppendSync => three(task).await?,
         Floor::AppendSyncOne => append_sync(task, time)?,
         Floor::Log => log(task, time)?,
     };
@@ -84,7 +83,6 @@ pub async fn run(task: &FloorTask) -> Result<(), Failure> {
     Ok(())
 }
 
-#[allow(clippy::cast_precision_loss, reason = "figures for people")]
 fn counted(count: u64, time: Duration, latency: &Histogram<u64>) -> Measured {
     let ms = |quantile| latency.value_at_quantile(quantile) as f64 / 1e6;
     Measured { p50_ms: ms(0.5), p99_ms: ms(0.99), ..Measured::rate(count as f64 / time.as_secs_f64()) }
@@ -161,64 +159,18 @@ fn append_sync(task: &FloorTask, time: Duration) -> Result<Measured, Failure> {
     Ok(counted(latency.len() * task.in_flight as u64, begin.elapsed(), &latency))
 }
 
-/// Writes the same bytes through our log, as a node does: one slot for each of 64 shards, whose value is the batch of that shard's
-/// commands.
+/// Writes the same bytes through our log.
 fn log(task: &FloorTask, time: Duration) -> Result<Measured, Failure> {
-    const SHARDS: usize = 64;
-    let folder = task.data.join(format!("race-log-{}", std::process::id()));
-    std::fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-    let measure = || {
-        let identity = Identity { cluster: ClusterId(1), node: NodeId(1), incarnation: Incarnation(1) };
-        let mut log = FileLog::create(&folder, identity, LogOptions::default())?;
-        let slots = task.in_flight.min(SHARDS);
-        let value = Value::Command(Bytes::from(vec![0x5a; MESSAGE * task.in_flight / slots]));
-        let ballot = Ballot { round: 1, node: NodeId(1) };
-        let mut latency = Histogram::<u64>::new(3)?;
-        let mut slot = Slot(0);
-        let begin = Instant::now();
-        while begin.elapsed() < time {
-            slot = slot.next();
-            let record = |shard| LogRecord {
-                shard: ShardId(shard),
-                record: Record::Accept { slot, ballot, value: value.clone(), chosen: slot.prev() },
-            };
-            let batch: Vec<LogRecord> = (0..u32::try_from(slots)?).map(record).collect();
-            let writing = Instant::now();
-            log.append(&batch)?;
-            log.sync()?;
-            latency.record(u64::try_from(writing.elapsed().as_nanos())?)?;
-            if slot.0.is_multiple_of(256) {
-                // As after a checkpoint: old segments are reused for new ones.
-                (0..u32::try_from(slots)?).for_each(|shard| log.release(ShardId(shard), slot));
-                log.compact(0)?;
-            }
-        }
-        Ok(counted(latency.len() * task.in_flight as u64, begin.elapsed(), &latency))
-    };
-    let measured = measure();
-    std::fs::remove_dir_all(&folder)?;
-    measured
+    let (per_s, latency) =
+        log_floor::measure(&task.data, Batch { commands: task.in_flight, command_bytes: MESSAGE }, true, time)?;
+    Ok(Measured { per_s, ..counted(0, time, &latency) })
 }
 
 /// Runs three at once, as three nodes on this machine write the same bytes. A commit needs a majority, so the median counts.
-fn three(task: &FloorTask) -> Result<Measured, Failure> {
-    let program = std::env::current_exe()?;
-    let start = || {
-        let mut command = Command::new(&program);
-        command.args(["floor", "--floor", "append-sync-one"]).arg("--data").arg(&task.data);
-        command.args(["--in-flight", &task.in_flight.to_string(), "--seconds", &task.seconds.to_string()]);
-        command.stdout(Stdio::piped()).spawn()
-    };
-    let children = [start()?, start()?, start()?];
-    let mut all = Vec::new();
-    for child in children {
-        let output = child.wait_with_output()?;
-        if !output.status.success() {
-            return Err("one of three processes that write at once failed".into());
-        }
-        let measured: Measured = serde_json::from_slice(&output.stdout)?;
-        all.push(measured);
-    }
+async fn three(task: &FloorTask) -> Result<Measured, Failure> {
+    let flags = [("floor", word(Floor::AppendSyncOne)), ("data", task.data.display().to_string())];
+    let start = || Measurement::start("floor", task.in_flight, task.seconds, &flags);
+    let mut all = futures_util::future::try_join_all([start()?, start()?, start()?].map(Measurement::finish)).await?;
     all.sort_by(|a, b| a.per_s.total_cmp(&b.per_s));
     Ok(all[1])
 }

@@ -18,39 +18,36 @@
 //! | `report` | medians, ratios, goals: as a table, as JSON, as a page |
 //! | `out`, `signals` | stdout, and what ends the program early |
 
-#![deny(clippy::print_stdout, reason = "`say!` goes on when nobody reads any more")]
+#![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
+#![allow(clippy::cast_precision_loss, reason = "counts become rates and ratios for reports")]
 
 #[macro_use]
-#[path = "../../src/out.rs"]
-mod out;
+#[allow(dead_code, reason = "only `icefarm-load` uses all of it")]
+#[path = "../../src/common/mod.rs"]
+mod common;
 
 mod cli;
 mod cores;
 mod drive;
 mod floors;
 mod meter;
-mod process;
 mod profile;
 mod report;
 mod rounds;
 mod serve;
-#[path = "../../src/signals.rs"]
-mod signals;
+mod subprocess;
 mod work;
 
 use clap::Parser;
 use cli::{Cli, Verb};
-use signals::Interrupted;
+use common::Failure;
 use std::process::ExitCode;
-
-/// An error, described in a sentence.
-pub type Failure = Box<dyn std::error::Error>;
 
 fn main() -> ExitCode {
     let cli = Cli::parse();
     let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
         Ok(runtime) => runtime,
-        Err(error) => return failed(&error.into()),
+        Err(error) => return common::exit_with(&error.into(), 1),
     };
     let ended = match cli.verb {
         Verb::Run(args) => runtime.block_on(rounds::run(&args)),
@@ -63,15 +60,6 @@ fn main() -> ExitCode {
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,
-        Err(failure) => failed(&failure),
-    }
-}
-
-fn failed(failure: &Failure) -> ExitCode {
-    eprintln!("race: {failure}");
-    match failure.downcast_ref::<Interrupted>() {
-        // As shells report a program that a signal has ended.
-        Some(signal) => ExitCode::from(128 + *signal as u8),
-        None => ExitCode::FAILURE,
+        Err(failure) => common::exit_with(&failure, 1),
     }
 }

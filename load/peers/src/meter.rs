@@ -1,7 +1,8 @@
 //! Measures a closed loop: the operations that end after the warm-up and before the end.
 
+use crate::Failure;
 use crate::cli::Task;
-use crate::{Failure, process};
+use harness::procfs::tree_cpu_seconds;
 use hdrhistogram::Histogram;
 use serde::{Deserialize, Serialize};
 use std::cell::{Cell, RefCell};
@@ -80,21 +81,18 @@ impl Meter {
     }
 
     /// Measures the CPU of the servers and the client while operations are counted.
-    #[allow(clippy::cast_precision_loss, reason = "figures for people")]
     pub async fn watch(&self, task: &Task) -> Result<(), Failure> {
         let own = [std::process::id()];
         tokio::time::sleep_until(self.from.into()).await;
-        let (servers, client, done) =
-            (process::cpu_seconds(&task.servers)?, process::cpu_seconds(&own)?, self.done.get());
+        let (servers, client, done) = (tree_cpu_seconds(&task.servers)?, tree_cpu_seconds(&own)?, self.done.get());
         tokio::time::sleep_until(self.to.into()).await;
         let thousands = (self.done.get() - done).max(1) as f64 / 1e3;
-        let cpu = |roots: &[u32], before: f64| Ok::<f64, Failure>((process::cpu_seconds(roots)? - before) / thousands);
+        let cpu = |roots: &[u32], before: f64| Ok::<f64, Failure>((tree_cpu_seconds(roots)? - before) / thousands);
         self.cpu.set((cpu(&task.servers, servers)?, cpu(&own, client)?));
         Ok(())
     }
 
     /// The result.
-    #[allow(clippy::cast_precision_loss, reason = "figures for people")]
     pub fn measured(&self) -> Measured {
         let latency = self.latency.borrow();
         let ms = |quantile| latency.value_at_quantile(quantile) as f64 / 1e3;

@@ -2,20 +2,17 @@
 
 use crate::Failure;
 use crate::cli::RunArgs;
+use crate::common::signals::Signals;
 use crate::cores::Library;
 use crate::floors::Floor;
 use crate::meter::Measured;
 use crate::report::{self, Race, Runner, Sample, Subject};
 use crate::serve::Servers;
-use crate::signals::Signals;
+use crate::subprocess::Measurement;
 use crate::work::{Peer, Work, word};
-use serde_json::Value;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
-use std::time::{Duration, Instant};
-
-/// A client that takes this much longer than its measuring time has lost its servers.
-const PATIENCE: Duration = Duration::from_secs(120);
+use std::time::Instant;
 
 /// The warm-up of a peer that has just been started: claims in flight, and seconds.
 const WARM_UP: (usize, u64) = (256, 6);
@@ -31,7 +28,7 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     let (samples, missing) = (Vec::new(), Vec::new());
     let mut rounds = Rounds { args, icefarm, data, samples, missing, finished: 0, begun: Instant::now() };
     let mut signals = Signals::listen()?;
-    let ended = signals.unless(rounds.all()).await;
+    let ended = signals.interruptible(rounds.all()).await;
     if ended.is_err() {
         eprintln!("race: ended early: {} of {} rounds were measured", rounds.finished, args.rounds);
     }
@@ -43,16 +40,6 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
         0 => Ok(()),
         count => Err(format!("{count} could not be measured: {}", rounds.missing.join("; ")).into()),
     }
-}
-
-/// The work that a client is given.
-#[derive(Clone, Copy, Debug)]
-struct Drive {
-    peer: Peer,
-    work: Work,
-    in_flight: usize,
-    seconds: u64,
-    nth: u64,
 }
 
 struct Rounds<'a> {
@@ -94,16 +81,12 @@ impl Rounds<'_> {
             return Ok(());
         }
         let mut servers = Servers::start(peer, &self.data, &self.icefarm)?;
-        // Not counted: compilers that work while a program runs, and caches and logs that still have to settle.
-        let warm_up = Drive { peer, work: Work::Claims, in_flight: WARM_UP.0, seconds: WARM_UP.1, nth: 1 };
-        self.drive(&mut servers, warm_up).await?;
-        let mut nth = 1;
+        // A warm-up for JIT compilers, caches and logs.
+        drive(&mut servers, Work::Claims, WARM_UP.0, WARM_UP.1).await?;
         for work in works {
             let depths = self.depths(work.depths()).into_iter().filter(|depth| *depth <= peer.most_in_flight());
             for in_flight in depths {
-                nth += 1;
-                let drive = Drive { peer, work, in_flight, seconds: self.args.seconds, nth };
-                match self.drive(&mut servers, drive).await {
+                match drive(&mut servers, work, in_flight, self.args.seconds).await {
                     Ok(measured) => self.add(round, Runner::Peer(peer), Subject::Work(work), in_flight, measured),
                     // One missing figure is no reason to lose the others, so it is reported at the end.
                     Err(failure) => self.missing.push(format!("round {round}: {failure}")),
@@ -113,34 +96,11 @@ impl Rounds<'_> {
         Ok(())
     }
 
-    /// Has a client give these servers some work.
-    async fn drive(&self, servers: &mut Servers, drive: Drive) -> Result<Measured, Failure> {
-        let Drive { peer, work, in_flight, seconds, nth } = drive;
-        let pids: Vec<String> = servers.pids().iter().map(ToString::to_string).collect();
-        let said = [
-            ("--peer", word(peer)),
-            ("--work", word(work)),
-            ("--in-flight", in_flight.to_string()),
-            ("--seconds", seconds.to_string()),
-            ("--at", servers.address().to_owned()),
-            ("--servers", pids.join(",")),
-            ("--nth", nth.to_string()),
-        ];
-        let measured = self.child("drive", &said).await;
-        servers.check()?;
-        Ok(serde_json::from_value(measured?)?)
-    }
-
     async fn floors(&mut self, round: u32) -> Result<(), Failure> {
         for (floor, depths) in Floor::ALL {
             for in_flight in self.depths(depths) {
-                let said = [
-                    ("--floor", word(floor)),
-                    ("--in-flight", in_flight.to_string()),
-                    ("--seconds", self.args.seconds.to_string()),
-                    ("--data", self.data.display().to_string()),
-                ];
-                let measured: Measured = serde_json::from_value(self.child("floor", &said).await?)?;
+                let flags = [("floor", word(floor)), ("data", self.data.display().to_string())];
+                let measured = Measurement::start("floor", in_flight, self.args.seconds, &flags)?.finish().await?;
                 self.add(round, Runner::Floor(floor), Subject::Floor, in_flight, measured);
             }
         }
@@ -150,14 +110,8 @@ impl Rounds<'_> {
     async fn cores(&mut self, round: u32) -> Result<(), Failure> {
         for in_flight in self.depths(&Library::DEPTHS) {
             for library in Library::ALL {
-                let said = [
-                    ("--library", word(library)),
-                    ("--in-flight", in_flight.to_string()),
-                    ("--seconds", self.args.seconds.to_string()),
-                ];
-                let per_s = self.child("core", &said).await?["per_s"].as_f64();
-                let per_s = per_s.ok_or("a core says how many it decided")?;
-                self.add(round, Runner::Core(library), Subject::Core, in_flight, Measured::rate(per_s));
+                let core = Measurement::start("core", in_flight, self.args.seconds, &[("library", word(library))])?;
+                self.add(round, Runner::Core(library), Subject::Core, in_flight, core.finish().await?);
             }
         }
         Ok(())
@@ -178,21 +132,13 @@ impl Rounds<'_> {
         );
         self.samples.push(Sample { round, runner, subject, in_flight, measured });
     }
+}
 
-    /// Runs this program as a child process that prints one JSON object. (Its error messages go where ours go.)
-    async fn child(&self, verb: &str, said: &[(&str, String)]) -> Result<Value, Failure> {
-        let mut command = tokio::process::Command::new(std::env::current_exe()?);
-        command.arg(verb).args(said.iter().flat_map(|(flag, value)| [*flag, value]));
-        command.stdin(Stdio::null()).stdout(Stdio::piped()).kill_on_drop(true);
-        let shown = || said.iter().map(|(flag, value)| format!("{flag} {value}")).collect::<Vec<_>>().join(" ");
-        let patience = PATIENCE + Duration::from_secs(self.args.seconds);
-        let output = tokio::time::timeout(patience, command.spawn()?.wait_with_output()).await;
-        let output = output.map_err(|_| format!("`race {verb} {}` does not end", shown()))??;
-        if !output.status.success() {
-            return Err(format!("`race {verb} {}` failed", shown()).into());
-        }
-        Ok(serde_json::from_slice(&output.stdout)?)
-    }
+/// Runs one client against these servers.
+async fn drive(servers: &mut Servers, work: Work, in_flight: usize, seconds: u64) -> Result<Measured, Failure> {
+    let measured = servers.drive(work, in_flight, seconds)?.finish().await;
+    servers.check()?;
+    measured
 }
 
 /// The first line that a program prints about its version, for the report.

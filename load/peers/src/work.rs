@@ -171,12 +171,6 @@ impl fmt::Display for Peer {
     }
 }
 
-impl fmt::Display for Work {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(&word(*self))
-    }
-}
-
 /// The number of records that reads choose from.
 pub const RECORDS: u64 = 4_096;
 /// Records in a view.

@@ -1,16 +1,18 @@
-//! A closed loop of distinct claims: a fixed number in flight, each answer making room for the next.
+//! `bench-claims`: durable claims per second in a closed loop. The other benchmarks use the same loop to fill a world.
 
+use crate::bench::claims_report::{ClaimsReport, Run};
 use crate::bench::floors;
-use crate::bench::report::{ClaimsReport, Run};
 use crate::cli::BenchArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Resources, Shape};
+use crate::common::fresh_land::FreshLand;
 use crate::crowd::names::Names;
-use crate::{Failure, WrongAnswer, bulk, process};
+use crate::run::distribution::Distribution;
+use crate::{Failure, WrongAnswer, bulk};
 use bytes::Bytes;
 use client::{Client, Job, Success};
-use hdrhistogram::Histogram;
+use harness::procfs;
 use placement::ShardId;
+use std::path::Path;
 use std::time::{Duration, Instant};
 use wire::{ClientId, Envelope, Request, RequestBody, RequestNo};
 use world::{CharacterId, Command, Deed, FieldId, Millis, Outcome, PlayerName};
@@ -29,18 +31,18 @@ pub struct Claimants {
 }
 
 impl Claimants {
-    /// So many players, at least one, who claim a field each in turn.
+    /// At least one player; they claim a field each in turn.
     pub fn new(players: u32) -> Self {
         Self::with_farms(players, 1)
     }
 
-    /// So many players, at least one, who claim this many fields each in turn: the fields lie side by side.
+    /// At least one player; they claim this many fields each in turn: the fields lie side by side.
     pub fn with_farms(players: u32, each: usize) -> Self {
         let names = Names::new(0, world::name::MAX_NAME);
         Self { names: (0..players.max(1)).map(|nth| names.of(nth)).collect(), each: each.max(1), made: 0 }
     }
 
-    /// The next claim comes after so many more.
+    /// Advances past this many claims.
     pub fn skip(&mut self, claims: usize) {
         self.made += claims;
     }
@@ -66,17 +68,39 @@ pub enum Until {
 /// The results of a loop, without the warm-up.
 #[derive(Debug)]
 pub struct Outcomes {
-    /// Claims that were acknowledged and count.
-    pub claims: u64,
     /// Claims that were acknowledged, including the warm-up.
     pub all_claims: u64,
-    /// The time in which `claims` were acknowledged.
+    /// The time that was measured.
     pub time: Duration,
-    /// Microseconds from submission to answer.
-    pub latency: Histogram<u64>,
+    /// From submission to answer, for each claim that was acknowledged in that time.
+    pub latency: Distribution,
 }
 
-/// Claims fresh fields for all players in turn, with `depth` in flight. Every answer must say that the claimant owns the field; anything else ends the run.
+impl Outcomes {
+    /// Claims per second.
+    pub fn per_s(&self) -> f64 {
+        self.latency.histogram().len() as f64 / self.time.as_secs_f64()
+    }
+}
+
+/// The job that claims `field` for `player`.
+pub fn claim(player: PlayerName, field: FieldId) -> Job {
+    Job::Do(player, Command::Claim { field, character: CharacterId(0) })
+}
+
+/// Checks the answer to a claim of a field that was free.
+pub fn check_claimed(player: PlayerName, field: FieldId, success: &Success) -> Result<(), Failure> {
+    match success {
+        Success::Command { outcome: Outcome::Done { deed: Deed::Claimed, field: view }, .. }
+            if view.field == field && view.owner == Some(player) =>
+        {
+            Ok(())
+        }
+        other => Err(WrongAnswer(format!("{player} claimed the free {field}: {other:?}")).into()),
+    }
+}
+
+/// Claims fresh fields for all players in turn, with `depth` in flight. Any answer but a successful claim ends the run.
 pub async fn closed_loop(
     client: &Client,
     land: &mut FreshLand,
@@ -94,27 +118,21 @@ pub async fn closed_loop(
     };
     let claims = (0..).map(|nth| {
         let (field, player) = (land.next(per_chunk), claimants.nth(nth));
-        (Job::Do(player, Command::Claim { field, character: CharacterId(0) }), (field, player))
+        (claim(player, field), (field, player))
     });
     let open = |_: &_| end.is_none_or(|end| Instant::now() < end);
-    let mut latency = Histogram::new(3)?;
-    let (mut counted, mut all) = (0_u64, 0_u64);
+    let (mut latency, mut all) = (Distribution::of_times(), 0_u64);
     bulk::run(client, depth, claims.take(count).take_while(open), |(field, player), success, took| {
-        match success {
-            Success::Command { outcome: Outcome::Done { deed: Deed::Claimed, field: view }, .. }
-                if view.field == field && view.owner == Some(player) => {}
-            other => return Err(WrongAnswer(format!("{player} claimed the free {field}: {other:?}")).into()),
-        }
+        check_claimed(player, field, success)?;
         all += 1;
         if took.ended >= warm && end.is_none_or(|end| took.ended < end) {
-            counted += 1;
-            latency.record(u64::try_from(took.time().as_micros())?.max(1))?;
+            latency.note(took.time());
         }
         Ok(())
     })
     .await?;
     let time = end.map_or(begun.elapsed(), |end| end - warm);
-    Ok(Outcomes { claims: counted, all_claims: all, time, latency })
+    Ok(Outcomes { all_claims: all, time, latency })
 }
 
 /// The size of one such claim in a request frame.
@@ -137,11 +155,9 @@ pub fn wire_bytes() -> usize {
 
 /// Runs closed loops at every depth, and measures the floors.
 pub async fn bench(args: &BenchArgs) -> Result<(), Failure> {
-    let cluster = Cluster::start(args.common.data.clone(), Shape::default())?;
-    let client = cluster.connect().await?;
-    let mut land = FreshLand::new(client.terrain(), 0);
-    let first = cluster.snapshot(&client).await?;
-    let (first_busy, first_total) = process::machine_seconds()?;
+    let (cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
+    let first = Resources::of(&client).await?;
+    let (first_busy, first_total) = procfs::machine_cpu_seconds()?;
     let mut runs = Vec::new();
     for &players in &args.players {
         let claimants = Claimants::new(players);
@@ -149,30 +165,30 @@ pub async fn bench(args: &BenchArgs) -> Result<(), Failure> {
             args.per_chunk.iter().flat_map(|per_chunk| args.in_flight.iter().map(move |depth| (per_chunk, depth)))
         {
             eprintln!("claims: {players} players, {depth} in flight, {per_chunk} a chunk");
-            let before = cluster.snapshot(&client).await?;
+            let before = Resources::of(&client).await?;
             let time = Until::Time(Duration::from_secs(args.seconds));
             let outcome = closed_loop(&client, &mut land, &claimants, per_chunk, depth.max(1), time).await?;
-            let after = cluster.snapshot(&client).await?;
+            let after = Resources::of(&client).await?;
             runs.push(Run::new(players, depth, per_chunk, &outcome, &before, &after));
         }
     }
-    let wire_bytes = wire_bytes();
-    let last = cluster.snapshot(&client).await?;
-    client.close().await;
-    let beside = cluster.beside();
-    cluster.stop()?;
+
+    let last = Resources::of(&client).await?;
+    cluster.finish(client).await?;
+    // The log is measured on the disk that the cluster used.
+    let disk = args.common.data.as_deref().and_then(Path::parent).map_or_else(std::env::temp_dir, Path::to_owned);
     eprintln!("floors: echo, append and sync");
     let mut echoes = Vec::new();
     let mut syncs = Vec::new();
     for &depth in &args.in_flight {
         echoes.push(floors::echo(depth.max(1)).await?);
-        syncs.push(floors::append_sync(&beside, depth.max(1))?);
+        syncs.push(floors::append_sync(&disk, depth.max(1))?);
     }
-    let (busy, total) = process::machine_seconds()?;
-    let own_cpu = process::cpu_seconds(std::process::id())? - first.client_cpu;
+    let (busy, total) = procfs::machine_cpu_seconds()?;
+    let own_cpu = procfs::cpu_seconds(std::process::id())? - first.client_cpu;
     let others = busy - first_busy - own_cpu - (last.server_cpu() - first.server_cpu());
     let others = (others / (total - first_total).max(f64::MIN_POSITIVE)).clamp(0.0, 1.0);
-    let report = ClaimsReport::new(runs, echoes, syncs, wire_bytes, others);
+    let report = ClaimsReport::new(runs, echoes, syncs, others);
     if args.common.json {
         say!("{}", serde_json::to_string(&report)?);
     } else {

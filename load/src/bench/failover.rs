@@ -1,23 +1,23 @@
 //! Kills a node that leads many shards, and measures when each of them serves claims again.
 
+use crate::Failure;
+use crate::bench::claims::{check_claimed, claim};
 use crate::bulk;
 use crate::cli::FailoverArgs;
 use crate::cluster::{Cluster, Shape};
-use crate::{Failure, WrongAnswer};
-use client::{Client, Job, Success};
+use client::Client;
 use hdrhistogram::Histogram;
 use paxos::NodeId;
 use placement::{ShardId, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Instant;
 use world::grid::CHUNKS;
-use world::{Bucket, CharacterId, ChunkId, Command, Deed, FieldId, Outcome, PlayerName};
+use world::{Bucket, ChunkId, FieldId, PlayerName};
 
 /// Kills the node that leads the most shards, and sends each of its shards a claim at that moment.
 pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
     let shape = Shape { shards: args.shards, ..Shape::default() };
-    let cluster = Cluster::start(args.common.data.clone(), shape)?;
-    let client = cluster.connect().await?;
+    let (cluster, client, _) = Cluster::launch(args.common.data.clone(), shape).await?;
     let mut led: BTreeMap<NodeId, BTreeSet<ShardId>> = BTreeMap::new();
     for status in client.shards().await?.shards {
         if let Some(leader) = status.leader {
@@ -28,21 +28,16 @@ pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
     let fields = one_field_each(&client, args.shards, &shards)?;
     let player: PlayerName = "scrat".parse()?;
     eprintln!("{victim} leads {} shards and is killed", shards.len());
-    cluster.kill(&victim.to_string())?;
+    cluster.signal(victim, harness::Signal::KILL)?;
     let killed = Instant::now();
-    let claim = |field: &FieldId| Job::Do(player, Command::Claim { field: *field, character: CharacterId(0) });
     let mut latency = Histogram::<u64>::new(3)?;
-    let jobs = fields.iter().map(|field| (claim(field), *field));
-    bulk::run(&client, fields.len(), jobs, |field, success, _| match success {
-        Success::Command { outcome: Outcome::Done { deed: Deed::Claimed, .. }, .. } => {
-            latency.record(u64::try_from(killed.elapsed().as_millis())?.max(1))?;
-            Ok(())
-        }
-        other => Err(WrongAnswer(format!("the free {field} was claimed: {other:?}")).into()),
+    let jobs = fields.iter().map(|field| (claim(player, *field), *field));
+    bulk::run(&client, fields.len(), jobs, |field, success, _| {
+        latency.record(u64::try_from(killed.elapsed().as_millis())?.max(1))?;
+        check_claimed(player, field, success)
     })
     .await?;
-    client.close().await;
-    cluster.stop()?;
+    cluster.finish(client).await?;
     let at = |quantile| latency.value_at_quantile(quantile);
     let (p50, p99, max) = (at(0.5), at(0.99), latency.max());
     if args.common.json {

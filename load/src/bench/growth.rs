@@ -1,40 +1,36 @@
-//! A cluster changes all its nodes while players claim: new ones join, and the first ones leave.
+//! `bench-growth`: what players notice while all nodes are replaced. Three nodes join, and the founders leave.
 
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::bench::report::figure;
+use crate::bench::open_loop::OpenLoop;
+use crate::bench::stats::figure;
+use crate::bench::wait_until;
 use crate::cli::GrowthArgs;
-use crate::cluster::{Cluster, Shape, snapshot_bytes};
-use crate::crowd::fresh::FreshLand;
-use crate::run::distribution::Distribution;
+use crate::cluster::{Cluster, Shape, total};
 use crate::{Failure, NoAnswer, WrongAnswer};
-use client::{Client, Event, Job, Player, ReadOptions, Success};
+use client::{Client, Event, Player, ReadOptions};
 use paxos::NodeId;
 use placement::directory::Task;
 use serde::Serialize;
-use std::cell::{Cell, RefCell};
+use std::cell::Cell;
 use std::rc::Rc;
 use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::{sleep, timeout};
 use wire::{DirectoryAnswer, DirectoryAsk, JobState, Level};
-use world::{CharacterId, Command, Deed, FieldId, Outcome, PlayerName, Rect};
+use world::{CharacterId, FieldId, Rect};
 
 /// The nodes at the beginning. As many join, and then these leave.
-const FIRST: u32 = 3;
+const FOUNDERS: u32 = 3;
 /// How long the highest rate is measured, and the load before and after the changes.
 const TIME: Duration = Duration::from_secs(6);
 /// How long one change may take.
-const PATIENCE: Duration = Duration::from_mins(10);
-/// The time between two looks at a job.
-const LOOK: Duration = Duration::from_millis(100);
-/// How often claims that are due are submitted.
-const TICK: Duration = Duration::from_millis(2);
+const STEP_TIMEOUT: Duration = Duration::from_mins(10);
 /// The most claims in flight.
 const DEPTH: usize = 16_384;
 /// The time between two changes that a watcher looks out for.
-const BETWEEN: Duration = Duration::from_secs(1);
+const CHANGE_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a change may take to reach its watcher.
-const SEEN_WITHIN: Duration = Duration::from_secs(30);
+const WATCH_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// What one step took, and what players noticed of it.
 #[derive(Debug, Serialize)]
@@ -56,81 +52,23 @@ impl Step {
     }
 }
 
-/// Claims at a steady rate. An answer's time counts from when its claim was due.
-struct Load<'a> {
-    client: &'a Client,
-    rate: f64,
-    stops: Cell<bool>,
-    /// All answers so far.
-    answered: Cell<u64>,
-    /// How long the answers of this step took. (Not one by one: there are millions in an hour.)
-    taken: RefCell<Distribution>,
-}
-
-impl Load<'_> {
-    async fn run(&self, mut land: FreshLand, claimants: &Claimants) -> Result<(), Failure> {
-        let (submitter, mut completions) = self.client.pipeline(DEPTH);
-        let mut flights: Vec<Option<(Instant, FieldId, PlayerName)>> = vec![None; DEPTH];
-        let mut free: Vec<usize> = (0..DEPTH).rev().collect();
-        let (begun, mut nth, mut done) = (Instant::now(), 0_u32, Vec::new());
-        while !self.stops.get() || free.len() < DEPTH {
-            let mut batch = Vec::new();
-            while !self.stops.get() {
-                let due = begun + Duration::from_secs_f64(f64::from(nth) / self.rate);
-                if due > Instant::now() {
-                    break;
-                }
-                let Some(place) = free.pop() else { break };
-                let (field, player) = (land.next(32), claimants.nth(nth as usize));
-                flights[place] = Some((due, field, player));
-                batch.push((Job::Do(player, Command::Claim { field, character: CharacterId(0) }), place as u64));
-                nth += 1;
-            }
-            submitter.submit_all(batch).await?;
-            tokio::select! {
-                _ = completions.recv_many(&mut done) => {}
-                () = sleep(TICK) => {}
-            }
-            for completion in done.drain(..) {
-                let place = usize::try_from(completion.tag)?;
-                let (due, field, player) =
-                    flights[place].take().ok_or_else(|| WrongAnswer("an answer came twice".to_owned()))?;
-                free.push(place);
-                match completion.result {
-                    Ok(Success::Command { outcome: Outcome::Done { deed: Deed::Claimed, field: view }, .. })
-                        if view.field == field && view.owner == Some(player) => {}
-                    Ok(other) => {
-                        return Err(WrongAnswer(format!("{player} claimed the free {field}: {other:?}")).into());
-                    }
-                    Err(failure) => return Err(NoAnswer(format!("{player} claims {field}: {failure}")).into()),
-                }
-                self.answered.set(self.answered.get() + 1);
-                self.taken.borrow_mut().note(due.elapsed());
-            }
-        }
-        Ok(())
-    }
-
-    /// Does one step, and measures it.
-    async fn step(&self, what: &str, does: impl AsyncFnOnce() -> Result<(), Failure>) -> Result<Step, Failure> {
-        self.taken.borrow_mut().reset();
-        let begun = Instant::now();
-        let before = snapshot_bytes(self.client).await?;
-        does().await?;
-        let seconds = begun.elapsed().as_secs_f64();
-        let moved = snapshot_bytes(self.client).await?.saturating_sub(before);
-        let taken = self.taken.borrow();
-        let step = Step {
-            what: what.to_owned(),
-            seconds,
-            moved_mb: figure(moved) / 1e6,
-            claims: taken.histogram().len(),
-            p99_ms: taken.ms(0.99),
-            max_ms: taken.ms(1.0),
-        };
-        eprintln!("{}", step.line());
-        Ok(step)
-    }
+/// Runs one step under the load, and measures it.
+async fn step(
+    client: &Client,
+    load: &OpenLoop<'_>,
+    what: &str,
+    work: impl Future<Output = Result<(), Failure>>,
+) -> Result<Step, Failure> {
+    load.take_latency();
+    let (begun, before) = (Instant::now(), total(client, |node| node.snapshot_bytes).await?);
+    work.await?;
+    let seconds = begun.elapsed().as_secs_f64();
+    let moved_mb = figure(total(client, |node| node.snapshot_bytes).await?.saturating_sub(before)) / 1e6;
+    let latency = load.take_latency();
+    let (claims, p99_ms, max_ms) = (latency.histogram().len(), latency.ms(0.99), latency.ms(1.0));
+    let step = Step { what: what.to_owned(), seconds, moved_mb, claims, p99_ms, max_ms };
+    eprintln!("{}", step.line());
+    Ok(step)
 }
 
 /// A player who claims and abandons one field again and again, and watches it meanwhile.
@@ -140,12 +78,12 @@ struct Watcher {
 }
 
 impl Watcher {
-    /// Makes changes until `stops`. Each of them must be reported once, before the next one is made. Returns how long each took to be seen.
-    async fn run(self, client: Client, stops: Rc<Cell<bool>>) -> Result<Vec<Duration>, Failure> {
+    /// Makes changes until `stopping`. Each of them must be reported once, before the next one is made. Returns how long each took to be seen.
+    async fn run(self, client: Client, stopping: Rc<Cell<bool>>) -> Result<Vec<Duration>, Failure> {
         let (_, mut watch) = client.watch(Rect::new(self.field, 1, 1)?, ReadOptions::at(Level::Session)).await?;
         let (mut times, mut owned) = (Vec::new(), false);
         // The field is nobody's at the end, so that it does not count among those that were claimed.
-        while owned || !stops.get() {
+        while owned || !stopping.get() {
             let done = if owned {
                 self.player.abandon(self.field).await?
             } else {
@@ -153,7 +91,7 @@ impl Watcher {
             };
             let (made, version) = (Instant::now(), done.field.version);
             owned = !owned;
-            let seen = timeout(SEEN_WITHIN, async {
+            let seen = timeout(WATCH_TIMEOUT, async {
                 loop {
                     if let Event::Changed { field, .. } = watch.next().await? {
                         return Ok::<_, client::Error>(field);
@@ -166,78 +104,57 @@ impl Watcher {
                 return Err(WrongAnswer(what).into());
             }
             times.push(made.elapsed());
-            sleep(BETWEEN).await;
+            sleep(CHANGE_INTERVAL).await;
         }
         Ok(times)
     }
 }
 
-/// Has the directory do something, and waits until it is done.
+/// Starts an admin job, and waits until it is done.
 async fn job(client: &Client, task: Task) -> Result<(), Failure> {
     let DirectoryAnswer::Done(Some(id)) = client.directory(DirectoryAsk::Begin(task)).await? else {
         return Err(NoAnswer(format!("{task:?} is no job")).into());
     };
-    let begun = Instant::now();
-    while begun.elapsed() < PATIENCE {
-        // The directory moves too, and nobody may look after it for a moment.
-        if let Ok(DirectoryAnswer::Jobs(jobs)) = client.directory(DirectoryAsk::Jobs).await {
-            let report = jobs.iter().find(|report| report.id == id);
-            match report.map(|report| report.state) {
-                Some(JobState::Done) => return Ok(()),
-                Some(JobState::Failed) => return Err(NoAnswer(format!("{task:?}: {report:?}")).into()),
-                _ => {}
-            }
+    wait_until(&format!("{task:?} is done"), STEP_TIMEOUT, async || {
+        // The directory's shard moves too, and may be without a controller for a moment.
+        let Ok(DirectoryAnswer::Jobs(jobs)) = client.directory(DirectoryAsk::Jobs).await else { return Ok(false) };
+        let report = jobs.iter().find(|report| report.id == id);
+        match report.map(|report| report.state) {
+            Some(JobState::Failed) => Err(NoAnswer(format!("{task:?}: {report:?}")).into()),
+            state => Ok(state == Some(JobState::Done)),
         }
-        sleep(LOOK).await;
-    }
-    Err(NoAnswer(format!("{task:?} is not done after {} s", PATIENCE.as_secs())).into())
+    })
+    .await
 }
 
 /// Grows a cluster from three nodes to six, lets the first three leave, and counts everybody's fields at the end.
 pub async fn bench(args: &GrowthArgs) -> Result<(), Failure> {
-    LocalSet::new().run_until(grow(args)).await
+    LocalSet::new().run_until(Box::pin(grow(args))).await
 }
 
 async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
-    let shape = Shape { nodes: FIRST, shards: args.shards, ..Shape::default() };
-    let cluster = Cluster::start(args.common.data.clone(), shape)?;
-    let client = cluster.connect().await?;
-    let mut land = FreshLand::new(client.terrain(), 0);
+    let shape = Shape { nodes: FOUNDERS, shards: args.shards, ..Shape::default() };
+    let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), shape).await?;
     let claimants = Claimants::new(PLAYERS);
     eprintln!("claiming {} fields", args.fields);
     let mut owned =
         claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields)).await?.all_claims;
     let highest = claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Time(TIME)).await?;
     owned += highest.all_claims;
-    let rate = args.rate.unwrap_or(figure(highest.claims) / highest.time.as_secs_f64() / 2.0);
+    let rate = args.rate.unwrap_or(highest.per_s() / 2.0);
     land.leave_chunk();
     let watching = cluster.connect().await?;
-    let stops = Rc::new(Cell::new(false));
+    let stopping = Rc::new(Cell::new(false));
     let mut watchers = JoinSet::new();
     for nth in 0..args.watchers {
         let watcher = Watcher { player: watching.player(&format!("watcher{nth}"))?, field: land.next(1) };
-        watchers.spawn_local(watcher.run(watching.clone(), Rc::clone(&stops)));
+        watchers.spawn_local(watcher.run(watching.clone(), Rc::clone(&stopping)));
     }
     land.leave_chunk();
-    let (cluster, load) = (
-        RefCell::new(cluster),
-        Load {
-            client: &client,
-            rate,
-            stops: Cell::new(false),
-            answered: Cell::new(0),
-            taken: RefCell::new(Distribution::of_times()),
-        },
-    );
-    let steps = async {
-        let steps = change_all(&cluster, &load).await;
-        load.stops.set(true);
-        stops.set(true);
-        steps
-    };
-    // Without its load, a step measures nothing.
-    let ((), steps) = tokio::try_join!(load.run(land, &claimants), steps)?;
-    owned += load.answered.get();
+    let load = OpenLoop::new(&client, rate, DEPTH);
+    let steps = load.during(&mut land, 32, &claimants, change_all(&mut cluster, &client, &load)).await?;
+    stopping.set(true);
+    owned += load.answered();
     let mut seen = Vec::new();
     while let Some(times) = watchers.join_next().await {
         seen.extend(times??);
@@ -249,8 +166,7 @@ async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
     if counted != owned {
         return Err(WrongAnswer(format!("{owned} fields were claimed, and {counted} have an owner")).into());
     }
-    client.close().await;
-    cluster.into_inner().stop()?;
+    cluster.finish(client).await?;
     if args.common.json {
         let watched = serde_json::json!({ "watchers": args.watchers, "changes": seen.len(), "latest_ms": latest });
         let report = serde_json::json!({
@@ -270,36 +186,29 @@ async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
 }
 
 /// All steps, one after the other.
-async fn change_all(cluster: &RefCell<Cluster>, load: &Load<'_>) -> Result<Vec<Step>, Failure> {
-    let client = load.client;
-    let rest = async || {
+async fn change_all(cluster: &mut Cluster, client: &Client, load: &OpenLoop<'_>) -> Result<Vec<Step>, Failure> {
+    let idle = async || {
         sleep(TIME).await;
         Ok(())
     };
-    let mut steps = vec![load.step("before", rest).await?];
-    let joins = async || {
-        for _ in 0..FIRST {
-            cluster.borrow_mut().add_node()?;
+    let join = async {
+        for _ in 0..FOUNDERS {
+            let node = cluster.add_node()?;
+            let command = cluster.node_command(node);
+            cluster.start_node(node, command)?;
         }
-        let begun = Instant::now();
-        let listed = async || match client.directory(DirectoryAsk::Plan).await {
-            Ok(DirectoryAnswer::Plan(plan)) => plan.effects.len() == 2 * FIRST as usize,
-            _ => false,
-        };
-        while !listed().await {
-            if begun.elapsed() > PATIENCE {
-                return Err(NoAnswer("the directory does not list the new nodes".to_owned()).into());
-            }
-            sleep(LOOK).await;
-        }
-        Ok(())
+        wait_until("the directory lists the new nodes", STEP_TIMEOUT, async || {
+            let plan = client.directory(DirectoryAsk::Plan).await;
+            Ok(matches!(plan, Ok(DirectoryAnswer::Plan(plan)) if plan.effects.len() == 2 * FOUNDERS as usize))
+        })
+        .await
     };
-    steps.push(load.step("three nodes join", joins).await?);
-    steps.push(load.step("and get their share", async || job(client, Task::Rebalance).await).await?);
-    for node in (1..=FIRST).map(NodeId) {
-        let leaves = async || job(client, Task::Remove(node)).await;
-        steps.push(load.step(&format!("{node} leaves"), leaves).await?);
+    let mut steps = vec![step(client, load, "before", idle()).await?];
+    steps.push(step(client, load, "three nodes join", join).await?);
+    steps.push(step(client, load, "and get their share", job(client, Task::Rebalance)).await?);
+    for node in (1..=FOUNDERS).map(NodeId) {
+        steps.push(step(client, load, &format!("{node} leaves"), job(client, Task::Remove(node))).await?);
     }
-    steps.push(load.step("afterwards", rest).await?);
+    steps.push(step(client, load, "afterwards", idle()).await?);
     Ok(steps)
 }

@@ -15,22 +15,44 @@
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | what no system can beat on this machine |
-//! | `report` | the figures, for people and for scripts |
+//! | `open_loop` | (claims at a fixed rate, as background load) |
+//! | `stats`, `claims_report` | (medians and ratios; the report of `claims`) |
 
 pub mod claims;
+mod claims_report;
 pub mod failover;
 pub mod floors;
 pub mod growth;
 pub mod memory;
+mod open_loop;
 pub mod partitions;
 pub mod paths;
 pub mod reads;
 pub mod rebuild;
 pub mod regions;
-pub mod report;
 pub mod restart;
 pub mod scale;
 pub mod slow_disk;
 pub mod soak;
+pub mod stats;
 pub mod trades;
 pub mod viewers;
+
+use crate::{Failure, NoAnswer};
+use std::time::{Duration, Instant};
+
+/// Polls `check` until it returns true. Unlike `harness::poll`, this lets the clients on this thread run meanwhile.
+async fn wait_until(
+    condition: &str,
+    timeout: Duration,
+    mut check: impl AsyncFnMut() -> Result<bool, Failure>,
+) -> Result<(), Failure> {
+    let begin = Instant::now();
+    while !check().await? {
+        if begin.elapsed() > timeout {
+            return Err(NoAnswer(format!("timed out after {} s waiting until {condition}", timeout.as_secs())).into());
+        }
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
+    Ok(())
+}

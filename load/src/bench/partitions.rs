@@ -3,7 +3,7 @@
 //! The goals conflict: a hot city should spread over all shards, a view of the surroundings should involve few of them, and a node that
 //! joins should get its share in few moves. No cluster is started: the seed decides where each player lives.
 
-use crate::bench::report::{figure, median};
+use crate::bench::stats::{figure, median, percentile};
 use crate::cli::PartitionsArgs;
 use crate::crowd::home::Map;
 use crate::profile::{Changes, Profile};
@@ -19,7 +19,7 @@ use world::grid::GRID;
 use world::{ChunkId, FieldId, Rect, TerrainMap, WorldSeed};
 
 /// The number of views whose fan-out is counted.
-const LOOKS: u32 = 10_000;
+const VIEWS: u32 = 10_000;
 /// A node that joins has its share when it has this fraction of it.
 const ENOUGH: f64 = 0.95;
 
@@ -64,8 +64,8 @@ pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
     let profile = day.changed(&changes).map_err(Usage)?;
     let nodes: Vec<NodeId> = (1..=args.nodes).map(NodeId).collect();
     let map = ShardMap::initial(args.shards, &nodes, 1).map_err(|error| Usage(error.to_string()))?;
-    let town = Town::new(&profile, world.seed, args)?;
-    let rows: Vec<Row> = Partitioner::ALL.into_iter().map(|partitioner| town.row(partitioner, &map)).collect();
+    let demand = Demand::new(&profile, world.seed, args)?;
+    let rows: Vec<Row> = Partitioner::ALL.into_iter().map(|partitioner| demand.row(partitioner, &map)).collect();
     let series = rows.iter().map(|row| (row.partitioner.to_string(), &row.ranked));
     let series: Vec<(String, &Vec<f64>)> = series.collect();
     let series: Vec<Series<'_>> = series
@@ -89,24 +89,24 @@ pub fn run(args: &PartitionsArgs) -> Result<(), Failure> {
 }
 
 /// Where the players live, and what they look at.
-struct Town {
+struct Demand {
     seed: WorldSeed,
     load: BTreeMap<ChunkId, u64>,
-    looks: Vec<Rect>,
+    views: Vec<Rect>,
 }
 
-impl Town {
+impl Demand {
     fn new(profile: &Profile, seed: WorldSeed, args: &PartitionsArgs) -> Result<Self, Failure> {
         let (terrain, map) = (TerrainMap::new(seed), Map::new(&profile.players, args.seed)?);
-        let (mut load, mut looks) = (BTreeMap::new(), Vec::new());
+        let (mut load, mut views) = (BTreeMap::new(), Vec::new());
         for player in 0..args.players {
             let home = map.home(player, &terrain).field(0);
             *load.entry(home.chunk()).or_default() += 1;
-            if player.is_multiple_of((args.players / LOOKS).max(1)) {
-                looks.push(around(home, args.view)?);
+            if player.is_multiple_of((args.players / VIEWS).max(1)) {
+                views.push(around(home, args.view)?);
             }
         }
-        Ok(Self { seed, load, looks })
+        Ok(Self { seed, load, views })
     }
 
     fn row(&self, partitioner: Partitioner, map: &ShardMap) -> Row {
@@ -123,7 +123,7 @@ impl Town {
         let mean = figure(shards.iter().sum()) / figure(shards.len() as u64);
         let mut ranked: Vec<f64> = shards.iter().map(|load| figure(*load) / mean).collect();
         ranked.sort_by(|a, b| b.total_cmp(a));
-        let fan = |count: &dyn Fn(Rect) -> usize| FanOut::of(self.looks.iter().map(|look| figure(count(*look) as u64)));
+        let fan = |count: &dyn Fn(Rect) -> usize| FanOut::of(self.views.iter().map(|look| figure(count(*look) as u64)));
         let nodes_of = |look: Rect| {
             let shards = look.chunks().map(|chunk| partitioner.shard(self.seed, chunk, map));
             shards.map(|shard| leader(shard.0 as usize - 1)).collect::<BTreeSet<_>>().len()
@@ -142,10 +142,8 @@ impl Town {
 
 impl FanOut {
     fn of(counts: impl Iterator<Item = f64>) -> Self {
-        let mut counts: Vec<f64> = counts.collect();
-        counts.sort_by(f64::total_cmp);
-        let p99 = counts.get(counts.len() * 99 / 100).copied().unwrap_or_default();
-        Self { median: median(counts.into_iter()), p99 }
+        let counts: Vec<f64> = counts.collect();
+        Self { p99: percentile(counts.iter().copied(), 99), median: median(counts.into_iter()) }
     }
 }
 

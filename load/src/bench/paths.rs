@@ -5,7 +5,7 @@
 //! operations alone. A path fails if it takes more than [`TOLERANCE`] more than the committed figure. It also fails if it takes that much
 //! less, so that the committed figures stay accurate.
 
-use crate::bench::report::{figure, median};
+use crate::bench::stats::{figure, median};
 use crate::cli::PathsArgs;
 use crate::{Failure, Missed, Usage};
 use paths::{Path, Scene};

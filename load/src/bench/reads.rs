@@ -2,14 +2,15 @@
 
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::floors;
-use crate::bench::report::{figure, median, ratio};
+use crate::bench::stats::median;
+use crate::bench::stats::{Summary, figure, ratio};
 use crate::bulk;
 use crate::cli::ReadsArgs;
-use crate::cluster::{Cluster, Shape, peer_frames};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Shape, total};
+use crate::common::fresh_land::FreshLand;
+use crate::run::distribution::Distribution;
 use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Read, ReadOptions, Success};
-use hdrhistogram::Histogram;
 use serde::Serialize;
 use std::time::{Duration, Instant};
 use world::FieldId;
@@ -20,11 +21,10 @@ const FIELDS: u64 = 4_096;
 const WARM_UP: Duration = Duration::from_millis(500);
 
 /// The results for one kind of read.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
+#[derive(Clone, Copy, Debug, Serialize)]
 struct Figures {
-    per_s: f64,
-    p50_ms: f64,
-    p99_ms: f64,
+    #[serde(flatten)]
+    summary: Summary,
     /// Frames between the nodes per 1,000 reads.
     frames_per_1000: f64,
 }
@@ -43,18 +43,18 @@ struct Row {
 }
 
 /// One cluster, the fields that are owned there, and the client that reads them.
-struct Subject {
+struct Fixture {
     cluster: Cluster,
     client: Client,
     fields: Vec<FieldId>,
 }
 
-impl Subject {
+impl Fixture {
     async fn prepare(mut cluster: Cluster, leases: bool) -> Result<Self, Failure> {
         if !leases {
-            cluster.stop_all()?;
-            cluster.configure("timing", "leases", "false")?;
-            cluster.up_again()?;
+            cluster.shut_down()?;
+            cluster.nodes().try_for_each(|node| cluster.configure(node, None, "leases = false"))?;
+            cluster.up()?;
         }
         let client = cluster.connect().await?;
         let mut land = FreshLand::new(client.terrain(), 0);
@@ -72,8 +72,8 @@ impl Subject {
         let open = |(nth, _): &(usize, &FieldId)| !nth.is_multiple_of(32) || Instant::now() < end;
         let jobs = self.fields.iter().cycle().enumerate().take_while(open);
         let jobs = jobs.map(|(_, field)| (Job::Ask(Read::Field(*field), options), *field));
-        let mut latency = Histogram::<u64>::new(3)?;
-        let before = peer_frames(&self.client).await?;
+        let mut latency = Distribution::of_times();
+        let before = total(&self.client, |node| node.peer_frames).await?;
         let mut all = 0_u64;
         bulk::run(&self.client, depth, jobs, |expected, success, took| {
             match success {
@@ -82,17 +82,14 @@ impl Subject {
             }
             all += 1;
             if (warm..end).contains(&took.ended) {
-                latency.record(u64::try_from(took.time().as_micros())?.max(1))?;
+                latency.note(took.time());
             }
             Ok(())
         })
         .await?;
-        let frames = peer_frames(&self.client).await? - before;
-        let ms = |quantile| figure(latency.value_at_quantile(quantile)) / 1e3;
+        let frames = total(&self.client, |node| node.peer_frames).await? - before;
         Ok(Figures {
-            per_s: figure(latency.len()) / time.as_secs_f64(),
-            p50_ms: ms(0.5),
-            p99_ms: ms(0.99),
+            summary: Summary::new(&latency, time),
             frames_per_1000: figure(frames) * 1e3 / figure(all.max(1)),
         })
     }
@@ -101,8 +98,8 @@ impl Subject {
 /// Runs the rounds and prints the result.
 pub async fn bench(args: &ReadsArgs) -> Result<(), Failure> {
     let name = |word: &str| args.common.data.as_ref().map(|data| data.join(word));
-    let leased = Subject::prepare(Cluster::start(name("leases"), Shape::default())?, true).await?;
-    let unleased = Subject::prepare(Cluster::start(name("no-leases"), Shape::default())?, false).await?;
+    let leased = Fixture::prepare(Cluster::start(name("leases"), Shape::default())?, true).await?;
+    let unleased = Fixture::prepare(Cluster::start(name("no-leases"), Shape::default())?, false).await?;
     let time = Duration::from_secs(args.seconds);
     let mut rows = Vec::new();
     for &depth in &args.in_flight {
@@ -114,17 +111,16 @@ pub async fn bench(args: &ReadsArgs) -> Result<(), Failure> {
             confirmed.push(unleased.read(ReadOptions::strong(), depth, time).await?);
             eventual.push(leased.read(ReadOptions::eventual(), depth, time).await?);
             let floor = floors::echo(depth).await?;
-            let (per_s, p50_ms, p99_ms) = (floor.per_second, floor.p50_ms, floor.p99_ms);
-            echo.push(Figures { per_s, p50_ms, p99_ms, frames_per_1000: 0.0 });
+            let summary = Summary { per_s: floor.per_second, p50_ms: floor.p50_ms, p99_ms: floor.p99_ms };
+            echo.push(Figures { summary, frames_per_1000: 0.0 });
         }
-        let p50_to_confirmed = ratio(&lease, &confirmed, |figures| figures.p50_ms);
-        let rate_to_echo = ratio(&lease, &echo, |figures| figures.per_s);
-        let [lease, confirmed, eventual, echo] = [lease, confirmed, eventual, echo].map(|runs| middle(&runs));
+        let p50_to_confirmed = ratio(&lease, &confirmed, |figures| figures.summary.p50_ms);
+        let rate_to_echo = ratio(&lease, &echo, |figures| figures.summary.per_s);
+        let [lease, confirmed, eventual, echo] = [lease, confirmed, eventual, echo].map(|runs| medians(&runs));
         rows.push(Row { in_flight: depth, lease, confirmed, eventual, echo, p50_to_confirmed, rate_to_echo });
     }
-    for subject in [leased, unleased] {
-        subject.client.close().await;
-        subject.cluster.stop()?;
+    for fixture in [leased, unleased] {
+        fixture.cluster.finish(fixture.client).await?;
     }
     if args.common.json {
         say!("{}", serde_json::json!({ "rounds": args.rounds, "reads": serde_json::to_value(&rows)? }));
@@ -134,14 +130,9 @@ pub async fn bench(args: &ReadsArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-fn middle(runs: &[Figures]) -> Figures {
-    let of = |figure: fn(&Figures) -> f64| median(runs.iter().map(figure));
-    Figures {
-        per_s: of(|run| run.per_s),
-        p50_ms: of(|run| run.p50_ms),
-        p99_ms: of(|run| run.p99_ms),
-        frames_per_1000: of(|run| run.frames_per_1000),
-    }
+fn medians(runs: &[Figures]) -> Figures {
+    let summary = Summary::median(&runs.iter().map(|run| run.summary).collect::<Vec<_>>());
+    Figures { summary, frames_per_1000: median(runs.iter().map(|run| run.frames_per_1000)) }
 }
 
 fn print(rows: &[Row]) {
@@ -159,7 +150,7 @@ fn print(rows: &[Row]) {
         let kinds =
             [("lease", row.lease), ("confirmed", row.confirmed), ("eventual", row.eventual), ("echo", row.echo)];
         for (kind, figures) in kinds {
-            let Figures { per_s, p50_ms, p99_ms, frames_per_1000 } = figures;
+            let Figures { summary: Summary { per_s, p50_ms, p99_ms }, frames_per_1000 } = figures;
             say!("{:>9} {kind:>10} {per_s:>10.0} {p50_ms:>9.3} {p99_ms:>9.3} {frames_per_1000:>22.2}", row.in_flight);
         }
         say!(

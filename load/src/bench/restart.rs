@@ -4,28 +4,25 @@ use crate::Failure;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::cli::RestartArgs;
 use crate::cluster::{Cluster, Shape};
-use crate::crowd::fresh::FreshLand;
 
 /// The number of claims made after the clean stop, so that there is something to replay after the kill.
 const MORE: u64 = 100_000;
 
 /// Fills a world, stops it cleanly, starts it, claims more, kills all nodes, and starts them again.
 pub async fn bench(args: &RestartArgs) -> Result<(), Failure> {
-    let mut cluster = Cluster::start(args.common.data.clone(), Shape::default())?;
-    let client = cluster.connect().await?;
-    let mut land = FreshLand::new(client.terrain(), 0);
+    let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
     let claimants = Claimants::new(PLAYERS);
     eprintln!("claiming {} fields", args.fields);
     claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields)).await?;
     client.close().await;
-    cluster.stop_all()?;
-    let clean = cluster.up_again()?;
+    cluster.shut_down()?;
+    let clean = cluster.up()?;
     let client = cluster.connect().await?;
     claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(MORE)).await?;
-    cluster.kill_all()?;
+    cluster.kill_all();
     client.close().await;
-    let killed = cluster.up_again()?;
-    cluster.stop()?;
+    let killed = cluster.up()?;
+    cluster.shut_down()?;
     let (clean, killed) = (clean.as_secs_f64(), killed.as_secs_f64());
     if args.common.json {
         say!("{}", serde_json::json!({ "fields": args.fields, "clean_s": clean, "killed_s": killed }));

@@ -2,10 +2,9 @@
 
 use crate::Failure;
 use crate::bench::claims::{Claimants, Outcomes, PLAYERS, Until, closed_loop};
-use crate::bench::report::figure;
+use crate::bench::stats::figure;
 use crate::cli::ScaleArgs;
-use crate::cluster::{Cluster, Shape, Usage};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Resources, Shape};
 use serde::Serialize;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -75,32 +74,28 @@ async fn measure(
     (data, shape): (Option<PathBuf>, Shape),
 ) -> Result<Row, Failure> {
     eprintln!("{size} {grows}");
-    let cluster = Cluster::start(data, shape)?;
-    let client = cluster.connect().await?;
-    let mut land = FreshLand::new(client.terrain(), 0);
+    let (cluster, client, mut land) = Cluster::launch(data, shape).await?;
     let filled = closed_loop(&client, &mut land, claimants, args.per_chunk, FILLING, Until::Count(owned)).await?;
-    let before = cluster.snapshot(&client).await?;
+    let before = Resources::of(&client).await?;
     let until = Until::Time(Duration::from_secs(args.seconds));
     let outcome: Outcomes =
         closed_loop(&client, &mut land, claimants, args.per_chunk, args.in_flight as usize, until).await?;
-    let after = cluster.snapshot(&client).await?;
-    client.close().await;
-    cluster.stop()?;
+    let after = Resources::of(&client).await?;
+    cluster.finish(client).await?;
     let thousands = figure(outcome.all_claims.max(1)) / 1e3;
-    let spent = |of: fn(&Usage) -> f64| (of(&after) - of(&before)) / thousands;
-    let resident = after.nodes.iter().map(|(_, bytes, _)| *bytes).max().unwrap_or_default();
+    let per_1000 = |of: fn(&Resources) -> f64| (of(&after) - of(&before)) / thousands;
     Ok(Row {
         grows,
         size,
         owned_before: filled.all_claims,
         owned_after: filled.all_claims + outcome.all_claims,
-        claims_per_s: figure(outcome.claims) / outcome.time.as_secs_f64(),
-        p99_ms: figure(outcome.latency.value_at_quantile(0.99)) / 1e3,
-        servers_cpu: spent(Usage::server_cpu),
-        client_cpu: spent(|usage| usage.client_cpu),
+        claims_per_s: outcome.per_s(),
+        p99_ms: outcome.latency.ms(0.99),
+        servers_cpu: per_1000(Resources::server_cpu),
+        client_cpu: per_1000(|usage| usage.client_cpu),
         to_first: 1.0,
         syncs_per_claim: figure(after.syncs - before.syncs) / 1e3 / thousands,
-        resident_mb: figure(resident) / 1e6,
+        resident_mb: after.largest_mb(),
     })
 }
 

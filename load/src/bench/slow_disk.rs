@@ -3,16 +3,21 @@
 
 use crate::Failure;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};
-use crate::bench::report::median;
+use crate::bench::stats::median;
+use crate::bench::wait_until;
 use crate::cli::SlowDiskArgs;
 use crate::cluster::{Cluster, Shape};
-use crate::crowd::fresh::FreshLand;
+use crate::common::fresh_land::FreshLand;
 use client::Client;
+use harness::Signal;
+use paxos::NodeId;
 use serde::Serialize;
 use std::time::Duration;
 
 /// The node that gets the slow disk.
-const NODE: &str = "n3";
+const NODE: NodeId = NodeId(3);
+/// How long that node may take to stop, or to catch up as a follower.
+const TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One round: the same load with and without the slow disk.
 #[derive(Debug, Serialize)]
@@ -34,9 +39,7 @@ struct Report {
 
 /// Measures the pairs of runs and prints the result.
 pub async fn bench(args: &SlowDiskArgs) -> Result<(), Failure> {
-    let mut cluster = Cluster::start(args.common.data.clone(), Shape::default())?;
-    let client = cluster.connect().await?;
-    let mut land = FreshLand::new(client.terrain(), 0);
+    let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
     let mut rounds = Vec::new();
     for round in 1..=args.rounds {
         // A node that has just started leads nothing; both runs begin in that state.
@@ -46,8 +49,7 @@ pub async fn bench(args: &SlowDiskArgs) -> Result<(), Failure> {
         eprintln!("round {round}: p99 {plain_p99_ms:.2} ms, with a slow disk {slow_p99_ms:.2} ms: {ratio:.2} times");
         rounds.push(Round { plain_p99_ms, slow_p99_ms, ratio, plain_claims_per_s, slow_claims_per_s });
     }
-    client.close().await;
-    cluster.stop()?;
+    cluster.finish(client).await?;
     let median_ratio = median(rounds.iter().map(|round| round.ratio));
     let report = Report { in_flight: args.in_flight, sync_delay_ms: args.delay_ms, rounds, median_ratio };
     if args.common.json {
@@ -65,14 +67,25 @@ async fn run(
     delay_ms: u64,
     args: &SlowDiskArgs,
 ) -> Result<(f64, f64), Failure> {
-    cluster.restart_with(NODE, "sync_delay_ms", delay_ms).await?;
-    cluster.wait_led_by_others(client, NODE).await?;
+    let pid = cluster.pid(NODE)?;
+    harness::signal(pid, Signal::TERM)?;
+    wait_until(&format!("{NODE} has stopped"), TIMEOUT, async || Ok(!harness::procfs::is_running(pid))).await?;
+    cluster.configure(NODE, Some("[storage]"), &format!("sync_delay_ms = {delay_ms}"))?;
+    let command = cluster.node_command(NODE);
+    cluster.start_node(NODE, command)?;
+    let follows = |shard: &client::ShardStatus| {
+        let caught_up = shard.replicas.get(&NODE).is_some_and(|replica| replica.applied == shard.chosen);
+        caught_up && shard.leader.is_some_and(|leader| leader != NODE)
+    };
+    wait_until(&format!("{NODE} follows the others"), TIMEOUT, async || {
+        let shards = client.shards().await?.shards;
+        Ok(!shards.is_empty() && shards.iter().all(follows))
+    })
+    .await?;
     let time = Until::Time(Duration::from_secs(args.seconds));
     let claimants = Claimants::new(PLAYERS);
     let outcome = claims::closed_loop(client, land, &claimants, 32, args.in_flight.max(1), time).await?;
-    #[allow(clippy::cast_precision_loss, reason = "figures for people")]
-    let (p99, claims) = (outcome.latency.value_at_quantile(0.99) as f64 / 1e3, outcome.claims as f64);
-    Ok((p99, claims / outcome.time.as_secs_f64()))
+    Ok((outcome.latency.ms(0.99), outcome.per_s()))
 }
 
 fn print(report: &Report) {

@@ -1,10 +1,9 @@
 //! Claims, plants, harvests and abandons the same land over and over. Its use of disk and memory must level off.
 
-use crate::bench::report::figure;
+use crate::bench::stats::figure;
 use crate::bulk;
 use crate::cli::SoakArgs;
-use crate::cluster::{Cluster, Shape};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Resources, Shape};
 use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Success};
 use serde::Serialize;
@@ -17,17 +16,17 @@ const DEPTH: usize = 4_096;
 /// The player that owns the land.
 const PLAYER: &str = "scrat";
 /// Makes crops ripen fast enough to be ripe when the harvest comes.
-const RIPENS: (&str, &str) = ("ripens_after = \"20s\"", "ripens_after = \"1s\"");
+const FAST_CROPS: (&str, &str) = ("ripens_after = \"20s\"", "ripens_after = \"1s\"");
 
-/// So long after the last field was planted, that one is ripe too.
-const RIPE: Duration = Duration::from_millis(1_500);
+/// The wait after planting, until the last crop is ripe.
+const RIPENING_TIME: Duration = Duration::from_millis(1_500);
 
 /// Makes the command for a field.
 type ToField = fn(FieldId) -> Command;
 
 /// The state after one deed was done to every field.
 #[derive(Debug, Serialize)]
-struct Look {
+struct Sample {
     round: u32,
     deed: &'static str,
     commands: u64,
@@ -40,13 +39,13 @@ struct Look {
 
 /// Repeats all deeds, and prints the use of disk and memory after each.
 pub async fn run(args: &SoakArgs) -> Result<(), Failure> {
-    let world = crate::cluster::edited_world(RIPENS)?;
-    let cluster = Cluster::start(args.common.data.clone(), Shape { world: Some(world), ..Shape::default() })?;
-    let client = cluster.connect().await?;
+    let world_edit = Some((FAST_CROPS.0, FAST_CROPS.1.to_owned()));
+    let (cluster, client, mut land) =
+        Cluster::launch(args.common.data.clone(), Shape { world_edit, ..Shape::default() }).await?;
     let player: PlayerName = PLAYER.parse()?;
     client.player(PLAYER)?.register().await?;
-    let fields = FreshLand::new(client.terrain(), 0).take(usize::try_from(args.fields)?);
-    let mut looks: Vec<Look> = Vec::new();
+    let fields = land.take(usize::try_from(args.fields)?);
+    let mut samples: Vec<Sample> = Vec::new();
     let deeds: [(&str, Deed, ToField); 4] = [
         ("claim", Deed::Claimed, |field| Command::Claim { field, character: CharacterId(0) }),
         ("plant", Deed::Planted, |field| Command::Plant { field, crop: CropId(0) }),
@@ -66,28 +65,29 @@ pub async fn run(args: &SoakArgs) -> Result<(), Failure> {
     }
     for round in 1..=args.rounds {
         for (word, deed, command) in deeds {
-            let look = one(&cluster, &client, (round, word, deed), &fields, |field| Job::Do(player, command(field)));
-            let mut look = look.await?;
-            look.commands += looks.last().map_or(0, |last| last.commands);
+            let sample =
+                run_pass(&cluster, &client, (round, word, deed), &fields, |field| Job::Do(player, command(field)));
+            let mut sample = sample.await?;
+            sample.commands += samples.last().map_or(0, |last| last.commands);
             if !args.common.json {
-                let Look { round, deed, commands, per_s, memory_mb, disk_mb } = &look;
+                let Sample { round, deed, commands, per_s, memory_mb, disk_mb } = &sample;
                 say!("{round:>5} {deed:>8} {commands:>11} {per_s:>11.0} {memory_mb:>16.0} {disk_mb:>12.0}");
             }
-            looks.push(look);
+            samples.push(sample);
             if deed == Deed::Planted {
-                sleep(RIPE).await;
+                sleep(RIPENING_TIME).await;
             }
         }
     }
-    client.close().await;
-    cluster.stop()?;
-    let most =
-        |round: u32, of: fn(&Look) -> f64| looks.iter().filter(|look| look.round == round).map(of).fold(0.0, f64::max);
-    let growth = |of: fn(&Look) -> f64| most(args.rounds, of) / most(args.rounds - 1, of) - 1.0;
-    let (memory, disk) = (growth(|look| look.memory_mb), growth(|look| look.disk_mb));
+    cluster.finish(client).await?;
+    let most = |round: u32, of: fn(&Sample) -> f64| {
+        samples.iter().filter(|sample| sample.round == round).map(of).fold(0.0, f64::max)
+    };
+    let growth = |of: fn(&Sample) -> f64| most(args.rounds, of) / most(args.rounds - 1, of) - 1.0;
+    let (memory, disk) = (growth(|sample| sample.memory_mb), growth(|sample| sample.disk_mb));
     if args.common.json {
-        let looks = serde_json::to_value(&looks)?;
-        say!("{}", serde_json::json!({ "looks": looks, "memory_growth": memory, "disk_growth": disk }));
+        let samples = serde_json::to_value(&samples)?;
+        say!("{}", serde_json::json!({ "looks": samples, "memory_growth": memory, "disk_growth": disk }));
     } else {
         say!(
             "from the last round but one to the last, the most grew by {:.1} % (memory) and {:.1} % (disk)",
@@ -98,13 +98,13 @@ pub async fn run(args: &SoakArgs) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn one(
+async fn run_pass(
     cluster: &Cluster,
     client: &Client,
     (round, word, deed): (u32, &'static str, Deed),
     fields: &[FieldId],
     job: impl Fn(FieldId) -> Job,
-) -> Result<Look, Failure> {
+) -> Result<Sample, Failure> {
     let begin = Instant::now();
     let jobs = fields.iter().map(|field| (job(*field), *field));
     bulk::run(client, DEPTH, jobs, |field, success, _| match success {
@@ -117,15 +117,14 @@ async fn one(
     })
     .await?;
     let seconds = begin.elapsed().as_secs_f64();
-    let usage = cluster.snapshot(client).await?;
-    let memory = usage.nodes.iter().map(|(_, memory, _)| *memory).max().unwrap_or(0);
+    let usage = Resources::of(client).await?;
     let commands = fields.len() as u64;
-    Ok(Look {
+    Ok(Sample {
         round,
         deed: word,
         commands,
         per_s: figure(commands) / seconds,
-        memory_mb: figure(memory) / 1e6,
+        memory_mb: usage.largest_mb(),
         disk_mb: figure(cluster.disk_bytes()?) / 1e6,
     })
 }

@@ -1,15 +1,16 @@
-//! Measures purchases and trades beside claims, lets a crowd fight over a few fields, and checks that no acorn is made or lost by any of it.
+//! `bench-trades`: purchases and trades beside claims, and trades under contention for a few fields. No acorn may be created or lost.
 //!
-//! A trade is decided in several places. Claims in three places at once show what that costs on this machine, however it is done.
+//! A trade is a transaction over several shards. Three concurrent claims in different shards are its baseline.
 
-use crate::bench::report::{figure, median, ratio};
+use crate::bench::stats::{Summary, ratio};
 use crate::cli::TradesArgs;
 use crate::cluster::{Cluster, Shape};
+use crate::common::fresh_land::FreshLand;
 use crate::crowd::dice::Dice;
-use crate::crowd::fresh::FreshLand;
+use crate::run::distribution::Distribution;
+use crate::truth::check_wallets;
 use crate::{Failure, Usage, WrongAnswer};
 use client::{Client, Error, Player, ReadOptions};
-use hdrhistogram::Histogram;
 use serde::Serialize;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -19,37 +20,25 @@ use world::{Acorns, CharacterId, FieldId, Goods, TradeState};
 
 /// The warm-up of each run, which is not counted.
 const WARM_UP: Duration = Duration::from_millis(500);
-/// The longest time that is told apart, in microseconds.
-const LONGEST_US: u64 = 60_000_000;
 /// What a field costs.
 const PRICE: Acorns = Acorns(1);
 /// How long an offer stands.
-const STANDS: Duration = Duration::from_mins(10);
+const OFFER_LIFETIME: Duration = Duration::from_mins(10);
 /// The fields that a crowd fights over.
-const WANTED: usize = 10;
+const CONTESTED_FIELDS: usize = 10;
 /// How many players the owner of such a field offers it to at once.
 const BIDDERS: u32 = 4;
 /// The time between two looks of a player in the crowd at its offers.
-const LOOK: Duration = Duration::from_millis(100);
-/// How long acorns may be on their way after the end.
-const PATIENCE: Duration = Duration::from_secs(30);
-
-/// The results for one kind of command.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
-struct Figures {
-    per_s: f64,
-    p50_ms: f64,
-    p99_ms: f64,
-}
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Serialize)]
 struct Row {
     pairs: usize,
-    claims: Figures,
+    claims: Summary,
     /// Three claims at once, each in another chunk, until all are answered.
-    together: Figures,
-    purchases: Figures,
-    trades: Figures,
+    together: Summary,
+    purchases: Summary,
+    trades: Summary,
     /// The p50 of these, relative to the p50 of claims.
     together_to_claim: f64,
     purchase_to_claim: f64,
@@ -60,7 +49,7 @@ struct Row {
 
 /// What a crowd did with a few fields.
 #[derive(Debug, Serialize)]
-struct Crowded {
+struct Contention {
     players: usize,
     fields: usize,
     trades: u64,
@@ -98,13 +87,8 @@ impl Pair {
     }
 
     /// Does the same over and over, and returns how long it took each time.
-    async fn repeat(
-        mut self,
-        kind: Kind,
-        land: Land,
-        time: Duration,
-        mut took: Histogram<u64>,
-    ) -> Result<(Self, Histogram<u64>), Error> {
+    async fn repeat(mut self, kind: Kind, land: Land, time: Duration) -> Result<(Self, Distribution), Error> {
+        let mut took = Distribution::of_times();
         let begin = Instant::now();
         let mut nth = 0;
         while begin.elapsed() < WARM_UP + time {
@@ -133,7 +117,7 @@ impl Pair {
                 Kind::Trade => {
                     let goods = |field| Goods { fields: vec![field], acorns: Acorns::ZERO };
                     let (give, want) = (goods(self.fields[seller]), goods(self.fields[buyer]));
-                    let offered = gives.offer_trade(gets.name(), give, want, STANDS).await?;
+                    let offered = gives.offer_trade(gets.name(), give, want, OFFER_LIFETIME).await?;
                     let asked = Instant::now();
                     gets.accept_trade(offered.trade.offer.id).await?;
                     self.fields.swap(0, 1);
@@ -141,7 +125,7 @@ impl Pair {
                 }
             };
             if (WARM_UP..WARM_UP + time).contains(&begin.elapsed()) {
-                took.saturating_record(u64::try_from(asked.elapsed().as_micros()).unwrap_or(u64::MAX));
+                took.note(asked.elapsed());
             }
         }
         // The first player owns the first field again.
@@ -166,19 +150,18 @@ fn apart(land: &Land) -> [FieldId; 3] {
     })
 }
 
-async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration) -> Result<Figures, Failure> {
+async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration) -> Result<Summary, Failure> {
     let mut loops = JoinSet::new();
     for pair in pairs.drain(..) {
-        loops.spawn(pair.repeat(kind, land.clone(), time, Histogram::new_with_bounds(1, LONGEST_US, 3)?));
+        loops.spawn(pair.repeat(kind, land.clone(), time));
     }
-    let mut all = Histogram::<u64>::new(3)?;
+    let mut all = Distribution::of_times();
     while let Some(ended) = loops.join_next().await {
         let (pair, took) = ended??;
-        all.add(took)?;
+        all.add(took.histogram());
         pairs.push(pair);
     }
-    let ms = |quantile| figure(all.value_at_quantile(quantile)) / 1e3;
-    Ok(Figures { per_s: figure(all.len()) / time.as_secs_f64(), p50_ms: ms(0.5), p99_ms: ms(0.99) })
+    Ok(Summary::new(&all, time))
 }
 
 /// A player of the crowd: accepts whatever it is offered, and offers to others what it owns. Returns how often it traded.
@@ -209,7 +192,7 @@ async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64,
                 for _ in 0..BIDDERS {
                     let other = client.player(&bidder(dice.below(crowd)))?.name();
                     let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
-                    let offered = player.offer_trade(other, gives, Goods::default(), STANDS).await;
+                    let offered = player.offer_trade(other, gives, Goods::default(), OFFER_LIFETIME).await;
                     if let Err(error @ (Error::Unavailable { .. } | Error::Closed)) = offered {
                         return Err(error);
                     }
@@ -217,7 +200,7 @@ async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64,
             }
             (None, None) => {}
         }
-        sleep(LOOK).await;
+        sleep(POLL_INTERVAL).await;
     }
     Ok(trades)
 }
@@ -226,7 +209,7 @@ fn bidder(nth: u32) -> String {
     format!("bidder-{nth}")
 }
 
-async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Result<Crowded, Failure> {
+async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Result<Contention, Failure> {
     let mut bidders = JoinSet::new();
     for nth in 0..players {
         client.player(&bidder(nth))?.register().await?;
@@ -234,12 +217,12 @@ async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Re
     // Each field is offered to somebody first; from then on they go from hand to hand.
     let owner = client.player("auctioneer")?;
     owner.register().await?;
-    for nth in 0..WANTED {
+    for nth in 0..CONTESTED_FIELDS {
         let field = fresh(land);
         owner.claim(field, CharacterId(0)).await?;
         let first = client.player(&bidder(u32::try_from(nth)? % players))?.name();
         let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
-        owner.offer_trade(first, gives, Goods::default(), STANDS).await?;
+        owner.offer_trade(first, gives, Goods::default(), OFFER_LIFETIME).await?;
     }
     let until = Instant::now() + time;
     for nth in 0..players {
@@ -250,30 +233,15 @@ async fn crowd(client: &Client, players: u32, land: &Land, time: Duration) -> Re
         each.push(ended??);
     }
     let (most, fewest) = (each.iter().max().copied().unwrap_or(0), each.iter().min().copied().unwrap_or(0));
-    Ok(Crowded { players: each.len(), fields: WANTED, trades: each.iter().sum(), most, fewest })
+    Ok(Contention { players: each.len(), fields: CONTESTED_FIELDS, trades: each.iter().sum(), most, fewest })
 }
 
 /// Checks that the traders have together what they began with: they have harvested nothing and built nothing.
 async fn conserved(client: &Client, pairs: &[Pair]) -> Result<u64, Failure> {
     let began = client.rules().starting_acorns.0 * pairs.len() as u64 * 2;
-    let begin = Instant::now();
-    loop {
-        let (mut acorns, mut pending) = (0, 0);
-        for player in pairs.iter().flat_map(|pair| &pair.players) {
-            let read = client.player_summary(player.name().as_str(), ReadOptions::strong()).await?;
-            acorns += read.player.map_or(0, |player| player.acorns.0);
-            pending += read.holdings.pending.0;
-        }
-        if pending == 0 && acorns == began {
-            return Ok(began);
-        }
-        // (Players are read one after the other, and acorns may pass from those still to be read to the others.)
-        if begin.elapsed() > PATIENCE {
-            let said = format!("the traders had {began} acorns, and have {acorns}, with {pending} on their way");
-            return Err(WrongAnswer(said).into());
-        }
-        sleep(LOOK).await;
-    }
+    let names: Vec<_> = pairs.iter().flat_map(|pair| &pair.players).map(Player::name).collect();
+    check_wallets(client, &names, began).await?.map_err(|wrong| WrongAnswer(wrong.0))?;
+    Ok(began)
 }
 
 /// Runs the rounds and prints the result.
@@ -281,9 +249,9 @@ pub async fn bench(args: &TradesArgs) -> Result<(), Failure> {
     if !args.pairs.is_sorted() {
         return Err(Usage("--pairs: name smaller numbers first".to_owned()).into());
     }
-    let cluster = Cluster::start(args.common.data.clone(), Shape { shards: args.shards, ..Shape::default() })?;
-    let client = cluster.connect().await?;
-    let land: Land = Arc::new(Mutex::new(FreshLand::new(client.terrain(), 0)));
+    let (cluster, client, land) =
+        Cluster::launch(args.common.data.clone(), Shape { shards: args.shards, ..Shape::default() }).await?;
+    let land: Land = Arc::new(Mutex::new(land));
     let time = Duration::from_secs(args.seconds);
     let (mut pairs, mut rows, mut acorns) = (Vec::new(), Vec::new(), 0);
     for &count in &args.pairs {
@@ -304,40 +272,34 @@ pub async fn bench(args: &TradesArgs) -> Result<(), Failure> {
             purchase_to_claim: ratio(&purchases, &claims, |figures| figures.p50_ms),
             trade_to_claim: ratio(&trades, &claims, |figures| figures.p50_ms),
             trades_to_claims: ratio(&trades, &claims, |figures| figures.per_s),
-            claims: middle(&claims),
-            together: middle(&together),
-            purchases: middle(&purchases),
-            trades: middle(&trades),
+            claims: Summary::median(&claims),
+            together: Summary::median(&together),
+            purchases: Summary::median(&purchases),
+            trades: Summary::median(&trades),
         });
         acorns = conserved(&client, &pairs).await?;
     }
-    let crowded = match args.crowd {
+    let contention = match args.crowd {
         0 => None,
         players => Some(crowd(&client, players, &land, Duration::from_secs(args.crowd_seconds)).await?),
     };
-    client.close().await;
-    cluster.stop()?;
+    cluster.finish(client).await?;
     if args.common.json {
-        say!("{}", serde_json::json!({ "rounds": args.rounds, "trades": rows, "acorns": acorns, "crowd": crowded }));
+        say!("{}", serde_json::json!({ "rounds": args.rounds, "trades": rows, "acorns": acorns, "crowd": contention }));
     } else {
-        print(&rows, acorns, crowded.as_ref());
+        print(&rows, acorns, contention.as_ref());
     }
     Ok(())
 }
 
-fn middle(runs: &[Figures]) -> Figures {
-    let of = |figure: fn(&Figures) -> f64| median(runs.iter().map(figure));
-    Figures { per_s: of(|run| run.per_s), p50_ms: of(|run| run.p50_ms), p99_ms: of(|run| run.p99_ms) }
-}
-
-fn print(rows: &[Row], acorns: u64, crowded: Option<&Crowded>) {
+fn print(rows: &[Row], acorns: u64, contention: Option<&Contention>) {
     say!("each pair does one thing at a time; medians");
     say!("{:>6} {:>10} {:>10} {:>9} {:>9}", "pairs", "", "a second", "p50 ms", "p99 ms");
     for row in rows {
         let rows =
             [("claims", row.claims), ("3 at once", row.together), ("purchases", row.purchases), ("trades", row.trades)];
         for (kind, figures) in rows {
-            let Figures { per_s, p50_ms, p99_ms } = figures;
+            let Summary { per_s, p50_ms, p99_ms } = figures;
             say!("{:>6} {kind:>10} {per_s:>10.0} {p50_ms:>9.3} {p99_ms:>9.3}", row.pairs);
         }
         say!(
@@ -351,7 +313,7 @@ fn print(rows: &[Row], acorns: u64, crowded: Option<&Crowded>) {
         );
     }
     say!("the traders have the {acorns} acorns that they began with");
-    if let Some(Crowded { players, fields, trades, most, fewest }) = crowded {
+    if let Some(Contention { players, fields, trades, most, fewest }) = contention {
         say!("{players} players who want {fields} fields: {trades} trades, {fewest} to {most} a player");
     }
 }

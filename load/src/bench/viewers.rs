@@ -3,12 +3,14 @@
 //! The land is 512 × 512 fields, and one player owns 64 of them in every chunk. A fixed number of these get a new price each second. The
 //! price is the moment at which it was requested, so a viewer that receives it knows how long that took.
 
-use crate::bench::report::figure;
+use crate::bench::claims::{check_claimed, claim};
+use crate::bench::stats::figure;
 use crate::cli::ViewersArgs;
-use crate::cluster::{Cluster, Shape, Usage};
+use crate::cluster::{Cluster, Resources, Shape};
 use crate::web::frames::{Frame, Land};
-use crate::{Failure, NoAnswer, WrongAnswer, bulk};
-use client::{Client, Job, Success};
+use crate::web::socket::{Message as ToGateway, PING, encoded};
+use crate::{Failure, NoAnswer, bulk};
+use client::Client;
 use futures_util::{SinkExt, StreamExt};
 use hdrhistogram::Histogram;
 use serde::Serialize;
@@ -19,7 +21,7 @@ use std::time::{Duration, Instant};
 use tokio::task::{JoinSet, LocalSet};
 use tokio::time::{MissedTickBehavior, interval};
 use tokio_tungstenite::tungstenite::{Error as Refused, Message};
-use world::{Acorns, CharacterId, ChunkId, Command, FieldId, Outcome, PlayerName};
+use world::{Acorns, ChunkId, FieldId, PlayerName};
 
 /// The number of chunks along each side of the land.
 const CHUNKS: u32 = 8;
@@ -28,20 +30,17 @@ const FROM: (u32, u32) = (480, 124);
 /// The number of fields owned in each chunk: the most that one player may have.
 const OWNED: usize = 64;
 /// A price counts tenths of milliseconds, and wraps around at this value.
-const WRAPS: u64 = 1_000_000;
+const TIMESTAMP_PERIOD: u64 = 1_000_000;
 /// The number of viewers that connect at a time.
-const AT_ONCE: usize = 64;
+const CONNECT_BATCH: usize = 64;
 /// How long a viewer waits before it tries again when the gateway refuses it because of the rate limit.
-const LIMITED: Duration = Duration::from_millis(100);
-/// The time between two pings, the same as in the web page.
-const PING: Duration = Duration::from_secs(2);
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 
 /// What all viewers have received since the last measurement.
 #[derive(Debug)]
-struct Seen {
+struct Received {
     begun: Instant,
     bytes: u64,
-    messages: u64,
     /// Changes, counted once for each viewer that received them.
     changes: u64,
     /// From the request to its arrival at a viewer, in tenths of milliseconds.
@@ -95,53 +94,43 @@ pub async fn bench(args: &ViewersArgs) -> Result<(), Failure> {
 
 async fn measure(args: &ViewersArgs, view: (u32, u32)) -> Result<Row, Failure> {
     let data = args.common.data.as_ref().map(|data| data.join(format!("{}x{}", view.0, view.1)));
-    let cluster = Cluster::start(data, Shape::default())?;
-    let client = cluster.connect().await?;
-    let (player, fields) = settle(&client).await?;
+    let (cluster, client, _) = Cluster::launch(data, Shape::default()).await?;
+    let (player, fields) = claim_land(&client).await?;
     let http = client.nodes().await?.into_iter().next().ok_or("a cluster without nodes")?.entry.http;
-    let seen = Rc::new(RefCell::new(Seen {
-        begun: Instant::now(),
-        bytes: 0,
-        messages: 0,
-        changes: 0,
-        late: Histogram::new(3)?,
-        problem: None,
-    }));
-
-    let before = cluster.snapshot(&client).await?;
+    let received = Rc::new(RefCell::new(Received::new(Instant::now())?));
+    let before = Resources::of(&client).await?;
     let mut viewers = JoinSet::new();
-    for first in (0..args.viewers).step_by(AT_ONCE) {
-        let many = AT_ONCE.min(args.viewers - first);
+    for first in (0..args.viewers).step_by(CONNECT_BATCH) {
+        let many = CONNECT_BATCH.min(args.viewers - first);
         let mut coming = JoinSet::new();
         for nth in first..first + many {
             coming.spawn_local(open(http.clone(), nth, view));
         }
         while let Some(socket) = coming.join_next().await {
-            viewers.spawn_local(watch(socket??, seen.clone()));
+            viewers.spawn_local(watch(socket??, received.clone()));
         }
     }
-    quiet(&seen, args.viewers).await?;
-    let first = take(&seen)?;
-    let with = cluster.snapshot(&client).await?;
-    let memory = |usage: &Usage| usage.nodes.first().map_or(0, |(_, bytes, _)| *bytes);
-    let cpu = |usage: &Usage| usage.nodes.first().map_or(0.0, |(_, _, seconds)| *seconds);
+    wait_first_views(&received, args.viewers).await?;
+    let first = take(&received)?;
+    let with = Resources::of(&client).await?;
+    let memory = |usage: &Resources| usage.nodes.first().map_or(0, |(_, bytes, _)| *bytes);
+    let cpu = |usage: &Resources| usage.nodes.first().map_or(0.0, |(_, _, seconds)| *seconds);
 
     let time = Duration::from_secs(args.seconds);
     tokio::time::sleep(time).await;
-    let idle = take(&seen)?;
-    let rested = cluster.snapshot(&client).await?;
+    let idle = take(&received)?;
+    let rested = Resources::of(&client).await?;
 
     let delivered = delivery(&http).await?;
-    let (changing, begun) = (Instant::now(), seen.borrow().begun);
+    let (changing, begun) = (Instant::now(), received.borrow().begun);
     let changed = change(&client, player, &fields, args.rate, time, begun).await?;
-    let busy = take(&seen)?;
-    let worked = cluster.snapshot(&client).await?;
+    let busy = take(&received)?;
+    let worked = Resources::of(&client).await?;
     // A slow cluster answers the last changes long after they were due.
     let busy_s = changing.elapsed().as_secs_f64();
     let delivered = quantile(&delivered, &delivery(&http).await?, 0.99);
     viewers.shutdown().await;
-    client.close().await;
-    cluster.stop()?;
+    cluster.finish(client).await?;
 
     let (many, seconds) = (figure(args.viewers as u64), time.as_secs_f64());
     let idle_bytes_per_s = figure(idle.bytes) / many / seconds;
@@ -164,7 +153,7 @@ async fn measure(args: &ViewersArgs, view: (u32, u32)) -> Result<Row, Failure> {
 }
 
 /// Has one player claim fields all over the land.
-async fn settle(client: &Client) -> Result<(PlayerName, Vec<FieldId>), Failure> {
+async fn claim_land(client: &Client) -> Result<(PlayerName, Vec<FieldId>), Failure> {
     let player: PlayerName = "painter".parse()?;
     client.player(player.as_str())?.register().await?;
     let mut fields = Vec::new();
@@ -173,18 +162,9 @@ async fn settle(client: &Client) -> Result<(PlayerName, Vec<FieldId>), Failure> 
         let here = (0..4_096).filter_map(|offset| chunk.field(offset));
         fields.extend(here.filter(|field| client.terrain().at(*field).claimable()).step_by(13).take(OWNED));
     }
-    let claims = fields
-        .iter()
-        .map(|field| (Job::Do(player, Command::Claim { field: *field, character: CharacterId(0) }), *field));
-    bulk::run(client, 256, claims, |field, success, _| done(field, success)).await?;
+    let claims = fields.iter().map(|field| (claim(player, *field), *field));
+    bulk::run(client, 256, claims, |field, success, _| check_claimed(player, field, success)).await?;
     Ok((player, fields))
-}
-
-fn done(field: FieldId, success: &Success) -> Result<(), Failure> {
-    match success {
-        Success::Command { outcome: Outcome::Done { field: view, .. }, .. } if view.field == field => Ok(()),
-        other => Err(WrongAnswer(format!("{field} is the painter's, and was answered {other:?}")).into()),
-    }
 }
 
 /// A viewer's socket, after it has sent the view that it wants.
@@ -198,7 +178,7 @@ async fn open(http: String, nth: usize, (w, h): (u32, u32)) -> Result<Socket, St
         match tokio_tungstenite::client_async(format!("ws://{http}/v1/ws"), stream).await {
             Ok((socket, _)) => break socket,
             // All viewers share one address, and a gateway limits how often it accepts a new connection from one address.
-            Err(Refused::Http(answer)) if answer.status().as_u16() == 429 => tokio::time::sleep(LIMITED).await,
+            Err(Refused::Http(answer)) if answer.status().as_u16() == 429 => tokio::time::sleep(RETRY_INTERVAL).await,
             Err(error) => return Err(words(&error)),
         }
     };
@@ -206,30 +186,16 @@ async fn open(http: String, nth: usize, (w, h): (u32, u32)) -> Result<Socket, St
     let place = u32::try_from(nth).unwrap_or(u32::MAX);
     let (free_x, free_y) = (CHUNKS * 64 - w.min(CHUNKS * 64 - 1), CHUNKS * 64 - h.min(CHUNKS * 64 - 1));
     let (dx, dy) = (place.wrapping_mul(7_919) % free_x, place.wrapping_mul(104_729) % free_y);
-    let hello = ToGateway::Hello { protocol: 1, client: format!("viewer-{nth:012}") };
-    let look = ToGateway::Look { id: 1, level: 0, x: FROM.0 * 64 + dx, y: FROM.1 * 64 + dy, w, h };
+    let hello = ToGateway::Hello { protocol: 1, client: format!("viewer-{nth:012}"), token: None };
+    let look = ToGateway::Look { id: 1, level: 0, x: FROM.0 * 64 + dx, y: FROM.1 * 64 + dy, w, h, read: None };
     for message in [hello, look] {
-        socket.send(message.encoded()).await.map_err(|error| words(&error))?;
+        socket.send(encoded(&message)).await.map_err(|error| words(&error))?;
     }
     Ok(socket)
 }
 
-#[derive(Serialize)]
-#[serde(tag = "type", rename_all = "snake_case")]
-enum ToGateway {
-    Hello { protocol: u32, client: String },
-    Look { id: u32, level: u8, x: u32, y: u32, w: u32, h: u32 },
-    Ping { id: u32 },
-}
-
-impl ToGateway {
-    fn encoded(&self) -> Message {
-        Message::Binary(rmp_serde::to_vec_named(self).expect("a message has a form").into())
-    }
-}
-
 /// Reads messages until the socket ends.
-async fn watch(socket: Socket, seen: Rc<RefCell<Seen>>) {
+async fn watch(socket: Socket, received: Rc<RefCell<Received>>) {
     let (mut out, mut coming) = socket.split();
     let mut ping = interval(PING);
     ping.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -237,53 +203,56 @@ async fn watch(socket: Socket, seen: Rc<RefCell<Seen>>) {
         let message = tokio::select! {
             message = coming.next() => message,
             _ = ping.tick() => {
-                if out.send(ToGateway::Ping { id: 1 }.encoded()).await.is_err() {
+                if out.send(encoded(&ToGateway::Ping { id: 1 })).await.is_err() {
                     return;
                 }
                 continue;
             }
         };
-        let mut seen = seen.borrow_mut();
+        let mut received = received.borrow_mut();
         match message {
             Some(Ok(Message::Binary(bytes))) => {
-                let now = seen.begun.elapsed();
-                seen.bytes += bytes.len() as u64;
-                seen.messages += 1;
+                let now = received.begun.elapsed();
+                received.bytes += bytes.len() as u64;
                 // Maps are control messages; lists are frames.
                 if bytes.first().is_some_and(|first| first & 0xf0 == 0x90 || matches!(first, 0xdc | 0xdd)) {
                     match rmp_serde::from_slice::<Vec<Frame>>(&bytes) {
-                        Ok(frames) => frames.iter().for_each(|frame| seen.note(frame, now)),
-                        Err(error) => seen.problem = Some(format!("a frame cannot be read: {error}")),
+                        Ok(frames) => frames.iter().for_each(|frame| received.note(frame, now)),
+                        Err(error) => received.problem = Some(format!("a frame cannot be read: {error}")),
                     }
                 }
             }
-            Some(Ok(Message::Close(why))) => seen.problem = Some(format!("a viewer was sent away: {why:?}")),
+            Some(Ok(Message::Close(why))) => received.problem = Some(format!("a viewer was sent away: {why:?}")),
             Some(Ok(_)) => {}
-            Some(Err(error)) => seen.problem = Some(format!("a viewer lost its connection: {error}")),
+            Some(Err(error)) => received.problem = Some(format!("a viewer lost its connection: {error}")),
             None => return,
         }
     }
 }
 
-impl Seen {
+impl Received {
+    fn new(begun: Instant) -> Result<Self, Failure> {
+        Ok(Self { begun, bytes: 0, changes: 0, late: Histogram::new(3)?, problem: None })
+    }
+
     fn note(&mut self, frame: &Frame, now: Duration) {
         let Frame(Some(Land { whole: false, rows, .. })) = frame else { return };
-        let now = u64::try_from(now.as_micros() / 100).unwrap_or(u64::MAX) % WRAPS;
+        let now = u64::try_from(now.as_micros() / 100).unwrap_or(u64::MAX) % TIMESTAMP_PERIOD;
         for price in rows.iter().filter_map(|row| row.price) {
             self.changes += 1;
-            self.late.saturating_record((now + WRAPS - price) % WRAPS);
+            self.late.saturating_record((now + TIMESTAMP_PERIOD - price) % TIMESTAMP_PERIOD);
         }
     }
 }
 
 /// Waits until the viewers have received their first view.
-async fn quiet(seen: &Rc<RefCell<Seen>>, viewers: usize) -> Result<(), Failure> {
+async fn wait_first_views(received: &Rc<RefCell<Received>>, viewers: usize) -> Result<(), Failure> {
     let mut before = 0;
     let few = (4 << 20).max(viewers as u64 * 2_048);
     loop {
         tokio::time::sleep(Duration::from_secs(2)).await;
-        let bytes = seen.borrow().bytes;
-        let problem = seen.borrow().problem.clone();
+        let bytes = received.borrow().bytes;
+        let problem = received.borrow().problem.clone();
         if let Some(problem) = problem {
             return Err(NoAnswer(problem).into());
         }
@@ -296,13 +265,12 @@ async fn quiet(seen: &Rc<RefCell<Seen>>, viewers: usize) -> Result<(), Failure> 
 }
 
 /// Takes what has been received so far and starts counting from zero.
-fn take(seen: &Rc<RefCell<Seen>>) -> Result<Seen, Failure> {
-    let mut now = seen.borrow_mut();
+fn take(received: &Rc<RefCell<Received>>) -> Result<Received, Failure> {
+    let mut now = received.borrow_mut();
     if let Some(problem) = &now.problem {
         return Err(NoAnswer(problem.clone()).into());
     }
-    let begun = now.begun;
-    let fresh = Seen { begun, bytes: 0, messages: 0, changes: 0, late: Histogram::new(3)?, problem: None };
+    let fresh = Received::new(now.begun)?;
     Ok(std::mem::replace(&mut *now, fresh))
 }
 
@@ -330,7 +298,7 @@ async fn change(
         let client = client.clone();
         under_way.spawn_local(async move {
             // From when the change was due: this process may be late.
-            let price = u64::try_from((asked - begun).as_micros() / 100).unwrap_or(0) % WRAPS;
+            let price = u64::try_from((asked - begun).as_micros() / 100).unwrap_or(0) % TIMESTAMP_PERIOD;
             client.player(player.as_str())?.offer(field, Some(Acorns(price))).await
         });
         while let Some(answer) = under_way.try_join_next() {

@@ -52,9 +52,7 @@ impl Dice {
 
     /// A number from 0 up to, but not including, 1.
     pub fn unit(&mut self) -> f64 {
-        #[allow(clippy::cast_precision_loss, reason = "53 bits fit")]
-        let unit = (self.next() >> 11) as f64 / (1_u64 << 53) as f64;
-        unit
+        (self.next() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
     /// An exponentially distributed number with mean 1: the time between independent events.

@@ -5,16 +5,15 @@
 
 pub mod arrivals;
 pub mod dice;
-pub mod fresh;
 mod habits;
 pub mod home;
 mod learning;
 pub mod names;
 
+use crate::common::fresh_land::FreshLand;
 use crate::profile::{Doing, Homes, Profile, Reads};
 use client::Read;
 use dice::{Dice, Purpose};
-use fresh::FreshLand;
 pub use habits::Habits;
 use home::{Home, Map};
 pub use learning::{Came, Wrong};

@@ -69,41 +69,48 @@ pub struct Profile {
 
 /// The players and where they live.
 #[derive(Clone, Debug, Deserialize)]
-#[serde(deny_unknown_fields)]
+#[serde(deny_unknown_fields, default)]
 pub struct Players {
     /// The number of players, which is the sum of the groups' if there are groups.
-    #[serde(default)]
     pub count: u32,
     /// Where they live.
-    #[serde(default)]
     pub homes: Homes,
     /// The number of cities, if the players live in cities.
-    #[serde(default = "defaults::cities")]
     pub cities: u32,
     /// How fast the sizes of cities fall: a city's size is proportional to its rank to the power of minus this (Zipf).
-    #[serde(default = "defaults::exponent")]
     pub exponent: Weight,
     /// The number of fields that a player wants; once it has them, it claims no more.
-    #[serde(default = "defaults::land")]
     pub land: u32,
     /// The number of fields claimed in each chunk visited, if the claims are on fresh land.
-    #[serde(default = "defaults::per_chunk")]
     pub per_chunk: u32,
     /// The number of fields that each player has claimed before the run begins; such players have entered the world already.
-    #[serde(default)]
     pub settled: u32,
     /// Whether players enter the world and look around before anything else.
-    #[serde(default = "defaults::yes")]
     pub enter: bool,
     /// Names are padded to this many bytes.
-    #[serde(default = "defaults::name_bytes")]
     pub name_bytes: usize,
     /// The number of connections that the players share.
-    #[serde(default = "defaults::connections")]
     pub connections: u32,
     /// The regions in which the players live: the connections are spread over them, and keep the distances of the cluster's region file.
-    #[serde(default)]
     pub regions: Vec<RegionName>,
+}
+
+impl Default for Players {
+    fn default() -> Self {
+        Self {
+            count: 0,
+            homes: Homes::Uniform,
+            cities: 64,
+            exponent: Weight(1.0),
+            land: 16,
+            per_chunk: 32,
+            settled: 0,
+            enter: true,
+            name_bytes: 0,
+            connections: 1,
+            regions: Vec::new(),
+        }
+    }
 }
 
 /// Where players live.
@@ -240,32 +247,6 @@ pub struct Pass {
     pub errors: Option<Share>,
     /// The highest acceptable p99 staleness in milliseconds, for reads that need not be fresh.
     pub staleness_p99_ms: Option<Rate>,
-}
-
-mod defaults {
-    use super::Weight;
-
-    pub fn cities() -> u32 {
-        64
-    }
-    pub fn exponent() -> Weight {
-        Weight::ONE
-    }
-    pub fn land() -> u32 {
-        16
-    }
-    pub fn per_chunk() -> u32 {
-        32
-    }
-    pub fn yes() -> bool {
-        true
-    }
-    pub fn name_bytes() -> usize {
-        0
-    }
-    pub fn connections() -> u32 {
-        1
-    }
 }
 
 /// The reason why a profile cannot be used.

@@ -82,11 +82,6 @@ impl FromStr for Rate {
 #[serde(try_from = "f64")]
 pub struct Weight(pub f64);
 
-impl Weight {
-    /// The default weight.
-    pub const ONE: Self = Self(1.0);
-}
-
 impl TryFrom<f64> for Weight {
     type Error = String;
 

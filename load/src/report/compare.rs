@@ -123,7 +123,6 @@ fn rows(a: &Report, b: &Report) -> Vec<Row> {
         row(format!("{word}{P99}"), &|report| of(report).map(|latency| latency.p99));
         row(format!("{word} p99.9 ms"), &|report| of(report).map(|latency| latency.p999));
     }
-    #[allow(clippy::cast_precision_loss, reason = "counts for people")]
     let count = |count: u64| Some(count as f64);
     let unanswered = |report: &Report| report.errors.values().sum();
     row("unanswered".to_owned(), &|report| count(unanswered(report)));
@@ -145,24 +144,18 @@ fn rows(a: &Report, b: &Report) -> Vec<Row> {
 mod tests {
     use super::*;
     use crate::report::example::part;
-    use std::fs;
 
     type Flaw = fn(&mut Report);
 
     /// Compares these reports, with limits that the figures themselves meet.
     fn compared(a: &Report, b: &Report, change: fn(&mut CompareArgs)) -> Result<(), Failure> {
-        let folder = std::env::temp_dir().join(format!("icefarm-load-compare-{:?}", std::thread::current().id()));
-        fs::create_dir_all(&folder).unwrap();
-        let [a, b] = [("a", a), ("b", b)].map(|(name, report)| {
-            fs::write(folder.join(name), serde_json::to_vec(report).unwrap()).unwrap();
-            folder.join(name)
-        });
+        let folder = harness::TempDir::new("compare").unwrap();
+        let [a, b] =
+            [("a", a), ("b", b)].map(|(name, report)| folder.write(name, serde_json::to_vec(report).unwrap()).unwrap());
         let mut args =
             CompareArgs { a, b, min_throughput: None, max_p99: None, max_cpu: None, max_unanswered: None, json: true };
         change(&mut args);
-        let ended = run(&args);
-        fs::remove_dir_all(&folder).unwrap();
-        ended
+        run(&args)
     }
 
     fn misses(ended: Result<(), Failure>, word: &str) -> bool {

@@ -1,9 +1,9 @@
 //! The report as a web page: a single file with no script, which loads nothing from elsewhere.
 
 use super::plots::{self, Axes, Series, at_quantiles, over_time};
-use super::{Report, SecondRow};
+use super::{Report, Second};
 use crate::Failure;
-use crate::show::grouped;
+use crate::common::{escaped, grouped, grouped_rate};
 use std::fmt::Write;
 
 const STYLE: &str = "
@@ -89,7 +89,7 @@ fn tiles(page: &mut String, report: &Report) -> Result<(), Failure> {
     let all = report.latency_ms.get("all");
     let (p50, p99) = all.map_or((0.0, 0.0), |all| (all.p50, all.p99));
     let unanswered: u64 = report.errors.values().sum();
-    tile("answered a second", grouped(super::rounded(report.throughput_per_s)))?;
+    tile("answered a second", grouped_rate(report.throughput_per_s))?;
     tile("p50", format!("{p50:.2} ms"))?;
     tile("p99", format!("{p99:.2} ms"))?;
     tile("unanswered", grouped(unanswered))?;
@@ -144,13 +144,11 @@ fn latencies(page: &mut String, report: &Report) -> Result<(), Failure> {
 }
 
 fn pictures(page: &mut String, report: &Report) -> Result<(), Failure> {
-    #[allow(clippy::cast_precision_loss, reason = "seconds of a run")]
-    let line = |of: &dyn Fn(&SecondRow) -> f64| -> Vec<(f64, f64)> {
+    let line = |of: &dyn Fn(&Second) -> f64| -> Vec<(f64, f64)> {
         let seconds = report.seconds.iter().enumerate();
         seconds.map(|(nth, second)| (nth as f64 + 1.0 - report.warm_up_s, of(second))).collect()
     };
     let mut picture = |title: &str, svg: String| write!(page, "<h2>{title}</h2>{svg}");
-    #[allow(clippy::cast_precision_loss, reason = "for a picture")]
     let done = vec![
         Series { name: "answered", points: line(&|second| second.done as f64) },
         Series { name: "unanswered", points: line(&|second| second.errors as f64) },
@@ -158,16 +156,14 @@ fn pictures(page: &mut String, report: &Report) -> Result<(), Failure> {
     let axes = Axes { x: "seconds", y: "a second", log: false };
     picture("Throughput over time", over_time(report, &axes, &done)?)?;
     if !report.groups.is_empty() {
-        #[allow(clippy::cast_precision_loss, reason = "for a picture")]
         let done = |nth: usize| line(&|second| second.groups.get(nth).map_or(0.0, |done| *done as f64));
         let groups = report.groups.iter().enumerate();
         let groups: Vec<_> = groups.map(|(nth, group)| Series { name: &group.name, points: done(nth) }).collect();
         picture("Throughput of each group over time", over_time(report, &axes, &groups)?)?;
     }
     // Where nobody was answered or gave up there is no latency, least of all a low one.
-    let waits = |of: fn(&SecondRow) -> f64| {
-        line(&|second| if second.done + second.errors > 0 { of(second) } else { plots::GAP })
-    };
+    let waits =
+        |of: fn(&Second) -> f64| line(&|second| if second.done + second.errors > 0 { of(second) } else { plots::GAP });
     let times = [
         Series { name: "p50", points: waits(|second| second.p50_ms) },
         Series { name: "p99", points: waits(|second| second.p99_ms) },
@@ -220,7 +216,6 @@ fn counts(page: &mut String, report: &Report) -> Result<(), Failure> {
 fn origin(page: &mut String, report: &Report) -> Result<(), Failure> {
     let hardware = &report.hardware;
     let versions: Vec<String> = report.versions.iter().map(|(what, version)| format!("{what} {version}")).collect();
-    #[allow(clippy::cast_precision_loss, reason = "for people")]
     let memory = hardware.memory_bytes as f64 / f64::from(1_u32 << 30);
     let shared = match report.servers_beside {
         Some(true) => " Servers and generator shared it.",
@@ -238,9 +233,4 @@ fn origin(page: &mut String, report: &Report) -> Result<(), Failure> {
         escaped(&report.command)
     )?;
     Ok(())
-}
-
-/// Escapes text for use in the page.
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

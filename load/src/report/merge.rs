@@ -9,7 +9,7 @@ use super::{
 use crate::cli::MergeArgs;
 use crate::profile::Doing;
 use crate::run::distribution::Distribution;
-use crate::{Failure, Missed, NoAnswer, Usage, WrongAnswer};
+use crate::{Failure, Missed, Usage};
 use std::collections::BTreeMap;
 use std::fs;
 
@@ -28,22 +28,7 @@ pub fn run(args: &MergeArgs) -> Result<(), Failure> {
     whole.write_pages(&args.out)?;
     say!("{}", whole.summary());
     say!("report: {}", args.out.join("report.html").display());
-    if whole.wrong_answers > 0 {
-        return Err(WrongAnswer(format!("{} answers cannot be true", whole.wrong_answers)).into());
-    }
-    if whole.interrupted {
-        return Err(Missed("a part was ended early".to_owned()).into());
-    }
-    if let Some(why) = &whole.unchecked {
-        return Err(NoAnswer(format!("what was claimed could not be looked at again: {why}")).into());
-    }
-    if !whole.missed.is_empty() {
-        return Err(Missed(format!("less than {} asks for: {}", whole.profile, whole.missed.join("; "))).into());
-    }
-    if whole.saturated {
-        return Err(Missed("a generator could not keep up, so these figures are its own".to_owned()).into());
-    }
-    Ok(())
+    whole.verdict(whole.interrupted.then(|| Missed("a part was ended early".to_owned()).into()), "a generator")
 }
 
 /// Parts that began within this time ran together, in milliseconds: clocks may differ by a part of it.
@@ -106,7 +91,6 @@ fn merged(reports: Vec<Report>, latencies: &Histograms, more: &Histograms) -> Re
 }
 
 /// Adds what another generator has found. It is the one with this number, counted from 1.
-#[allow(clippy::cast_precision_loss, reason = "figures for people")]
 fn add(whole: &mut Report, mut part: Report, nth: f64) {
     // (Not all actions: those that never began have latencies too.)
     let answers = |report: &Report| report.throughput_per_s * report.duration_s;
@@ -197,6 +181,7 @@ fn add(whole: &mut Report, mut part: Report, nth: f64) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::NoAnswer;
     use crate::report::example::part;
     use std::time::Duration;
 
@@ -245,14 +230,14 @@ mod tests {
 
     #[test]
     fn a_whole_with_a_part_that_could_not_be_checked_fails_as_that_part_did() {
-        let folder = std::env::temp_dir().join(format!("icefarm-load-merge-{}", std::process::id()));
+        let folder = harness::TempDir::new("merge").unwrap();
         let mut other = part(2, 1, 1);
         other.unchecked = Some("n1 is down".to_owned());
         other.missed = vec!["it was slow".to_owned()];
         let mut times = Distribution::of_times();
         times.note(MS);
         let parts = [("1", part(1, 1, 1)), ("2", other)].map(|(name, report)| {
-            let own = folder.join(name);
+            let own = folder.path().join(name);
             fs::create_dir_all(&own).unwrap();
             report.write_pages(&own).unwrap();
             for file in [HDR, MORE] {
@@ -261,8 +246,8 @@ mod tests {
             }
             own
         });
-        let ended = run(&MergeArgs { parts: parts.into(), out: folder.join("whole") });
-        fs::remove_dir_all(&folder).unwrap();
+        let ended = run(&MergeArgs { parts: parts.into(), out: folder.path().join("whole") });
+
         assert!(ended.as_ref().is_err_and(|failure| failure.is::<NoAnswer>()), "{ended:?}");
     }
 }

@@ -5,17 +5,17 @@ pub mod compare;
 mod example;
 mod histograms;
 mod html;
-mod machine;
 pub mod merge;
 pub mod plots;
 
-use crate::Failure;
+use crate::common::{grouped, grouped_rate, hardware};
 use crate::profile::{Doing, Profile};
 use crate::run::Plan;
 use crate::run::distribution::Distribution;
 use crate::run::results::{Results, Second, Shown};
 use crate::run::servers::Server;
 use crate::show::share;
+use crate::{Failure, Missed, NoAnswer, WrongAnswer};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fs;
@@ -97,7 +97,7 @@ pub struct Report {
     /// The faults that were injected, and when.
     pub faults: Vec<FaultMark>,
     /// The results second by second, including the warm-up.
-    pub seconds: Vec<SecondRow>,
+    pub seconds: Vec<Second>,
     /// The results of each group of players; none if the profile has no groups.
     #[serde(default)]
     pub groups: Vec<GroupRow>,
@@ -107,7 +107,7 @@ pub struct Report {
     /// The length of the warm-up in seconds.
     pub warm_up_s: f64,
     /// The machine that the generator ran on.
-    pub hardware: machine::Hardware,
+    pub hardware: hardware::Hardware,
     /// Whether all servers ran there too; `null` in older reports.
     #[serde(default)]
     pub servers_beside: Option<bool>,
@@ -224,49 +224,8 @@ pub struct StormRow {
     pub back_ms: Latency,
 }
 
-/// The results of one second.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct SecondRow {
-    /// The number of actions answered.
-    pub done: u64,
-    /// The number of actions that were never answered.
-    pub errors: u64,
-    /// The median latency in milliseconds.
-    pub p50_ms: f64,
-    /// The 99th percentile of the latency in milliseconds.
-    pub p99_ms: f64,
-    /// The 99.9th percentile of the latency in milliseconds.
-    pub p999_ms: f64,
-    /// The fraction of weaker reads that were stale.
-    pub stale_share: f64,
-    /// The 99th percentile of the staleness in milliseconds.
-    pub staleness_p99_ms: f64,
-    /// The number of actions in flight at the end of the second.
-    pub in_flight: usize,
-    /// The number of actions answered, by group.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub groups: Vec<u64>,
-}
-
-impl From<&Second> for SecondRow {
-    fn from(second: &Second) -> Self {
-        Self {
-            done: second.done,
-            errors: second.errors,
-            p50_ms: second.p50_ms,
-            p99_ms: second.p99_ms,
-            p999_ms: second.p999_ms,
-            stale_share: share(second.stale_reads, second.weak_reads),
-            staleness_p99_ms: second.staleness_p99_ms,
-            in_flight: second.in_flight,
-            groups: second.groups.clone(),
-        }
-    }
-}
-
 impl Report {
     /// Builds the report.
-    #[allow(clippy::cast_precision_loss, reason = "figures for people")]
     pub fn new(name: &str, plan: &Plan, shown: &Shown, servers: &[Server], command: String) -> Self {
         let (results, steps) = (&shown.results, shown.steps.histogram());
         let done = results.done.max(1) as f64;
@@ -325,7 +284,7 @@ impl Report {
             faults: (shown.faults.iter())
                 .map(|(at, deed, node)| FaultMark { at_s: at.as_secs_f64(), what: format!("{} {node}", deed.word()) })
                 .collect(),
-            seconds: results.seconds.iter().map(SecondRow::from).collect(),
+            seconds: results.seconds.clone(),
             groups: (results.groups.iter())
                 .map(|group| GroupRow {
                     name: group.name.clone(),
@@ -343,7 +302,7 @@ impl Report {
                 })
                 .collect(),
             warm_up_s: plan.profile.run.warm_up.0.as_secs_f64(),
-            hardware: machine::hardware(),
+            hardware: hardware::hardware(),
             servers_beside: Some(servers.iter().all(|server| server.beside)),
             versions,
             command,
@@ -404,6 +363,23 @@ impl Report {
         missed
     }
 
+    /// The worst problem of the run, which decides the exit status. `generator` is the subject of the message about saturation.
+    pub fn verdict(&self, interrupted: Option<Failure>, generator: &str) -> Result<(), Failure> {
+        Err(if self.wrong_answers > 0 {
+            WrongAnswer(format!("{} answers cannot be true", self.wrong_answers)).into()
+        } else if let Some(failure) = interrupted {
+            failure
+        } else if let Some(why) = &self.unchecked {
+            NoAnswer(format!("what was claimed could not be looked at again: {why}")).into()
+        } else if !self.missed.is_empty() {
+            Missed(format!("less than {} asks for: {}", self.profile, self.missed.join("; "))).into()
+        } else if self.saturated {
+            Missed(format!("{generator} could not keep up, so these figures are its own")).into()
+        } else {
+            return Ok(());
+        })
+    }
+
     /// Writes all files into an existing folder.
     pub fn write(&self, folder: &Path, shown: &Shown) -> Result<(), Failure> {
         let put = |name: &str, bytes: &[u8]| put(&folder.join(name), bytes);
@@ -437,9 +413,9 @@ impl Report {
         let mut lines = vec![format!(
             "{}: {} players, {:.1} s measured, {} answered a second",
             self.profile,
-            crate::show::grouped(self.players.into()),
+            grouped(self.players.into()),
             self.duration_s,
-            crate::show::grouped(rounded(self.throughput_per_s))
+            grouped_rate(self.throughput_per_s)
         )];
         if let Some(PerPlayer { active, mean, p50, max }) = self.per_player {
             let active = active * 1e2;
@@ -451,7 +427,7 @@ impl Report {
         ));
         for (word, latency) in &self.latency_ms {
             let Latency { count, p50, p99, p999, max } = latency;
-            let count = crate::show::grouped(*count);
+            let count = grouped(*count);
             lines.push(format!("{word:>10} {count:>11} {p50:>9.2} {p99:>9.2} {p999:>9.2} {max:>9.2}"));
         }
         if !self.groups.is_empty() {
@@ -461,18 +437,18 @@ impl Report {
             ));
         }
         for GroupRow { name, players, throughput_per_s, latency_ms, errors } in &self.groups {
-            let (players, errors) = (crate::show::grouped((*players).into()), crate::show::grouped(*errors));
+            let (players, errors) = (grouped((*players).into()), grouped(*errors));
             let (p50, p99) = (latency_ms.p50, latency_ms.p99);
             lines.push(format!("{name:>16} {players:>11} {throughput_per_s:>9.0} {p50:>9.2} {p99:>9.2} {errors:>11}"));
         }
         for StormRow { at_s, players, back_ms: Latency { count, p50, p99, max, .. } } in &self.storms {
-            let [players, back] = [u64::from(*players), *count].map(crate::show::grouped);
+            let [players, back] = [u64::from(*players), *count].map(grouped);
             lines.push(format!(
                 "at {at_s:.0} s {players} players lost their connections, and {back} came back: half of these after {p50:.0} ms, 99 of 100 after {p99:.0} ms, all after {max:.0} ms"
             ));
         }
         if let Some(Staleness { p99, max, stale_share, reads, .. }) = &self.staleness_ms {
-            let (reads, share) = (crate::show::grouped(*reads), stale_share * 1e2);
+            let (reads, share) = (grouped(*reads), stale_share * 1e2);
             lines.push(format!("weaker reads: {reads}, {share:.2} % of them stale, p99 {p99:.1} ms, max {max:.1} ms"));
         }
         let servers = self.cpu_s_per_1000.servers.map_or("?".to_owned(), |servers| format!("{servers:.4}"));
@@ -511,11 +487,6 @@ impl Report {
 
 fn put(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
     fs::write(path, bytes).map_err(|error| format!("cannot write {}: {error}", path.display()).into())
-}
-
-#[allow(clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a rate for people")]
-fn rounded(rate: f64) -> u64 {
-    rate.round().max(0.0) as u64
 }
 
 /// The latencies of each kind of action that took place.
@@ -561,7 +532,7 @@ mod tests {
         let part = Part { nth: 0, of: 1 };
         let plan = Plan { profile, seed: 7, part, times: 1.0, token: String::new(), start_at: None };
         let shown = Shown {
-            results: Results::new(Vec::new()),
+            results: Results::default(),
             time: Duration::from_secs(1),
             servers: None,
             client_cpu_s: 0.0,

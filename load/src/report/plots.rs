@@ -42,7 +42,6 @@ pub struct Axes<'a> {
 
 /// Plots figures over the seconds of the run, and marks the injected faults.
 pub fn over_time(report: &Report, axes: &Axes<'_>, series: &[Series<'_>]) -> Result<String, Failure> {
-    #[allow(clippy::cast_precision_loss, reason = "seconds of a run")]
     let end = report.seconds.len() as f64 - report.warm_up_s;
     plot(axes, series, -report.warm_up_s..end.max(1.0), &report.faults)
 }

@@ -1,4 +1,4 @@
-//! Distributions of times and counts.
+//! Histograms of latencies and counts.
 
 use hdrhistogram::Histogram;
 use std::time::Duration;
@@ -7,12 +7,16 @@ use std::time::Duration;
 const LONGEST: Duration = Duration::from_mins(10);
 /// The number of significant digits.
 const DIGITS: u8 = 3;
-/// Why a distribution of any numbers has room for each of them.
-const GROWS: &str = "it grows as far as 64 bits reach";
 
 /// How often each value occurred, to three digits.
 #[derive(Clone, Debug)]
 pub struct Distribution(Histogram<u64>);
+
+impl Default for Distribution {
+    fn default() -> Self {
+        Self::of_times()
+    }
+}
 
 impl Distribution {
     /// An empty distribution of times, in microseconds.
@@ -23,16 +27,11 @@ impl Distribution {
 
     /// The distribution of these numbers.
     pub fn counting(numbers: impl Iterator<Item = u32>) -> Self {
-        let mut counts = Self::of_any();
+        let mut counts = Self(Histogram::new(DIGITS).expect("three digits are allowed"));
         for number in numbers {
-            counts.0.record(number.into()).expect(GROWS);
+            counts.0.record(number.into()).expect("an unbounded histogram grows");
         }
         counts
-    }
-
-    /// An empty distribution of any numbers.
-    fn of_any() -> Self {
-        Self(Histogram::new(DIGITS).expect("three digits are allowed"))
     }
 
     /// Records a time.
@@ -57,9 +56,7 @@ impl Distribution {
 
     /// The time at this quantile, in milliseconds.
     pub fn ms(&self, quantile: f64) -> f64 {
-        #[allow(clippy::cast_precision_loss, reason = "far from 2^53 microseconds")]
-        let micros = self.0.value_at_quantile(quantile) as f64;
-        micros / 1e3
+        self.0.value_at_quantile(quantile) as f64 / 1e3
     }
 
     /// The histogram itself.

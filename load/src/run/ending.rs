@@ -2,19 +2,16 @@
 
 use super::{Plan, Run};
 use crate::crowd::{Crowd, Wrong};
+use crate::truth::check_wallets;
 use crate::{Failure, Usage, WrongAnswer, bulk};
 use client::{Client, Job, Read, ReadOptions, Success};
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant};
-use tokio::time::sleep;
 use world::{CharacterId, Command, FieldId, Outcome, PlayerName, Rejection};
 
 /// The most fields that are read again at the end.
 const VERIFIED: usize = 4_096;
-/// The most players whose acorns are counted at the end, how long acorns may be on their way then, and the time between two counts.
+/// The most players whose acorns are counted at the end.
 const COUNTED: usize = 10_000;
-const PATIENCE: Duration = Duration::from_secs(30);
-const PAUSE: Duration = Duration::from_millis(100);
 /// The number of reads in flight.
 const DEPTH: usize = 256;
 
@@ -112,30 +109,9 @@ impl Run {
         if traders.len() > COUNTED {
             return Err(Usage(format!("{} players are too many: at most {COUNTED}", traders.len())).into());
         }
-        let begin = Instant::now();
-        loop {
-            let is_last = begin.elapsed() > PATIENCE;
-            let (mut acorns, mut pending) = (0, 0);
-            let jobs = traders.iter().map(|name| (Job::Ask(Read::Player(*name), ReadOptions::strong()), ()));
-            bulk::run(client, DEPTH, jobs, |(), success, _| {
-                if let Success::Player { player, holdings, .. } = success {
-                    acorns += player.as_ref().map_or(0, |player| player.acorns.0);
-                    pending += holdings.pending.0;
-                }
-                Ok(())
-            })
-            .await?;
-            if pending == 0 && acorns == granted {
-                return Ok(traders.len());
-            }
-            if is_last {
-                self.flights.wrong(Wrong(format!(
-                    "{} players entered with {granted} acorns, and have {acorns}, with {pending} on their way",
-                    traders.len()
-                )));
-                return Ok(traders.len());
-            }
-            sleep(PAUSE).await;
+        if let Err(wrong) = check_wallets(client, &traders, granted).await? {
+            self.flights.wrong(wrong);
         }
+        Ok(traders.len())
     }
 }

@@ -3,11 +3,11 @@
 use crate::profile::{Fault, FaultDeed};
 use crate::run::servers::Server;
 use crate::{Failure, Usage, cluster};
+use harness::Signal;
 use paxos::NodeId;
-use rustix::process::{Pid, Signal, kill_process};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
+use std::process::{Child, Stdio};
 use std::time::Duration;
 
 /// The faults that are still to come, and the state of the nodes they affect.
@@ -81,11 +81,8 @@ impl Faults {
 
     fn deed(&mut self, deed: FaultDeed, node: NodeId) -> Result<(), Failure> {
         let Some(subject) = self.subjects.get_mut(&node) else { return Ok(()) };
-        let cannot = |why: String| format!("cannot {} {node}: {why}", deed.word());
         let signal = |signal| {
-            let pid = i32::try_from(subject.pid).ok().and_then(Pid::from_raw);
-            let pid = pid.ok_or_else(|| cannot("it has no process".to_owned()))?;
-            kill_process(pid, signal).map_err(|error| cannot(error.to_string()))
+            harness::signal(subject.pid, signal).map_err(|error| format!("cannot {} {node}: {error}", deed.word()))
         };
         match deed {
             FaultDeed::Kill => {
@@ -104,9 +101,8 @@ impl Faults {
                 subject.paused = false;
             }
             FaultDeed::Restart => {
-                let logs = subject.config.with_file_name("logs");
-                let mut command = Command::new(cluster::beside("icefarm")?);
-                command.arg("node").arg("--config").arg(&subject.config).arg("--log-dir").arg(logs);
+                // The node is detached, because it must outlive a run on a cluster that is not the generator's own.
+                let mut command = harness::node_command(&cluster::icefarm()?, &subject.config.with_file_name(""));
                 let child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn()?;
                 subject.pid = child.id();
                 subject.child = Some(child);
@@ -127,7 +123,8 @@ impl Drop for Faults {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use rustix::process::{WaitOptions, waitpid};
+    use rustix::process::{Pid, WaitOptions, waitpid};
+    use std::process::Command;
 
     #[test]
     fn a_run_that_fails_leaves_no_node_paused() {

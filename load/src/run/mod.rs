@@ -9,15 +9,17 @@ mod ending;
 pub mod faults;
 mod flights;
 pub mod results;
+mod scraper;
 pub mod servers;
 pub mod spent;
 mod tally;
 
+use crate::common::grouped;
 use crate::crowd::arrivals::Arrivals;
 use crate::crowd::dice::Purpose;
 use crate::crowd::{Crowd, Habits, Part};
 use crate::profile::{FaultDeed, Group, Profile};
-use crate::show::{Look, Show, grouped};
+use crate::show::{Look, Show};
 use crate::truth::{Histories, Receipts};
 use crate::web::{Gateways, Web};
 use crate::{Failure, Interrupted, Usage, WrongAnswer};
@@ -26,16 +28,18 @@ use client::{Client, Completion};
 use distribution::Distribution;
 use faults::Faults;
 use flights::Flights;
+use harness::procfs;
 use paxos::NodeId;
 use results::{GroupResults, Shown};
-use servers::{Figures, Server};
-use spent::{Seen, Spent};
+use scraper::{BoundaryScrapes, Scraper};
+use servers::Server;
+use spent::Seen;
 use std::future::Future;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinSet;
 
 /// The most actions in flight in an open loop, over all connections together; a player that finds no room begins late.
 const OPEN_IN_FLIGHT: usize = 1 << 15;
@@ -145,9 +149,9 @@ struct Ready {
 
 /// Has the players enter and settle, and waits for the moment when they begin.
 async fn prepare(plan: &Plan, clients: &[Client], show: &mut Show) -> Result<Ready, Failure> {
-    let before = crate::process::resident_bytes(std::process::id())?;
+    let before = procfs::memory_bytes(std::process::id(), "VmRSS")?;
     let (mut crowd, arrivals) = muster(plan, &clients[0])?;
-    let used = crate::process::resident_bytes(std::process::id())?.saturating_sub(before);
+    let used = procfs::memory_bytes(std::process::id(), "VmRSS")?.saturating_sub(before);
     let bytes_per_player = used / u64::from(crowd.count()).max(1);
     crowd.enter(clients, plan).await?;
     let settled = plan.profile.players.settled;
@@ -209,7 +213,7 @@ struct Measured {
     /// When the players began.
     began: SystemTime,
     time: Duration,
-    figures: Polls,
+    figures: BoundaryScrapes,
     seen: Seen,
     client_cpu_s: f64,
     retries: u64,
@@ -299,10 +303,10 @@ impl Run {
         mut stop: Pin<&mut S>,
     ) -> Result<Measured, Failure> {
         let alarm = Alarm::new()?;
-        let mut watch = Watch::new(servers).await;
+        let mut scraper = Scraper::new(servers).await;
         let overloads = || clients.iter().map(Client::overloads).sum::<u64>();
-        let own_cpu = || crate::process::cpu_seconds(std::process::id());
-        let (mut figures, mut before) = (Polls::default(), None);
+        let own_cpu = || procfs::cpu_seconds(std::process::id());
+        let (mut figures, mut before) = (BoundaryScrapes::default(), None);
         let mut happened = Vec::new();
         let (mut interrupted, mut behind) = (None, 0_u32);
         self.begin = Instant::now();
@@ -311,14 +315,14 @@ impl Run {
         while self.now() < self.end && interrupted.is_none() {
             let now = self.now();
             if before.is_none() && now >= self.warm_up {
-                figures.look(servers);
+                figures.scrape(servers);
                 before = Some((own_cpu()?, overloads()));
             }
             if now >= next_second {
                 next_second += SECOND;
                 behind += u32::from(self.flights.is_behind(now, LATE));
-                self.end_second(now, &watch, show);
-                watch.look();
+                self.end_second(now, servers, &scraper, show);
+                scraper.scrape();
             }
             let since = now.saturating_sub(self.warm_up);
             for (deed, node) in if now >= self.warm_up { faults.due(since)? } else { Vec::new() } {
@@ -334,7 +338,7 @@ impl Run {
             tokio::select! {
                 biased;
                 batch = self.completions.recv() => self.hear(batch).await?,
-                () = watch.looked() => {}
+                () = scraper.scraped() => {}
                 signal = &mut stop => interrupted = Some(signal),
                 rung = alarm.after(pause) => rung?,
             }
@@ -347,15 +351,15 @@ impl Run {
         self.flights.ends(ended);
         while next_second <= ended {
             next_second += SECOND;
-            self.end_second(ended, &watch, show);
+            self.end_second(ended, servers, &scraper, show);
         }
-        figures.look(servers);
+        figures.scrape(servers);
         let (cpu, refused) = before.unwrap_or((own_cpu()?, overloads()));
         Ok(Measured {
             began,
             time: ended.saturating_sub(self.warm_up),
             figures,
-            seen: watch.seen,
+            seen: scraper.finish(),
             client_cpu_s: own_cpu()? - cpu,
             retries: overloads() - refused,
             faults: happened,
@@ -365,7 +369,7 @@ impl Run {
     }
 
     /// Ends a second, and shows it.
-    fn end_second(&mut self, now: Duration, watch: &Watch, show: &mut Show) {
+    fn end_second(&mut self, now: Duration, servers: &[Server], scraper: &Scraper, show: &mut Show) {
         self.flights.tick(now);
         let results = self.flights.results();
         let second = results.seconds.last().expect("it ended just now");
@@ -373,8 +377,8 @@ impl Run {
             second,
             results,
             warm: Duration::from_secs(second.nth.into()) >= self.warm_up,
-            servers: &watch.servers,
-            figures: &watch.figures,
+            servers,
+            figures: scraper.latest(),
             doing: self.flights.doing(),
             players: self.flights.crowd().count(),
         });
@@ -412,62 +416,6 @@ impl Run {
         self.flights.write_off(self.now());
         self.lanes.abort_all();
         Ok(())
-    }
-}
-
-/// What the nodes report when the measured time begins and when it ends. Nobody waits for a silent node meanwhile: the players' answers
-/// would wait too, and look late.
-#[derive(Default)]
-struct Polls(Vec<JoinHandle<Vec<Option<Figures>>>>);
-
-impl Polls {
-    /// Asks all nodes now.
-    fn look(&mut self, servers: &[Server]) {
-        let servers = servers.to_vec();
-        self.0.push(tokio::spawn(async move { servers::all(&servers).await }));
-    }
-
-    /// What the servers used between two looks; `None` if there were not two, or a node was silent. What was `seen` meanwhile says what
-    /// those had used that were started again.
-    async fn spent(self, seen: Seen) -> Option<Spent> {
-        let [first, last] = <[_; 2]>::try_from(self.0).ok()?;
-        seen.between(&first.await.ok()?, &last.await.ok()?)
-    }
-}
-
-/// Polls the nodes' metrics in the background.
-struct Watch {
-    figures: Vec<Option<Figures>>,
-    seen: Seen,
-    servers: Vec<Server>,
-    looking: JoinSet<Vec<Option<Figures>>>,
-}
-
-impl Watch {
-    async fn new(servers: &[Server]) -> Self {
-        let (figures, mut seen) = (servers::all(servers).await, Seen::new(servers.len()));
-        seen.note(&figures);
-        Self { figures, seen, servers: servers.to_vec(), looking: JoinSet::new() }
-    }
-
-    /// Begins another poll, unless the last one is still running.
-    fn look(&mut self) {
-        if self.looking.is_empty() {
-            let servers = self.servers.clone();
-            self.looking.spawn(async move { servers::all(&servers).await });
-        }
-    }
-
-    /// Waits until a poll has ended.
-    async fn looked(&mut self) {
-        match self.looking.join_next().await {
-            Some(Ok(figures)) => {
-                self.seen.note(&figures);
-                self.figures = figures;
-            }
-            Some(Err(_)) => {}
-            None => std::future::pending().await,
-        }
     }
 }
 

@@ -5,6 +5,7 @@ use super::spent::Spent;
 use crate::Interrupted;
 use crate::profile::{Doing, FaultDeed};
 use paxos::NodeId;
+use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::time::{Duration, SystemTime};
 
@@ -48,12 +49,12 @@ pub struct Shown {
 }
 
 /// What the players found.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Results {
     /// The latencies of all actions. One that was never answered counts as at least as late as the time-out.
     pub all: Distribution,
     /// The latencies of each kind of action, by its index in [`Doing::ALL`].
-    pub kinds: Vec<Distribution>,
+    pub kinds: [Distribution; Doing::ALL.len()],
     /// How long players have waited for turns that never began. They are among all actions, and of no kind.
     pub not_begun: Distribution,
     /// The delay from when a player could act to when its action was sent: the generator's own part of the latency.
@@ -116,10 +117,11 @@ pub struct GroupResults {
     pub errors: u64,
 }
 
-/// The results of one second.
-#[derive(Clone, Debug, Default)]
+/// The results of one second; also a row of `report.json`.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Second {
     /// The number of the second, from the beginning of the warm-up.
+    #[serde(skip)]
     pub nth: u32,
     /// Actions answered.
     pub done: u64,
@@ -132,14 +134,16 @@ pub struct Second {
     /// The 99.9th percentile of the latency in milliseconds.
     pub p999_ms: f64,
     /// Reads that need not be fresh.
+    #[serde(skip)]
     pub weak_reads: u64,
-    /// Those of them that were stale.
-    pub stale_reads: u64,
+    /// The fraction of them that were stale.
+    pub stale_share: f64,
     /// The 99th percentile of their staleness, in milliseconds.
     pub staleness_p99_ms: f64,
     /// Actions in flight at the end of the second.
     pub in_flight: usize,
     /// Actions answered, by group.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub groups: Vec<u64>,
 }
 
@@ -147,32 +151,5 @@ impl GroupResults {
     /// Nothing yet, of so many players.
     pub fn new(name: &str, players: u32) -> Self {
         Self { name: name.to_owned(), players, latency: Distribution::of_times(), done: 0, errors: 0 }
-    }
-}
-
-impl Results {
-    /// Nothing yet, of these groups.
-    pub fn new(groups: Vec<GroupResults>) -> Self {
-        Self {
-            all: Distribution::of_times(),
-            kinds: Doing::ALL.iter().map(|_| Distribution::of_times()).collect(),
-            not_begun: Distribution::of_times(),
-            late: Distribution::of_times(),
-            held_up: Distribution::of_times(),
-            staleness: Distribution::of_times(),
-            bounds: Distribution::of_times(),
-            weak_reads: 0,
-            stale_reads: 0,
-            rejected: Counts::new(),
-            errors: Counts::new(),
-            wrong: 0,
-            sentences: Vec::new(),
-            due: 0,
-            done: 0,
-            writes: 0,
-            seconds: Vec::new(),
-            groups,
-            storms: Vec::new(),
-        }
     }
 }

@@ -9,7 +9,6 @@ use hyper_util::rt::TokioIo;
 use paxos::NodeId;
 use std::time::{Duration, Instant};
 use tokio::net::TcpStream;
-use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 /// A node that has not answered by then is treated as silent.
@@ -98,26 +97,10 @@ fn is_a_node(pid: u32) -> bool {
     std::fs::read_to_string(format!("/proc/{pid}/comm")).is_ok_and(|name| name.trim() == "icefarm")
 }
 
-/// The figures of a node; `None` if it does not answer.
-pub async fn figures(http: &str) -> Option<Figures> {
-    let page = timeout(PATIENCE, page(http)).await.ok()?.ok()?;
-    Some(read(&page))
-}
-
-/// The figures of all nodes, in the order of `servers`. The nodes are asked at the same time, so a silent one delays only the end.
+/// Scrapes all nodes concurrently; `None` for a node that does not answer in time.
 pub async fn all(servers: &[Server]) -> Vec<Option<Figures>> {
-    let mut asked = JoinSet::new();
-    for (nth, server) in servers.iter().enumerate() {
-        let http = server.http.clone();
-        asked.spawn(async move { (nth, figures(&http).await) });
-    }
-    let mut all = vec![None; servers.len()];
-    while let Some(heard) = asked.join_next().await {
-        if let Ok((nth, figures)) = heard {
-            all[nth] = figures;
-        }
-    }
-    all
+    let scrape = async |server: &Server| Some(read(&timeout(PATIENCE, page(&server.http)).await.ok()?.ok()?));
+    futures_util::future::join_all(servers.iter().map(scrape)).await
 }
 
 /// A node's page of metrics.

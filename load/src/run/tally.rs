@@ -15,6 +15,7 @@ pub struct Tally {
     results: Results,
     second: Distribution,
     second_staleness: Distribution,
+    second_stale_reads: u64,
     now: Second,
 }
 
@@ -23,9 +24,10 @@ impl Tally {
     pub fn new(groups: Vec<GroupResults>) -> Self {
         Self {
             now: Second { groups: vec![0; groups.len()], ..Second::default() },
-            results: Results::new(groups),
+            results: Results { groups, ..Results::default() },
             second: Distribution::of_times(),
             second_staleness: Distribution::of_times(),
+            second_stale_reads: 0,
         }
     }
 
@@ -120,7 +122,7 @@ impl Tally {
     pub fn age(&mut self, age: Age, measured: bool) {
         let stale = !age.missed.is_zero();
         self.now.weak_reads += 1;
-        self.now.stale_reads += u64::from(stale);
+        self.second_stale_reads += u64::from(stale);
         self.second_staleness.note(age.missed);
         if measured {
             self.results.weak_reads += 1;
@@ -140,6 +142,7 @@ impl Tally {
             p50_ms: self.second.ms(0.5),
             p99_ms: self.second.ms(0.99),
             p999_ms: self.second.ms(0.999),
+            stale_share: crate::show::share(std::mem::take(&mut self.second_stale_reads), ended.weak_reads),
             staleness_p99_ms: self.second_staleness.ms(0.99),
             in_flight,
             ..ended

@@ -1,8 +1,9 @@
 //! A dashboard of the run that is redrawn every second: throughput and latency over time, errors, how stale reads are, the nodes, and what
 //! the players do.
 
-use super::{Look, share};
+use super::Look;
 use crate::Failure;
+use crate::common::grouped;
 use crate::profile::Doing;
 use crate::run::servers::Figures;
 use ratatui::Terminal;
@@ -240,7 +241,7 @@ impl Picture<'_> {
             Line::from(format!("{} WRONG ANSWERS", results.wrong)).red().bold()
         }];
         if second.weak_reads > 0 {
-            let stale = share(second.stale_reads, second.weak_reads) * 1e2;
+            let stale = second.stale_share * 1e2;
             lines.push(Line::from(format!("stale reads {stale:.2} %, p99 {:.1} ms", second.staleness_p99_ms)));
         }
         if results.errors.is_empty() {
@@ -250,29 +251,5 @@ impl Picture<'_> {
             lines.push(Line::from(format!("{reason}: {}", grouped(*count))).yellow());
         }
         frame.render_widget(Paragraph::new(lines).block(Block::bordered().title(" answers ")), area);
-    }
-}
-
-/// Formats a number with a comma at each thousand.
-pub fn grouped(number: u64) -> String {
-    let digits = number.to_string();
-    let mut grouped = String::with_capacity(digits.len() + digits.len() / 3);
-    for (nth, digit) in digits.chars().enumerate() {
-        if nth > 0 && (digits.len() - nth).is_multiple_of(3) {
-            grouped.push(',');
-        }
-        grouped.push(digit);
-    }
-    grouped
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn long_numbers_are_readable() {
-        let words: Vec<String> = [0, 12, 999, 1_000, 123_456, 1_234_567].into_iter().map(grouped).collect();
-        assert_eq!(words, ["0", "12", "999", "1,000", "123,456", "1,234,567"]);
     }
 }

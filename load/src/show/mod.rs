@@ -8,7 +8,7 @@ use crate::profile::Doing;
 use crate::run::results::{Results, Second};
 use crate::run::servers::{Figures, Server};
 use dashboard::Dashboard;
-pub use dashboard::grouped;
+
 use std::io::IsTerminal;
 
 /// What there is to show each second.
@@ -89,7 +89,7 @@ fn line(look: &Look<'_>) -> String {
         format!("in flight {in_flight:>6}"),
     ];
     if look.second.weak_reads > 0 {
-        words.push(format!("stale {:>5.2} %", share(look.second.stale_reads, look.second.weak_reads) * 1e2));
+        words.push(format!("stale {:>5.2} %", look.second.stale_share * 1e2));
     }
     let groups = look.results.groups.iter().zip(&look.second.groups);
     words.extend(groups.map(|(group, done)| format!("{} {done}/s", group.name)));
@@ -109,7 +109,5 @@ fn line(look: &Look<'_>) -> String {
 
 /// The fraction that a part is of the whole; 0 if the whole is 0.
 pub fn share(part: u64, whole: u64) -> f64 {
-    #[allow(clippy::cast_precision_loss, reason = "for people")]
-    let share = part as f64 / whole.max(1) as f64;
-    share
+    part as f64 / whole.max(1) as f64
 }

@@ -2,7 +2,8 @@
 //! object. Of what comes after a history is full, the versions are still checked: each change of a field has its own, and nobody hears an
 //! earlier one than somebody has heard before.
 
-use checker::{At, FieldModel, FieldOp, FieldRet, History, check};
+use super::at;
+use checker::{FieldModel, FieldOp, FieldRet, History, check};
 use std::time::Duration;
 use world::{FieldId, Outcome, PlayerName};
 
@@ -136,10 +137,6 @@ impl Histories {
         }
         Ok(())
     }
-}
-
-fn at(time: Duration) -> At {
-    At(u64::try_from(time.as_micros()).expect("five hundred thousand years"))
 }
 
 #[cfg(test)]

@@ -1,7 +1,14 @@
-//! Checks answers against earlier ones: their receipts, and the histories of contested fields.
+//! Verifies the cluster's answers: receipts, the linearizability of contested fields, and the conservation of acorns.
 
 mod contest;
 mod receipts;
+mod wallets;
 
 pub use contest::{Histories, Noted};
 pub use receipts::{Age, Receipts};
+pub use wallets::check_wallets;
+
+/// A time of the run, as the checker counts it.
+fn at(time: std::time::Duration) -> checker::At {
+    checker::At(u64::try_from(time.as_micros()).unwrap_or(u64::MAX))
+}

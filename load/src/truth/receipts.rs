@@ -5,8 +5,9 @@
 //! far is kept, with the time at which the acknowledgement arrived. This also shows how stale an answer really was, as far as this
 //! generator's own writes can tell.
 
+use super::at;
 use crate::crowd::Wrong;
-use checker::{Acknowledged, At};
+use checker::Acknowledged;
 use std::time::Duration;
 use wire::{Level, Receipt};
 
@@ -87,10 +88,6 @@ impl Receipts {
             session.forget_before(moment);
         }
     }
-}
-
-fn at(time: Duration) -> At {
-    At(u64::try_from(time.as_micros()).expect("five hundred thousand years"))
 }
 
 #[cfg(test)]

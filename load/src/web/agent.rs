@@ -204,7 +204,7 @@ impl Agent {
                 socket.ask(|id| Message::Field { id, x, y, read }, None).await?
             }
             Job::Ask(Read::View(rect), options) => {
-                let (corner, w, h, read) = (rect.corner(), rect.w(), rect.h(), level(options));
+                let (corner, w, h, read) = (rect.corner(), rect.w(), rect.h(), Some(level(options)));
                 let look = |id| Message::Look { id, level: 0, x: corner.x(), y: corner.y(), w, h, read };
                 socket.ask(look, Some(rect)).await?
             }

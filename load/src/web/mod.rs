@@ -15,7 +15,7 @@ mod agent;
 mod answers;
 pub mod frames;
 mod http;
-mod socket;
+pub mod socket;
 
 use crate::profile::{Group, Through};
 use crate::run::distribution::Distribution;

@@ -17,7 +17,7 @@ use wire::Receipt;
 use world::Rect;
 
 /// The time between two signs of life, as in the web page.
-const PING: Duration = Duration::from_secs(2);
+pub const PING: Duration = Duration::from_secs(2);
 
 /// A message to the gateway.
 #[derive(Debug, Serialize)]
@@ -26,7 +26,8 @@ pub enum Message {
     Hello {
         protocol: u32,
         client: String,
-        token: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        token: Option<String>,
     },
     Look {
         id: u32,
@@ -35,7 +36,8 @@ pub enum Message {
         y: u32,
         w: u32,
         h: u32,
-        read: String,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        read: Option<String>,
     },
     Command {
         id: u32,
@@ -99,7 +101,7 @@ impl Connection {
             }
             Err(_) => return Err(Again::Broken),
         };
-        let hello = Message::Hello { protocol: 1, client: client.to_owned(), token: token.to_owned() };
+        let hello = Message::Hello { protocol: 1, client: client.to_owned(), token: Some(token.to_owned()) };
         socket.send(encoded(&hello)).await.map_err(|_| Again::Broken)?;
         match socket.next().await {
             Some(Ok(Sent::Binary(bytes))) if control(&bytes).is_some_and(|control| control.r#type == "welcome") => {}
@@ -236,7 +238,8 @@ impl Conversation {
     }
 }
 
-fn encoded(message: &Message) -> Sent {
+/// A message as MessagePack.
+pub fn encoded(message: &Message) -> Sent {
     Sent::Binary(rmp_serde::to_vec_named(message).expect("a message has a form").into())
 }
 

@@ -1,8 +1,8 @@
 //! A cluster changes its nodes while players play: new ones join, others are drained or removed.
 
 use client::Shards;
-use cluster_tests::storm::{Plan, Storm};
-use cluster_tests::{Cli, Cluster, Options, until};
+use cluster_tests::workload::{Plan, Workload};
+use cluster_tests::{Cli, Cluster, Size, until};
 use paxos::NodeId;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -11,33 +11,33 @@ use std::time::{Duration, Instant};
 const LONG: Duration = Duration::from_mins(2);
 
 /// How many replicas each node has, according to the leaders.
-fn held(cluster: &Cluster) -> BTreeMap<NodeId, usize> {
-    let (operator, mut held) = (cluster.operator(), BTreeMap::new());
+fn replica_counts(cluster: &Cluster) -> BTreeMap<NodeId, usize> {
+    let (operator, mut replica_counts) = (cluster.operator(), BTreeMap::new());
     let shards = until("all nodes tell", LONG, || {
         let Shards { shards, missing } = operator.shards();
         if missing.is_empty() { Ok(shards) } else { Err(format!("{missing:?}")) }
     });
     for shard in shards {
         for voter in shard.voters {
-            *held.entry(voter).or_default() += 1;
+            *replica_counts.entry(voter).or_default() += 1;
         }
     }
-    held
+    replica_counts
 }
 
 /// Three nodes become six, and then the first three leave. Players notice nothing, and programs that know only the first three nodes go on.
 #[test]
-fn three_nodes_become_six_and_the_first_three_leave_under_a_storm_of_claims() {
-    let plan = Plan { clients: 16, distinct: 20_000, contested: 1_000, patience: Duration::from_secs(50) };
-    let mut cluster = Cluster::start("growth", Options { nodes: 3, shards: 16 });
+fn three_nodes_become_six_and_the_first_three_leave_under_load() {
+    let plan = Plan { clients: 16, distinct: 20_000, contested: 1_000, timeout: Duration::from_secs(50) };
+    let mut cluster = Cluster::start("growth", Size { nodes: 3, shards: 16 });
     // Somebody was given this profile before the cluster grew.
     let old = cluster.folder().join("old.toml");
     let text = fs::read_to_string(cluster.profile_file()).expect("the profile");
     fs::write(&old, text.replace("\"ca/", "\"data/ca/")).expect("a copy");
     fs::set_permissions(&old, fs::metadata(cluster.profile_file()).expect("its mode").permissions()).expect("a secret");
     let outsider = Cli::new(&old, cluster.folder());
-    let storm = Storm::begin(cluster.profile(), plan);
-    storm.wait_percent(5, LONG);
+    let workload = Workload::start(cluster.profile(), plan);
+    workload.wait_percent(5, LONG);
     let new: Vec<NodeId> = (0..3).map(|_| cluster.add_node()).collect();
     assert_eq!(new, [4, 5, 6].map(NodeId));
     cluster.wait_ready(&new, LONG);
@@ -47,17 +47,17 @@ fn three_nodes_become_six_and_the_first_three_leave_under_a_storm_of_claims() {
         nodes => Err(format!("{nodes:?}")),
     });
     let _ = cli.words("admin rebalance").expect(0);
-    let even = held(&cluster);
-    assert!(even.len() == 6 && even.values().all(|held| (7..=9).contains(held)), "{even:?} of 48 replicas");
+    let even = replica_counts(&cluster);
+    assert!(even.len() == 6 && even.values().all(|count| (7..=9).contains(count)), "{even:?} of 48 replicas");
     println!("six nodes were even after {:?}", begin.elapsed());
     // A program that knew only the first three nodes hears of the others while one of them is there.
     let _ = outsider.words("admin jobs").expect(0);
     for node in [1, 2, 3].map(NodeId) {
         let begin = Instant::now();
         let _ = cli.words(&format!("admin remove-node {node}")).expect(0);
-        println!("{node} has left after {:?}, with {} claims answered", begin.elapsed(), storm.answered());
+        println!("{node} has left after {:?}, with {} claims answered", begin.elapsed(), workload.answered());
     }
-    let after = storm.end(plan);
+    let history = workload.finish();
     until("the first three nodes have ended", LONG, || {
         let left: Vec<NodeId> =
             [1, 2, 3].map(NodeId).into_iter().filter(|node| cluster.running(*node).is_some()).collect();
@@ -65,8 +65,8 @@ fn three_nodes_become_six_and_the_first_three_leave_under_a_storm_of_claims() {
     });
     let operator = cluster.operator();
     operator.wait_caught_up(LONG);
-    after.is_at(&operator, new.iter().copied());
-    let nodes: BTreeSet<NodeId> = held(&cluster).into_keys().collect();
+    history.assert_equal_at(&operator, new.iter().copied());
+    let nodes: BTreeSet<NodeId> = replica_counts(&cluster).into_keys().collect();
     assert_eq!(nodes, new.into_iter().collect());
     let _ = outsider.words("claim 30980,8190 --as scrat").expect(0);
     // The files of the first nodes name only nodes that have left.
@@ -83,29 +83,28 @@ fn shards(cluster: &Cluster) -> Vec<u64> {
 }
 
 #[test]
-fn shards_are_split_and_merged_under_a_storm_of_claims_while_one_node_after_the_other_is_killed() {
+fn shards_are_split_and_merged_under_load_while_one_node_after_the_other_is_killed() {
     // More claims than can be made before the last node is back.
-    let plan = Plan { clients: 16, distinct: 300_000, contested: 10_000, patience: Duration::from_secs(50) };
-    let mut cluster = Cluster::start("halves", Options { nodes: 3, shards: 4 });
+    let plan = Plan { clients: 16, distinct: 300_000, contested: 10_000, timeout: Duration::from_secs(50) };
+    let mut cluster = Cluster::start("split-merge", Size { nodes: 3, shards: 4 });
     let nodes: Vec<NodeId> = cluster.nodes().collect();
-    let storm = Storm::begin(cluster.profile(), plan);
-    storm.wait_more(1_600, LONG);
+    let workload = Workload::start(cluster.profile(), plan);
+    workload.wait_more(1_600, LONG);
     let founded = shards(&cluster);
     for node in &nodes {
         for order in ["split", "merge"] {
             let before = shards(&cluster);
             let about = if order == "split" { "1".to_owned() } else { format!("1 {}", before[before.len() - 1]) };
             let _ = cluster.cli().words(&format!("admin {order} {about} --detach")).expect(0);
-            storm.wait_more(50, LONG);
+            workload.wait_more(50, LONG);
             cluster.kill(*node);
-            storm.wait_more(500, LONG);
-            cluster.restart(*node);
-            cluster.wait_ready(&[*node], LONG);
+            workload.wait_more(500, LONG);
+            cluster.run_nodes(&[*node]);
             until(&format!("{order} {about} is done"), LONG, || match shards(&cluster) {
                 now if now.len() == before.len() => Err(format!("{now:?}")),
                 _ => Ok(()),
             });
-            // A new half may still be without a leader, and until it has one no other order is taken.
+            // A new child shard may still be without a leader, and until it has one no other order is taken.
             until("the job has ended", LONG, || {
                 let jobs = cluster.cli().words("admin jobs --json");
                 let goes_on = ["running", "waiting"].iter().any(|state| jobs.stdout.contains(state));
@@ -114,12 +113,12 @@ fn shards_are_split_and_merged_under_a_storm_of_claims_while_one_node_after_the_
         }
     }
     assert_eq!(shards(&cluster), founded);
-    storm.wind_down();
-    let after = storm.end(plan);
-    println!("{} claims, the slowest took {:?}", after.claims.len(), after.slowest());
+    workload.stop_claiming();
+    let history = workload.finish();
+    println!("{} claims, the slowest took {:?}", history.claims.len(), history.slowest());
     let operator = cluster.operator();
     operator.wait_caught_up(LONG);
-    after.is_at(&operator, nodes.into_iter());
+    history.assert_equal_at(&operator, nodes.into_iter());
     drop(operator);
     let _ = cluster.cli().words("admin verify --cluster").expect(0);
     cluster.down();

@@ -1,17 +1,13 @@
 //! `admin status`, `/readyz` and the metrics agree with what a client experiences.
 
-use cluster_tests::{Cluster, Options};
+use cluster_tests::{Cluster, N1, N2, N3, Size, THREE};
 use paxos::NodeId;
-
-const N1: NodeId = NodeId(1);
-const N2: NodeId = NodeId(2);
-const N3: NodeId = NodeId(3);
 
 #[test]
 fn a_leader_whose_two_followers_have_lost_their_disks_is_reported_as_an_outage() {
-    let mut cluster = Cluster::prepare("two-wiped", Options { nodes: 3, shards: 1 });
+    let mut cluster = Cluster::prepare("two-wiped", Size { nodes: 3, shards: 1 });
     cluster.found();
-    cluster.run_nodes(&[N1, N2, N3]);
+    cluster.run_nodes(&THREE);
     let cli = cluster.cli();
     cli.json("claim 30980,8190 --as scrat", 0);
     let _ = cli.words("admin transfer-leader 1 n1").expect(0);
@@ -30,20 +26,21 @@ fn a_leader_whose_two_followers_have_lost_their_disks_is_reported_as_an_outage()
     assert!(cli.words("admin status").expect(4).stdout.contains("too few old disks are left for a repair"));
     cluster.wait_unready(N1, "too few voters");
     cluster.wait_metric(N1, "icefarm_shards_without_quorum", |shards| shards == 1);
-    for node in [N1, N2, N3] {
+    for node in THREE {
         cluster.wait_metric(node, "icefarm_shards_unserved", |shards| shards == 1);
     }
-    let _ = cli.words("admin repair n2 --timeout 1s").expect(4).says(&["cannot be repaired", "put an old disk back"]);
+    let _ =
+        cli.words("admin repair n2 --timeout 1s").expect(4).mentions(&["cannot be repaired", "put an old disk back"]);
 }
 
 #[test]
 fn a_node_without_replicas_reports_the_outage_of_the_nodes_that_have_them() {
-    let mut cluster = Cluster::prepare("bystander", Options { nodes: 4, shards: 1 });
+    let mut cluster = Cluster::prepare("bystander", Size { nodes: 4, shards: 1 });
     cluster.found();
     cluster.run_nodes(&cluster.nodes().collect::<Vec<_>>());
     let bystander = NodeId(4);
     cluster.wait_metric(bystander, "icefarm_shards_unserved", |shards| shards == 0);
-    cluster.kill_together(&[N1, N2, N3]);
+    cluster.kill_together(&THREE);
     cluster.wait_unready(bystander, "no shard is served");
     cluster.wait_metric(bystander, "icefarm_shards_unserved", |shards| shards == 1);
 }

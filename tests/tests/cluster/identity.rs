@@ -1,31 +1,21 @@
 //! A cluster is founded once, and refuses nodes that are not its own.
 
 use cluster_tests::program::icefarm;
-use cluster_tests::{Cluster, Options, Program, until};
+use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, Size, THREE, copy, must, until, until_contains};
 use paxos::NodeId;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
 use std::time::Duration;
 
-const N1: NodeId = NodeId(1);
-const N2: NodeId = NodeId(2);
-const N3: NodeId = NodeId(3);
-const THREE: [NodeId; 3] = [N1, N2, N3];
-/// The time limit for everything that just has to finish.
-const LONG: Duration = Duration::from_mins(1);
 const FIELD: &str = "30980,8190";
 
 fn running(name: &str) -> Cluster {
-    let mut cluster = Cluster::prepare(name, Options { nodes: 3, shards: 2 });
+    let mut cluster = Cluster::prepare(name, Size { nodes: 3, shards: 2 });
     cluster.found();
     cluster.run_nodes(&THREE);
     cluster.cli().json(&format!("claim {FIELD} --as scrat"), 0);
     cluster
-}
-
-fn copy(from: &Path, to: &Path) {
-    assert!(Command::new("cp").arg("-a").args([from, to]).status().expect("cp is there").success());
 }
 
 fn start(home: &Path) -> Program {
@@ -107,10 +97,7 @@ fn a_second_world_that_is_begun_on_purpose_and_the_first_refuse_each_other() {
     cluster.cli().json(&format!("claim {FIELD} --as sid"), 0);
     cluster.run_nodes(&others);
     for node in [N1, others[0]] {
-        until(&format!("{node} says why"), LONG, || {
-            let log = cluster.log(node);
-            if log.contains("belong to different worlds") { Ok(()) } else { Err(log) }
-        });
+        until_contains("belong to different worlds", || cluster.log(node));
     }
     cluster.wait_ready(&[THREE, others].concat(), LONG);
     for node in THREE {
@@ -121,7 +108,7 @@ fn a_second_world_that_is_begun_on_purpose_and_the_first_refuse_each_other() {
 
 #[test]
 fn founders_whose_files_have_different_rules_found_nothing() {
-    let mut cluster = Cluster::prepare("other-rules", Options { nodes: 3, shards: 2 });
+    let mut cluster = Cluster::prepare("other-rules", Size { nodes: 3, shards: 2 });
     cluster.found();
     let world = fs::read_to_string(cluster.data().join("world.toml")).unwrap();
     fs::write(cluster.data().join("rich.toml"), world.replacen("\nstarting_acorns = ", "\nstarting_acorns = 9", 1))
@@ -197,9 +184,7 @@ fn a_second_node_with_the_same_number_is_refused_whether_the_first_runs_or_not()
 
     cluster.stop(n4);
     let twin = start(&older.join("n4"));
-    until("the twin is told", LONG, || {
-        if twin.stderr().contains("the number n4 is taken") { Ok(()) } else { Err(twin.stderr()) }
-    });
+    twin.wait_stderr("the number n4 is taken");
     cluster.run_nodes(&[n4]);
     // Now every claim needs the vote of n4.
     cluster.stop(N2);
@@ -222,15 +207,12 @@ fn a_lost_node_is_replaced_by_a_new_one_at_the_same_address() {
     wait_recorded(&cluster, &THREE);
     cluster.kill(N3);
     cluster.wipe(N3);
-    let (cli, dir, site) = (cluster.cli(), cluster.data().display().to_string(), cluster.site(N3));
-    let _ = cli.run(&["cluster", "add-node", &dir, "--node", &site]).expect(2).says(&["--replaces n3"]);
+    let (cli, dir, site) = (cluster.cli(), cluster.data().display().to_string(), must(cluster.site(N3)));
+    let _ = cli.run(&["cluster", "add-node", &dir, "--node", &site]).expect(2).mentions(&["--replaces n3"]);
     let added = cli.run(&["cluster", "add-node", &dir, "--node", &site, "--replaces", "n3"]).expect(0);
     assert!(added.stdout.contains("icefarm admin remove-node n3"), "{}", added.stdout);
     let _n4 = start(&cluster.home(NodeId(4)));
-    until("n3 is removed", LONG, || {
-        let answer = cli.words("admin remove-node n3");
-        if answer.status == Some(0) { Ok(()) } else { Err(answer.stderr) }
-    });
+    cli.retry("admin remove-node n3");
     cluster.stop(N1);
     assert_eq!(owner(&cluster), "scrat");
 }

@@ -1,17 +1,17 @@
 //! `icefarm lab` as scripts use it. The protocols are tested in their own crate, and the page in `game-client/e2e`.
 
-use cluster_tests::{Cli, Scratch};
+use cluster_tests::{Cli, TempDir, must};
 use serde_json::{Value, json};
 use std::fs;
 use std::net::TcpListener;
 
-fn cli(scratch: &Scratch) -> Cli {
+fn cli(scratch: &TempDir) -> Cli {
     Cli::new(&scratch.path().join("no-cluster.toml"), scratch.path())
 }
 
 #[test]
 fn the_json_table_has_one_result_for_each_protocol_named() {
-    let scratch = Scratch::new("lab-json");
+    let scratch = must(TempDir::new("lab-json"));
     let table = cli(&scratch).json("lab 2pc paxos-commit --story coordinator-dies --seed 7", 0);
     assert_eq!((&table["story"], &table["seed"]), (&json!("coordinator-dies"), &json!(7)));
     let results = table["results"].as_array().expect("a list");
@@ -23,7 +23,7 @@ fn the_json_table_has_one_result_for_each_protocol_named() {
 
 #[test]
 fn regions_add_a_time_and_svg_writes_the_diagrams() {
-    let scratch = Scratch::new("lab-svg");
+    let scratch = must(TempDir::new("lab-svg"));
     fs::write(scratch.path().join("ec2.toml"), include_str!("../../../maps/regions/ec2-2013.toml"))
         .expect("our folder");
     let table = cli(&scratch).json("lab multi-paxos 2pc --story one-player --regions ec2.toml --svg out.svg", 0);
@@ -35,7 +35,7 @@ fn regions_add_a_time_and_svg_writes_the_diagrams() {
 
 #[test]
 fn the_picture_in_the_manual_is_what_its_command_draws() {
-    let scratch = Scratch::new("lab-picture");
+    let scratch = must(TempDir::new("lab-picture"));
     let command = "lab 2pc multi-paxos --story coordinator-dies --after 3 --svg docs/lab.svg";
     assert!(include_str!("../../../docs/lab.md").contains(command));
     fs::create_dir(scratch.path().join("docs")).expect("our folder");
@@ -46,7 +46,7 @@ fn the_picture_in_the_manual_is_what_its_command_draws() {
 
 #[test]
 fn a_story_file_is_played_checked_or_refused_with_its_line() {
-    let scratch = Scratch::new("lab-file");
+    let scratch = must(TempDir::new("lab-file"));
     let cli = cli(&scratch);
     let write = |text: &str| fs::write(scratch.path().join("mine.toml"), text).expect("our folder");
     let story = "\u{feff}[[request]]\r\nplayer = 'anna'\r\nnode = 'n2'\r\n[expect]\r\nblock = ['raft']\r\n";
@@ -54,12 +54,12 @@ fn a_story_file_is_played_checked_or_refused_with_its_line() {
     assert!(cli.words("lab --story mine.toml").expect(0).stdout.contains("decide: anna (the story expects: block)"));
     assert_eq!(cli.json("lab --story mine.toml --check", 3)["story"], "mine");
     write(&story.replace("n2", "n9"));
-    let _ = cli.words("lab --story mine.toml").expect(2).says(&["mine.toml:3:", "'n9' is not a node"]);
+    let _ = cli.words("lab --story mine.toml").expect(2).mentions(&["mine.toml:3:", "'n9' is not a node"]);
 }
 
 #[test]
 fn each_mistake_on_the_command_line_names_its_cause() {
-    let scratch = Scratch::new("lab-usage");
+    let scratch = must(TempDir::new("lab-usage"));
     let taken = TcpListener::bind("127.0.0.1:0").expect("a free port");
     let serve = format!("lab --serve {}", taken.local_addr().expect("it is bound"));
     for (words, status, cause) in [
@@ -72,6 +72,6 @@ fn each_mistake_on_the_command_line_names_its_cause() {
         ("lab --svg no/such/folder.svg", 6, "cannot write no/such/folder.svg"),
         (&serve, 6, "cannot listen"),
     ] {
-        let _ = cli(&scratch).words(words).expect(status).says(&[cause]);
+        let _ = cli(&scratch).words(words).expect(status).mentions(&[cause]);
     }
 }

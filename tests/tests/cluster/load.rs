@@ -1,10 +1,8 @@
 //! The load generator against real clusters: what it reports, what it detects, and what it refuses.
 
 use cluster_tests::cli::{self, Answer};
-use cluster_tests::program::{self, Program};
-use cluster_tests::{Cluster, Options, until};
+use cluster_tests::{Cluster, LONG, Program, SMALL, Signal, Size, program, until};
 use paxos::NodeId;
-use rustix::process::Signal;
 use serde_json::Value;
 use std::fs;
 use std::path::Path;
@@ -12,10 +10,6 @@ use std::process::Command;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use world::{CharacterId, FieldId};
-
-const SMALL: Options = Options { nodes: 3, shards: 8 };
-/// The time limit for everything that takes a few seconds.
-const LONG: Duration = Duration::from_mins(1);
 
 /// A village that is small and busy.
 const VILLAGE: &str = r#"
@@ -60,8 +54,8 @@ fn run(cluster: &Cluster, profile: &str, more: &[&str]) -> Command {
 /// How a report says that the cluster was slow.
 const WAITED: &str = "the cluster kept players waiting";
 
-/// The run has come to its end. Whether this machine has the time to generate its load, and to serve it, is not what these tests are about.
-fn played(answer: Answer) -> Answer {
+/// Expects a run to succeed, or to fail only because this machine was too slow to generate or serve the load.
+fn completed(answer: Answer) -> Answer {
     let is_slow = |word| answer.stderr.contains(word);
     let starved = answer.status == Some(3) && (is_slow("the generator could not keep up") || is_slow(WAITED));
     if starved { answer } else { answer.expect(0) }
@@ -80,11 +74,11 @@ fn has(folder: &Path, name: &str, words: &[&str]) {
 }
 
 #[test]
-fn players_play_on_while_a_node_dies_and_everything_they_are_told_is_true() {
+fn a_run_survives_a_killed_node_without_wrong_answers() {
     let mut cluster = Cluster::start("load-village", SMALL);
     let faults = "[[faults]]\nat = \"1s\"\ndo = \"kill\"\nnode = \"n2\"\n[[faults]]\nat = \"2500ms\"\ndo = \"restart\"\nnode = \"n2\"\n";
-    let answer = played(cli::run(&mut run(&cluster, &format!("{VILLAGE}{faults}"), &["--seed", "7"])));
-    let answer = answer.says(&["kill n2", "restart n2"]);
+    let answer = completed(cli::run(&mut run(&cluster, &format!("{VILLAGE}{faults}"), &["--seed", "7"])));
+    let answer = answer.mentions(&["kill n2", "restart n2"]);
     assert!(answer.stdout.contains("wrong answers: 0") && answer.stdout.contains("report.html"), "{answer:#?}");
     let report = report(&cluster);
     assert_eq!((&report["seed"], &report["players"], &report["wrong_answers"]), (&7.into(), &300.into(), &0.into()));
@@ -106,7 +100,7 @@ fn players_play_on_while_a_node_dies_and_everything_they_are_told_is_true() {
     has(&cluster.folder().join("report"), "report.html", &["<svg", "kill n2", "No wrong answer", "--seed 7"]);
     // The same players would already own land. (All nodes have to be up for that answer.)
     cluster.wait_ready(&[NodeId(2)], LONG);
-    let _ = cli::run(&mut run(&cluster, VILLAGE, &["--seed", "7"])).expect(2).says(&["--seed 7", "choose another"]);
+    let _ = cli::run(&mut run(&cluster, VILLAGE, &["--seed", "7"])).expect(2).mentions(&["--seed 7", "choose another"]);
     cluster.end();
 }
 
@@ -140,9 +134,9 @@ fn a_run_that_is_interrupted_reports_what_it_has_measured() {
     let long = VILLAGE.replace("\"4s\"", "\"1h\"");
     let mut running = Program::start("icefarm-load", &mut run(&cluster, &long, &[]));
     until("it measures", LONG, || {
-        let said = running.stderr();
-        let measured = said.lines().filter(|line| line.contains("/s") && !line.contains("warm-up")).count();
-        if measured > 0 { Ok(()) } else { Err(said) }
+        let printed = running.stderr();
+        let measured = printed.lines().filter(|line| line.contains("/s") && !line.contains("warm-up")).count();
+        if measured > 0 { Ok(()) } else { Err(printed) }
     });
     running.signal(Signal::INT);
     assert_eq!(running.wait_ended(LONG).code(), Some(130), "{}", running.stderr());
@@ -153,7 +147,7 @@ fn a_run_that_is_interrupted_reports_what_it_has_measured() {
 }
 
 #[test]
-fn a_cluster_that_stands_still_is_named_and_not_the_generator() {
+fn a_stall_is_attributed_to_the_cluster_and_not_to_the_generator() {
     let cluster = Cluster::prepare_exclusive("load-stalled", SMALL).started();
     let nodes = ["n1", "n2", "n3"];
     let faults = |at: &str, deed: &str| -> String {
@@ -161,7 +155,7 @@ fn a_cluster_that_stands_still_is_named_and_not_the_generator() {
     };
     let profile =
         format!("{VILLAGE}{}{}", faults("1s", "pause"), faults("4s", "resume")).replace("\"4s\"\n[[", "\"8s\"\n[[");
-    let _ = cli::run(&mut run(&cluster, &profile, &[])).expect(3).says(&[WAITED]);
+    let _ = cli::run(&mut run(&cluster, &profile, &[])).expect(3).mentions(&[WAITED]);
     // (On a busy machine the generator may be late as well, but not by seconds.)
     let report = report(&cluster);
     let [cluster_s, generator_s] =
@@ -222,9 +216,9 @@ at = "5s"
 do = "resume"
 node = "n1"
 "#;
-    let cluster = Cluster::prepare_exclusive("load-pause", Options { nodes: 1, shards: 8 }).started();
+    let cluster = Cluster::prepare_exclusive("load-pause", Size { nodes: 1, shards: 8 }).started();
     let mut running = Program::start("icefarm-load", &mut run(&cluster, PAUSE, &[]));
-    until("it plays", LONG, || if running.stderr().contains("/s") { Ok(()) } else { Err(running.stderr()) });
+    running.wait_stderr("/s");
     let took = claim_steadily(cluster.profile(), Duration::from_millis(5), 2_000);
     let status = running.wait_ended(LONG).code();
     assert!(matches!(status, Some(0 | 3)), "{status:?}: {}", running.stderr());
@@ -244,7 +238,7 @@ fn players_may_have_land_before_and_a_worse_report_fails_a_comparison() {
     let cluster = Cluster::start("load-settled", SMALL);
     let profile =
         VILLAGE.replace("count = 300", "count = 300\nsettled = 2").replace("rate = 1_000", "every = \"500ms\"");
-    let answer = played(cli::run(&mut run(&cluster, &profile, &[])));
+    let answer = completed(cli::run(&mut run(&cluster, &profile, &[])));
     assert!(answer.stdout.contains("of the players did something"), "{answer:#?}");
     let report = report(&cluster);
     assert!(report["latency_ms"]["enter"].is_null(), "everybody has entered already: {}", report["latency_ms"]);
@@ -262,19 +256,19 @@ fn players_may_have_land_before_and_a_worse_report_fails_a_comparison() {
     if report["cpu_s_per_1000"]["servers"].is_f64() {
         let _ = compare(&["--max-cpu", "1.1"]).expect(0);
     } else {
-        let _ = compare(&["--max-cpu", "1.1"]).expect(3).says(&["a report has no such figure"]);
+        let _ = compare(&["--max-cpu", "1.1"]).expect(3).mentions(&["a report has no such figure"]);
     }
-    let _ = compare(&["--max-p99", "0.9"]).expect(3).says(&["p99 ms: 1.00 times, and the limit is 0.9"]);
+    let _ = compare(&["--max-p99", "0.9"]).expect(3).mentions(&["p99 ms: 1.00 times, and the limit is 0.9"]);
     cluster.end();
 }
 
 #[test]
-fn less_than_a_profile_asks_for_is_not_enough() {
+fn a_run_that_misses_its_profile_s_thresholds_fails() {
     let cluster = Cluster::start("load-missed", SMALL);
     let pass = "[pass]\nthroughput_per_s = 1_000_000\np99_ms = { claim = 0.001 }\nerrors = 0\n";
     let profile = format!("{VILLAGE}{pass}").replace("\"4s\"", "\"1s\"");
     let words = ["profile asks for", "1000000 were asked for", "p99 of claim", "0.001 were asked for"];
-    let _ = cli::run(&mut run(&cluster, &profile, &[])).expect(3).says(&words);
+    let _ = cli::run(&mut run(&cluster, &profile, &[])).expect(3).mentions(&words);
     let report = report(&cluster);
     let missed = report["missed"].as_array().expect("a list").iter().filter_map(Value::as_str);
     assert_eq!(missed.filter(|missed| !missed.contains(WAITED)).count(), 2, "{}", report["missed"]);
@@ -285,7 +279,7 @@ fn less_than_a_profile_asks_for_is_not_enough() {
 fn a_profile_that_cannot_be_run_is_refused_before_anything_is_started() {
     let cluster = Cluster::prepare("load-refused", SMALL);
     let refused = |profile: &str, more: &[&str], words: &[&str]| {
-        let _ = cli::run(&mut run(&cluster, profile, more)).expect(2).says(words);
+        let _ = cli::run(&mut run(&cluster, profile, more)).expect(2).mentions(words);
     };
     refused(
         &VILLAGE.replace("visit = 6", "dance = 6"),

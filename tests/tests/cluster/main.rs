@@ -2,45 +2,45 @@
 //!
 //! | module | what it tests |
 //! |---|---|
-//! | `contract`, `market` | the command line as scripts use it: exit statuses, JSON, messages |
-//! | `goods` | nobody pays for goods that are no longer what was offered |
+//! | `cli_contract`, `cli_market` | the command line as scripts use it: exit statuses, JSON, messages |
+//! | `stale_offers` | offers whose field has changed |
 //! | `gateway` | HTTP and WebSocket |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
-//! | `clients`, `frames` | clients that misbehave, and invalid input from the network |
-//! | `storms`, `trades` | claims and trades while nodes are killed or paused |
+//! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
+//! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
 //! | `partitions`, `regions` | links that are cut, and emulated distances |
-//! | `disks`, `full_disks`, `copies`, `repair` | damaged, full and restored data directories |
-//! | `members`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
-//! | `mistakes` | operators' mistakes |
-//! | `identity` | second worlds, twins, strays and newcomers |
+//! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
+//! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
+//! | `operator_errors` | operators' mistakes |
+//! | `identity` | second foundings, duplicate node ids, and nodes that join |
 //! | `policy`, `health` | the policy that the cluster stores, and what it reports of itself |
 //! | `one_node` | every operator's verb on a cluster of one node |
 //! | `load` | the load generator |
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
-mod clients;
-mod contract;
-mod copies;
-mod disks;
-mod frames;
+mod cli_contract;
+mod cli_market;
+mod damaged_disks;
 mod full_disks;
 mod gateway;
-mod goods;
 mod growth;
 mod health;
 mod identity;
+mod invalid_frames;
 mod lab;
 mod load;
-mod market;
-mod members;
-mod mistakes;
+mod node_failures;
 mod one_node;
+mod operator_errors;
 mod partitions;
 mod policy;
 mod processes;
+mod reconfiguration;
 mod regions;
 mod releases;
 mod repair;
-mod storms;
+mod restored_copies;
+mod slow_clients;
+mod stale_offers;
 mod trades;

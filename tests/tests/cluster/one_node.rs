@@ -1,12 +1,12 @@
-//! One node is a cluster like any other.
+//! Every admin command on a cluster of one node.
 
-use cluster_tests::{Cluster, Options};
+use cluster_tests::{Cluster, Size};
 use paxos::NodeId;
 use std::fs;
 
 #[test]
 fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_the_reason_against_it() {
-    let mut cluster = Cluster::start("one-node", Options { nodes: 1, shards: 2 });
+    let mut cluster = Cluster::start("one-node", Size { nodes: 1, shards: 2 });
     let (cli, node) = (cluster.cli(), NodeId(1));
     let world = fs::read_to_string(cluster.data().join("world.toml")).unwrap();
     let next =

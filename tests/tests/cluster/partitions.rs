@@ -1,35 +1,34 @@
-//! Real links are cut, in both directions or in one, under a storm of claims. Nodes that reach a majority continue, nodes that do not say
+//! Real links are cut, in both directions or in one, under a workload of claims. Nodes that reach a majority continue, nodes that do not say
 //! so, and a node that comes back does not disturb working leaders.
 
-use cluster_tests::storm::{Aftermath, Plan, Storm};
-use cluster_tests::{Cluster, Network, Operator, Options, until};
-use paxos::{Ballot, NodeId};
+use cluster_tests::workload::{History, Plan, Workload};
+use cluster_tests::{Cluster, LONG, Network, Size, until};
+use paxos::NodeId;
 use placement::ShardId;
 use serde_json::Value;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
-const LONG: Duration = Duration::from_mins(1);
 /// Four election timeouts take 4 s; a machine that is busy with other work may take longer.
-const RESUME: Duration = Duration::from_secs(15);
+const FAILOVER_LIMIT: Duration = Duration::from_secs(15);
 /// More claims than are made before the last link is cut, which may take a while.
-const PLAN: Plan = Plan { clients: 16, distinct: 60_000, contested: 6_000, patience: Duration::from_secs(50) };
-/// So many claims are made before, and so many after it: enough to reach every shard.
+const PLAN: Plan = Plan { clients: 16, distinct: 60_000, contested: 6_000, timeout: Duration::from_secs(50) };
+/// The number of claims before and after a fault: enough to reach every shard.
 const CLAIMS: (usize, usize) = (500, 2_000);
-/// Three times the usual. Where leaders must not change: one whose disk takes longer than this for a sync gives way.
-const CALM: &str = "election_timeout_ms = 3000";
+/// Three times the default, for tests in which leaders must not change: a leader resigns if a sync takes longer than this.
+const SLOW_ELECTIONS: &str = "election_timeout_ms = 3000";
 /// The rounds of probes in such a time-out.
-const TIME_OUT: u64 = 12;
+const PROBES_PER_TIMEOUT: u64 = 12;
 
 /// A cluster on a network of its own. `None` if the user may not create one.
 fn start(name: &str, nodes: u32) -> Option<Cluster> {
-    start_on_network(Cluster::prepare(name, Options { nodes, shards: 8 }), &[])
+    start_on_network(Cluster::prepare(name, Size { nodes, shards: 8 }), &[])
 }
 
 /// The same with three nodes whose leaders change only if they have to.
-fn start_calm(name: &str) -> Option<Cluster> {
-    let cluster = start_on_network(Cluster::prepare_exclusive(name, Options { nodes: 3, shards: 8 }), &[CALM])?;
-    cluster.keep_leaders();
+fn start_with_stable_leaders(name: &str) -> Option<Cluster> {
+    let cluster = start_on_network(Cluster::prepare_exclusive(name, Size { nodes: 3, shards: 8 }), &[SLOW_ELECTIONS])?;
+    cluster.pin_leaders();
     Some(cluster)
 }
 
@@ -48,41 +47,42 @@ fn others(cluster: &Cluster, node: NodeId) -> Vec<NodeId> {
     cluster.nodes().filter(|other| *other != node).collect()
 }
 
-fn ballots(operator: &Operator) -> BTreeMap<ShardId, Ballot> {
-    operator.shards().shards.into_iter().map(|shard| (shard.shard, shard.ballot)).collect()
+/// Leaves a star around `middle`.
+fn cut_all_links_but_those_of(cluster: &Cluster, middle: NodeId) {
+    let rim = others(cluster, middle);
+    for (nth, one) in rim.iter().enumerate() {
+        for other in &rim[nth + 1..] {
+            cluster.network().cut(*one, *other);
+        }
+    }
 }
 
-fn led_by(operator: &Operator, node: NodeId) -> BTreeSet<ShardId> {
-    let shards = operator.shards().shards.into_iter();
-    shards.filter(|shard| shard.leader == Some(node)).map(|shard| shard.shard).collect()
-}
-
-/// Lets the storm reach every shard once more, and ends it.
-fn calm_down(storm: Storm) -> Aftermath {
-    storm.wait_more(CLAIMS.1, LONG);
-    storm.wind_down();
-    storm.end(PLAN)
+/// Lets the workload reach every shard once more, and ends it.
+fn finish_workload(workload: Workload) -> History {
+    workload.wait_more(CLAIMS.1, LONG);
+    workload.stop_claiming();
+    workload.finish()
 }
 
 /// Checks that all nodes are ready again and every replica has what was acknowledged.
-fn all_agree(cluster: &mut Cluster, after: &Aftermath) {
+fn all_agree(cluster: &mut Cluster, history: &History) {
     let all: Vec<NodeId> = cluster.nodes().collect();
     cluster.wait_ready(&all, LONG);
     let operator = cluster.operator();
     operator.wait_caught_up(LONG);
-    after.is_at(&operator, all.into_iter());
+    history.assert_equal_at(&operator, all.into_iter());
 }
 
 /// Reads a field of a shard in `led` from this one node, at this level; the command must end with `status`.
-fn asked(
+fn read_from(
     cluster: &Cluster,
-    after: &Aftermath,
+    history: &History,
     led: &BTreeSet<ShardId>,
     level: &str,
     node: NodeId,
     status: i32,
 ) -> Value {
-    let claim = after.claims.iter().find(|claim| led.contains(&claim.receipt.shard)).expect("a claim in each shard");
+    let claim = history.claims.iter().find(|claim| led.contains(&claim.receipt.shard)).expect("a claim in each shard");
     cluster.cli().json(&format!("field {} --read {level} --from {node} --timeout 3s", claim.field), status)
 }
 
@@ -91,26 +91,27 @@ fn asked(
 fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
     let Some(mut cluster) = start(name, 3) else { return };
     let operator = cluster.operator();
-    let storm = Storm::begin(cluster.profile(), PLAN);
-    storm.wait_more(CLAIMS.0, LONG);
-    let (lonely, led) = operator.busiest();
-    for other in others(&cluster, lonely) {
-        cut(cluster.network(), lonely, other);
+    let workload = Workload::start(cluster.profile(), PLAN);
+    workload.wait_more(CLAIMS.0, LONG);
+    let (isolated, led) = operator.busiest();
+    for other in others(&cluster, isolated) {
+        cut(cluster.network(), isolated, other);
     }
     let begin = Instant::now();
-    let after = calm_down(storm);
-    let (shard, pause) = after.longest_pause(begin, &led, |receipt| receipt.node != lonely);
-    println!("what {lonely} led was served by others {pause:?} after it was cut off (shard {} was last)", shard.0);
-    assert!(pause < RESUME, "the others took over only after {pause:?}");
+    let history = finish_workload(workload);
+    let (shard, pause) = history.longest_pause(begin, &led, |receipt| receipt.node != isolated);
+    println!("what {isolated} led was served by others {pause:?} after it was cut off (shard {} was last)", shard.0);
+    assert!(pause < FAILOVER_LIMIT, "the others took over only after {pause:?}");
 
     until("it knows that it leads nothing", LONG, || {
-        let refused =
-            cluster.cli().words(&format!("field {} --read strong --from {lonely} --timeout 3s", after.claims[0].field));
+        let refused = cluster
+            .cli()
+            .words(&format!("field {} --read strong --from {isolated} --timeout 3s", history.claims[0].field));
         if refused.status == Some(4) { Ok(()) } else { Err(format!("{refused:?}")) }
     });
-    asked(&cluster, &after, &led, "strong", lonely, 4);
-    asked(&cluster, &after, &led, "bounded:200", lonely, 4);
-    let bound = || asked(&cluster, &after, &led, "eventual", lonely, 0)["receipt"]["bound_ms"].as_u64();
+    read_from(&cluster, &history, &led, "strong", isolated, 4);
+    read_from(&cluster, &history, &led, "bounded:200", isolated, 4);
+    let bound = || read_from(&cluster, &history, &led, "eventual", isolated, 0)["receipt"]["bound_ms"].as_u64();
     // This node led these shards, so its data was complete when it was cut off, and has been getting older since.
     let first = bound();
     until("the bound grows", LONG, || match (first, bound()) {
@@ -118,7 +119,7 @@ fn leader_is_cut_off(name: &str, cut: fn(&Network, NodeId, NodeId)) {
         other => Err(format!("{other:?}")),
     });
     cluster.network().heal();
-    all_agree(&mut cluster, &after);
+    all_agree(&mut cluster, &history);
 }
 
 #[test]
@@ -136,40 +137,30 @@ fn three_nodes_the_leader_hears_the_others_and_they_do_not_hear_it() {
 fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
     let Some(mut cluster) = start("cut-star", 5) else { return };
     let middle = NodeId(3);
-    let storm = Storm::begin(cluster.profile(), PLAN);
-    storm.wait_more(CLAIMS.0, LONG);
-    let rim = others(&cluster, middle);
-    for (nth, one) in rim.iter().enumerate() {
-        for other in &rim[nth + 1..] {
-            cluster.network().cut(*one, *other);
-        }
-    }
+    let workload = Workload::start(cluster.profile(), PLAN);
+    workload.wait_more(CLAIMS.0, LONG);
+    cut_all_links_but_those_of(&cluster, middle);
     let begin = Instant::now();
-    let after = calm_down(storm);
+    let history = finish_workload(workload);
     let operator = cluster.operator();
     let all: BTreeSet<ShardId> = operator.shards().shards.into_iter().map(|shard| shard.shard).collect();
-    let (shard, pause) = after.longest_pause(begin, &all, |receipt| receipt.node == middle);
+    let (shard, pause) = history.longest_pause(begin, &all, |receipt| receipt.node == middle);
     println!("{middle} served every shard {pause:?} after the others had lost each other (shard {} was last)", shard.0);
-    assert!(pause < RESUME, "only after {pause:?}");
+    assert!(pause < FAILOVER_LIMIT, "only after {pause:?}");
     cluster.network().heal();
-    all_agree(&mut cluster, &after);
+    all_agree(&mut cluster, &history);
 }
 
-/// The same with so many shards that a storm cannot cover each of them, so the test asks who leads them. Time-outs and limit are three times
+/// The same with so many shards that a workload cannot cover each of them, so the test asks who leads them. Time-outs and limit are three times
 /// as long: a slow machine has much to do from one to the next.
 #[test]
 fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon() {
-    let cluster = Cluster::prepare_exclusive("cut-wide-star", Options { nodes: 5, shards: 1_024 });
-    let Some(cluster) = start_on_network(cluster, &[CALM]) else { return };
+    let cluster = Cluster::prepare_exclusive("cut-wide-star", Size { nodes: 5, shards: 1_024 });
+    let Some(cluster) = start_on_network(cluster, &[SLOW_ELECTIONS]) else { return };
     let (middle, operator) = (NodeId(3), cluster.operator());
-    let rim = others(&cluster, middle);
     let begin = Instant::now();
-    for (nth, one) in rim.iter().enumerate() {
-        for other in &rim[nth + 1..] {
-            cluster.network().cut(*one, *other);
-        }
-    }
-    until("it leads everything", 3 * RESUME, || match led_by(&operator, middle).len() {
+    cut_all_links_but_those_of(&cluster, middle);
+    until("it leads everything", 3 * FAILOVER_LIMIT, || match operator.led_by(middle).len() {
         1_024 => Ok(()),
         led => Err(format!("it leads {led}")),
     });
@@ -179,50 +170,50 @@ fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon(
 /// n1 and n3 can reach each other only through n2. Every shard finds a leader, and keeps it.
 #[test]
 fn three_nodes_in_a_chain_go_on_and_no_leader_flaps() {
-    let Some(mut cluster) = start_calm("cut-chain") else { return };
+    let Some(mut cluster) = start_with_stable_leaders("cut-chain") else { return };
     let operator = cluster.operator();
-    let storm = Storm::begin(cluster.profile(), PLAN);
-    storm.wait_more(CLAIMS.0, LONG);
+    let workload = Workload::start(cluster.profile(), PLAN);
+    workload.wait_more(CLAIMS.0, LONG);
     cluster.network().cut(NodeId(1), NodeId(3));
-    let after = calm_down(storm);
+    let history = finish_workload(workload);
     // Then a leader that depended on a link that was cut has given way, or it will stay.
-    rounds(&cluster, 2 * TIME_OUT);
+    wait_probe_rounds(&cluster, 2 * PROBES_PER_TIMEOUT);
     until("every shard is led", LONG, || {
         let leaderless = operator.shards().shards.iter().filter(|shard| shard.leader.is_none()).count();
         if leaderless == 0 { Ok(()) } else { Err(format!("{leaderless} are not")) }
     });
-    let before = ballots(&operator);
-    let probes = rounds(&cluster, 3 * TIME_OUT);
-    assert_eq!(ballots(&operator), before, "leaders changed within {probes} rounds of probes");
+    let before = operator.ballots();
+    let probes = wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
+    assert_eq!(operator.ballots(), before, "leaders changed within {probes} rounds of probes");
     cluster.network().heal();
-    all_agree(&mut cluster, &after);
+    all_agree(&mut cluster, &history);
 }
 
 /// While its link is unplugged the node does not raise any ballot, and it does not raise one when it is back.
 #[test]
 fn a_node_that_was_unplugged_comes_back_and_no_leader_changes() {
-    let Some(mut cluster) = start_calm("unplugged") else { return };
+    let Some(mut cluster) = start_with_stable_leaders("unplugged") else { return };
     let operator = cluster.operator();
-    let (lonely, led) = operator.busiest();
-    let storm = Storm::begin(cluster.profile(), PLAN);
-    storm.wait_more(CLAIMS.0, LONG);
-    cluster.network().unplug(lonely);
+    let (isolated, led) = operator.busiest();
+    let workload = Workload::start(cluster.profile(), PLAN);
+    workload.wait_more(CLAIMS.0, LONG);
+    cluster.network().unplug(isolated);
     let begin = Instant::now();
-    let after = calm_down(storm);
-    let (_, pause) = after.longest_pause(begin, &led, |receipt| receipt.node != lonely);
-    assert!(pause < RESUME, "the others took over only after {pause:?}");
+    let history = finish_workload(workload);
+    let (_, pause) = history.longest_pause(begin, &led, |receipt| receipt.node != isolated);
+    assert!(pause < FAILOVER_LIMIT, "the others took over only after {pause:?}");
     // Stay unplugged for long enough that the node would have stood for election many times, if it did so at all.
-    rounds(&cluster, 3 * TIME_OUT);
-    let before = ballots(&operator);
-    cluster.network().plug_in(lonely);
-    all_agree(&mut cluster, &after);
-    rounds(&cluster, TIME_OUT);
-    assert_eq!(ballots(&cluster.operator()), before, "{lonely} disturbed leaders that were well");
-    assert_eq!(led_by(&operator, lonely), BTreeSet::new());
+    wait_probe_rounds(&cluster, 3 * PROBES_PER_TIMEOUT);
+    let before = operator.ballots();
+    cluster.network().plug_in(isolated);
+    all_agree(&mut cluster, &history);
+    wait_probe_rounds(&cluster, PROBES_PER_TIMEOUT);
+    assert_eq!(cluster.operator().ballots(), before, "{isolated} disturbed leaders that were well");
+    assert_eq!(operator.led_by(isolated), BTreeSet::new());
 }
 
 /// Waits until a reachable node has sent this many more rounds of probes, which is the clock that nodes go by; returns the number.
-fn rounds(cluster: &Cluster, count: u64) -> u64 {
+fn wait_probe_rounds(cluster: &Cluster, count: u64) -> u64 {
     let sent = || {
         let figures = cluster.nodes().find_map(|node| {
             let (status, text) = cluster_tests::http::get(&cluster.http(node), "/metrics").ok()?;

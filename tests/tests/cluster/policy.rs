@@ -1,20 +1,12 @@
 //! The cluster has one policy: it is replicated, validated, and reported when it is not met.
 
 use client::ReadOptions;
-use cluster_tests::{Cli, Cluster, Options, until};
+use cluster_tests::{Cli, Cluster, LONG, N1, N2, N3, Size, THREE, until};
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::fs;
-use std::time::Duration;
 use wire::Level;
-
-const N1: NodeId = NodeId(1);
-const N2: NodeId = NodeId(2);
-const N3: NodeId = NodeId(3);
-const THREE: [NodeId; 3] = [N1, N2, N3];
-/// The time limit for everything that just has to finish.
-const LONG: Duration = Duration::from_mins(1);
 
 /// Gives `node` a world file of its own, with these lines at the end.
 fn own_file(cluster: &Cluster, node: NodeId, lines: &str) {
@@ -24,7 +16,7 @@ fn own_file(cluster: &Cluster, node: NodeId, lines: &str) {
 }
 
 /// Waits until `admin policy show` has this value there.
-fn shows(cli: &Cli, pointer: &str, wanted: &Value) {
+fn wait_policy(cli: &Cli, pointer: &str, wanted: &Value) {
     until(&format!("{pointer} is {wanted}"), LONG, || {
         let shown = cli.json("admin policy show", 0);
         if shown.pointer(pointer) == Some(wanted) { Ok(()) } else { Err(shown.to_string()) }
@@ -32,7 +24,7 @@ fn shows(cli: &Cli, pointer: &str, wanted: &Value) {
 }
 
 /// Makes `node` the leader of the directory, and waits until it has carried out a job, and so has planned.
-fn make_steward(cli: &Cli, node: NodeId) {
+fn make_controller(cli: &Cli, node: NodeId) {
     let _ = cli.words(&format!("admin transfer-leader 1 {node}")).expect(0);
     let other = if node == N3 { N1 } else { N3 };
     let _ = cli.words(&format!("admin drain {other} --leaders")).expect(0);
@@ -45,19 +37,19 @@ fn voters(cluster: &Cluster) -> BTreeSet<usize> {
 
 #[test]
 fn one_nodes_file_decides_nothing_and_is_reported() {
-    let mut cluster = Cluster::prepare("odd-file", Options { nodes: 3, shards: 4 });
+    let mut cluster = Cluster::prepare("odd-file", Size { nodes: 3, shards: 4 });
     cluster.found();
     own_file(&cluster, N2, "[[policies]]\nreplicas = 1\n[[reads]]\nlevel = 'eventual'");
     fs::write(cluster.home(N2).join("live.toml"), "replace_after_s = 1\n").unwrap();
     cluster.run_nodes(&THREE);
     let cli = cluster.cli();
-    make_steward(&cli, N2);
+    make_controller(&cli, N2);
     assert_eq!(voters(&cluster), [3].into());
     assert_eq!(cli.json("field 30980,8190", 0)["receipt"]["level"], "strong");
     let status = cli.json("admin status", 0);
     assert_eq!(status["policy"]["differing_files"], json!({ "world.toml": ["n2"], "live.toml": ["n2"] }), "{status}");
     assert!(cli.words("admin status").stdout.contains("world.toml differ between nodes (n1 and n3 | n2)"));
-    shows(&cli, "/policy", &json!({ "replace_after_s": 600, "reads": [], "policies": [] }));
+    wait_policy(&cli, "/policy", &json!({ "replace_after_s": 600, "reads": [], "policies": [] }));
     cluster.wait_metric(N2, r#"icefarm_policy_file_differs{file="world.toml"}"#, |differs| differs == 1);
     cluster.wait_metric(N1, r#"icefarm_policy_file_differs{file="world.toml"}"#, |differs| differs == 0);
     assert!(cluster.log(N1).contains("the policy in world.toml differs between nodes"));
@@ -65,22 +57,22 @@ fn one_nodes_file_decides_nothing_and_is_reported() {
 
 #[test]
 fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_operators_policy() {
-    let mut cluster = Cluster::prepare("edited-files", Options { nodes: 3, shards: 4 });
+    let mut cluster = Cluster::prepare("edited-files", Size { nodes: 3, shards: 4 });
     cluster.found_in(&["A", "B", "C"]);
     cluster.run_nodes(&THREE);
     let cli = cluster.cli();
-    shows(&cli, "/source", &json!("files"));
+    wait_policy(&cli, "/source", &json!("files"));
     for node in THREE {
-        shows(&cli, "/policy/policies", &json!([]));
+        wait_policy(&cli, "/policy/policies", &json!([]));
         own_file(&cluster, node, "[[policies]]\nhome = 'B'");
         cluster.stop(node);
         cluster.run_nodes(&[node]);
         if node == N1 {
-            make_steward(&cli, N1);
+            make_controller(&cli, N1);
             assert_eq!(cli.json("admin why 2", 0)["home"], Value::Null);
         }
     }
-    shows(&cli, "/policy/policies", &json!([{ "home": "B" }]));
+    wait_policy(&cli, "/policy/policies", &json!([{ "home": "B" }]));
     until("n2 leads everything", LONG, || {
         let status = cli.words("admin status --json").json();
         if status["shards"]["leads"] == json!({ "n2": 4 }) { Ok(()) } else { Err(status.to_string()) }
@@ -93,24 +85,25 @@ fn an_edit_takes_effect_once_every_node_has_it_and_a_restart_does_not_undo_an_op
         cluster.stop(node);
     }
     cluster.run_nodes(&[N1, N2]);
-    shows(&cli, "/unmet/home", &json!([1, 2, 3, 4]));
+    wait_policy(&cli, "/unmet/home", &json!([1, 2, 3, 4]));
     cluster.run_nodes(&[N3]);
-    shows(&cli, "/unmet/home", &json!([]));
-    shows(&cli, "/policy/policies", &json!([{ "home": "C" }]));
+    wait_policy(&cli, "/unmet/home", &json!([]));
+    wait_policy(&cli, "/policy/policies", &json!([{ "home": "C" }]));
 }
 
 #[test]
 fn a_policy_is_validated_against_the_cluster_and_reaches_clients_that_are_connected() {
-    let cluster = Cluster::start("apply", Options { nodes: 3, shards: 4 });
+    let cluster = Cluster::start("apply", Size { nodes: 3, shards: 4 });
     let (cli, operator, file) = (cluster.cli(), cluster.operator(), cluster.folder().join("policy.toml"));
     let apply = |text: &str, flags: &str| {
         fs::write(&file, text).unwrap();
         cli.words(&format!("admin policy apply {}{flags}", file.display()))
     };
-    let _ = apply("[[policies]]\nreplicas = 5", "").expect(3).says(&["5 replicas", "3 nodes"]);
-    let _ = apply("[[policies]]\nhome = 'Mars'", " --dry-run").expect(3).says(&["Mars, and no node is in that region"]);
-    let _ = apply("[[policies]]\nsurvive = 'region'", "").expect(3).says(&["loss of a region"]);
-    let _ = apply("[[policy]]\nreplicas = 3", "").expect(2).says(&["policy.toml:1", "unknown field"]);
+    let _ = apply("[[policies]]\nreplicas = 5", "").expect(3).mentions(&["5 replicas", "3 nodes"]);
+    let _ =
+        apply("[[policies]]\nhome = 'Mars'", " --dry-run").expect(3).mentions(&["Mars, and no node is in that region"]);
+    let _ = apply("[[policies]]\nsurvive = 'region'", "").expect(3).mentions(&["loss of a region"]);
+    let _ = apply("[[policy]]\nreplicas = 3", "").expect(2).mentions(&["policy.toml:1", "unknown field"]);
 
     let reads = "replace_after_s = 60\n[[reads]]\nlevel = 'eventual'";
     let planned = apply(reads, " --dry-run --json").expect(0).json();
@@ -127,21 +120,23 @@ fn a_policy_is_validated_against_the_cluster_and_reaches_clients_that_are_connec
     });
 
     let world = cluster.data().join("world.toml");
-    let _ =
-        cli.words(&format!("admin rules apply {}", world.display())).expect(0).says(&["icefarm admin policy apply"]);
+    let _ = cli
+        .words(&format!("admin rules apply {}", world.display()))
+        .expect(0)
+        .mentions(&["icefarm admin policy apply"]);
     assert!(THREE.iter().any(|node| cluster.log(*node).contains("policy applied")));
 }
 
 #[test]
 fn a_policy_in_the_files_that_the_cluster_cannot_meet_is_reported() {
-    let mut cluster = Cluster::prepare("unmet", Options { nodes: 3, shards: 2 });
+    let mut cluster = Cluster::prepare("unmet", Size { nodes: 3, shards: 2 });
     cluster.found();
     for node in THREE {
         own_file(&cluster, node, "[[policies]]\nreplicas = 5");
     }
     cluster.run_nodes(&THREE);
     let cli = cluster.cli();
-    shows(&cli, "/unmet/replicas", &json!([1, 2]));
+    wait_policy(&cli, "/unmet/replicas", &json!([1, 2]));
     assert!(
         cli.words("admin status").stdout.contains("2 shards with another number of voters than the policy asks for")
     );
@@ -159,7 +154,7 @@ fn spreads(cluster: &Cluster, regions: &[&str]) -> BTreeSet<usize> {
 #[test]
 fn six_nodes_in_three_regions_survive_the_loss_of_one_from_their_founding() {
     let regions = ["A", "A", "B", "B", "C", "C"];
-    let mut cluster = Cluster::prepare("spread-at-founding", Options { nodes: 6, shards: 8 });
+    let mut cluster = Cluster::prepare("spread-at-founding", Size { nodes: 6, shards: 8 });
     cluster.found_in(&regions);
     cluster.run_nodes(&cluster.nodes().collect::<Vec<_>>());
     assert_eq!(spreads(&cluster, &regions), [3].into());
@@ -173,12 +168,12 @@ fn six_nodes_in_three_regions_survive_the_loss_of_one_from_their_founding() {
 #[test]
 fn the_balancer_spreads_shards_that_were_founded_in_one_region() {
     let regions = ["A", "A", "A", "B", "C"];
-    let mut cluster = Cluster::prepare("spread-later", Options { nodes: 5, shards: 8 });
+    let mut cluster = Cluster::prepare("spread-later", Size { nodes: 5, shards: 8 });
     cluster.found_in(&regions);
     cluster.run_nodes(&cluster.nodes().collect::<Vec<_>>());
     until("every shard is in three regions", LONG, || {
         let found = spreads(&cluster, &regions);
         if found == [3].into() { Ok(()) } else { Err(format!("{found:?}")) }
     });
-    shows(&cluster.cli(), "/unmet/spread", &json!([]));
+    wait_policy(&cluster.cli(), "/unmet/spread", &json!([]));
 }

@@ -1,24 +1,19 @@
 //! `icefarm up` and its nodes as processes: which process stops which, what each reports, and what is still there afterwards.
 
-use cluster_tests::program::{self, Program};
-use cluster_tests::{Cli, Cluster, Options, http, until};
+use cluster_tests::{Cli, Cluster, N1, N2, Program, SMALL, Signal, Size, http, must, until, until_contains};
 use paxos::NodeId;
-use rustix::process::Signal;
 use serde_json::{Value, json};
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
 use std::time::{Duration, Instant};
 use world::{CharacterId, Command, FieldId};
 
-const N1: NodeId = NodeId(1);
-const N2: NodeId = NodeId(2);
-const SMALL: Options = Options { nodes: 3, shards: 8 };
 /// The time limit for everything that takes a second or two.
 const LONG: Duration = Duration::from_secs(30);
 
 #[test]
 fn sigterm_stops_everything_and_up_again_goes_on_with_everything() {
-    let mut cluster = Cluster::prepare("again", Options::default());
+    let mut cluster = Cluster::prepare("again", Size::default());
     cluster.up();
     let cli = cluster.cli();
     let quic = |cluster: &Cluster| cluster.profile().nodes.iter().map(|node| node.quic.clone()).collect::<Vec<_>>();
@@ -29,7 +24,7 @@ fn sigterm_stops_everything_and_up_again_goes_on_with_everything() {
     let planted = cli.json("plant 30980,8190 lichen --as scrat", 0);
     let pids: Vec<u32> = cluster.nodes().map(|node| cluster.pid(node)).collect();
     println!("stopped in {:?}", cluster.down());
-    assert!(pids.iter().all(|pid| !program::is_running(*pid)));
+    assert!(pids.iter().all(|pid| !harness::procfs::is_running(*pid)));
     assert!(cluster.nodes().all(|node| !cluster.home(node).join("pid").exists()), "pid files go with their processes");
     println!("up again in {:?}", cluster.up());
     assert_eq!(quic(&cluster), before, "QUIC ports are chosen once");
@@ -51,7 +46,7 @@ fn up_again_serves_where_it_did_before_unless_it_is_told_otherwise() {
     fs::write(&file, &edited).expect("ours");
     let http = cluster.http(N1);
     let mut up = Program::start("icefarm up", cluster.cli().command().args(["up", "--data"]).arg(cluster.data()));
-    up.wait_line("ready", LONG);
+    must(up.wait_line("ready", LONG));
     assert_eq!(http::get(&http, "/readyz").expect("an answer").0, 200);
     assert_eq!(read(), edited);
     up.signal(Signal::TERM);
@@ -59,34 +54,28 @@ fn up_again_serves_where_it_did_before_unless_it_is_told_otherwise() {
 }
 
 #[test]
-fn a_node_that_was_killed_honours_the_support_that_it_has_forgotten() {
+fn a_restarted_node_waits_out_the_lease_grants_that_it_has_forgotten() {
     let mut cluster = Cluster::prepare("forgotten", SMALL);
     cluster.found();
-    // n2 promises its support for this long; n3 promises it for one second.
+    // The lease grants of n2 last this long, those of n3 one second.
     cluster.configure(N2, &["election_timeout_ms = 6000"]);
     cluster.up();
     let operator = cluster.operator();
-    // (After a start on a busy machine, others may lead everything until the cluster has evened that out.)
-    until("n1 leads a shard", Duration::from_mins(1), || {
-        let led = operator.shards().shards.iter().filter(|shard| shard.leader == Some(N1)).count();
-        if led > 0 { Ok(()) } else { Err("this would show nothing".to_owned()) }
-    });
+    operator.wait_leads(N1);
     cluster.kill_together(&[N1, N2]);
     let begin = Instant::now();
-    cluster.restart(N2);
-    cluster.wait_ready(&[N2], LONG);
+    cluster.run_nodes(&[N2]);
     let took = begin.elapsed();
     assert!(took >= Duration::from_secs(6), "n1's shards have another leader after {took:?}");
     cluster.end();
 }
 
 #[test]
-fn sigterm_also_stops_a_node_that_was_restarted_by_hand_and_one_that_is_stopped_in_its_tracks() {
+fn sigterm_also_stops_a_node_restarted_by_hand_and_a_paused_one() {
     let mut cluster = Cluster::start("stubborn", SMALL);
     cluster.kill(N1);
-    cluster.restart(N1);
-    cluster.wait_ready(&[N1], LONG);
-    cluster.pause(N2);
+    cluster.run_nodes(&[N1]);
+    cluster.signal(N2, Signal::STOP);
     // `down` itself checks the ten seconds of the contract, and that no process is left.
     println!("stopped in {:?} with a node that hears no signal but SIGKILL", cluster.down());
 }
@@ -101,7 +90,7 @@ fn a_node_that_is_stopped_hands_its_shards_to_the_next_voters_at_once() {
     cluster.up();
     let operator = cluster.operator();
     let (leaver, led) = operator.busiest();
-    program::signal(cluster.pid(leaver), Signal::TERM);
+    cluster.signal(leaver, Signal::TERM);
     // If the others waited until the node missed its heartbeats, or might stand again, this would take ten seconds from the node's end.
     until("others lead its shards", Duration::from_secs(10), || {
         let shards = operator.shards().shards;
@@ -120,18 +109,14 @@ fn a_killed_node_is_reported_with_how_to_restart_it_and_stays_down_until_somebod
     cli.json("claim 30980,8190 --as scrat", 0);
     cluster.kill(N2);
     let config = cluster.home(N2).join("node.toml").display().to_string();
-    let said = until("up says so", LONG, || {
-        let said = cluster.up_process().stderr();
-        if said.contains("n2") { Ok(said) } else { Err(format!("it said {said:?}")) }
-    });
-    assert!(said.contains("SIGKILL") && said.contains(&format!("icefarm node --config {config}")), "{said}");
+    let printed = until_contains("n2", || cluster.up_process().stderr());
+    assert!(printed.contains("SIGKILL") && printed.contains(&format!("icefarm node --config {config}")), "{printed}");
     let nodes = cli.json("admin nodes", 0);
     assert_eq!((&nodes["nodes"][1]["node"], &nodes["nodes"][1]["state"]), (&"n2".into(), &"down".into()));
     // (Another node may have to take over first.)
     cli.json("claim 30981,8190 --as scrat --timeout 30s", 0);
     assert_eq!(cluster.running(N2), None, "nobody restarted it");
-    cluster.restart(N2);
-    cluster.wait_ready(&[N2], LONG);
+    cluster.run_nodes(&[N2]);
     cluster.operator().wait_caught_up(LONG);
     let own = cli.json("field 30981,8190 --read eventual --from n2", 0);
     assert_eq!((&own["field"]["owner"], &own["receipt"]["node"]), (&"scrat".into(), &"n2".into()));
@@ -140,7 +125,7 @@ fn a_killed_node_is_reported_with_how_to_restart_it_and_stays_down_until_somebod
 }
 
 #[test]
-fn a_node_and_a_look_at_its_data_wait_a_moment_for_one_that_was_killed_to_let_go() {
+fn a_node_and_admin_verify_wait_for_a_killed_node_to_release_its_lock() {
     let mut cluster = Cluster::start("let-go", SMALL);
     cluster.kill(N2);
     // A killed process is not gone as long as the disk is still busy with its requests.
@@ -153,22 +138,13 @@ fn a_node_and_a_look_at_its_data_wait_a_moment_for_one_that_was_killed_to_let_go
     let held = hold();
     let home = cluster.home(N2).display().to_string();
     let mut verify = Program::start("icefarm admin verify", cluster.cli().command().args(["admin", "verify", &home]));
-    until(
-        "it says that it waits",
-        LONG,
-        || if verify.stderr().contains(waits) { Ok(()) } else { Err(verify.stderr()) },
-    );
+    verify.wait_stderr(waits);
     drop(held);
     assert_eq!(verify.wait_ended(LONG).code(), Some(0), "{}", verify.stderr());
 
     let held = hold();
     cluster.restart(N2);
-    let logs = cluster.home(N2).join("logs");
-    until("it says that it waits", LONG, || {
-        let read = |file: fs::DirEntry| fs::read_to_string(file.path()).unwrap_or_default();
-        let said: String = fs::read_dir(&logs).expect("it logs").flatten().map(read).collect();
-        if said.contains(waits) { Ok(()) } else { Err(said) }
-    });
+    until_contains(waits, || cluster.log(N2));
     drop(held);
     cluster.wait_ready(&[N2], LONG);
     cluster.end();
@@ -178,7 +154,7 @@ fn a_node_and_a_look_at_its_data_wait_a_moment_for_one_that_was_killed_to_let_go
 fn nodes_do_not_outlive_an_up_that_was_killed() {
     let mut cluster = Cluster::start("orphans", SMALL);
     cluster.cli().json("claim 30980,8190 --as scrat", 0);
-    cluster.kill_up();
+    cluster.up_process().kill();
     let begin = Instant::now();
     until("no node is left", LONG, || {
         let left: Vec<NodeId> = cluster.nodes().filter(|node| cluster.running(*node).is_some()).collect();
@@ -267,12 +243,13 @@ fn metrics_count_what_was_done_and_name_each_shard_only_when_asked() {
 }
 
 #[test]
-fn up_prints_a_table_the_way_on_and_ready_on_a_line_of_its_own() {
+fn up_prints_a_table_the_next_steps_and_ready_on_a_line_of_its_own() {
     let mut cluster = Cluster::prepare("table", SMALL);
     cluster.up();
-    let said = cluster.up_process().stdout();
+    let printed = cluster.up_process().stdout();
     for node in cluster.nodes() {
-        let row = said.lines().find(|line| line.starts_with(&node.to_string())).unwrap_or_else(|| panic!("{said}"));
+        let row =
+            printed.lines().find(|line| line.starts_with(&node.to_string())).unwrap_or_else(|| panic!("{printed}"));
         let entry = cluster.profile().node(node).cloned().expect("the profile has every node");
         for value in [cluster.pid(node).to_string(), entry.quic, entry.http] {
             assert!(row.contains(&value), "no {value} in {row:?}");
@@ -280,8 +257,8 @@ fn up_prints_a_table_the_way_on_and_ready_on_a_line_of_its_own() {
         let logs = fs::read_dir(cluster.home(node).join("logs")).expect("the node has a folder for its logs");
         assert!(logs.count() > 0);
     }
-    assert_eq!(said.lines().filter(|line| *line == "ready").count(), 1, "{said}");
-    assert!(said.contains("claim ") && said.contains("ICEFARM_CLUSTER"), "{said}");
+    assert_eq!(printed.lines().filter(|line| *line == "ready").count(), 1, "{printed}");
+    assert!(printed.contains("claim ") && printed.contains("ICEFARM_CLUSTER"), "{printed}");
     for secret in ["client.toml", "ca/token.key", "n1/keys/node.key"] {
         let mode = fs::metadata(cluster.data().join(secret)).expect(secret).permissions().mode();
         assert_eq!(mode & 0o077, 0, "{secret} is readable by others");
@@ -291,7 +268,7 @@ fn up_prints_a_table_the_way_on_and_ready_on_a_line_of_its_own() {
 
 #[test]
 fn one_node_alone_and_five_with_three_voters_each_serve_claims() {
-    for options in [Options { nodes: 1, shards: 4 }, Options { nodes: 5, shards: 16 }] {
+    for options in [Size { nodes: 1, shards: 4 }, Size { nodes: 5, shards: 16 }] {
         let mut cluster = Cluster::prepare("sizes", options);
         cluster.up();
         let cli: Cli = cluster.cli();
@@ -311,15 +288,15 @@ fn one_node_alone_and_five_with_three_voters_each_serve_claims() {
 
 #[test]
 fn a_watch_tells_every_change_once_although_the_node_it_asks_is_killed() {
-    let mut cluster = Cluster::prepare("watch", Options { nodes: 3, shards: 8 });
+    let mut cluster = Cluster::prepare("watch", Size { nodes: 3, shards: 8 });
     cluster.up();
     let cli = cluster.cli();
     cli.json("claim 30980,8190 --as scrat", 0);
     let mut watch = Program::start("watch", cli.command().args(["watch", "30960,8180", "--json"]));
     let lines = |watch: &Program| -> Vec<Value> {
-        let said = watch.stdout();
+        let printed = watch.stdout();
         // A line without a newline at its end is still incomplete.
-        let whole = said.rfind('\n').map_or("", |end| &said[..end]);
+        let whole = printed.rfind('\n').map_or("", |end| &printed[..end]);
         whole.lines().map(|line| serde_json::from_str(line).expect("an object a line")).collect()
     };
     let wait_for = |watch: &Program, count: usize| {
@@ -379,7 +356,7 @@ fn a_session_file_remembers_what_was_seen_and_says_what_is_wrong_with_it() {
     let kept = fs::read_to_string(&file).expect("it was written");
     let [token, own] = kept.lines().collect::<Vec<_>>()[..] else { panic!("a token and the cluster: {kept}") };
     fs::write(&file, format!("{token}\n{}\n", own.replace(|digit| digit != '0', "1"))).expect("ours");
-    let _ = cli.words(&format!("field 30980,8190 {session}")).expect(2).says(&[
+    let _ = cli.words(&format!("field 30980,8190 {session}")).expect(2).mentions(&[
         "belongs to another cluster",
         own,
         "remove the file",
@@ -390,10 +367,10 @@ fn a_session_file_remembers_what_was_seen_and_says_what_is_wrong_with_it() {
     cli.json(&format!("field 30980,8190 {session}"), 0);
     assert!(fs::read_to_string(&file).expect("it was written").contains(own), "an empty file begins a new session");
     fs::write(&file, "no session").expect("ours");
-    let _ = cli.words(&format!("field 30980,8190 {session}")).expect(2).says(&["seen.session", "remove the file"]);
+    let _ = cli.words(&format!("field 30980,8190 {session}")).expect(2).mentions(&["seen.session", "remove the file"]);
     assert_eq!(fs::read_to_string(&file).expect("still there"), "no session", "whose file it is, we do not know");
     let nowhere = format!("--session {}", cluster.folder().join("no/such/folder").display());
-    let _ = cli.words(&format!("field 30980,8190 {nowhere}")).expect(6).says(&["no/such/folder", "--session"]);
+    let _ = cli.words(&format!("field 30980,8190 {nowhere}")).expect(6).mentions(&["no/such/folder", "--session"]);
     cluster.end();
 }
 

@@ -1,17 +1,15 @@
 //! A cluster over three regions, whose distances are emulated: shards are led from where they should be, and a region may be cut off.
 
-use cluster_tests::{Cluster, Options, until};
+use cluster_tests::{Cluster, LONG, Size, until};
 use serde_json::json;
 use std::fs;
-use std::time::Duration;
 
-const LONG: Duration = Duration::from_mins(1);
 const REGIONS: &str = "local_rtt_ms = 0.5\n[regions.EAST]\nname = 'East'\n[regions.MID]\nname = 'Middle'\n[regions.WEST]\nname = 'West'\n\
                        [rtt_ms]\nEAST = { MID = 20, WEST = 50 }\nMID = { WEST = 30 }\n";
 
 #[test]
 fn three_regions_a_shard_moves_home_one_region_is_cut_off_and_the_others_go_on_until_all_agree() {
-    let mut cluster = Cluster::prepare("regions", Options { nodes: 3, shards: 4 });
+    let mut cluster = Cluster::prepare("regions", Size { nodes: 3, shards: 4 });
     let file = cluster.folder().join("regions.toml");
     fs::write(&file, REGIONS).expect("a file");
     cluster.up_with(&["--regions", file.to_str().expect("its name")]);

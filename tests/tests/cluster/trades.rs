@@ -1,7 +1,7 @@
 //! Trades while nodes are killed: all of a trade takes place, or nothing does, whoever dies at which moment.
 
 use client::{Client, Error, Player, Profile, ReadOptions};
-use cluster_tests::{Cluster, Operator, Options, until};
+use cluster_tests::{Cluster, LONG, Operator, Size, until};
 use paxos::NodeId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -15,12 +15,11 @@ use world::{Acorns, CharacterId, FieldId, Goods, PlayerName, Rejection, Trade, T
 /// Pairs of players who trade with each other all the time.
 const PAIRS: u32 = 12;
 /// How many trades are carried out between one failure and the next.
-const BETWEEN: usize = 60;
+const TRADES_BETWEEN_FAULTS: usize = 60;
 /// How long an offer stands: longer than the test.
-const STANDS: Duration = Duration::from_hours(1);
+const OFFER_LIFETIME: Duration = Duration::from_hours(1);
 /// The time between two polls for what became of something.
-const LOOK: Duration = Duration::from_millis(20);
-const LONG: Duration = Duration::from_mins(1);
+const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// Two players. The first owns the first field, and the second one the other.
 #[derive(Clone, Debug)]
@@ -53,9 +52,11 @@ impl Pair {
             match taker.accept_trade(id).await {
                 // An earlier attempt without an answer has done it.
                 Ok(_) | Err(Error::Rejected(Rejection::TradeEnded { state: TradeState::Done, .. }, _)) => break,
-                // Or it is about to: this polls until it has.
-                Err(Error::Rejected(Rejection::TradeEnded { state: TradeState::UnderWay, .. }, _)) => sleep(LOOK).await,
-                // Some place was without a leader for too long, in this trade or the one before: the offer stands.
+                Err(Error::Rejected(Rejection::TradeEnded { state: TradeState::UnderWay, .. }, _)) => {
+                    // An earlier attempt is about to commit: this polls until it has.
+                    sleep(POLL_INTERVAL).await;
+                }
+                // A participant was without a leader for too long, in this trade or the one before: the offer stands.
                 Err(
                     Error::Unavailable { .. }
                     | Error::Rejected(Rejection::Unanswered { .. } | Rejection::BeingTraded { .. }, _),
@@ -73,7 +74,7 @@ impl Pair {
         let goods = |field, acorns| Goods { fields: vec![field], acorns: Acorns(acorns) };
         let (gives, wants) = (goods(self.fields[0], 3), goods(self.fields[1], 0));
         loop {
-            match giver.offer_trade(taker.name(), gives.clone(), wants.clone(), STANDS).await {
+            match giver.offer_trade(taker.name(), gives.clone(), wants.clone(), OFFER_LIFETIME).await {
                 Ok(offered) => return Ok(offered.trade.offer.id),
                 // Perhaps it was made all the same; if not, it is made again.
                 Err(Error::Unavailable { .. }) => {}
@@ -87,7 +88,7 @@ impl Pair {
                 Ok((trades, _)) => match trades.into_iter().find(made) {
                     Some(trade) => return Ok(trade.offer.id),
                     // (This polls: the offer may still be on its way.)
-                    None => sleep(LOOK).await,
+                    None => sleep(POLL_INTERVAL).await,
                 },
                 Err(Error::Unavailable { .. }) => {}
                 Err(error) => return Err(error),
@@ -96,17 +97,17 @@ impl Pair {
     }
 }
 
-/// Pairs who trade on a thread of their own, until it is enough.
-struct Fair {
+/// Pairs who trade on a thread of their own, until they are stopped.
+struct Traders {
     trades: Arc<AtomicUsize>,
-    enough: Arc<AtomicBool>,
+    stopping: Arc<AtomicBool>,
     thread: JoinHandle<Result<Vec<Pair>, Error>>,
 }
 
-impl Fair {
+impl Traders {
     fn begin(profile: Profile) -> Self {
-        let (trades, enough) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
-        let (done, stop) = (trades.clone(), enough.clone());
+        let (trades, stopping) = (Arc::new(AtomicUsize::new(0)), Arc::new(AtomicBool::new(false)));
+        let (done, stop) = (trades.clone(), stopping.clone());
         let run = async move {
             let client = Client::connect(profile, client::Options::default()).await.expect("the cluster is ready");
             let mut entered = Vec::new();
@@ -130,21 +131,21 @@ impl Fair {
             ended.into_iter().collect()
         };
         let thread = std::thread::spawn(move || tokio::runtime::Runtime::new().expect("a runtime").block_on(run));
-        Self { trades, enough, thread }
+        Self { trades, stopping, thread }
     }
 
     /// Waits for some more trades.
-    fn go_on(&self) {
+    fn wait_for_more(&self) {
         let before = self.trades.load(Ordering::Relaxed);
         until("trades go on", LONG, || {
             assert!(!self.thread.is_finished(), "the traders have given up");
             let now = self.trades.load(Ordering::Relaxed);
-            if now >= before + BETWEEN { Ok(()) } else { Err(format!("{} trades since", now - before)) }
+            if now >= before + TRADES_BETWEEN_FAULTS { Ok(()) } else { Err(format!("{} trades since", now - before)) }
         });
     }
 
     fn end(self) -> Vec<Pair> {
-        self.enough.store(true, Ordering::Relaxed);
+        self.stopping.store(true, Ordering::Relaxed);
         let pairs = self.thread.join().expect("the traders do not panic");
         println!("{} trades", self.trades.load(Ordering::Relaxed));
         pairs.expect("every trade has an outcome")
@@ -152,30 +153,26 @@ impl Fair {
 }
 
 #[test]
-fn every_trade_is_whole_whichever_node_is_killed_in_the_middle_of_it() {
-    let mut cluster = Cluster::start("trades", Options::default());
+fn every_trade_is_atomic_whichever_node_is_killed() {
+    let mut cluster = Cluster::start("trades", Size::default());
     let nodes: Vec<NodeId> = cluster.nodes().collect();
-    let fair = Fair::begin(cluster.profile());
+    let traders = Traders::begin(cluster.profile());
     for &node in &nodes {
-        fair.go_on();
+        traders.wait_for_more();
         cluster.kill(node);
-        fair.go_on();
-        cluster.restart(node);
-        cluster.wait_ready(&[node], LONG);
+        traders.wait_for_more();
+        cluster.run_nodes(&[node]);
     }
     cluster.kill_together(&nodes);
-    for node in &nodes {
-        cluster.restart(*node);
-    }
-    cluster.wait_ready(&nodes, LONG);
-    fair.go_on();
-    let pairs = fair.end();
-    is_whole(&cluster.operator(), &pairs);
+    cluster.run_nodes(&nodes);
+    traders.wait_for_more();
+    let pairs = traders.end();
+    assert_atomic(&cluster.operator(), &pairs);
     cluster.down();
 }
 
 /// Each player has one field of the pair's two, and all of them together have the acorns that they began with.
-fn is_whole(operator: &Operator, pairs: &[Pair]) {
+fn assert_atomic(operator: &Operator, pairs: &[Pair]) {
     let (client, players) = (operator.client(), pairs.iter().flat_map(|pair| &pair.players));
     operator.run(async {
         for pair in pairs {

@@ -73,10 +73,12 @@ pub const LAYERS: &[Layer] = &[
         Deterministic,
         &["world", "paxos", "placement", "wire", "shard", "host", "client-proto", "checker", "storage"],
     ),
+    layer("harness", Io, &["paxos"]),
     layer(
         "icefarm-load",
         Io,
         &[
+            "harness",
             "world",
             "paxos",
             "placement",
@@ -105,6 +107,7 @@ pub const LAYERS: &[Layer] = &[
             "client-proto",
             "client",
             "icefarm-client",
+            "harness",
         ],
     ),
     layer("xtask", Io, &[]),

@@ -59,7 +59,7 @@ impl Library {
 /// Measures one library and prints the result.
 pub fn run(task: &CoreTask) -> Result<(), Failure> {
     let per_s = measure(task.library, task.in_flight, Duration::from_secs(task.seconds))?;
-    say!("{}", serde_json::json!({ "per_s": per_s }));
+    say!("{}", serde_json::to_string(&crate::meter::Measured::rate(per_s))?);
     Ok(())
 }
 
@@ -125,7 +125,6 @@ impl Meter {
         now < self.end
     }
 
-    #[allow(clippy::cast_precision_loss, reason = "a rate for people")]
     fn rate(&self) -> f64 {
         let (from, before) = self.from.unwrap_or((self.warm, 0));
         (self.decided - before) as f64 / from.elapsed().as_secs_f64()

@@ -1,45 +1,19 @@
 //! Land for our claims: fresh fields, 32 in each chunk, and one view of 1,024 fields that can all be claimed.
 
+use crate::common::fresh_land::{ALL, FreshLand, STRIDE};
 use world::grid::{CHUNK, CHUNKS};
 use world::{ChunkId, FieldId, Rect, TerrainMap};
 
-/// The number of chunks in the world.
-const ALL: u64 = CHUNKS as u64 * CHUNKS as u64;
-/// The distance from one chunk to the next; coprime to the number of chunks, so that none is visited twice.
-const STRIDE: u64 = 7_919;
 /// The number of chunks that a task may visit.
 const SHARE: u64 = 1_000_000;
 /// Fields claimed in each chunk that is visited.
-const PER_CHUNK: usize = 32;
+pub const PER_CHUNK: u32 = 32;
 /// The side length of a view.
 const SIDE: u32 = 32;
 
-/// Fields that no other task uses.
-#[derive(Debug)]
-pub struct Land {
-    terrain: TerrainMap,
-    step: u64,
-    fields: Vec<FieldId>,
-}
-
-impl Land {
-    /// The land of the `nth` task.
-    pub fn new(terrain: TerrainMap, nth: u64) -> Self {
-        Self { terrain, step: nth * SHARE, fields: Vec::new() }
-    }
-
-    /// Returns a field that has not been taken yet.
-    pub fn next(&mut self) -> FieldId {
-        loop {
-            if let Some(field) = self.fields.pop() {
-                return field;
-            }
-            let chunk = chunk(self.step * STRIDE % ALL);
-            self.step += 1;
-            let fields = offsets().filter_map(|offset| chunk.field(offset));
-            self.fields = fields.filter(|field| self.terrain.at(*field).claimable()).take(PER_CHUNK).collect();
-        }
-    }
+/// Fields that only the `nth` task uses.
+pub fn land(terrain: &TerrainMap, nth: u64) -> FreshLand {
+    FreshLand::new(terrain, nth * SHARE * STRIDE)
 }
 
 /// Returns a corner of a chunk in which every field can be claimed, so that a view of it holds nothing but owned fields.

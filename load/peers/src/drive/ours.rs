@@ -1,9 +1,10 @@
 //! Ice Age Farmland, through its SDK's pipeline.
 
-use super::land::{Land, fields, full_view};
+use super::land::{PER_CHUNK, fields, full_view, land};
 use super::{Judge, wrong};
 use crate::Failure;
 use crate::cli::Task;
+use crate::common::fresh_land::FreshLand;
 use crate::meter::{Measured, Meter};
 use crate::work::{RECORDS, RIVALS, VIEW, Work};
 use client::{Client, Job, Options, Profile, Read, ReadOptions, Success};
@@ -27,8 +28,8 @@ const PLAYERS: u64 = 1_000_000;
 
 /// The fields that the operations are about.
 enum Scene {
-    Claims { land: Land, players: Vec<PlayerName> },
-    Contest { land: Land, field: FieldId },
+    Claims { land: FreshLand, players: Vec<PlayerName> },
+    Contest { land: FreshLand, field: FieldId },
     Reads { fields: Vec<FieldId>, options: ReadOptions },
     View { view: Rect, answer_bytes: u64 },
 }
@@ -47,17 +48,15 @@ pub async fn run(task: &Task) -> Result<Measured, Failure> {
 
 impl Scene {
     async fn prepare(task: &Task, client: &Client) -> Result<Self, Failure> {
-        let land = |nth| Land::new(*client.terrain(), nth);
+        let land = |nth| land(client.terrain(), nth);
         Ok(match task.work {
             Work::Claims => Self::Claims {
                 land: land(task.nth),
                 players: (0..PLAYERS).map(player).collect::<Result<_, Failure>>()?,
             },
-            Work::Contested => Self::Contest { land: land(task.nth), field: land(task.nth).next() },
+            Work::Contested => Self::Contest { land: land(task.nth), field: land(task.nth).next(PER_CHUNK) },
             Work::StrongReads | Work::EventualReads => {
-                let mut land = land(0);
-                let fields: Vec<FieldId> =
-                    std::iter::repeat_with(|| land.next()).take(usize::try_from(RECORDS)?).collect();
+                let fields = land(0).take(usize::try_from(RECORDS)?);
                 own(client, fields.iter().map(|field| (0, *field))).await?;
                 seen_everywhere(client, &fields.iter().map(|field| Read::Field(*field)).collect::<Vec<_>>()).await?;
                 let strong = task.work == Work::StrongReads;
@@ -81,10 +80,10 @@ impl Scene {
     fn job(&mut self, number: u64) -> Result<(Job, FieldId), Failure> {
         let claim = |player, field| Ok((Job::Do(player, Command::Claim { field, character: CharacterId(0) }), field));
         match self {
-            Self::Claims { land, players } => claim(claimant(players, number)?, land.next()),
+            Self::Claims { land, players } => claim(claimant(players, number)?, land.next(PER_CHUNK)),
             Self::Contest { land, field } => {
                 if number.is_multiple_of(RIVALS) {
-                    *field = land.next();
+                    *field = land.next(PER_CHUNK);
                 }
                 claim(player(number % RIVALS)?, *field)
             }

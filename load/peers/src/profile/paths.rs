@@ -3,7 +3,7 @@
 use super::perf;
 use crate::Failure;
 use crate::cli::PathsArgs;
-use crate::signals::Signals;
+use crate::common::signals::Signals;
 use std::process::Stdio;
 use tokio::process::Command;
 
@@ -26,7 +26,7 @@ pub async fn run(args: &PathsArgs) -> Result<(), Failure> {
             format!("{}: {error}: `cargo build --release -p icefarm-load` makes it", args.load.display())
         })?;
         let pid = going.id().ok_or_else(|| format!("{path} ended at once"))?;
-        let stacks = signals.unless(perf::stacks(pid, args.seconds, &args.out)).await.inspect_err(|_| {
+        let stacks = signals.interruptible(perf::stacks(pid, args.seconds, &args.out)).await.inspect_err(|_| {
             let _ = std::fs::remove_file(args.out.join(format!("{pid}.perf")));
         })?;
         going.kill().await?;

@@ -103,7 +103,6 @@ pub fn goals(race: &Race) -> Vec<Goal> {
     race.goal(&mut goals, "views at 8, to 12 kB that are ready over QUIC".to_owned(), 0.5, false, |round| {
         Some(rate(round, ours, views)? / rate(round, Runner::Floor(Floor::QuicView), Subject::Floor)?)
     });
-    #[allow(clippy::cast_precision_loss, reason = "a few thousand bytes")]
     race.goal(&mut goals, "kilobytes of a view".to_owned(), 12.0, true, |round| {
         Some(race.sample(round, ours, views, 8)?.answer_bytes? as f64 / 1e3)
     });

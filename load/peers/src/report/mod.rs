@@ -7,6 +7,7 @@ mod table;
 
 use crate::Failure;
 use crate::cli::{RunArgs, ShowArgs};
+use crate::common::hardware::{Hardware, hardware};
 use crate::cores::Library;
 use crate::floors::Floor;
 use crate::meter::Measured;
@@ -113,11 +114,8 @@ impl Race {
             };
             (peer.title().to_owned(), version)
         });
-        let cpus = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
-        let info = fs::read_to_string("/proc/cpuinfo").unwrap_or_default();
-        let model = info.lines().find_map(|line| line.strip_prefix("model name")).unwrap_or_default();
-        let model = model.trim_start_matches([' ', '\t', ':']);
-        let machine = format!("{cpus} cores, {model}, {}", ask(Path::new("uname"), &["-sr"]));
+        let Hardware { cpu, cores, kernel, .. } = hardware();
+        let machine = format!("{cores} cores, {cpu}, Linux {kernel}");
         let (rounds, versions) = (args.rounds, versions.collect());
         Self { rounds, finished: Some(finished), seconds: args.seconds, machine, versions, samples }
     }
@@ -239,8 +237,7 @@ mod tests {
 
     #[test]
     fn a_race_that_ended_early_leaves_the_last_whole_one_as_it_is() {
-        let folder = std::env::temp_dir().join(format!("race-report-{}", std::process::id()));
-        fs::create_dir_all(&folder).unwrap();
+        let folder = harness::TempDir::new("race-report").unwrap();
         let race = |finished, samples| {
             let (machine, versions) = (String::new(), BTreeMap::new());
             Race { rounds: 2, finished: Some(finished), seconds: 1, machine, versions, samples }
@@ -248,10 +245,11 @@ mod tests {
         let (runner, measured) = (Runner::Peer(Peer::Ours), Measured::rate(1.0));
         let sample = Sample { round: 1, runner, subject: Subject::Work(Work::Claims), in_flight: 1, measured };
         for race in [race(2, vec![sample]), race(1, vec![sample]), race(0, Vec::new()), race(2, Vec::new())] {
-            write(&race, &folder).unwrap();
+            write(&race, folder.path()).unwrap();
         }
-        let [whole, early] = ["race.json", "unfinished.json"].map(|name| Race::read(&folder.join(name)).unwrap());
-        fs::remove_dir_all(&folder).unwrap();
+        let [whole, early] =
+            ["race.json", "unfinished.json"].map(|name| Race::read(&folder.path().join(name)).unwrap());
+
         assert_eq!((whole.finished, whole.samples.len()), (Some(2), 1));
         assert_eq!((early.finished, early.samples.len()), (Some(1), 1));
         assert_eq!(early.rounds_in_words(), "ended early, after 1 of 2 rounds of 1 s");

@@ -3,6 +3,7 @@
 use super::goals::goals;
 use super::table::{peers, ways};
 use super::{Race, Runner, Subject};
+use crate::common::{escaped, grouped, grouped_rate};
 use crate::cores::Library;
 use crate::work::Peer;
 use std::fmt::Write;
@@ -82,7 +83,7 @@ fn write_bars(html: &mut String, race: &Race, subject: Subject, depth: usize) {
     let client = race.of(subject, depth, |measured| measured.client_cpu);
     let most = rates.iter().map(|(_, rate)| rate.high).fold(f64::MIN_POSITIVE, f64::max);
     let share = |figure: f64| figure / most * 100.0;
-    let _ = write!(html, "<h3>{} in flight</h3><table>", grouped(depth as f64));
+    let _ = write!(html, "<h3>{} in flight</h3><table>", grouped(depth as u64));
     for (place, (runner, rate)) in rates.iter().enumerate() {
         let is_ours = matches!(runner, Runner::Peer(Peer::Ours) | Runner::Core(Library::Ours | Library::OursSlotEach));
         let class = if is_ours { " class=\"ours\"" } else { "" };
@@ -94,7 +95,7 @@ fn write_bars(html: &mut String, race: &Race, subject: Subject, depth: usize) {
             share(rate.median),
             share(rate.low),
             share(rate.high - rate.low),
-            grouped(rate.median)
+            grouped_rate(rate.median)
         );
         if subject != Subject::Core {
             let (p50, p99) = (p50[place].1.median, p99[place].1.median);
@@ -107,32 +108,4 @@ fn write_bars(html: &mut String, race: &Race, subject: Subject, depth: usize) {
         html.push_str("</tr>");
     }
     html.push_str("</table>");
-}
-
-/// Formats a figure with a comma at each thousand.
-fn grouped(figure: f64) -> String {
-    let digits = format!("{figure:.0}");
-    let mut text = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
-            text.push(',');
-        }
-        text.push(digit);
-    }
-    text
-}
-
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn numbers_are_grouped_and_texts_escaped() {
-        assert_eq!([999.4, 1_000.0, 1_234_567.0].map(grouped), ["999", "1,000", "1,234,567"]);
-        assert_eq!(escaped("a<b & c>d"), "a&lt;b &amp; c&gt;d");
-    }
 }

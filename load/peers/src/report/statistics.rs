@@ -16,7 +16,6 @@ const SURE: f64 = 0.93;
 impl Middle {
     /// Computes the median of these figures. The interval assumes nothing about their distribution: the true median lies below all of n
     /// figures in 1 of 2^n cases, and so on (the sign test).
-    #[allow(clippy::cast_precision_loss, reason = "few figures")]
     pub fn of(mut figures: Vec<f64>) -> Self {
         figures.sort_by(f64::total_cmp);
         let count = figures.len();

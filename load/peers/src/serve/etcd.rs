@@ -1,20 +1,20 @@
-//! etcd: three members.
+//! Starts an etcd cluster of three members.
 
-use super::{Servers, ports, program};
+use super::{Servers, program};
 use crate::Failure;
 use std::process::Command;
 
-/// Starts it, and returns the address for clients.
+/// Returns the address for clients.
 pub fn start(servers: &mut Servers) -> Result<String, Failure> {
-    let etcd = program(&["etcd"])?;
-    let [a, b, c, d, e, f] = ports()?;
+    let etcd = program("etcd")?;
+    let [a, b, c, d, e, f] = servers.ports()?;
     let members = [(1, a, b), (2, c, d), (3, e, f)];
     let url = |port: u16| format!("http://127.0.0.1:{port}");
     let cluster: Vec<String> = members.iter().map(|(nth, _, peers)| format!("m{nth}={}", url(*peers))).collect();
     for (nth, clients, peers) in members {
         let mut command = Command::new(&etcd);
         command.arg("--name").arg(format!("m{nth}"));
-        command.arg("--data-dir").arg(servers.folder.join(format!("m{nth}")));
+        command.arg("--data-dir").arg(servers.folder().join(format!("m{nth}")));
         command.args(["--listen-client-urls", &url(clients), "--advertise-client-urls", &url(clients)]);
         command.args(["--listen-peer-urls", &url(peers), "--initial-advertise-peer-urls", &url(peers)]);
         command.args(["--initial-cluster", &cluster.join(","), "--initial-cluster-state", "new"]);

@@ -1,44 +1,49 @@
-//! A peer's server processes, with the settings that suit it best.
+//! Starts each peer's server processes, with the settings that suit it best.
 
 mod etcd;
-mod ours;
 mod postgres;
 mod redis;
 mod zookeeper;
 
 use crate::Failure;
-use crate::work::Peer;
-use rustix::process::{Pid, Signal, kill_process};
-use std::fs::{self, File};
-use std::net::{Ipv4Addr, TcpListener};
+use crate::subprocess::Measurement;
+use crate::work::{Peer, Work, word};
+use harness::{Cluster, Ports, Process, Signal, Size, TempDir};
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::process::Command;
+use std::time::Duration;
 
-/// How long servers may take to end.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// How long a server may take to stop before it is killed.
+const STOP_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Running servers. When dropped, they are ended and their data is deleted.
+/// Running servers. When dropped, they are stopped and their data is deleted.
 #[derive(Debug)]
 pub struct Servers {
-    children: Vec<Child>,
-    /// The signal that asks a server to end.
-    stop: Signal,
-    folder: PathBuf,
+    peer: Peer,
+    /// Our own cluster, or else the processes of another peer.
+    cluster: Option<Cluster>,
+    children: Vec<Process>,
+    ports: Ports,
+    folder: TempDir,
     /// The address for clients, in the peer's own notation.
     address: String,
+    /// The number of clients that were started. Each has keys of its own.
+    clients: u64,
 }
 
 impl Servers {
     /// Starts a peer's servers, with their data in `parent`. They may not be ready yet, so clients have to wait.
     pub fn start(peer: Peer, parent: &Path, icefarm: &Path) -> Result<Self, Failure> {
-        let folder = parent.join(format!("race-{peer}-{}", std::process::id()));
-        fs::create_dir_all(&folder).map_err(|error| format!("{}: {error}", folder.display()))?;
-        // SIGINT is PostgreSQL's fast shutdown, which does not wait for clients to disconnect.
-        let stop = if peer == Peer::Postgres { Signal::INT } else { Signal::TERM };
-        let mut servers = Self { children: Vec::new(), stop, folder, address: String::new() };
+        let (ports, folder) = (Ports::lease()?, TempDir::new_in(parent, &format!("race-{peer}"))?);
+        let mut servers =
+            Self { peer, cluster: None, children: Vec::new(), ports, folder, address: String::new(), clients: 0 };
         servers.address = match peer {
-            Peer::Ours => ours::start(&mut servers, icefarm)?,
+            Peer::Ours => {
+                let cluster = Cluster::new(icefarm.to_owned(), servers.folder().join("data"), Size::default())?;
+                let cluster = servers.cluster.insert(cluster);
+                cluster.up::<&str>(&[])?;
+                cluster.profile_file().display().to_string()
+            }
             Peer::Etcd => etcd::start(&mut servers)?,
             Peer::Zookeeper => zookeeper::start(&mut servers)?,
             Peer::Redis => redis::start(&mut servers)?,
@@ -47,83 +52,65 @@ impl Servers {
         Ok(servers)
     }
 
-    /// The address for clients, in the peer's own notation.
-    pub fn address(&self) -> &str {
-        &self.address
+    /// The directory with the servers' files.
+    pub fn folder(&self) -> &Path {
+        self.folder.path()
     }
 
-    /// The process ids of the servers.
-    pub fn pids(&self) -> Vec<u32> {
-        self.children.iter().map(Child::id).collect()
+    /// The cluster, if the peer is ours.
+    pub fn cluster(&self) -> Option<&Cluster> {
+        self.cluster.as_ref()
     }
 
-    /// Fails if a server has ended; the error includes its output.
+    /// Starts a client that gives these servers some work.
+    pub fn drive(&mut self, work: Work, in_flight: usize, seconds: u64) -> Result<Measurement, Failure> {
+        self.clients += 1;
+        let pids: Vec<String> = self.processes().map(|process| process.pid().to_string()).collect();
+        let flags = [
+            ("peer", word(self.peer)),
+            ("work", word(work)),
+            ("at", self.address.clone()),
+            ("servers", pids.join(",")),
+            ("nth", self.clients.to_string()),
+        ];
+        Measurement::start("drive", in_flight, seconds, &flags)
+    }
+
+    /// Fails if a server has ended; the error includes its last output.
     pub fn check(&mut self) -> Result<(), Failure> {
-        for (nth, child) in self.children.iter_mut().enumerate() {
-            if let Some(status) = child.try_wait()? {
-                let log = fs::read_to_string(log(&self.folder, nth)).unwrap_or_default();
-                let last: Vec<&str> = log.lines().rev().take(5).collect();
-                let last = last.into_iter().rev().collect::<Vec<_>>().join("\n  ");
-                return Err(format!("a server ended ({status}). It said last:\n  {last}").into());
-            }
-        }
-        Ok(())
+        Ok(self.processes().try_for_each(Process::check_running)?)
     }
 
-    /// Starts another server, whose output goes to a file.
+    fn processes(&mut self) -> impl Iterator<Item = &mut Process> {
+        self.children.iter_mut().chain(self.cluster.as_mut().and_then(|cluster| cluster.supervisor().ok()))
+    }
+
     fn spawn(&mut self, command: &mut Command) -> Result<(), Failure> {
-        let log = File::create(log(&self.folder, self.children.len()))?;
-        command.stdin(Stdio::null()).stdout(log.try_clone()?).stderr(log);
-        let program = command.get_program().to_string_lossy().into_owned();
-        self.children.push(command.spawn().map_err(|error| format!("cannot start {program}: {error}"))?);
+        self.children.push(Process::spawn(self.peer.title(), command)?);
         Ok(())
     }
 
-    fn end(&mut self) {
-        for child in &self.children {
-            // A process that has already ended needs no signal.
-            if let Some(pid) = i32::try_from(child.id()).ok().and_then(Pid::from_raw) {
-                let _ = kill_process(pid, self.stop);
-            }
+    fn ports<const N: usize>(&self) -> Result<[u16; N], Failure> {
+        let mut ports = [0; N];
+        for port in &mut ports {
+            *port = self.ports.spare()?.port();
         }
-        let until = Instant::now() + PATIENCE;
-        for child in &mut self.children {
-            while matches!(child.try_wait(), Ok(None)) && Instant::now() < until {
-                std::thread::sleep(Duration::from_millis(20));
-            }
-            let _ = child.kill();
-            let _ = child.wait();
-        }
+        Ok(ports)
     }
 }
 
 impl Drop for Servers {
     fn drop(&mut self) {
-        self.end();
-        let _ = fs::remove_dir_all(&self.folder);
+        // SIGINT is PostgreSQL's fast shutdown, which does not wait for clients to disconnect.
+        let stop = if self.peer == Peer::Postgres { Signal::INT } else { Signal::TERM };
+        self.processes().for_each(|process| process.signal(stop));
+        self.processes().for_each(|process| drop(process.wait(STOP_TIMEOUT)));
     }
 }
 
-fn log(folder: &Path, nth: usize) -> PathBuf {
-    folder.join(format!("server-{nth}.log"))
-}
-
-/// Finds free ports. (Another program might take one before the server binds it; then the server reports that and ends.)
-fn ports<const N: usize>() -> Result<[u16; N], Failure> {
-    let listeners = (0..N).map(|_| TcpListener::bind((Ipv4Addr::LOCALHOST, 0))).collect::<Result<Vec<_>, _>>()?;
-    let mut ports = [0; N];
-    for (port, listener) in ports.iter_mut().zip(&listeners) {
-        *port = listener.local_addr()?.port();
-    }
-    Ok(ports)
-}
-
-/// The first of these programs that is installed.
-fn program(candidates: &[&str]) -> Result<PathBuf, Failure> {
-    let folders: Vec<PathBuf> =
-        std::env::var_os("PATH").map_or_else(Vec::new, |path| std::env::split_paths(&path).collect());
-    let found = candidates
-        .iter()
-        .find_map(|candidate| folders.iter().map(|folder| folder.join(candidate)).find(|path| path.is_file()));
-    found.ok_or_else(|| format!("{} is not on this machine: `cargo xtask race` installs it", candidates[0]).into())
+/// The path of a program on `PATH`.
+fn program(name: &str) -> Result<PathBuf, Failure> {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    let found = std::env::split_paths(&path).map(|folder| folder.join(name)).find(|path| path.is_file());
+    found.ok_or_else(|| format!("{name} is not on this machine: `cargo xtask race` installs it").into())
 }

@@ -1,17 +1,17 @@
-//! PostgreSQL: one server, on a Unix socket.
+//! Starts one PostgreSQL server, on a Unix socket.
 
 use super::{Servers, program};
 use crate::Failure;
 use std::os::unix::fs::{MetadataExt, chown};
 use std::path::Path;
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// Where Debian installs the programs.
 const PROGRAMS: &str = "/usr/lib/postgresql/15/bin";
 /// PostgreSQL refuses to run as root; then it runs as this user, which its package creates.
 const USER: &str = "postgres";
 
-/// Starts it, and returns the address for clients.
+/// Returns the address for clients.
 pub fn start(servers: &mut Servers) -> Result<String, Failure> {
     if !Path::new(PROGRAMS).is_dir() {
         return Err(format!("{PROGRAMS} is not there: `cargo xtask race` installs PostgreSQL").into());
@@ -20,27 +20,24 @@ pub fn start(servers: &mut Servers) -> Result<String, Failure> {
     if root {
         // The owner of the package's own directory is that user.
         let owner = std::fs::metadata("/var/lib/postgresql")?;
-        chown(&servers.folder, Some(owner.uid()), Some(owner.gid()))?;
+        chown(servers.folder(), Some(owner.uid()), Some(owner.gid()))?;
     }
     let run = |name: &str| -> Result<Command, Failure> {
         let path = format!("{PROGRAMS}/{name}");
         if !root {
             return Ok(Command::new(path));
         }
-        let mut command = Command::new(program(&["setpriv"])?);
+        let mut command = Command::new(program("setpriv")?);
         command.args(["--reuid", USER, "--regid", USER, "--clear-groups", "--", &path]);
         Ok(command)
     };
-    let data = servers.folder.join("data");
+    let data = servers.folder().join("data");
     let mut create = run("initdb")?;
     create.arg("--pgdata").arg(&data).args(["--auth", "trust", "--username", "race", "--encoding", "UTF8"]);
-    let made = create.current_dir(&servers.folder).stdin(Stdio::null()).output()?;
-    if !made.status.success() {
-        return Err(format!("initdb: {}", String::from_utf8_lossy(&made.stderr)).into());
-    }
+    harness::Process::run("initdb", create.current_dir(servers.folder()))?;
     let mut command = run("postgres")?;
-    let socket = servers.folder.display().to_string();
-    command.arg("-D").arg(&data).current_dir(&servers.folder);
+    let socket = servers.folder().display().to_string();
+    command.arg("-D").arg(&data).current_dir(servers.folder());
     for setting in [
         "listen_addresses=",
         &format!("unix_socket_directories={socket}"),

@@ -1,6 +1,6 @@
-//! ZooKeeper: three servers, each a Java process.
+//! Starts a ZooKeeper ensemble of three Java processes.
 
-use super::{Servers, ports, program};
+use super::{Servers, program};
 use crate::Failure;
 use std::fs;
 use std::process::Command;
@@ -8,22 +8,22 @@ use std::process::Command;
 /// Where Debian installs it.
 const CLASSES: &str = "/usr/share/java/zookeeper.jar";
 
-/// Starts it, and returns the address for clients.
+/// Returns the address for clients.
 pub fn start(servers: &mut Servers) -> Result<String, Failure> {
-    let java = program(&["java"])?;
+    let java = program("java")?;
     if !fs::exists(CLASSES)? {
         return Err(format!("{CLASSES} is not there: `cargo xtask race` installs ZooKeeper").into());
     }
-    let [a, b, c, d, e, f, g, h, i] = ports()?;
+    let [a, b, c, d, e, f, g, h, i] = servers.ports()?;
     let members = [(1, a, b, c), (2, d, e, f), (3, g, h, i)];
     let ensemble: String = (members.iter())
         .map(|(nth, _, peers, election)| format!("server.{nth}=127.0.0.1:{peers}:{election}\n"))
         .collect();
     for (nth, clients, _, _) in members {
-        let data = servers.folder.join(format!("m{nth}"));
+        let data = servers.folder().join(format!("m{nth}"));
         fs::create_dir_all(&data)?;
         fs::write(data.join("myid"), format!("{nth}\n"))?;
-        let config = servers.folder.join(format!("m{nth}.cfg"));
+        let config = servers.folder().join(format!("m{nth}.cfg"));
         let shown = data.display();
         let settings = format!(
             "tickTime=2000\ninitLimit=10\nsyncLimit=5\ndataDir={shown}\nclientPort={clients}\n\

@@ -1,9 +1,10 @@
-//! A day in which players wake up region by region: once with leaders that stay where they are, and once with leaders that follow them.
+//! `bench-regions --day`: players wake up region by region, once with leaders pinned and once with leaders that follow the demand.
 
 use super::connect_from;
+use crate::bench::stats::percentile;
 use crate::cli::RegionsArgs;
-use crate::cluster::{Cluster, Shape, edited_world};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Shape};
+use crate::common::fresh_land::FreshLand;
 use crate::{Failure, NoAnswer};
 use client::{Client, Player};
 use futures_util::future::try_join_all;
@@ -37,9 +38,9 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, shape: &Shape, awake: 
     // Each shard stays in the region where it is led from at first.
     let fixed = (1..=shape.shards).zip(names.iter().cycle());
     let fixed = fixed.map(|(shard, region)| format!("[[policies]]\nshards = [{shard}, {shard}]\nhome = '{region}'\n"));
-    let world = edited_world(("[rules]\n", &format!("{}\n[rules]\n", fixed.collect::<String>())))?;
+    let world_edit = Some(("[rules]\n", format!("{}\n[rules]\n", fixed.collect::<String>())));
     let data = |word: &str| args.common.data.as_ref().map(|data| data.join(word));
-    let stays = day(data("stays"), regions, Shape { world: Some(world), ..shape.clone() }, awake).await?;
+    let stays = day(data("stays"), regions, Shape { world_edit, ..shape.clone() }, awake).await?;
     let follows = day(data("follows"), regions, shape.clone(), awake).await?;
     if args.common.json {
         say!("{}", serde_json::json!({ "awake_s": awake, "stays": stays, "follows": follows }));
@@ -56,8 +57,7 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, shape: &Shape, awake: 
 }
 
 async fn day(data: Option<PathBuf>, regions: &Regions, shape: Shape, awake: u64) -> Result<Day, Failure> {
-    let cluster = Cluster::start(data, shape)?;
-    let near = cluster.connect().await?;
+    let (cluster, near, _) = Cluster::launch(data, shape).await?;
     let (mut day, mut all) = (Day::default(), Vec::new());
     let count = u32::try_from(regions.count())?;
     let mut leaders = leaders(&near).await?;
@@ -81,14 +81,21 @@ async fn day(data: Option<PathBuf>, regions: &Regions, shape: Shape, awake: u64)
         };
         let (times, moves) = tokio::try_join!(playing, watching)?;
         let mut times: Vec<f64> = times.into_iter().flatten().collect();
+        if times.is_empty() {
+            return Err(NoAnswer(format!("no claim from {region} was answered")).into());
+        }
         day.moves += moves;
-        day.regions.insert(region.to_string(), at(&mut times, 50)?);
+        day.regions.insert(region.to_string(), percentile(times.iter().copied(), 50));
         all.append(&mut times);
         client.close().await;
     }
-    near.close().await;
-    cluster.stop()?;
-    Ok(Day { p50_ms: at(&mut all, 50)?, p99_ms: at(&mut all, 99)?, claims: all.len(), ..day })
+    cluster.finish(near).await?;
+    Ok(Day {
+        p50_ms: percentile(all.iter().copied(), 50),
+        p99_ms: percentile(all.iter().copied(), 99),
+        claims: all.len(),
+        ..day
+    })
 }
 
 /// Claims one field after the other; returns how long each took, in milliseconds.
@@ -105,9 +112,4 @@ async fn play(player: Player, mut land: FreshLand, until: Instant) -> Result<Vec
 async fn leaders(client: &Client) -> Result<BTreeMap<ShardId, NodeId>, Failure> {
     let shards = client.shards().await?.shards.into_iter();
     Ok(shards.filter_map(|status| Some((status.shard, status.leader?))).collect())
-}
-
-fn at(times: &mut [f64], part: usize) -> Result<f64, Failure> {
-    times.sort_by(f64::total_cmp);
-    Ok(*times.get(times.len() * part / 100).ok_or_else(|| NoAnswer("nobody got anything done".to_owned()))?)
 }

@@ -1,12 +1,13 @@
-//! A region is cut off from all others: when every shard serves claims again, what the region itself says, and when all agree afterwards.
+//! `bench-regions --lose`: a region is partitioned from the others. Measures failover, refusals and staleness inside it, and convergence.
 
-use super::connect_from;
-use super::map::Map;
+use super::topology::Topology;
+use super::{connect_from, connect_with};
 use crate::bench::failover::one_field_each;
+use crate::bench::wait_until;
 use crate::cli::RegionsArgs;
 use crate::cluster::Cluster;
 use crate::{Failure, NoAnswer, WrongAnswer};
-use client::{Client, Error, Far, Options, Profile, ReadOptions};
+use client::{Client, Error, Options, ReadOptions};
 use futures_util::future::try_join_all;
 use placement::{RegionName, Regions, ShardId};
 use std::collections::BTreeSet;
@@ -16,35 +17,35 @@ use wire::Level;
 use world::{CharacterId, FieldId};
 
 /// How long the region stays alone.
-const ALONE: Duration = Duration::from_secs(5);
+const PARTITION_TIME: Duration = Duration::from_secs(5);
 /// How long everything may take to agree again.
-const PATIENCE: Duration = Duration::from_mins(1);
-/// How long a client tries that is to hear of a refusal soon. (It has to reach every region.)
-const HASTY: Duration = Duration::from_secs(1);
-/// The time between two looks.
-const LOOK: Duration = Duration::from_millis(50);
+const CONVERGENCE_TIMEOUT: Duration = Duration::from_mins(1);
+/// The request timeout of the client that expects a refusal. It must allow a round trip to every region.
+const SHORT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// Cuts the region off and heals it.
 pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost: &RegionName) -> Result<(), Failure> {
     let other = regions.iter().map(|(name, _)| name).find(|name| *name != lost).ok_or("there is only one region")?;
     let (inside, outside) = (connect_from(&cluster, lost).await?, connect_from(&cluster, other).await?);
     // By itself, a client goes on trying for as long as its time-out allows.
-    let hasty = impatient(&cluster, lost).await?;
+    let mut options = Options::default();
+    options.requests.request_timeout = SHORT_TIMEOUT;
+    let fail_fast = connect_with(&cluster, lost, options).await?;
     let all: BTreeSet<ShardId> = (1..=args.shards).map(ShardId).collect();
     let fields = one_field_each(&outside, args.shards, &all)?;
     let near = until_near(&inside, &outside, &fields, regions, lost).await?;
     // So that nobody has to enter the world while the region is alone.
-    let (here, there) = (hasty.player("left-alone")?, outside.player("goes-on")?);
+    let (here, there) = (fail_fast.player("left-alone")?, outside.player("goes-on")?);
     here.register().await?;
     there.register().await?;
-    cluster.wan(&["cut", lost.as_str()])?;
+    cluster.run(&["wan", "cut", lost.as_str()])?;
     let cut = Instant::now();
     let claims = fields.iter().map(async |field| {
         there.claim(*field, CharacterId(0)).await?;
         Ok::<_, Failure>(cut.elapsed())
     });
     let served = try_join_all(claims).await?.into_iter().max().unwrap_or_default();
-    sleep(ALONE.saturating_sub(cut.elapsed())).await;
+    sleep(PARTITION_TIME.saturating_sub(cut.elapsed())).await;
     let begun = Instant::now();
     let refused = match here.claim(fields[0], CharacterId(0)).await {
         Err(Error::Unavailable { .. }) => begun.elapsed(),
@@ -58,22 +59,22 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost
     if late <= early {
         return Err(WrongAnswer(format!("what the region shows was {early} ms old, and a second later {late}")).into());
     }
-    cluster.wan(&["heal"])?;
+    cluster.run(&["wan", "heal"])?;
     let healed = Instant::now();
     let owner = Some(there.name());
     for field in &fields {
-        while inside.field(*field, ReadOptions::eventual()).await?.field.owner != owner {
-            if healed.elapsed() > PATIENCE {
-                return Err(NoAnswer(format!("{lost} still does not know who owns {field}")).into());
-            }
-            sleep(LOOK).await;
-        }
+        let is_known = async || Ok(inside.field(*field, ReadOptions::eventual()).await?.field.owner == owner);
+        wait_until(
+            &format!("{lost} knows the owner of {field}"),
+            CONVERGENCE_TIMEOUT.saturating_sub(healed.elapsed()),
+            is_known,
+        )
+        .await?;
     }
     let agreed = healed.elapsed();
-    for client in [inside, hasty, outside] {
-        client.close().await;
-    }
-    cluster.stop()?;
+    inside.close().await;
+    fail_fast.close().await;
+    cluster.finish(outside).await?;
     let ms = |time: Duration| time.as_secs_f64() * 1e3;
     if args.common.json {
         say!(
@@ -97,16 +98,6 @@ pub async fn bench(args: &RegionsArgs, regions: &Regions, cluster: Cluster, lost
     Ok(())
 }
 
-/// A client in a region that gives up soon.
-async fn impatient(cluster: &Cluster, region: &RegionName) -> Result<Client, Failure> {
-    let far = Far::new(&cluster.profile().with_file_name("wan.toml"), region.as_str())?;
-    let mut options = Options::default();
-    options.requests.request_timeout = HASTY;
-    let client = Client::connect_from(far, Profile::load(&cluster.profile())?, options).await?;
-    client.nodes().await?;
-    Ok(client)
-}
-
 /// Looks at all shards from the region until it has a replica of each; returns how long that took.
 async fn until_near(
     inside: &Client,
@@ -115,7 +106,7 @@ async fn until_near(
     regions: &Regions,
     region: &RegionName,
 ) -> Result<Duration, Failure> {
-    let map = Map::of(operator, regions).await?;
+    let map = Topology::of(operator, regions).await?;
     let begun = Instant::now();
     loop {
         let mut far = 0;
@@ -126,7 +117,7 @@ async fn until_near(
         if far == 0 {
             return Ok(begun.elapsed());
         }
-        if begun.elapsed() > PATIENCE {
+        if begun.elapsed() > CONVERGENCE_TIMEOUT {
             return Err(NoAnswer(format!("people in {region} still look at {far} shards from afar")).into());
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! | module | what it does |
 //! |---|---|
-//! | `map` | where everything is, and the least that a claim or a read can take |
+//! | `topology` | the regions of nodes and replicas, and the lower bounds on latency |
 //! | `day` | players wake up region by region |
 //! | `loss` | a region is cut off and comes back |
 //!
@@ -11,20 +11,21 @@
 
 mod day;
 mod loss;
-mod map;
+mod topology;
 
+use crate::bench::stats::percentile;
 use crate::cli::RegionsArgs;
-use crate::cluster::{Cluster, Shape, default_regions};
-use crate::crowd::fresh::FreshLand;
+use crate::cluster::{Cluster, Shape};
+use crate::common::fresh_land::FreshLand;
 use crate::{Failure, WrongAnswer};
 use client::{Client, Far, FieldRead, Options, Player, Profile, ReadOptions};
 use futures_util::future::try_join_all;
-use map::Map;
 use placement::{RegionName, Regions};
 use serde::Serialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
+use topology::Topology;
 use wire::Level;
 use world::CharacterId;
 
@@ -59,21 +60,16 @@ struct Row {
 
 impl Row {
     fn new(region: &RegionName, what: &'static str, took: &[Took], best: Option<Duration>) -> Self {
-        let sorted = |of: fn(&Took) -> f64| {
-            let mut figures: Vec<f64> = took.iter().map(of).collect();
-            figures.sort_by(f64::total_cmp);
-            figures
-        };
-        let at = |figures: Vec<f64>, part: usize| figures.get(figures.len() * part / 100).copied().unwrap_or_default();
+        let at = |of: fn(&Took) -> f64, percent| percentile(took.iter().map(of), percent);
         Self {
             region: region.to_string(),
             what,
-            p50_ms: at(sorted(|took| took.0.as_secs_f64() * 1e3), 50),
-            p99_ms: at(sorted(|took| took.0.as_secs_f64() * 1e3), 99),
-            least_ms: at(sorted(|took| took.1.as_secs_f64() * 1e3), 50),
+            p50_ms: at(|took| took.0.as_secs_f64() * 1e3, 50),
+            p99_ms: at(|took| took.0.as_secs_f64() * 1e3, 99),
+            least_ms: at(|took| took.1.as_secs_f64() * 1e3, 50),
             best_ms: best.map(|best| best.as_secs_f64() * 1e3),
-            times: at(sorted(|took| took.0.as_secs_f64() / took.1.as_secs_f64().max(1e-4)), 50),
-            more_ms: at(sorted(|took| (took.0.as_secs_f64() - took.1.as_secs_f64()) * 1e3), 50),
+            times: at(|took| took.0.as_secs_f64() / took.1.as_secs_f64().max(1e-4), 50),
+            more_ms: at(|took| (took.0.as_secs_f64() - took.1.as_secs_f64()) * 1e3, 50),
         }
     }
 }
@@ -88,7 +84,7 @@ struct Visitor {
 
 impl Visitor {
     /// Claims a field, and then looks at it at every level.
-    async fn round(&mut self, map: &Map) -> Result<Vec<(&'static str, Took)>, Failure> {
+    async fn round(&mut self, map: &Topology) -> Result<Vec<(&'static str, Took)>, Failure> {
         let field = self.land.next(1);
         let begun = Instant::now();
         let done = self.player.claim(field, CharacterId(0)).await?;
@@ -110,8 +106,12 @@ impl Visitor {
 
 /// Connects a client in a region, and waits until it knows every node.
 async fn connect_from(cluster: &Cluster, region: &RegionName) -> Result<Client, Failure> {
-    let far = Far::new(&cluster.profile().with_file_name("wan.toml"), region.as_str())?;
-    let client = Client::connect_from(far, Profile::load(&cluster.profile())?, Options::default()).await?;
+    connect_with(cluster, region, Options::default()).await
+}
+
+async fn connect_with(cluster: &Cluster, region: &RegionName, options: Options) -> Result<Client, Failure> {
+    let far = Far::new(&cluster.profile_file().with_file_name("wan.toml"), region.as_str())?;
+    let client = Client::connect_from(far, Profile::load(&cluster.profile_file())?, options).await?;
     client.nodes().await?;
     Ok(client)
 }
@@ -133,10 +133,8 @@ pub async fn bench(args: &RegionsArgs) -> Result<(), Failure> {
     if let Some(file) = &args.regions {
         return measure(args, file.clone()).await;
     }
-    let file = default_regions()?;
-    let measured = measure(args, file.clone()).await;
-    std::fs::remove_file(file)?;
-    measured
+    let folder = harness::TempDir::new("regions")?;
+    measure(args, folder.write("regions.toml", include_str!("../../../../maps/regions/ec2-2013.toml"))?).await
 }
 
 /// Has players in every region claim and look for some rounds, unless something else is asked for.
@@ -155,7 +153,7 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     let mut visitors = visitors(&cluster, &regions, &near).await?;
     let mut times: BTreeMap<(&str, RegionName), Vec<Took>> = BTreeMap::new();
     for nth in 0..=args.rounds {
-        let map = Map::of(&near, &regions).await?;
+        let map = Topology::of(&near, &regions).await?;
         let round = try_join_all(visitors.iter_mut().map(|visitor| visitor.round(&map))).await?;
         // The first round only makes everybody known to each other.
         for (visitor, took) in visitors.iter().zip(round).filter(|_| nth > 0) {
@@ -166,7 +164,7 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     }
     let all = std::iter::once("claim").chain(READS.map(|(what, _)| what));
     let rows = all.flat_map(|what| regions.iter().map(move |(region, _)| (what, region.clone())));
-    let (map, voters) = (Map::of(&near, &regions).await?, usize::try_from(args.voters)?);
+    let (map, voters) = (Topology::of(&near, &regions).await?, usize::try_from(args.voters)?);
     let rows = rows.filter_map(|key| Some((times.get(&key)?, key)));
     let rows = rows.map(|(took, (what, region))| {
         let best = (what == "claim").then(|| map.best(&region, voters)).transpose()?;
@@ -176,8 +174,7 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     for visitor in visitors {
         visitor.client.close().await;
     }
-    near.close().await;
-    cluster.stop()?;
+    cluster.finish(near).await?;
     if args.common.json {
         say!(
             "{}",

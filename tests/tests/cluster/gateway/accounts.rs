@@ -1,8 +1,7 @@
-//! Players who return, and operators who sign in.
+//! Authentication at a gateway: recovery codes, and the tokens of players, observers and operators.
 
 use super::*;
-use cluster_tests::{program, until};
-use rustix::process::Signal;
+use cluster_tests::{Signal, until};
 use std::fs;
 
 fn bearer(token: &str) -> String {
@@ -23,7 +22,10 @@ fn a_player_returns_with_a_recovery_code_or_an_operators_help_and_nobody_else_do
     let back = n2.post("/v1/players", &json!({"name": "Scrat", "recovery_code": typed})).expect(201);
     assert_eq!((&back["new"], &back["player"]["name"]), (&json!(false), &json!("Scrat")));
     let scrat = Api { token: back["token"].as_str().map(str::to_owned), ..Api::of(&cluster, N2) };
-    assert_eq!(scrat.give(field(0), "claim", &json!({"character": "mammoth"})).expect(200)["field"]["owner"], "Scrat");
+    assert_eq!(
+        scrat.command(field(0), "claim", &json!({"character": "mammoth"})).expect(200)["field"]["owner"],
+        "Scrat"
+    );
     for wrong in ["0000-0000-0000-0000", "", sid["recovery_code"].as_str().expect("a code")] {
         let refused = n2.post("/v1/players", &json!({"name": "Scrat", "recovery_code": wrong}));
         assert_eq!(refused.problem(403), "wrong-recovery-code", "{wrong}");
@@ -49,7 +51,7 @@ fn a_player_returns_with_a_recovery_code_or_an_operators_help_and_nobody_else_do
     assert_eq!(ask(&operator, "SCRAT").expect(409)["reason"], "name_taken", "it looks like somebody's");
     let issued = cluster.cli().json("cluster token Scrat", 0);
     let helped = Api { token: issued["token"].as_str().map(str::to_owned), ..Api::of(&cluster, N3) };
-    assert_eq!(helped.give(field(0), "plant", &json!({"crop": "lichen"})).expect(200)["outcome"], "planted");
+    assert_eq!(helped.command(field(0), "plant", &json!({"crop": "lichen"})).expect(200)["outcome"], "planted");
     cluster.end();
 }
 
@@ -66,7 +68,7 @@ fn addresses_and_paths_are_for_everybody_until_the_operator_says_otherwise() {
     assert_eq!((n1.get("/v1/cluster").status, n1.get("/metrics").status), (200, 200));
 
     fs::write(&live, format!("http_admin = \"{admin}\"\n")).expect("room");
-    program::signal(cluster.pid(N1), Signal::HUP);
+    cluster.signal(N1, Signal::HUP);
     until("strangers are refused", LONG, || match n1.get("/v1/cluster").status {
         401 => Ok(()),
         other => Err(other.to_string()),
@@ -119,7 +121,7 @@ fn an_operator_drains_a_node_over_http_and_nobody_else_does() {
 
     let operator = cluster.cli().words("cluster token --operator --days 1").expect(0).stdout;
     let order = |path: &str, body: Value| order(&operator, path, &body);
-    for (wrong, says) in [
+    for (wrong, mentions) in [
         (json!({"kind": "drain"}), "needs a `node`"),
         (json!({"kind": "drain", "node": "two"}), "two"),
         (json!({"kind": "drain", "node": "n9"}), "no node n9"),
@@ -131,7 +133,7 @@ fn an_operator_drains_a_node_over_http_and_nobody_else_does() {
         (json!({"kind": "merge", "shard": 1, "with": 2}), "founded with stay"),
     ] {
         let refused = order("/v1/cluster/jobs", wrong);
-        assert!(refused.status == 400 && refused.body.contains(says), "{refused:?}");
+        assert!(refused.status == 400 && refused.body.contains(mentions), "{refused:?}");
     }
     let begun = order("/v1/cluster/jobs", drain.clone()).expect(202);
     assert_eq!((&begun["kind"], &begun["what"]), (&json!("drain-leaders"), &json!("n2")));
@@ -169,8 +171,8 @@ fn an_operator_drains_a_node_over_http_and_nobody_else_does() {
         running.map_or(Ok(()), |job| Err(job.to_string()))
     };
     until("the split has ended", LONG, have_ended);
-    let half = shards()[before.len()]["shard"].clone();
-    order("/v1/cluster/jobs", json!({"kind": "merge", "shard": 1, "with": half})).expect(202);
+    let child = shards()[before.len()]["shard"].clone();
+    order("/v1/cluster/jobs", json!({"kind": "merge", "shard": 1, "with": child})).expect(202);
     until("the two are one again", LONG, || is_there(before.len()));
     until("every job has ended", LONG, have_ended);
     assert_eq!(n1.get("/v1/cluster/jobs").expect(200)["jobs"], cluster.cli().json("admin jobs", 0)["jobs"]);

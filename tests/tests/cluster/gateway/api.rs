@@ -9,9 +9,9 @@ fn http_does_what_the_command_line_does_with_the_same_objects() {
     let (scrat, sid) = (Api::enter(&cluster, N1, "scrat"), Api::enter(&cluster, N2, "sid"));
     let cli = cluster.cli();
 
-    let claimed = scrat.give(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
+    let claimed = scrat.command(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
     assert_eq!((&claimed["outcome"], &claimed["field"]["owner"]), (&json!("claimed"), &json!("scrat")));
-    let lost = sid.give(field(0), "claim", &json!({"character": "sloth"})).expect(409);
+    let lost = sid.command(field(0), "claim", &json!({"character": "sloth"})).expect(409);
     assert_eq!((&lost["reason"], &lost["owner"]), (&json!("already_owned"), &json!("scrat")));
     for (command, body, outcome) in [
         ("plant", json!({"crop": "lichen"}), "planted"),
@@ -20,10 +20,10 @@ fn http_does_what_the_command_line_does_with_the_same_objects() {
         ("offer", json!({"price": 25}), "offered"),
         ("offer", json!({"price": null}), "offered"),
     ] {
-        assert_eq!(scrat.give(field(0), command, &body).expect(200)["outcome"], outcome);
+        assert_eq!(scrat.command(field(0), command, &body).expect(200)["outcome"], outcome);
     }
     let harvested = until("it is ripe", LONG, || {
-        let reply = scrat.give(field(0), "harvest", &json!({}));
+        let reply = scrat.command(field(0), "harvest", &json!({}));
         if reply.status == 200 { Ok(reply.expect(200)) } else { Err(reply.body) }
     });
     assert_eq!((&harvested["outcome"], &harvested["acorns"]), (&json!("harvested"), &json!(2)));
@@ -42,7 +42,7 @@ fn http_does_what_the_command_line_does_with_the_same_objects() {
         let arrived = player["acorns"] == 77 && player["pending"] == 0 && player["fields"] == 1;
         if arrived { Ok(()) } else { Err(player.to_string()) }
     });
-    assert_eq!(scrat.give(field(0), "abandon", &json!({})).expect(200)["outcome"], "abandoned");
+    assert_eq!(scrat.command(field(0), "abandon", &json!({})).expect(200)["outcome"], "abandoned");
     assert_eq!(sid.get("/v1/players/scrat/land?read=strong").expect(200)["chunks"], json!([]));
     cluster.end();
 }
@@ -55,8 +55,8 @@ fn an_impossible_request_gets_a_problem_that_says_what_is_wrong() {
     let liar = Api { token: Some("00ff".to_owned()), ..Api::of(&cluster, N1) };
     let claim = json!({"character": "mammoth"});
 
-    assert_eq!(nobody.give(field(1), "claim", &claim).problem(401), "no-token");
-    assert_eq!(liar.give(field(1), "claim", &claim).problem(401), "bad-token");
+    assert_eq!(nobody.command(field(1), "claim", &claim).problem(401), "no-token");
+    assert_eq!(liar.command(field(1), "claim", &claim).problem(401), "bad-token");
     assert_eq!(nobody.post("/v1/players", &json!({"name": "scrat"})).expect(409)["reason"], "name_taken");
     for (body, wrong) in [(json!({"name": ""}), "name"), (json!({"name": 5}), "string"), (json!({}), "name")] {
         let reply = nobody.post("/v1/players", &body);
@@ -70,9 +70,9 @@ fn an_impossible_request_gets_a_problem_that_says_what_is_wrong() {
         form.problem(400) == "bad-request" && form.body.contains("JSON") && form.body.contains("name=anna"),
         "{form:?}"
     );
-    let price = scrat.give(field(1), "offer", &json!({"price": -1}));
+    let price = scrat.command(field(1), "offer", &json!({"price": -1}));
     assert!(price.problem(400) == "bad-request" && price.body.contains("whole number, 0 or more"), "{price:?}");
-    let unknown = scrat.give(field(1), "claim", &json!({"character": "dodo"}));
+    let unknown = scrat.command(field(1), "claim", &json!({"character": "dodo"}));
     assert_eq!(unknown.problem(400), "unknown-entry");
     assert!(unknown.body.contains("dodo") && unknown.body.contains("snow-owl"), "{unknown:?}");
     for path in [
@@ -126,14 +126,14 @@ fn a_command_with_a_key_takes_effect_once_on_whichever_node_it_is_repeated() {
     let line = format!("POST /v1/fields/{x}/{y}/claim");
     let claim = |api: &Api, key: &str| api.ask(&line, &[("Idempotency-Key", key)], Some("{\"character\":\"mammoth\"}"));
 
-    let told = |reply: &Reply| {
+    let result = |reply: &Reply| {
         let done = reply.expect(200);
         (done["outcome"].clone(), done["field"].clone())
     };
-    let first = told(&claim(&one, "key-1"));
-    assert_eq!(told(&claim(&other, "key-1")), first, "the first answer");
-    assert_eq!(one.give(field(2), "abandon", &json!({})).expect(200)["outcome"], "abandoned");
-    assert_eq!(told(&claim(&other, "key-1")), first);
+    let first = result(&claim(&one, "key-1"));
+    assert_eq!(result(&claim(&other, "key-1")), first, "the first answer");
+    assert_eq!(one.command(field(2), "abandon", &json!({})).expect(200)["outcome"], "abandoned");
+    assert_eq!(result(&claim(&other, "key-1")), first);
     let read = other.get(&format!("/v1/fields/{x}/{y}?read=strong")).expect(200);
     assert_eq!(read["field"]["owner"], Value::Null, "the repetition claimed nothing");
     assert_eq!(claim(&other, "key-2").expect(200)["outcome"], "claimed", "another key is another command");
@@ -145,7 +145,7 @@ fn a_command_with_a_key_takes_effect_once_on_whichever_node_it_is_repeated() {
     let token = enter(&n1, "secret").expect(201)["token"].clone();
     let again = Api { token: enter(&n3, "secret").expect(201)["token"].as_str().map(str::to_owned), ..n3 };
     assert!(token.is_string());
-    assert_eq!(again.give(field(3), "claim", &json!({"character": "sloth"})).expect(200)["field"]["owner"], "manny");
+    assert_eq!(again.command(field(3), "claim", &json!({"character": "sloth"})).expect(200)["field"]["owner"], "manny");
     assert_eq!(enter(&n1, "guessed").expect(409)["reason"], "name_taken");
     cluster.end();
 }
@@ -163,16 +163,16 @@ fn a_write_at_one_node_is_seen_at_another_by_a_client_that_brings_the_session() 
         let claimed = scrat.ask(&format!("POST /v1/fields/{x}/{y}/claim"), &headers, Some("{}"));
         assert!([200, 409].contains(&claimed.status), "{claimed:?}");
         let owner = if claimed.status == 200 { json!("scrat") } else { Value::Null };
-        let told = claimed.header("icefarm-session").expect("it says what was seen");
+        let seen = claimed.header("icefarm-session").expect("it says what was seen");
         for other in &others {
             let path = format!("GET /v1/fields/{x}/{y}?read=session");
-            let read = other.ask(&path, &[("Icefarm-Session", &told)], None).expect(200);
+            let read = other.ask(&path, &[("Icefarm-Session", &seen)], None).expect(200);
             assert_eq!(read["field"]["owner"], owner, "{read}");
             assert!(["session", "strong"].contains(&read["receipt"]["level"].as_str().unwrap_or_default()), "{read}");
             let without = other.ask(&path, &[], None).expect(200);
             assert_eq!(without["receipt"]["level"], "eventual", "nothing is claimed that nobody asked for");
         }
-        session = Some(told);
+        session = Some(seen);
     }
     let damaged = others[0].ask("GET /v1/fields/1/1?read=session", &[("Icefarm-Session", "ice1-x")], None);
     assert_eq!(damaged.problem(400), "bad-request");
@@ -196,8 +196,8 @@ fn with_a_certificate_the_public_address_speaks_tls_and_nothing_else() {
     // `icefarm up` asks each node over TLS whether it is ready, and accepts only this certificate.
     cluster.up();
     let addr = cluster.http(N1);
-    let said = cluster.up_process().stdout();
-    assert!(said.contains(&format!("https://{addr}/console")), "{said}");
+    let printed = cluster.up_process().stdout();
+    assert!(printed.contains(&format!("https://{addr}/console")), "{printed}");
     assert!(ask(&addr, "GET /readyz", &[], None).is_err(), "without TLS nobody is answered");
     cluster.end();
 }

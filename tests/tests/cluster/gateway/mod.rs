@@ -6,33 +6,29 @@
 //! | `accounts` | players who return, and operators who sign in |
 //! | `trades` | trades between players |
 //! | `views` | viewers see changes, whichever node they are connected to |
-//! | `slow` | viewers that read nothing, or send too much |
+//! | `slow_viewers` | viewers that read nothing, or send too much |
 //! | `proxy` | nodes behind nginx, while one is restarted |
-//! | `play` | commands over a WebSocket |
-//! | `nonsense` | invalid messages |
-//! | `operate` | what operators and their load balancers see |
+//! | `socket_commands` | commands over a WebSocket |
+//! | `invalid_messages` | invalid messages |
+//! | `operations` | what operators and their load balancers see |
 
 mod accounts;
 mod api;
-mod nonsense;
-mod operate;
-mod play;
+mod invalid_messages;
+mod operations;
 mod proxy;
-mod slow;
+mod slow_viewers;
+mod socket_commands;
 mod trades;
 mod views;
 
 use cluster_tests::http::{Reply, ask};
-use cluster_tests::{Cluster, Options};
+use cluster_tests::{Cluster, N1, N2, N3, SMALL};
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::time::Duration;
 
-const SMALL: Options = Options { nodes: 3, shards: 8 };
 const LONG: Duration = Duration::from_secs(30);
-const N1: NodeId = NodeId(1);
-const N2: NodeId = NodeId(2);
-const N3: NodeId = NodeId(3);
 /// Claimable land, and a view of it that touches four chunks.
 const VIEW: (u32, u32, u32, u32) = (30_930, 8_160, 70, 60);
 
@@ -68,7 +64,7 @@ impl Api {
     }
 
     /// Sends a command for a field.
-    fn give(&self, (x, y): (u32, u32), command: &str, body: &Value) -> Reply {
+    fn command(&self, (x, y): (u32, u32), command: &str, body: &Value) -> Reply {
         self.post(&format!("/v1/fields/{x}/{y}/{command}"), body)
     }
 

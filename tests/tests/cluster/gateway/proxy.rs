@@ -1,8 +1,8 @@
 //! Nodes behind nginx, as a public world is served: with TLS, a path of its own, and two nodes.
 
-use super::operate::over_tls;
+use super::operations::over_tls;
 use super::*;
-use cluster_tests::{Program, until};
+use cluster_tests::{Program, program, until};
 use rustls::version::TLS12;
 use std::fs;
 use std::process::Command;
@@ -11,25 +11,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 const PATH: &str = "/usr/sbin/nginx";
 
 /// The arguments that create a certificate for the proxy.
-const CERTIFICATE: [&str; 17] = [
-    "req",
-    "-x509",
-    "-newkey",
-    "rsa:2048",
-    "-nodes",
-    "-days",
-    "2",
-    "-subj",
-    "/CN=farm",
-    "-addext",
-    "subjectAltName=DNS:farm",
-    "-addext",
-    "basicConstraints=critical,CA:FALSE",
-    "-keyout",
-    "farm.key",
-    "-out",
-    "farm.crt",
-];
+const CERTIFICATE: &str = "req -x509 -newkey rsa:2048 -nodes -days 2 -subj /CN=farm -addext subjectAltName=DNS:farm \
+                           -addext basicConstraints=critical,CA:FALSE -keyout farm.key -out farm.crt";
 
 /// A configuration as an administrator who knows nginx would write it.
 fn configuration(port: u16, nodes: [&str; 2]) -> String {
@@ -67,8 +50,7 @@ fn behind_a_proxy_and_under_a_path_nobody_notices_that_a_node_is_restarted() {
     cluster.up();
     let folder = cluster.folder().join("nginx");
     fs::create_dir(&folder).expect("room");
-    let made = Command::new("openssl").args(CERTIFICATE).current_dir(&folder).output().expect("openssl is there");
-    assert!(made.status.success(), "{made:?}");
+    program::run_to_end("openssl", Command::new("openssl").args(CERTIFICATE.split(' ')).current_dir(&folder));
     let port = cluster.spare_address().port();
     let nodes = [cluster.http(N1), cluster.http(N2)];
     fs::write(folder.join("nginx.conf"), configuration(port, [&nodes[0], &nodes[1]])).expect("room");
@@ -124,6 +106,5 @@ fn behind_a_proxy_and_under_a_path_nobody_notices_that_a_node_is_restarted() {
     };
     let failed: Vec<_> = answers.iter().filter(|answer| !served(answer)).collect();
     assert!(failed.is_empty() && answers.len() > 20, "{} of {}: {failed:?}", failed.len(), answers.len());
-    cluster.restart(N1);
-    cluster.wait_ready(&[N1], LONG);
+    cluster.run_nodes(&[N1]);
 }

@@ -8,7 +8,7 @@ fn an_offer_is_accepted_once_however_often_the_request_is_sent() {
     let cluster = Cluster::start("trades-http", SMALL);
     let (scrat, sid) = (Api::enter(&cluster, N1, "scrat"), Api::enter(&cluster, N2, "sid"));
     let ((x, y), none) = (field(0), json!({}));
-    scrat.give((x, y), "claim", &none).expect(200);
+    scrat.command((x, y), "claim", &none).expect(200);
     let offer = json!({ "with": "sid", "give": { "fields": [[x, y]] }, "want": { "acorns": 30 } }).to_string();
     let key = [("Idempotency-Key", "one")];
     let offered = scrat.ask("POST /v1/trades", &key, Some(&offer)).expect(201);
@@ -51,15 +51,15 @@ fn one_wallet_pays_for_fields_that_are_bought_together_over_a_socket() {
         let sid = Api::enter(&cluster, N2, &format!("sid-{buyer}"));
         let fields = [0, 1, 2].map(|nth| field(3 * buyer + nth));
         for place in fields {
-            scrat.give(place, "claim", &json!({})).expect(200);
+            scrat.command(place, "claim", &json!({})).expect(200);
         }
         for place in &fields[1..] {
-            scrat.give(*place, "offer", &json!({ "price": 50 })).expect(200);
+            scrat.command(*place, "offer", &json!({ "price": 50 })).expect(200);
         }
         let (mut viewer, _) = Viewer::welcomed(&cluster.http(N3), "one-instance-of-a-page", sid.token.as_deref());
         let buy =
             json!({"type": "each", "id": 1, "number": 1, "floor": 1, "do": "buy", "fields": fields, "at_most": 100});
-        viewer.say(&buy);
+        viewer.send(&buy);
         let mut came: Vec<(u64, Value)> = Vec::new();
         for _ in fields {
             let answer = viewer.control("answer");
@@ -79,24 +79,24 @@ fn a_purchase_may_name_the_version_that_the_buyer_saw() {
     let (scrat, sid) = (Api::enter(&cluster, N1, "scrat"), Api::enter(&cluster, N2, "sid"));
     let fields = [field(0), field(1)];
     for place in fields {
-        scrat.give(place, "claim", &json!({})).expect(200);
-        scrat.give(place, "offer", &json!({ "price": 5 })).expect(200);
+        scrat.command(place, "claim", &json!({})).expect(200);
+        scrat.command(place, "offer", &json!({ "price": 5 })).expect(200);
     }
     let seen = |version| json!({ "at_most": 5, "version": version });
-    assert_eq!(sid.give(fields[0], "buy", &seen(1)).expect(409)["reason"], "field_changed");
-    assert_eq!(sid.give(fields[0], "buy", &seen(2)).expect(200)["outcome"], "bought");
+    assert_eq!(sid.command(fields[0], "buy", &seen(1)).expect(409)["reason"], "field_changed");
+    assert_eq!(sid.command(fields[0], "buy", &seen(2)).expect(200)["outcome"], "bought");
     assert_eq!(sid.post("/v1/fields/buy", &json!({ "fields": fields, "at_most": 5, "version": 2 })).status, 400);
 
     let (mut viewer, _) = Viewer::welcomed(&cluster.http(N3), "one-instance-of-a-page", sid.token.as_deref());
     let (x, y) = fields[1];
     for (nth, key, word) in [(1, "reason", "field_changed"), (2, "outcome", "bought")] {
-        viewer.say(&json!({
+        viewer.send(&json!({
             "type": "command", "id": nth, "number": nth, "floor": 1, "do": "buy", "x": x, "y": y, "at_most": 5, "version": nth
         }));
         assert_eq!(viewer.control("answer")["result"][key], word);
     }
     for (number, version, word) in [(3, json!(2), "one field"), (u64::MAX, json!(null), "at most")] {
-        viewer.say(&json!({
+        viewer.send(&json!({
             "type": "each", "id": 3, "number": number, "floor": 1, "do": "buy", "fields": fields, "at_most": 5, "version": version
         }));
         assert!(viewer.control("problem").to_string().contains(word));

@@ -1,15 +1,15 @@
 //! Viewers see changes, whichever node they are connected to.
 
 use super::*;
-use cluster_tests::until;
 use cluster_tests::viewer::Viewer;
+use cluster_tests::{Size, until};
 use std::collections::BTreeSet;
 
 #[test]
 fn a_viewer_is_told_what_changes_and_nothing_else_and_nothing_twice() {
     let cluster = Cluster::start("gateway-live", SMALL);
     let scrat = Api::enter(&cluster, N1, "scrat");
-    scrat.give(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
+    scrat.command(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
     let (mut viewer, welcome) = Viewer::welcomed(&cluster.http(N2), "a-viewer-of-a-test", None);
     assert_eq!((&welcome["node"], &welcome["player"]), (&json!("n2"), &Value::Null));
     assert_eq!(welcome["nodes"].as_array().map(Vec::len), Some(2));
@@ -18,7 +18,7 @@ fn a_viewer_is_told_what_changes_and_nothing_else_and_nothing_twice() {
     assert_eq!(viewer.seen().whole, viewer.seen().land.len(), "each block once");
 
     for nth in 1..=20 {
-        scrat.give(field(nth), "claim", &json!({"character": "mammoth"})).expect(200);
+        scrat.command(field(nth), "claim", &json!({"character": "mammoth"})).expect(200);
     }
     viewer.until("all is seen", |viewer| (30_931..=30_950).all(|x| viewer.owner(x, 8_190).as_deref() == Some("scrat")));
     assert_eq!(viewer.seen().whole, viewer.seen().land.len(), "and never all of it again");
@@ -33,10 +33,10 @@ fn a_viewer_is_told_what_changes_and_nothing_else_and_nothing_twice() {
 }
 
 #[test]
-fn a_viewer_that_goes_on_at_another_node_has_missed_nothing_and_is_told_only_that() {
+fn a_viewer_that_fails_over_receives_exactly_the_changes_it_missed() {
     let cluster = Cluster::start("gateway-resume", SMALL);
     let scrat = Api::enter(&cluster, N1, "scrat");
-    scrat.give(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
+    scrat.command(field(0), "claim", &json!({"character": "mammoth"})).expect(200);
     let (mut first, _) = Viewer::welcomed(&cluster.http(N3), "a-viewer-of-a-test", None);
     first.look(VIEW, &json!([]));
     first.until("it is seen", |viewer| viewer.owner(30_930, 8_190).is_some());
@@ -44,16 +44,16 @@ fn a_viewer_that_goes_on_at_another_node_has_missed_nothing_and_is_told_only_tha
     cluster.kill(N3);
     for nth in 1..=5 {
         until("claims are served", LONG, || {
-            let reply = scrat.give(field(nth), "claim", &json!({"character": "mammoth"}));
+            let reply = scrat.command(field(nth), "claim", &json!({"character": "mammoth"}));
             if matches!(reply.status, 200 | 409) { Ok(()) } else { Err(reply.body) }
         });
     }
-    scrat.give(field(0), "abandon", &json!({})).expect(200);
+    scrat.command(field(0), "abandon", &json!({})).expect(200);
 
     let (mut second, _) = Viewer::welcomed(&cluster.http(N2), "a-viewer-of-a-test", None);
     second.continue_from(&first);
     let look = json!({"type": "look", "id": 1, "level": 0, "x": VIEW.0, "y": VIEW.1, "w": VIEW.2, "h": VIEW.3, "have": second.have()});
-    second.say(&look);
+    second.send(&look);
     let _ = second.control("looking");
     second.until("nothing is missing", |viewer| {
         (30_931..=30_935).all(|x| viewer.owner(x, 8_190).is_some()) && viewer.owner(30_930, 8_190).is_none()
@@ -64,11 +64,11 @@ fn a_viewer_that_goes_on_at_another_node_has_missed_nothing_and_is_told_only_tha
 
 #[test]
 fn nodes_without_a_replica_of_the_land_show_it_and_tell_what_changes() {
-    let mut cluster = Cluster::prepare("gateway-afar", Options { nodes: 5, shards: 8 });
+    let mut cluster = Cluster::prepare("gateway-afar", Size { nodes: 5, shards: 8 });
     cluster.up_with(&["--voters", "3"]);
     let scrat = Api::enter(&cluster, N1, "scrat");
     for nth in 0..4 {
-        scrat.give(field(nth * 7), "claim", &json!({"character": "mammoth"})).expect(200);
+        scrat.command(field(nth * 7), "claim", &json!({"character": "mammoth"})).expect(200);
     }
     let mut viewers: Vec<Viewer> = cluster
         .nodes()
@@ -78,7 +78,7 @@ fn nodes_without_a_replica_of_the_land_show_it_and_tell_what_changes() {
         viewer.look(VIEW, &json!([]));
         viewer.until("all is seen", |viewer| (0..4).all(|nth| viewer.owner(30_930 + nth * 7, 8_190).is_some()));
     }
-    scrat.give(field(30), "claim", &json!({"character": "mammoth"})).expect(200);
+    scrat.command(field(30), "claim", &json!({"character": "mammoth"})).expect(200);
     for viewer in &mut viewers {
         viewer.until("the change is seen", |viewer| viewer.owner(30_960, 8_190).is_some());
     }
@@ -86,12 +86,12 @@ fn nodes_without_a_replica_of_the_land_show_it_and_tell_what_changes() {
 }
 
 #[test]
-fn from_afar_counts_agree_with_the_fields_and_follow_them() {
+fn zoomed_out_tiles_count_the_fields_and_follow_changes() {
     let cluster = Cluster::start("gateway-tiles", SMALL);
     let scrat = Api::enter(&cluster, N1, "scrat");
     let places: BTreeSet<(u32, u32)> = (0..25).map(|nth| field(nth * 2)).collect();
     for place in &places {
-        scrat.give(*place, "claim", &json!({"character": "mammoth"})).expect(200);
+        scrat.command(*place, "claim", &json!({"character": "mammoth"})).expect(200);
     }
     let expected = |level: u32, places: &BTreeSet<(u32, u32)>| {
         let mut cells = std::collections::BTreeMap::<(u64, u64, u64, u64), u64>::new();
@@ -101,7 +101,7 @@ fn from_afar_counts_agree_with_the_fields_and_follow_them() {
         }
         cells
     };
-    let told = |viewer: &Viewer, level: u32| {
+    let received = |viewer: &Viewer, level: u32| {
         let of = viewer.seen().tiles.iter().filter(|((found, ..), _)| *found == u64::from(level));
         let cells = of.flat_map(|((level, bx, by), cells)| {
             cells.iter().filter(|(_, sum)| **sum > 0).map(|(offset, sum)| ((*level, *bx, *by, *offset), *sum))
@@ -112,14 +112,14 @@ fn from_afar_counts_agree_with_the_fields_and_follow_them() {
     let mut now = places.clone();
     for level in 1..=7_u32 {
         let cell = |at: u32| (at >> (2 * level)).saturating_sub(20);
-        viewer.say(&json!({"type": "look", "id": level, "level": level, "x": cell(30_930), "y": cell(8_190), "w": 60, "h": 40}));
+        viewer.send(&json!({"type": "look", "id": level, "level": level, "x": cell(30_930), "y": cell(8_190), "w": 60, "h": 40}));
         let _ = viewer.control("looking");
-        viewer.until("all are counted", |viewer| told(viewer, level) == expected(level, &now));
+        viewer.until("all are counted", |viewer| received(viewer, level) == expected(level, &now));
         // And one field fewer.
         let gone = *now.iter().next().expect("some are left");
-        scrat.give(gone, "abandon", &json!({})).expect(200);
+        scrat.command(gone, "abandon", &json!({})).expect(200);
         now.remove(&gone);
-        viewer.until("one is counted no more", |viewer| told(viewer, level) == expected(level, &now));
+        viewer.until("one is counted no more", |viewer| received(viewer, level) == expected(level, &now));
     }
     cluster.end();
 }

@@ -1,9 +1,9 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
-use super::{LONG, OPTIONS, assert_includes, kept, kept_json};
+use super::{assert_includes, kept, kept_json};
 use cluster_tests::program::run_to_end;
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Cli, Cluster, http, until};
+use cluster_tests::{Cli, Cluster, LONG, SMALL, http, until};
 use paxos::NodeId;
 use serde_json::{Map, Value, json};
 use std::fs;
@@ -46,10 +46,10 @@ fn assert_a_page_can_buy(cluster: &Cluster) {
     let mut claims = claims.filter(|(x, y)| cli.words(&format!("claim {x},{y} --as seller")).status == Some(0));
     let (x, y) = claims.next().expect("some land is free");
     cli.json(&format!("offer {x},{y} 0 --as seller"), 0);
-    let _ = cli.words(&format!("buy {x},{y} --if-version 2 --as buyer")).expect(2).says(&["feature level 3"]);
+    let _ = cli.words(&format!("buy {x},{y} --if-version 2 --as buyer")).expect(2).mentions(&["feature level 3"]);
     let token = cli.json("cluster token buyer", 0);
     let (mut viewer, _) = Viewer::welcomed(&gateway, "one-instance-of-a-page", token["token"].as_str());
-    viewer.say(&json!({
+    viewer.send(&json!({
         "type": "command", "id": 1, "number": 1, "floor": 1, "do": "buy", "x": x, "y": y, "at_most": 0, "version": 2
     }));
     assert_eq!(viewer.control("answer")["result"]["outcome"], "bought");
@@ -58,7 +58,7 @@ fn assert_a_page_can_buy(cluster: &Cluster) {
 /// Starts a cluster on a release's data, and checks the facts that every release has. Returns all of its facts.
 fn open(level: u32) -> (Cluster, Value) {
     // The archive fixes the QUIC ports, and the clients of another cluster might bind them.
-    let mut cluster = Cluster::prepare_exclusive("release-data", OPTIONS);
+    let mut cluster = Cluster::prepare_exclusive("release-data", SMALL);
     let mut unpack = Command::new("tar");
     run_to_end("tar", unpack.arg("-xJf").arg(kept(level, "data.tar.xz")).arg("-C").arg(cluster.folder()));
     cluster.up();

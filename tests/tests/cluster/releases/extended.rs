@@ -1,9 +1,9 @@
 //! Tests that run the `icefarm` program of an earlier release, which `cargo xtask test --all` builds from the repository's history.
 
-use super::{LONG, OPTIONS, RELEASES, assert_includes, kept};
-use cluster_tests::program::{Program, icefarm, released};
-use cluster_tests::storm::{Plan, Storm};
-use cluster_tests::{Cluster, http, until};
+use super::{RELEASES, assert_includes, kept};
+use cluster_tests::program::{icefarm, released};
+use cluster_tests::workload::{Plan, Workload};
+use cluster_tests::{Cluster, LONG, N3, SMALL, http, program, until};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use std::time::Duration;
 use world::FeatureLevel;
 
 /// More claims than can be made before all nodes have changed version.
-const PLAN: Plan = Plan { clients: 8, distinct: 400_000, contested: 0, patience: Duration::from_secs(30) };
+const PLAN: Plan = Plan { clients: 8, distinct: 400_000, contested: 0, timeout: Duration::from_secs(30) };
 const NEWEST: u32 = FeatureLevel::NEWEST.0;
 
 #[test]
@@ -23,8 +23,8 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
         let world = kept(level, "world.toml").display().to_string();
         for (client, server) in [(&old, &new), (&new, &old)] {
             let who = client.display().to_string();
-            let mut cluster = Cluster::prepare("release-clients", OPTIONS);
-            cluster.run_with(server);
+            let mut cluster = Cluster::prepare("release-clients", SMALL);
+            cluster.set_program(server);
             cluster.up_with(&["--world", &world]);
             let cli = cluster.cli().with(client);
             let claimed = cli.json("claim 30980,8190 --as scrat --character mammoth", 0);
@@ -37,7 +37,7 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
             }
             if level == 1 && server == &old {
                 let refused = cli.words("admin upgrade status").expect(2);
-                let _ = refused.says(&["runs a version that does not know this", "0.2.0 or later"]);
+                let _ = refused.mentions(&["runs a version that does not know this", "0.2.0 or later"]);
             }
             cluster.end();
         }
@@ -53,24 +53,21 @@ fn a_cluster_of_each_release_is_upgraded_node_by_node_under_claims_with_one_roll
 
 fn upgrade_node_by_node(level: u32) {
     let (old, new) = (released(level, "icefarm"), icefarm());
-    let mut cluster = Cluster::prepare("release-rolling", OPTIONS);
-    cluster.run_with(&old);
+    let mut cluster = Cluster::prepare("release-rolling", SMALL);
+    cluster.set_program(&old);
     cluster.up();
     cluster.down();
     let nodes: Vec<NodeId> = cluster.nodes().collect();
-    for node in &nodes {
-        cluster.restart(*node);
-    }
-    cluster.wait_ready(&nodes, LONG);
-    let storm = Storm::begin(cluster.profile(), PLAN);
+    cluster.run_nodes(&nodes);
+    let workload = Workload::start(cluster.profile(), PLAN);
     for (node, program) in [(1, &new), (2, &new), (2, &old), (2, &new), (3, &new)] {
-        storm.wait_more(500, LONG);
+        workload.wait_more(500, LONG);
         cluster.stop(NodeId(node));
-        cluster.run_with(program);
+        cluster.set_program(program);
         cluster.restart(NodeId(node));
         cluster.wait_ready(&nodes, LONG);
     }
-    storm.wait_more(500, LONG);
+    workload.wait_more(500, LONG);
     let status = cluster.cli().json("admin upgrade status", 0);
     assert_eq!((&status["level"], &status["target"]), (&level.into(), &NEWEST.into()), "{status}");
     if level < NEWEST {
@@ -78,14 +75,14 @@ fn upgrade_node_by_node(level: u32) {
         let finalized = cluster.cli().run(&["admin", "upgrade", "finalize", "--json"]).expect(0).stdout;
         let finalized: Value = serde_json::from_str(finalized.lines().last().expect("the result")).expect("JSON");
         assert_eq!((&finalized["level"], &finalized["behind"]), (&NEWEST.into(), &0.into()), "{finalized}");
-        storm.wait_more(500, LONG);
+        workload.wait_more(500, LONG);
     }
-    storm.wind_down();
-    let after = storm.end(PLAN);
-    println!("{} claims; the slowest took {:?}", after.claims.len(), after.slowest());
+    workload.stop_claiming();
+    let history = workload.finish();
+    println!("{} claims; the slowest took {:?}", history.claims.len(), history.slowest());
     let operator = cluster.operator();
     operator.wait_caught_up(LONG);
-    after.is_at(&operator, nodes.iter().copied());
+    history.assert_equal_at(&operator, nodes.iter().copied());
     if level < NEWEST {
         rollback_is_refused(&mut cluster, level, &old);
     }
@@ -94,16 +91,15 @@ fn upgrade_node_by_node(level: u32) {
 /// After the feature level has risen, the old program refuses the data and leaves it intact.
 fn rollback_is_refused(cluster: &mut Cluster, level: u32, old: &Path) {
     cluster.stop(NodeId(3));
-    cluster.run_with(old);
-    let mut refused = cluster.start_node(NodeId(3));
-    assert_eq!(refused.wait_ended(LONG).code(), Some(6));
+    cluster.set_program(old);
+    let refusal = cluster.refused_start(N3);
     // Release 1 does not read the line that names the version.
     let advice = match level {
         1 => "run the version that wrote it".to_owned(),
         _ => format!("run icefarm {} or later", FeatureLevel::NEWEST.first_version()),
     };
-    assert!(refused.stderr().contains(&advice), "{}", refused.stderr());
-    cluster.run_with(&icefarm());
+    assert!(refusal.contains(&advice), "{refusal}");
+    cluster.set_program(&icefarm());
     cluster.restart(NodeId(3));
     cluster.wait_ready(&cluster.nodes().collect::<Vec<_>>(), LONG);
     until("the level is remembered", LONG, || {
@@ -114,9 +110,7 @@ fn rollback_is_refused(cluster: &mut Cluster, level: u32, old: &Path) {
 
 /// What can be typed, without its descriptions: the options and subcommands of each command.
 fn typed(program: &Path) -> BTreeSet<String> {
-    let mut fish = Program::start("icefarm completions", Command::new(program).args(["completions", "fish"]));
-    assert!(fish.wait_ended(LONG).success());
-    let lines = fish.stdout();
+    let lines = program::run_to_end("icefarm completions", Command::new(program).args(["completions", "fish"]));
     let lines = lines.lines().filter_map(|line| line.strip_prefix("complete -c icefarm -n "));
     // `"VERB; and not WHAT MAY FOLLOW" -l option -d 'about it' -r`
     let bare = |line: &str| {
@@ -221,8 +215,8 @@ fn every_verb_option_route_and_key_of_each_release_is_still_there() {
 
 /// The OpenAPI document that a cluster of this program serves.
 fn api_document(program: &Path) -> Value {
-    let mut cluster = Cluster::prepare("release-routes", OPTIONS);
-    cluster.run_with(program);
+    let mut cluster = Cluster::prepare("release-routes", SMALL);
+    cluster.set_program(program);
     cluster.up();
     let document = http::ask(&cluster.http(NodeId(1)), "GET /openapi.json", &[], None).expect("an answer").expect(200);
     cluster.end();

@@ -14,17 +14,12 @@ mod programs;
 mod surface;
 mod watches;
 
-use cluster_tests::Options;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::time::Duration;
 
 /// The releases, by the feature level that each introduced.
 const RELEASES: [u32; 2] = [1, 2];
-const OPTIONS: Options = Options { nodes: 3, shards: 8 };
-/// The time limit for everything that just has to finish.
-const LONG: Duration = Duration::from_mins(1);
 
 /// A file that was kept from a release.
 fn kept(level: u32, name: &str) -> PathBuf {

@@ -2,9 +2,9 @@
 //!
 //! The Rust programs are examples of this package (see its `Cargo.toml`), so a change that breaks them already fails the build.
 
-use super::{LONG, OPTIONS, RELEASES, kept};
-use cluster_tests::Cluster;
-use cluster_tests::program::{Program, built, released};
+use super::{RELEASES, kept};
+use cluster_tests::program::{built, released, run_to_end};
+use cluster_tests::{Cluster, SMALL};
 use paxos::NodeId;
 use std::fs;
 use std::process::Command;
@@ -16,7 +16,8 @@ fn the_typescript_sdk_of_each_release_enters_claims_and_sees_it() {
         let sdk = released(level, "sdk");
         fs::copy(kept(level, "../play.js"), sdk.join("play.js")).expect("room");
         let gateway = format!("http://{}", cluster.http(NodeId(1)));
-        let printed = run(Command::new("node").current_dir(&sdk).args(["play.js", &gateway, "30981", "8190"]));
+        let printed =
+            run_to_end("node", Command::new("node").current_dir(&sdk).args(["play.js", &gateway, "30981", "8190"]));
         assert_eq!(printed.trim(), r#"["claimed","planted","manny"]"#, "release {level}");
         cluster.end();
     }
@@ -29,7 +30,7 @@ fn the_rust_programs_of_release_2_run_unchanged() {
         ("examples/release_2_first_farm", "acorns are on their way to the wallet"),
         ("examples/release_2_exhaustive", "every answer was rebuilt from its parts"),
     ] {
-        let printed = run(Command::new(built(program)).arg(cluster.profile_file()));
+        let printed = run_to_end(program, Command::new(built(program)).arg(cluster.profile_file()));
         assert!(printed.trim_end().ends_with(last_line), "{program}: {printed}");
     }
     cluster.end();
@@ -38,20 +39,11 @@ fn the_rust_programs_of_release_2_run_unchanged() {
 /// Starts today's cluster with the world of a release, in which the fastest crop ripens in a second.
 fn start(level: u32) -> Cluster {
     const RIPENING: &str = r#"ripens_after = "20s""#;
-    let mut cluster = Cluster::prepare("release-programs", OPTIONS);
+    let mut cluster = Cluster::prepare("release-programs", SMALL);
     let world = fs::read_to_string(kept(level, "world.toml")).expect("a kept file");
     assert!(world.contains(RIPENING), "{world}");
     let path = cluster.folder().join("fast.toml");
     fs::write(&path, world.replace(RIPENING, r#"ripens_after = "1s""#)).expect("room");
     cluster.up_with(&["--world", &path.to_string_lossy()]);
     cluster
-}
-
-/// Runs a program that must succeed, and returns its stdout.
-fn run(command: &mut Command) -> String {
-    let name = format!("{command:?}");
-    let mut program = Program::start(&name, command);
-    let status = program.wait_ended(LONG);
-    assert!(status.success(), "{name}: {status}: {}{}", program.stdout(), program.stderr());
-    program.stdout()
 }

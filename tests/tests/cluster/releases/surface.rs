@@ -1,15 +1,15 @@
 //! Every flag, route, parameter, JSON key and metric in the newest release's `surface.json` still exists. That list includes the surface
 //! of the releases before it.
 
-use super::{OPTIONS, RELEASES, kept_json};
-use cluster_tests::{Cli, Cluster, http};
+use super::{RELEASES, kept_json};
+use cluster_tests::{Cli, Cluster, SMALL, http};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
 
 #[test]
 fn every_flag_route_key_and_metric_of_the_newest_release_still_exists() {
-    let cluster = Cluster::start("release-surface", OPTIONS);
+    let cluster = Cluster::start("release-surface", SMALL);
     // Some metrics appear only after a command.
     cluster.cli().json("claim 30980,8190 --as scrat", 0);
     let get = |path| http::get(&cluster.http(NodeId(1)), path).expect("an answer").1;

@@ -1,18 +1,17 @@
 //! A watch of release 1 keeps asking the shards that it began with. It must see all of its land after a split or a merge.
 
-use super::LONG;
-use cluster_tests::raw::Raw;
-use cluster_tests::{Cluster, Options, until};
+use cluster_tests::raw_client::{RawClient, read_request};
+use cluster_tests::{Cluster, LONG, Program, Size, until, until_contains};
 use paxos::Slot;
 use placement::ShardId;
-use wire::{AnswerBody, Greeting, Level, Query, Reply, Request, RequestBody};
+use wire::{AnswerBody, Greeting, Level, Query, Reply};
 use world::{Bucket, FieldId, Rect, WorldSeed};
 
 /// A new cluster of one shard, and the world's seed.
 fn one_shard(name: &str) -> (Cluster, WorldSeed) {
-    let cluster = Cluster::start(name, Options { nodes: 3, shards: 1 });
+    let cluster = Cluster::start(name, Size { nodes: 3, shards: 1 });
     let profile = cluster.profile();
-    let hello = async { Raw::connect(&profile, &profile.nodes[0]).await.hello(profile.token.as_bytes()).await };
+    let hello = async { RawClient::connect(&profile, &profile.nodes[0]).await.hello(profile.token.as_bytes()).await };
     let Greeting::Welcome(welcome) = cluster.operator().run(hello) else { panic!("the profile's token was refused") };
     (cluster, welcome.seed)
 }
@@ -45,15 +44,11 @@ fn merge(cluster: &Cluster) {
 }
 
 #[test]
-fn a_level_1_connection_that_watches_a_shard_stays_open_and_hears_of_both_halves() {
+fn a_level_1_watch_stays_open_and_covers_the_parent_and_the_child_shard() {
     let (cluster, seed) = one_shard("old-watch");
     let (profile, operator) = (cluster.profile(), cluster.operator());
-    let mut raw = operator.run(Raw::welcomed(&profile, &profile.nodes[0]));
-    let read = |query| {
-        let body =
-            RequestBody::Read { shard: ShardId(1), query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
-        [Request { id: 1, body }]
-    };
+    let mut raw = operator.run(RawClient::welcomed(&profile, &profile.nodes[0]));
+    let read = |query| [read_request(1, ShardId(1), query, Level::Eventual)];
     let mut seen = Slot::ZERO;
     let mut claim_and_watch = |upper| {
         let field = claim_at(&cluster, corner_in(seed, upper));
@@ -78,7 +73,7 @@ fn a_level_1_connection_that_watches_a_shard_stays_open_and_hears_of_both_halves
 
 mod extended {
     use super::*;
-    use cluster_tests::program::{Program, released};
+    use cluster_tests::program::released;
 
     #[test]
     fn the_watch_of_release_1_shows_every_claim_across_a_split_and_a_merge() {
@@ -91,10 +86,7 @@ mod extended {
         };
         let shows = |watches: &[&Program], field: FieldId| {
             for watch in watches {
-                let is_shown = || watch.stdout().contains(&format!("{field}: claimed by scrat"));
-                until(&format!("the watch shows {field}"), LONG, || {
-                    is_shown().then_some(()).ok_or_else(|| watch.stderr())
-                });
+                until_contains(&format!("{field}: claimed by scrat"), || watch.stdout());
             }
         };
         let (lower, upper) = (corner_in(seed, false), corner_in(seed, true));
@@ -102,8 +94,8 @@ mod extended {
         order(&cluster, "split 1");
         shows(&[&all, &moved], claim_at(&cluster, upper));
         shows(&[&all], claim_at(&cluster, lower));
-        let of_half = watch(upper, "64x64");
+        let of_child = watch(upper, "64x64");
         merge(&cluster);
-        shows(&[&all, &moved, &of_half], claim_at(&cluster, upper));
+        shows(&[&all, &moved, &of_child], claim_at(&cluster, upper));
     }
 }

@@ -1,0 +1,68 @@
+//! The cluster harness of the tests and the benchmarks: real `icefarm` processes on this machine. No process outlives its handle, and
+//! every failure is an [`Error`], because benchmarks are programs that must not panic.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | `cluster` | founds a cluster; starts, signals, stops and reconfigures its nodes |
+//! | `process` | a child process and its captured output |
+//! | [`procfs`] | the state, CPU time and memory of processes |
+//! | `ports`, `temp_dir` | ports and directories that concurrent clusters do not share |
+
+mod cluster;
+mod ports;
+mod process;
+pub mod procfs;
+mod temp_dir;
+
+pub use cluster::{Cluster, Size, node_command};
+pub use ports::Ports;
+pub use process::{Process, signal};
+pub use rustix::process::Signal;
+pub use temp_dir::TempDir;
+
+use std::path::{Path, PathBuf};
+use std::process::ExitStatus;
+use std::time::{Duration, Instant};
+use std::{fs, io, thread};
+
+/// A failure of the harness or of a process that it started.
+#[derive(Debug, thiserror::Error)]
+#[allow(missing_docs, reason = "each message describes its variant")]
+pub enum Error {
+    #[error("cannot {action}: {source}")]
+    Io { action: String, source: io::Error },
+    #[error("timed out after {timeout:?} waiting until {condition}: {last}")]
+    TimedOut { condition: String, timeout: Duration, last: String },
+    #[error("{name} ended ({status}) before it printed '{line}':{output}")]
+    EndedEarly { name: String, status: ExitStatus, line: String, output: String },
+    #[error("{name} ended ({status}):{output}")]
+    Ended { name: String, status: ExitStatus, output: String },
+    #[error("{0} is not running")]
+    NotRunning(String),
+    #[error("{} has no {expected}", path.display())]
+    Malformed { path: PathBuf, expected: String },
+    #[error("no free port is left for {0}")]
+    NoPort(String),
+}
+
+impl Error {
+    fn io<E: Into<io::Error>>(action: String) -> impl FnOnce(E) -> Self {
+        |source| Self::Io { action, source: source.into() }
+    }
+}
+
+/// Polls `check` until it succeeds. After `timeout`, the error quotes the last reason that `check` gave.
+pub fn poll<T>(condition: &str, timeout: Duration, mut check: impl FnMut() -> Result<T, String>) -> Result<T, Error> {
+    let begin = Instant::now();
+    loop {
+        match check() {
+            Ok(found) => return Ok(found),
+            Err(_) if begin.elapsed() < timeout => thread::sleep(Duration::from_millis(10)),
+            Err(last) => return Err(Error::TimedOut { condition: condition.to_owned(), timeout, last }),
+        }
+    }
+}
+
+fn read(path: &Path) -> Result<String, Error> {
+    fs::read_to_string(path).map_err(Error::io(format!("read {}", path.display())))
+}
