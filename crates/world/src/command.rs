@@ -213,8 +213,35 @@ impl Command {
     /// The chunk that must be in memory before the command is applied where it is sent; `None` if that is where the
     /// player's wallet is.
     pub fn chunk(&self) -> Option<ChunkId> {
-        if self.funds().is_some() { None } else { self.field().map(FieldId::chunk) }
+        match self.route() {
+            Route::Field(field) => Some(field.chunk()),
+            Route::Register | Route::Errand => None,
+        }
     }
+
+    pub(crate) fn route(&self) -> Route {
+        match *self {
+            Self::Register => Route::Register,
+            Self::Claim { field, .. }
+            | Self::Plant { field, .. }
+            | Self::Tend { field }
+            | Self::Harvest { field }
+            | Self::Build { field, .. }
+            | Self::Offer { field, .. }
+            | Self::Abandon { field } => Route::Field(field),
+            Self::Buy { .. } | Self::BuildFor { .. } => Route::Errand,
+        }
+    }
+}
+
+/// Which shard gets a command, and what it does with it.
+pub(crate) enum Route {
+    /// The field's shard applies the command.
+    Field(FieldId),
+    /// The wallet's shard registers the player.
+    Register,
+    /// The wallet's shard escrows the command's [funds](Command::funds), and sends it to the field's shard as an [errand](crate::errand).
+    Errand,
 }
 
 /// What a command did, in the past tense that answers use.

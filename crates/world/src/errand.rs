@@ -13,6 +13,7 @@ use crate::trade::{Offer, TradeState};
 use crate::{
     Acorns, Bucket, ChunkId, Command, FieldId, Millis, Outcome, PlayerName, Purchase, Shift, TradeId, WorldSeed,
 };
+use Chore::{Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
 use serde::{Deserialize, Serialize};
 
 /// Names an errand.
@@ -42,8 +43,10 @@ impl Errand {
     /// whether it is too late, and not when it will be.
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
-        if let Chore::Do(_, until) | Chore::Buy(_, until) = &mut self.chore {
-            *until = if now > *until { Millis(0) } else { Millis(u64::MAX) };
+        match &mut self.chore {
+            Do(_, until) | Buy(_, until) => *until = if now > *until { Millis(0) } else { Millis(u64::MAX) },
+            Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
+            | HoldAppraised(..) | Settle(..) => {}
         }
         self
     }
@@ -111,51 +114,49 @@ impl Chore {
     /// Where it is done.
     pub fn site(&self) -> Site {
         match self {
-            Self::Do(command, _) => Site::Chunk(command.field().expect("what costs acorns is about a field").chunk()),
-            Self::Buy(purchase, _) => Site::Chunk(purchase.field.chunk()),
-            Self::Tell(offer) | Self::TellAppraised(offer, _) => Site::Home(offer.with),
-            Self::End(_, player, _) => Site::Home(*player),
-            Self::HoldAcorns(trade) => Site::Home(trade.by),
-            Self::HoldFields(chunk, _) | Self::Appraise(chunk, _) | Self::HoldAppraised(chunk, ..) => {
-                Site::Chunk(*chunk)
-            }
-            Self::Settle(site, ..) => *site,
+            Do(command, _) => Site::Chunk(command.field().expect("what costs acorns is about a field").chunk()),
+            Buy(purchase, _) => Site::Chunk(purchase.field.chunk()),
+            Tell(offer) | TellAppraised(offer, _) => Site::Home(offer.with),
+            End(_, player, _) => Site::Home(*player),
+            HoldAcorns(trade) => Site::Home(trade.by),
+            HoldFields(chunk, _) | Appraise(chunk, _) | HoldAppraised(chunk, ..) => Site::Chunk(*chunk),
+            Settle(site, ..) => *site,
         }
     }
 
     /// How many fields it names.
     pub fn fields(&self) -> usize {
         match self {
-            Self::Tell(offer) | Self::TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
-            Self::HoldFields(_, fields) | Self::Appraise(_, fields) | Self::HoldAppraised(_, fields, ..) => {
-                fields.len()
-            }
-            Self::Do(..) | Self::Buy(..) | Self::End(..) | Self::HoldAcorns(_) | Self::Settle(..) => 0,
+            Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
+            HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
+            Do(..) | Buy(..) | End(..) | HoldAcorns(_) | Settle(..) => 0,
         }
     }
 
     /// The command that it carries out, without the condition of a purchase.
     pub fn command(&self) -> Option<Command> {
         match self {
-            Self::Do(command, _) => Some(*command),
-            Self::Buy(purchase, _) => Some(purchase.command()),
-            _ => None,
+            Do(command, _) => Some(*command),
+            Buy(purchase, _) => Some(purchase.command()),
+            Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
+            | HoldAppraised(..) | Settle(..) => None,
         }
     }
 
     /// The offer of which it tells a player.
     pub fn offer(&self) -> Option<&Offer> {
         match self {
-            Self::Tell(offer) | Self::TellAppraised(offer, _) => Some(offer),
-            _ => None,
+            Tell(offer) | TellAppraised(offer, _) => Some(offer),
+            Do(..) | Buy(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
+            | Settle(..) => None,
         }
     }
 
     /// The fields that it appraises or sets aside.
     pub fn transfers(&self) -> &[Transfer] {
         match self {
-            Self::HoldFields(_, fields) | Self::Appraise(_, fields) | Self::HoldAppraised(_, fields, ..) => fields,
-            _ => &[],
+            HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
+            Do(..) | Buy(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) => &[],
         }
     }
 

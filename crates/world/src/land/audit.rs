@@ -35,14 +35,14 @@ pub struct Totals {
 }
 
 /// What players have ever paid and earned is counted on from there again.
-const TURNOVER: u64 = 1 << 62;
+const REBASE_STEP: u64 = 1 << 62;
 
 impl Totals {
     /// Keeps the turnover within its numbers: the same acorns may change hands for ever, and only the differences matter.
-    pub(super) fn turned_over(mut self) -> Self {
-        for (come, gone) in [(&mut self.received, &mut self.spent), (&mut self.settled, &mut self.brought)] {
-            if come.0 >= TURNOVER && gone.0 >= TURNOVER {
-                (come.0, gone.0) = (come.0 - TURNOVER, gone.0 - TURNOVER);
+    pub(super) fn rebased(mut self) -> Self {
+        for (inflow, outflow) in [(&mut self.received, &mut self.spent), (&mut self.settled, &mut self.brought)] {
+            if inflow.0 >= REBASE_STEP && outflow.0 >= REBASE_STEP {
+                (inflow.0, outflow.0) = (inflow.0 - REBASE_STEP, outflow.0 - REBASE_STEP);
             }
         }
         self
@@ -144,7 +144,7 @@ mod tests {
             for total in [&mut totals.spent, &mut totals.received, &mut totals.brought, &mut totals.settled] {
                 *total = Acorns(total.0.checked_add(price.0).expect("it was counted down in time"));
             }
-            totals = totals.turned_over();
+            totals = totals.rebased();
             totals.check().unwrap();
         }
     }

@@ -6,7 +6,7 @@
 use super::{
     page::{Page, PageFault, PlotPages},
     plot::{OwnerIndex, Plot},
-    residency::NODE,
+    residency::BTREE_OVERHEAD,
 };
 use crate::{
     Banner, CharacterId, ChunkId, FieldId, PlayerName, Rect, RuleBook, Terrain, TerrainMap,
@@ -21,7 +21,7 @@ pub(super) struct Chunk {
     /// Whether the chunk was read or changed since eviction last passed it by; for [`super::Land::evict_cold`].
     used: Cell<bool>,
     /// The chunk's size when it was last weighed.
-    weight: usize,
+    counted_bytes: usize,
 }
 
 #[derive(Clone, Debug)]
@@ -112,12 +112,12 @@ impl Chunk {
         }
     }
 
-    /// Calls `tell` with each owned field and its owner's banner.
-    pub(super) fn owned(&self, chunk: ChunkId, mut tell: impl FnMut(FieldId, Banner)) {
+    /// Calls `visit` with each owned field and its owner's banner.
+    pub(super) fn owned(&self, chunk: ChunkId, mut visit: impl FnMut(FieldId, Banner)) {
         let banners: Vec<Banner> = self.owners.iter().map(|owner| Banner::of(&owner.name)).collect();
         for plot in &self.plots {
             if let Some(owner) = plot.owner() {
-                tell(chunk.field(plot.offset()).expect("no plot lies off the grid"), banners[usize::from(owner)]);
+                visit(chunk.field(plot.offset()).expect("no plot lies off the grid"), banners[usize::from(owner)]);
             }
         }
     }
@@ -135,7 +135,7 @@ impl Chunk {
         }
         let plots = PlotPages { plots: &self.plots, rows: &rows };
         if lists_owners {
-            Page::encode_listed(into, &owners, &plots);
+            Page::encode_with_owners(into, &owners, &plots);
         } else {
             let names: Vec<PlayerName> = owners.iter().map(|(name, _)| *name).collect();
             Page::encode(into, &(names, plots));
@@ -186,28 +186,28 @@ impl Chunk {
     }
 
     /// Eviction passes the chunk by. Returns whether it was used since the last time.
-    pub(super) fn pass_by(&self) -> bool {
+    pub(super) fn take_used(&self) -> bool {
         self.used.replace(false)
     }
 
     /// The chunk's size in bytes when it was last weighed; 0 before.
-    pub(super) fn weight(&self) -> usize {
-        self.weight
+    pub(super) fn counted_bytes(&self) -> usize {
+        self.counted_bytes
     }
 
     /// Weighs the chunk again; returns its weight. Most chunks stop growing at some point, and the spare room of a million of them adds up:
     /// it is given back.
-    pub(super) fn weigh(&mut self) -> usize {
+    pub(super) fn recount(&mut self) -> usize {
         self.plots.shrink_to_fit();
         self.owners.shrink_to_fit();
-        self.weight = self.bytes();
-        self.weight
+        self.counted_bytes = self.bytes();
+        self.counted_bytes
     }
 
     /// The memory that the chunk takes in the land's map and on the heap, in bytes.
     pub(super) fn bytes(&self) -> usize {
         size_of::<(ChunkId, Self)>() * 4 / 3
-            + NODE
+            + BTREE_OVERHEAD
             + self.plots.capacity() * size_of::<Plot>()
             + self.owners.capacity() * size_of::<Owner>()
             + self.plots.iter().map(Plot::heap_bytes).sum::<usize>()

@@ -11,7 +11,7 @@ mod builder;
 
 pub(super) use builder::EstatesBuilder;
 
-use super::{ledger::plus, residency::NODE};
+use super::{ledger::plus, residency::BTREE_OVERHEAD};
 use crate::{Acorns, Banner, Block, Census, ChunkId, PlayerName, Zoom};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -19,7 +19,7 @@ use std::collections::btree_map::Entry;
 /// The chunks in which a player has fields, and how many in each. Most players of a shard have all their fields in one chunk, and there are
 /// millions of players: one chunk takes no memory of its own.
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Places {
+enum ChunkCounts {
     One((ChunkId, u16)),
     Many(Box<Many>),
 }
@@ -31,9 +31,9 @@ struct Many {
     chunks: Vec<(ChunkId, u16)>,
 }
 
-const _: () = assert!(size_of::<Places>() == 16, "millions of these are in memory");
+const _: () = assert!(size_of::<ChunkCounts>() == 16, "millions of these are in memory");
 
-impl Places {
+impl ChunkCounts {
     /// `None` if there is no chunk. They must be sorted.
     fn new(chunks: Vec<(ChunkId, u16)>) -> Option<Self> {
         match chunks[..] {
@@ -111,7 +111,7 @@ impl Places {
 /// See the module's description.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Estates {
-    players: BTreeMap<PlayerName, Places>,
+    players: BTreeMap<PlayerName, ChunkCounts>,
     /// The acorns in the outboxes that are for a player's wallet.
     pending: BTreeMap<PlayerName, Acorns>,
     chunks: BTreeMap<ChunkId, [u16; Banner::COUNT]>,
@@ -127,8 +127,8 @@ impl Estates {
     fn add(&mut self, player: &PlayerName, chunk: ChunkId, fields: u16) {
         self.owned += u64::from(fields);
         match self.players.entry(*player) {
-            Entry::Occupied(mut places) => places.get_mut().add(chunk, fields),
-            Entry::Vacant(none) => _ = none.insert(Places::One((chunk, fields))),
+            Entry::Occupied(mut estate) => estate.get_mut().add(chunk, fields),
+            Entry::Vacant(none) => _ = none.insert(ChunkCounts::One((chunk, fields))),
         }
         self.chunks.entry(chunk).or_default()[Banner::of(player).index()] += fields;
     }
@@ -136,8 +136,8 @@ impl Estates {
     /// Counts one field less for `player` in `chunk`.
     pub(super) fn leave(&mut self, player: &PlayerName, chunk: ChunkId) {
         self.owned -= 1;
-        let places = self.players.get_mut(player).expect("who has a field has a place");
-        if !places.take(chunk) {
+        let estate = self.players.get_mut(player).expect("who has a field has a place");
+        if !estate.take(chunk) {
             self.players.remove(player);
         }
         let counts = self.chunks.get_mut(&chunk).expect("somebody had a field there");
@@ -148,25 +148,25 @@ impl Estates {
     }
 
     /// Takes out what players have in these chunks. Acorns on their way stay.
-    pub(super) fn split_off(&mut self, goes: impl Fn(ChunkId) -> bool) -> Self {
-        let chunks = self.chunks.extract_if(.., |chunk, _| goes(*chunk)).collect();
+    pub(super) fn split_off(&mut self, moves: impl Fn(ChunkId) -> bool) -> Self {
+        let chunks = self.chunks.extract_if(.., |chunk, _| moves(*chunk)).collect();
         // (Maps that are built at once from what is sorted take less time and less memory than maps that grow.)
-        let (mut goers, mut stayers) = (Vec::new(), Vec::new());
-        for (player, places) in std::mem::take(&mut self.players) {
-            let (gone, kept): (Vec<_>, Vec<_>) = places.chunks().iter().partition(|(chunk, _)| goes(*chunk));
-            goers.extend(Places::new(gone).map(|places| (player, places)));
-            stayers.extend(Places::new(kept).map(|places| (player, places)));
+        let (mut moved, mut remaining) = (Vec::new(), Vec::new());
+        for (player, estate) in std::mem::take(&mut self.players) {
+            let (gone, kept): (Vec<_>, Vec<_>) = estate.chunks().iter().partition(|(chunk, _)| moves(*chunk));
+            moved.extend(ChunkCounts::new(gone).map(|estate| (player, estate)));
+            remaining.extend(ChunkCounts::new(kept).map(|estate| (player, estate)));
         }
-        let owned = goers.iter().map(|(_, places)| places.fields()).sum();
+        let owned = moved.iter().map(|(_, estate)| estate.fields()).sum();
         self.owned -= owned;
-        self.players = stayers.into_iter().collect();
-        Self { players: goers.into_iter().collect(), chunks, owned, ..Self::default() }
+        self.players = remaining.into_iter().collect();
+        Self { players: moved.into_iter().collect(), chunks, owned, ..Self::default() }
     }
 
     /// Adds what players have in other chunks, and the acorns on their way from there.
     pub(super) fn absorb(&mut self, other: Self) {
-        for (player, places) in &other.players {
-            for (chunk, fields) in places.chunks() {
+        for (player, estate) in &other.players {
+            for (chunk, fields) in estate.chunks() {
                 self.add(player, *chunk, *fields);
             }
         }
@@ -192,12 +192,15 @@ impl Estates {
 
     /// How many fields a player has here, and the acorns on their way to its wallet.
     pub(super) fn of(&self, player: &PlayerName) -> (u64, Acorns) {
-        (self.players.get(player).map_or(0, Places::fields), self.pending.get(player).copied().unwrap_or(Acorns::ZERO))
+        (
+            self.players.get(player).map_or(0, ChunkCounts::fields),
+            self.pending.get(player).copied().unwrap_or(Acorns::ZERO),
+        )
     }
 
     /// The chunks in which a player has fields, and how many in each.
     pub(super) fn chunks_of(&self, player: &PlayerName) -> &[(ChunkId, u16)] {
-        self.players.get(player).map_or(&[], Places::chunks)
+        self.players.get(player).map_or(&[], ChunkCounts::chunks)
     }
 
     /// How many fields have an owner.
@@ -236,14 +239,14 @@ impl Estates {
 
     /// About how much memory it takes, in bytes.
     pub(super) fn heap_bytes(&self) -> usize {
-        let list = |places: &Places| match places {
-            Places::One(_) => 0,
-            Places::Many(many) => size_of::<Many>() + many.chunks.capacity() * size_of::<(ChunkId, u16)>(),
+        let list = |estate: &ChunkCounts| match estate {
+            ChunkCounts::One(_) => 0,
+            ChunkCounts::Many(many) => size_of::<Many>() + many.chunks.capacity() * size_of::<(ChunkId, u16)>(),
         };
-        self.players.len() * (size_of::<(PlayerName, Places)>() * 4 / 3 + NODE)
+        self.players.len() * (size_of::<(PlayerName, ChunkCounts)>() * 4 / 3 + BTREE_OVERHEAD)
             + self.players.values().map(list).sum::<usize>()
-            + self.pending.len() * (size_of::<(PlayerName, Acorns)>() * 4 / 3 + NODE)
-            + self.chunks.len() * (size_of::<(ChunkId, [u16; Banner::COUNT])>() * 4 / 3 + NODE)
+            + self.pending.len() * (size_of::<(PlayerName, Acorns)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.chunks.len() * (size_of::<(ChunkId, [u16; Banner::COUNT])>() * 4 / 3 + BTREE_OVERHEAD)
     }
 }
 
@@ -353,8 +356,8 @@ mod tests {
         chunks.add_chunk(chunk(15_624, 15_624), &[(sid, 1)]).unwrap();
         chunks.add_chunk(chunk(3, 5), &[(scrat, 1)]).unwrap();
         // The other list of this chunk is out of date.
-        let told = |at: &ChunkId| *at == chunk(5, 4);
-        chunks.add_player(sid, vec![(chunk(5, 4), 7)], told).unwrap();
+        let skip = |at: &ChunkId| *at == chunk(5, 4);
+        chunks.add_player(sid, vec![(chunk(5, 4), 7)], skip).unwrap();
         chunks.add_chunk(chunk(5, 4), &[(sid, 1)]).unwrap();
         chunks.add_chunk(chunk(4, 4), &[(scrat, 2)]).unwrap();
         assert_eq!(restored(chunks), Ok(expected));

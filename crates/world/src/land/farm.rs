@@ -10,7 +10,7 @@ use crate::{
 
 /// The field that a command is for, the player that gives it, and the log time.
 #[derive(Clone, Copy)]
-pub(super) struct Order {
+pub(super) struct Context {
     pub(super) field: FieldId,
     pub(super) player: PlayerName,
     pub(super) now: Millis,
@@ -18,43 +18,45 @@ pub(super) struct Order {
 
 impl Land {
     /// Applies a command about a field that costs nothing.
-    pub(super) fn farm(&mut self, order: Order, command: &Command) -> Result<Deed, Rejection> {
-        self.farm_for(order, command, Acorns::ZERO, None).map(|(deed, _)| deed)
+    pub(super) fn farm(&mut self, context: Context, command: &Command) -> Result<Deed, Rejection> {
+        self.apply_paid(context, command, Acorns::ZERO, None).map(|(deed, _)| deed)
     }
 
     /// Applies any command except `Register`, and returns what it has cost, which is at most `funds`. `seen` is the version that a
     /// buyer has named.
-    pub(super) fn farm_for(
+    pub(super) fn apply_paid(
         &mut self,
-        order: Order,
+        context: Context,
         command: &Command,
         funds: Acorns,
         seen: Option<u32>,
     ) -> Result<(Deed, Acorns), Rejection> {
-        let chunk = order.field.chunk();
+        let chunk = context.field.chunk();
         assert!(self.readiness(chunk) == Readiness::Ready, "{chunk:?} must be loaded before {command:?} is applied");
-        if self.is_being_traded(order.field) {
-            return Err(Rejection::BeingTraded { field: order.field });
+        if self.is_being_traded(context.field) {
+            return Err(Rejection::BeingTraded { field: context.field });
         }
         let free = |deed| (deed, Acorns::ZERO);
         let done = match *command {
             Command::Register => unreachable!("it is about no field"),
-            Command::Claim { character, .. } => self.claim(order, character).map(free),
-            Command::Plant { crop, .. } => self.plant(order, crop).map(free),
-            Command::Tend { .. } => self.tend(order).map(free),
-            Command::Harvest { .. } => self.harvest(order).map(free),
-            Command::Build { building, .. } | Command::BuildFor { building, .. } => self.build(order, building, funds),
-            Command::Offer { price, .. } => self.offer(order, price).map(free),
-            Command::Abandon { .. } => self.abandon(order).map(free),
-            Command::Buy { .. } => self.buy(order, funds, seen),
+            Command::Claim { character, .. } => self.claim(context, character).map(free),
+            Command::Plant { crop, .. } => self.plant(context, crop).map(free),
+            Command::Tend { .. } => self.tend(context).map(free),
+            Command::Harvest { .. } => self.harvest(context).map(free),
+            Command::Build { building, .. } | Command::BuildFor { building, .. } => {
+                self.build(context, building, funds)
+            }
+            Command::Offer { price, .. } => self.offer(context, price).map(free),
+            Command::Abandon { .. } => self.abandon(context).map(free),
+            Command::Buy { .. } => self.buy(context, funds, seen),
         }?;
         self.changes.chunks.insert(chunk);
         Ok(done)
     }
 
     /// The field changes hands with all that is on it, and its owner gets the price.
-    fn buy(&mut self, order: Order, funds: Acorns, seen: Option<u32>) -> Result<(Deed, Acorns), Rejection> {
-        let Order { field, player, .. } = order;
+    fn buy(&mut self, context: Context, funds: Acorns, seen: Option<u32>) -> Result<(Deed, Acorns), Rejection> {
+        let Context { field, player, .. } = context;
         let not_for_sale = |owner| Rejection::NotForSale { field, owner };
         let chunk = self.chunks.get(&field.chunk()).ok_or(not_for_sale(None))?;
         let owner = chunk.owner(field.offset()).ok_or(not_for_sale(None))?;
@@ -76,12 +78,12 @@ impl Land {
     /// Refuses one more field if the player has, or is about to get, as many in its chunk as the rules allow.
     fn check_room(&self, field: FieldId, player: PlayerName) -> Result<(), Rejection> {
         let limit = self.rules.fields_per_chunk;
-        let full = self.share_of(field.chunk(), &player) >= limit as usize;
+        let full = self.fields_with_incoming(field.chunk(), &player) >= limit as usize;
         if full { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
     }
 
-    fn claim(&mut self, order: Order, character: CharacterId) -> Result<Deed, Rejection> {
-        let Order { field, player, .. } = order;
+    fn claim(&mut self, context: Context, character: CharacterId) -> Result<Deed, Rejection> {
+        let Context { field, player, .. } = context;
         self.rules.character(character).ok_or_else(|| self.unknown(EntryKind::Character, character.0))?;
         let chunk = self.chunks.get(&field.chunk());
         if let Some(owner) = chunk.and_then(|chunk| chunk.owner(field.offset())) {
@@ -111,10 +113,10 @@ impl Land {
         self.changes.chunks.insert(field.chunk());
     }
 
-    fn plant(&mut self, order: Order, crop: CropId) -> Result<Deed, Rejection> {
-        let field = order.field;
+    fn plant(&mut self, context: Context, crop: CropId) -> Result<Deed, Rejection> {
+        let field = context.field;
         let entry = self.rules.crop(crop).ok_or_else(|| self.unknown(EntryKind::Crop, crop.0))?;
-        let plot = own(self.chunks.get_mut(&field.chunk()), order)?;
+        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
         if let Some(sown) = plot.sown() {
             return Err(Rejection::AlreadyPlanted { field, crop: sown.crop });
         }
@@ -123,14 +125,14 @@ impl Land {
             return Err(Rejection::WrongTerrain { field, terrain });
         }
         let effects = self.rules.effects(plot.character(), plot.structures().iter().copied());
-        plot.sow(Sown { crop, planted: order.now, ripens_after_ms: effects.ripens_after(entry), tended: false });
+        plot.sow(Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false });
         plot.touch();
         Ok(Deed::Planted)
     }
 
-    fn tend(&mut self, order: Order) -> Result<Deed, Rejection> {
-        let Order { field, now, .. } = order;
-        let plot = own(self.chunks.get_mut(&field.chunk()), order)?;
+    fn tend(&mut self, context: Context) -> Result<Deed, Rejection> {
+        let Context { field, now, .. } = context;
+        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
         let sown = plot.sown().ok_or(Rejection::NothingPlanted { field })?;
         if now >= sown.ripe() {
             return Err(Rejection::Ripe { field });
@@ -149,9 +151,9 @@ impl Land {
         Ok(Deed::Tended)
     }
 
-    fn harvest(&mut self, order: Order) -> Result<Deed, Rejection> {
-        let Order { field, player, now } = order;
-        let plot = own(self.chunks.get_mut(&field.chunk()), order)?;
+    fn harvest(&mut self, context: Context) -> Result<Deed, Rejection> {
+        let Context { field, player, now } = context;
+        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
         let sown = plot.sown().ok_or(Rejection::NothingPlanted { field })?;
         if now < sown.ripe() {
             return Err(Rejection::NotRipe { field, at: sown.ripe() });
@@ -165,11 +167,11 @@ impl Land {
         Ok(Deed::Harvested(amount))
     }
 
-    fn build(&mut self, order: Order, building: BuildingId, funds: Acorns) -> Result<(Deed, Acorns), Rejection> {
-        let field = order.field;
+    fn build(&mut self, context: Context, building: BuildingId, funds: Acorns) -> Result<(Deed, Acorns), Rejection> {
+        let field = context.field;
         let entry = self.rules.building(building).ok_or_else(|| self.unknown(EntryKind::Building, building.0))?;
         let price = entry.costs;
-        let plot = own(self.chunks.get_mut(&field.chunk()), order)?;
+        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
         if plot.structures().contains(&building) {
             return Err(Rejection::AlreadyBuilt { field, building });
         }
@@ -182,8 +184,8 @@ impl Land {
         Ok((Deed::Built, price))
     }
 
-    fn offer(&mut self, order: Order, price: Option<Acorns>) -> Result<Deed, Rejection> {
-        let plot = own(self.chunks.get_mut(&order.field.chunk()), order)?;
+    fn offer(&mut self, context: Context, price: Option<Acorns>) -> Result<Deed, Rejection> {
+        let plot = owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
         let max = self.rules.max_price;
         if let Some(price) = price.filter(|price| *price > max) {
             return Err(Rejection::PriceTooHigh { price, max });
@@ -193,13 +195,12 @@ impl Land {
         Ok(Deed::Offered)
     }
 
-    fn abandon(&mut self, order: Order) -> Result<Deed, Rejection> {
-        let chunk = self.chunks.get_mut(&order.field.chunk());
-        own(chunk, order)?;
-        let chunk = self.chunks.get_mut(&order.field.chunk()).expect("found just now");
-        chunk.vacate(order.field.offset()).touch();
-        self.estates.leave(&order.player, order.field.chunk());
-        self.estate_changed(order.player);
+    fn abandon(&mut self, context: Context) -> Result<Deed, Rejection> {
+        owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
+        let chunk = self.chunks.get_mut(&context.field.chunk()).expect("found just now");
+        chunk.vacate(context.field.offset()).touch();
+        self.estates.leave(&context.player, context.field.chunk());
+        self.estate_changed(context.player);
         Ok(Deed::Abandoned)
     }
 
@@ -215,8 +216,8 @@ impl Land {
 }
 
 /// The plot, if it belongs to the player that gives the command.
-fn own(chunk: Option<&mut Chunk>, order: Order) -> Result<&mut Plot, Rejection> {
-    let Order { field, player, .. } = order;
+fn owned_plot(chunk: Option<&mut Chunk>, context: Context) -> Result<&mut Plot, Rejection> {
+    let Context { field, player, .. } = context;
     let not_owner = |owner| Rejection::NotOwner { field, owner };
     let chunk = chunk.ok_or(not_owner(None))?;
     match chunk.owner(field.offset()) {

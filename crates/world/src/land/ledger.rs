@@ -3,7 +3,7 @@
 //! A harvest earns on the *channel* from its field's bucket to its player. A channel has at most one payment in flight,
 //! numbered from 1; what is earned meanwhile accrues and goes out as the next one. The payment is offered to the
 //! player's shard again and again until that shard says it has it ([`Outbox::settle`]); the wallet remembers the last
-//! number it took from each bucket ([`Purses::receive`]) and takes no number twice. Both ends are replicated state, so
+//! number it took from each bucket ([`Wallets::receive`]) and takes no number twice. Both ends are replicated state, so
 //! messages between them may be lost, doubled or late.
 //!
 //! Channels go with their bucket and purses with their player, so a split moves both whole. Numbers are never forgotten.
@@ -127,10 +127,10 @@ impl Outbox {
     }
 
     /// Takes out the channels of these buckets.
-    pub(super) fn split_off(&mut self, goes: impl Fn(Bucket) -> bool) -> Self {
+    pub(super) fn split_off(&mut self, moves: impl Fn(Bucket) -> bool) -> Self {
         Self {
-            channels: self.channels.extract_if(.., |(from, _), _| goes(*from)).collect(),
-            unsettled: self.unsettled.extract_if(.., |(_, from)| goes(*from)).collect(),
+            channels: self.channels.extract_if(.., |(from, _), _| moves(*from)).collect(),
+            unsettled: self.unsettled.extract_if(.., |(_, from)| moves(*from)).collect(),
         }
     }
 
@@ -152,86 +152,86 @@ impl Outbox {
 
 /// One player's wallet.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Purse {
+pub(super) struct Wallet {
     /// Whether the player has entered the world; acorns may arrive before it does.
     pub(super) registered: bool,
-    pub(super) wallet: Acorns,
+    pub(super) balance: Acorns,
     /// The last payment taken from each bucket, by bucket.
-    pub(super) taken: Vec<(Bucket, u64)>,
+    pub(super) received: Vec<(Bucket, u64)>,
 }
 
-impl Purse {
-    pub(super) fn last_taken(&self, from: Bucket) -> u64 {
-        self.taken.binary_search_by_key(&from, |entry| entry.0).map_or(0, |at| self.taken[at].1)
+impl Wallet {
+    pub(super) fn last_received(&self, from: Bucket) -> u64 {
+        self.received.binary_search_by_key(&from, |entry| entry.0).map_or(0, |at| self.received[at].1)
     }
 
     /// How much of what was due is not in the wallet yet.
-    pub(super) fn lacks(&self, due: &Due) -> Acorns {
-        match self.last_taken(due.from).cmp(&due.seq) {
+    pub(super) fn outstanding(&self, due: &Due) -> Acorns {
+        match self.last_received(due.from).cmp(&due.seq) {
             Ordering::Less => plus(due.in_flight, due.accruing),
             Ordering::Equal => due.accruing,
             Ordering::Greater => Acorns::ZERO,
         }
     }
 
-    pub(super) fn in_order(&self) -> bool {
-        self.taken.windows(2).all(|pair| pair[0].0 < pair[1].0) && self.taken.iter().all(|entry| entry.1 > 0)
+    pub(super) fn is_sorted(&self) -> bool {
+        self.received.windows(2).all(|pair| pair[0].0 < pair[1].0) && self.received.iter().all(|entry| entry.1 > 0)
     }
 }
 
 /// The receiving side.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Purses {
-    players: BTreeMap<PlayerName, Purse>,
-    /// See [`Purses::digest`].
+pub(super) struct Wallets {
+    players: BTreeMap<PlayerName, Wallet>,
+    /// See [`Wallets::digest`].
     digest: u64,
 }
 
 /// What one purse adds to the digest: nothing, if there might as well be none.
-fn digest_of(player: &PlayerName, purse: &Purse) -> u64 {
-    let Purse { registered, wallet, .. } = purse;
-    let content = wallet.0 << 1 | u64::from(*registered);
+fn digest_of(player: &PlayerName, wallet: &Wallet) -> u64 {
+    let Wallet { registered, balance, .. } = wallet;
+    let content = balance.0 << 1 | u64::from(*registered);
     if content == 0 { 0 } else { xxh3_64_with_seed(player.as_bytes(), content) }
 }
 
-impl Purses {
+impl Wallets {
     /// A number that differs wherever anybody's wallet does.
     pub(super) fn digest(&self) -> u64 {
         self.digest
     }
 
     /// Changes a player's purse, which may be new.
-    fn change<T>(&mut self, player: &PlayerName, change: impl FnOnce(&mut Purse) -> T) -> T {
-        let purse = self.players.entry(*player).or_default();
-        let before = digest_of(player, purse);
-        let changed = change(purse);
-        self.digest = self.digest.wrapping_sub(before).wrapping_add(digest_of(player, purse));
+    fn change<T>(&mut self, player: &PlayerName, change: impl FnOnce(&mut Wallet) -> T) -> T {
+        let wallet = self.players.entry(*player).or_default();
+        let before = digest_of(player, wallet);
+        let changed = change(wallet);
+        self.digest = self.digest.wrapping_sub(before).wrapping_add(digest_of(player, wallet));
         changed
     }
 
-    pub(super) fn get(&self, player: &PlayerName) -> Option<&Purse> {
+    pub(super) fn get(&self, player: &PlayerName) -> Option<&Wallet> {
         self.players.get(player)
     }
 
     /// Registers the player and gives it `grant`; false if it was registered already.
     pub(super) fn register(&mut self, player: &PlayerName, grant: Acorns) -> bool {
-        self.change(player, |purse| {
-            let new = !std::mem::replace(&mut purse.registered, true);
+        self.change(player, |wallet| {
+            let new = !std::mem::replace(&mut wallet.registered, true);
             if new {
-                purse.wallet = plus(purse.wallet, grant);
+                wallet.balance = plus(wallet.balance, grant);
             }
             new
         })
     }
 
     /// Takes acorns out of a wallet that holds at least so many. (Somebody who has none yet may take none out.)
-    pub(super) fn take(&mut self, player: &PlayerName, amount: Acorns) {
-        self.change(player, |purse| purse.wallet = minus(purse.wallet, amount));
+    pub(super) fn debit(&mut self, player: &PlayerName, amount: Acorns) {
+        self.change(player, |wallet| wallet.balance = minus(wallet.balance, amount));
     }
 
     /// Puts acorns back into a wallet.
-    pub(super) fn put(&mut self, player: &PlayerName, amount: Acorns) {
-        self.change(player, |purse| purse.wallet = plus(purse.wallet, amount));
+    pub(super) fn credit(&mut self, player: &PlayerName, amount: Acorns) {
+        self.change(player, |wallet| wallet.balance = plus(wallet.balance, amount));
     }
 
     /// Takes a payment; false if it was taken before (or never sent).
@@ -240,21 +240,21 @@ impl Purses {
             // Numbers begin at 1, so no shard ever sent this.
             return false;
         }
-        self.change(&payment.player, |purse| {
-            match purse.taken.binary_search_by_key(&payment.from, |entry| entry.0) {
-                Ok(at) if payment.seq <= purse.taken[at].1 => return false,
-                Ok(at) => purse.taken[at].1 = payment.seq,
-                Err(at) => purse.taken.insert(at, (payment.from, payment.seq)),
+        self.change(&payment.player, |wallet| {
+            match wallet.received.binary_search_by_key(&payment.from, |entry| entry.0) {
+                Ok(at) if payment.seq <= wallet.received[at].1 => return false,
+                Ok(at) => wallet.received[at].1 = payment.seq,
+                Err(at) => wallet.received.insert(at, (payment.from, payment.seq)),
             }
-            purse.wallet = plus(purse.wallet, payment.amount);
+            wallet.balance = plus(wallet.balance, payment.amount);
             true
         })
     }
 
     /// Takes out the wallets of these players.
-    pub(super) fn split_off(&mut self, goes: impl Fn(&PlayerName) -> bool) -> Self {
-        let players: BTreeMap<PlayerName, Purse> = self.players.extract_if(.., |player, _| goes(player)).collect();
-        let gone = players.iter().map(|(player, purse)| digest_of(player, purse));
+    pub(super) fn split_off(&mut self, moves: impl Fn(&PlayerName) -> bool) -> Self {
+        let players: BTreeMap<PlayerName, Wallet> = self.players.extract_if(.., |player, _| moves(player)).collect();
+        let gone = players.iter().map(|(player, wallet)| digest_of(player, wallet));
         let digest = gone.fold(0, u64::wrapping_add);
         self.digest = self.digest.wrapping_sub(digest);
         Self { players, digest }
@@ -268,13 +268,13 @@ impl Purses {
 
     /// What is in all wallets together.
     pub(super) fn sum(&self) -> Acorns {
-        self.players.values().map(|purse| purse.wallet).fold(Acorns::ZERO, plus)
+        self.players.values().map(|wallet| wallet.balance).fold(Acorns::ZERO, plus)
     }
 
     /// Restores a wallet from a page; false if there was one already.
-    pub(super) fn restore(&mut self, player: PlayerName, purse: Purse) -> bool {
-        self.digest = self.digest.wrapping_add(digest_of(&player, &purse));
-        self.players.insert(player, purse).is_none()
+    pub(super) fn restore(&mut self, player: PlayerName, wallet: Wallet) -> bool {
+        self.digest = self.digest.wrapping_add(digest_of(&player, &wallet));
+        self.players.insert(player, wallet).is_none()
     }
 
     pub(super) fn entries(&self) -> usize {

@@ -14,34 +14,34 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | `farm` | the rules of one field |
-//! | `estate` | who has how much, and where, of all this land |
-//! | `ledger` | wallets, and harvests on their way to them |
-//! | `errands` | what this land has other land do, and what it does for other land |
-//! | `trades` | offers, and how they are carried out |
-//! | `promises` | what is set aside meanwhile |
-//! | `audit` | what must add up |
+//! | `farm` | the rules of each command about a field |
+//! | `estate` | the ownership index, by player and by chunk |
+//! | `ledger` | wallets, and the outbox of payments to them |
+//! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
+//! | `trades` | offers, and the atomic commit of trades |
+//! | `audit` | the conservation of acorns |
 //! | `chunk`, `plot` | fields in memory, compactly |
-//! | `page` | fields, wallets and outboxes as bytes |
-//! | `residency` | what is in memory, and what is only in the store |
-//! | `split` | one land becomes two, and two become one |
+//! | `page` | the keys and encoding of checkpoint pages |
+//! | `residency` | checkpoints, recovery, and the chunk cache |
+//! | `split` | splitting and merging |
 //!
 //! Invariants: a rejection changes nothing; a field's version counts its changes and never goes back, not even when the
 //! field is abandoned; loading and evicting chunks never changes an answer; [`Totals::check`] holds.
 
 mod audit;
 mod chunk;
-mod errands;
+mod errand_receiver;
+mod errand_sender;
 mod estate;
 mod farm;
 mod ledger;
 mod page;
 mod plot;
-mod promises;
 mod residency;
 mod split;
 mod trades;
 
+use crate::command::Route;
 use crate::errand::Chore;
 use crate::{
     Acorns, Asker, Block, Bucket, Census, ChunkId, Command, FeatureLevel, FieldId, FieldView, Millis, Outcome,
@@ -49,15 +49,16 @@ use crate::{
 };
 pub use audit::{Imbalance, Totals, audit};
 use chunk::Chunk;
-use errands::{Agenda, Ran};
+use errand_receiver::ErrandHistory;
+use errand_sender::Activities;
 use estate::Estates;
 pub use ledger::{Due, Payment};
-use ledger::{Outbox, Purse, Purses, minus, plus};
+use ledger::{Outbox, Wallet, Wallets, minus, plus};
 pub use page::{PageError, PageFault, PageKey};
-use promises::Promises;
 pub use residency::Readiness;
 use std::collections::{BTreeMap, BTreeSet};
 pub use trades::Decided;
+use trades::IntentIndex;
 
 /// One shard's part of the world.
 #[derive(Clone, Debug)]
@@ -73,14 +74,14 @@ pub struct Land {
     chunk_bytes: usize,
     /// The chunk at which the last eviction stopped; the next one goes on after it.
     hand: Option<ChunkId>,
-    purses: Purses,
+    wallets: Wallets,
     outbox: Outbox,
     /// What players of this land have under way elsewhere.
-    agenda: Agenda,
+    activities: Activities,
     /// What was run on this land for players, wherever those are.
-    ran: BTreeMap<(Bucket, PlayerName), Ran>,
+    histories: BTreeMap<(Bucket, PlayerName), ErrandHistory>,
     /// What of it is set aside for trades.
-    promises: Promises,
+    intents: IntentIndex,
     /// See [`Land::begin`].
     entry: u64,
     estates: Estates,
@@ -102,14 +103,15 @@ struct Changes {
     players: BTreeSet<PlayerName>,
     channels: BTreeSet<(Bucket, PlayerName)>,
     estates: BTreeSet<PlayerName>,
-    affairs: BTreeSet<PlayerName>,
-    ran: BTreeSet<(Bucket, PlayerName)>,
+    activities: BTreeSet<PlayerName>,
+    histories: BTreeSet<(Bucket, PlayerName)>,
 }
 
 impl Changes {
     fn is_empty(&self) -> bool {
-        let Self { head, chunks, players, channels, estates, affairs, ran } = self;
-        !head && [chunks.len(), players.len(), channels.len(), estates.len(), affairs.len(), ran.len()] == [0; 6]
+        let Self { head, chunks, players, channels, estates, activities, histories } = self;
+        !head
+            && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
     }
 }
 
@@ -124,11 +126,11 @@ impl Land {
             stored: BTreeSet::new(),
             chunk_bytes: 0,
             hand: None,
-            purses: Purses::default(),
+            wallets: Wallets::default(),
             outbox: Outbox::default(),
-            agenda: Agenda::default(),
-            ran: BTreeMap::new(),
-            promises: Promises::default(),
+            activities: Activities::default(),
+            histories: BTreeMap::new(),
+            intents: IntentIndex::default(),
             entry: 0,
             estates: Estates::default(),
             totals: Totals::default(),
@@ -168,11 +170,15 @@ impl Land {
 
     /// The same for a caller who wants to be told by [`Land::conclude`] what became of a command that costs acorns.
     pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
-        if let Some(funds) = command.funds() {
-            return self.commission(*player, |until| Chore::Do(*command, until), funds, (now, asker));
-        }
-        let Some(field) = command.field() else { return self.register(player) };
-        match self.farm(farm::Order { field, player: *player, now }, command) {
+        let field = match command.route() {
+            Route::Field(field) => field,
+            Route::Register => return self.register(player),
+            Route::Errand => {
+                let funds = command.funds().unwrap_or(Acorns::ZERO);
+                return self.begin_paid_errand(*player, |until| Chore::Do(*command, until), funds, (now, asker));
+            }
+        };
+        match self.farm(farm::Context { field, player: *player, now }, command) {
             Ok(deed) => Outcome::Done { deed, field: self.field(field) },
             Err(rejection) => Outcome::Rejected(rejection),
         }
@@ -180,7 +186,7 @@ impl Land {
 
     /// Begins a purchase. [`Land::conclude`] will tell `asker` what came of it.
     pub fn purchase(&mut self, asker: Asker, now: Millis, player: PlayerName, purchase: Purchase) -> Outcome {
-        self.commission(player, |until| Chore::Buy(purchase, until), purchase.at_most, (now, asker))
+        self.begin_paid_errand(player, |until| Chore::Buy(purchase, until), purchase.at_most, (now, asker))
     }
 
     /// A field as it is now. Its chunk must be [`Readiness::Ready`].
@@ -224,8 +230,8 @@ impl Land {
 
     /// A player whose bucket belongs to this land; `None` until it has registered.
     pub fn player(&self, name: &PlayerName) -> Option<PlayerView> {
-        let purse = self.purses.get(name).filter(|purse| purse.registered)?;
-        Some(PlayerView { name: *name, acorns: purse.wallet })
+        let wallet = self.wallets.get(name).filter(|wallet| wallet.registered)?;
+        Some(PlayerView { name: *name, acorns: wallet.balance })
     }
 
     /// How many fields of this land a player has, and the acorns harvested here that its wallet is not known to have
@@ -241,9 +247,9 @@ impl Land {
 
     /// How much of what other land owed a player has not come into the wallet yet.
     pub fn lacks(&self, player: &PlayerName, dues: &[Due]) -> Acorns {
-        let nothing = Purse::default();
-        let purse = self.purses.get(player).unwrap_or(&nothing);
-        dues.iter().map(|due| purse.lacks(due)).fold(Acorns::ZERO, plus)
+        let nothing = Wallet::default();
+        let wallet = self.wallets.get(player).unwrap_or(&nothing);
+        dues.iter().map(|due| wallet.outstanding(due)).fold(Acorns::ZERO, plus)
     }
 
     /// The chunks of this land in which a player has fields, and how many in each; by chunk.
@@ -291,10 +297,10 @@ impl Land {
     /// Takes a payment into a wallet of this land, unless it was taken before. Either way the source may be told that
     /// it is here.
     pub fn receive(&mut self, payment: &Payment) {
-        if self.purses.receive(payment) {
+        if self.wallets.receive(payment) {
             self.totals.wallets = plus(self.totals.wallets, payment.amount);
             self.totals.received = plus(self.totals.received, payment.amount);
-            self.totals = self.totals.turned_over();
+            self.totals = self.totals.rebased();
             self.changes.head = true;
             self.changes.players.insert(payment.player);
         }
@@ -302,7 +308,7 @@ impl Land {
 
     /// Whether a wallet of this land has taken that payment.
     pub fn has_received(&self, payment: &Payment) -> bool {
-        self.purses.get(&payment.player).is_some_and(|purse| payment.seq <= purse.last_taken(payment.from))
+        self.wallets.get(&payment.player).is_some_and(|wallet| payment.seq <= wallet.last_received(payment.from))
     }
 
     /// Notes that the player's shard has that payment: it leaves this land, and the next one goes out if anything has
@@ -312,7 +318,7 @@ impl Land {
             let channel = *self.outbox.channel(from, *player).expect("it settled just now");
             let totals = &mut self.totals;
             totals.settled = plus(totals.settled, amount);
-            *totals = totals.turned_over();
+            *totals = totals.rebased();
             totals.in_flight = plus(minus(totals.in_flight, amount), channel.in_flight);
             totals.accruing = minus(totals.accruing, channel.in_flight);
             self.changes.head = true;
@@ -323,7 +329,7 @@ impl Land {
 
     /// A number that differs wherever the wallet of any player of this land does.
     pub fn wallets_digest(&self) -> u64 {
-        self.purses.digest()
+        self.wallets.digest()
     }
 
     /// The acorns of this land. See [`audit()`] for what must add up over a world.
@@ -333,7 +339,7 @@ impl Land {
 
     fn register(&mut self, player: &PlayerName) -> Outcome {
         let grant = self.rules.starting_acorns;
-        let new = self.purses.register(player, grant);
+        let new = self.wallets.register(player, grant);
         if new {
             self.totals.wallets = plus(self.totals.wallets, grant);
             self.totals.granted = plus(self.totals.granted, grant);

@@ -36,7 +36,7 @@ impl PageKey {
     /// How much of the page with this key a node needs when it starts: its first so many bytes, or `None` for all of it. Chunks stay on the
     /// disk until somebody looks at them; only who has land there is known at once.
     pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
-        (key.first() == Some(&Self::CHUNK_TAG)).then(|| Page::first_part(page).len())
+        (key.first() == Some(&Self::CHUNK_TAG)).then(|| Page::owner_prefix(page).len())
     }
 
     /// A tag byte, then the key: integers big-endian, names as UTF-8.
@@ -129,11 +129,11 @@ pub enum PageFault {
 }
 
 /// The form of most pages.
-const FORM: u8 = 1;
+const FORMAT_PLAIN: u8 = 1;
 /// The form of a chunk's page that lists the owners first. Their length (4 bytes, big-endian) follows, then they, then the fields.
-const LISTED: u8 = 2;
+const FORMAT_WITH_OWNERS: u8 = 2;
 /// Where the owners begin.
-const OWNERS: usize = 5;
+const OWNERS_OFFSET: usize = 5;
 
 /// Players, and how many fields each has.
 pub(super) type Owners = Vec<(PlayerName, u16)>;
@@ -143,19 +143,21 @@ pub(super) struct Page;
 
 impl Page {
     /// Appends the page of a chunk that lists its owners.
-    pub(super) fn encode_listed(into: &mut Vec<u8>, owners: &Owners, plots: &impl Serialize) {
+    pub(super) fn encode_with_owners(into: &mut Vec<u8>, owners: &Owners, plots: &impl Serialize) {
         let begin = into.len();
-        into.extend_from_slice(&[LISTED, 0, 0, 0, 0]);
+        into.extend_from_slice(&[FORMAT_WITH_OWNERS, 0, 0, 0, 0]);
         rmp_serde::encode::write(into, owners).expect("writing to memory, of types that have a length");
-        let length = u32::try_from(into.len() - begin - OWNERS).expect("a chunk has at most 4,096 owners");
-        into[begin + 1..begin + OWNERS].copy_from_slice(&length.to_be_bytes());
+        let length = u32::try_from(into.len() - begin - OWNERS_OFFSET).expect("a chunk has at most 4,096 owners");
+        into[begin + 1..begin + OWNERS_OFFSET].copy_from_slice(&length.to_be_bytes());
         rmp_serde::encode::write(into, plots).expect("writing to memory, of types that have a length");
     }
 
     /// The part of a chunk's page that tells its owners; of other forms, only the form.
-    fn first_part(page: &[u8]) -> &[u8] {
+    fn owner_prefix(page: &[u8]) -> &[u8] {
         let length = match page {
-            [LISTED, a, b, c, d, ..] => OWNERS.saturating_add(u32::from_be_bytes([*a, *b, *c, *d]) as usize),
+            [FORMAT_WITH_OWNERS, a, b, c, d, ..] => {
+                OWNERS_OFFSET.saturating_add(u32::from_be_bytes([*a, *b, *c, *d]) as usize)
+            }
             _ => 1,
         };
         &page[..length.min(page.len())]
@@ -163,10 +165,10 @@ impl Page {
 
     /// A chunk's owners, according to the first part of its page; `None` if it does not list them.
     pub(super) fn owners(page: &[u8]) -> Result<Option<Owners>, PageFault> {
-        match Self::first_part(page) {
-            [FORM, ..] => Ok(None),
-            [LISTED, _, _, _, _, owners @ ..] => exactly(owners).map(Some),
-            [LISTED, ..] => Err(PageFault::Invalid("no owners")),
+        match Self::owner_prefix(page) {
+            [FORMAT_PLAIN, ..] => Ok(None),
+            [FORMAT_WITH_OWNERS, _, _, _, _, owners @ ..] => decode_exact(owners).map(Some),
+            [FORMAT_WITH_OWNERS, ..] => Err(PageFault::Invalid("no owners")),
             other => Err(PageFault::Form(other.first().copied())),
         }
     }
@@ -177,26 +179,26 @@ impl Page {
             let (names, plots): (Vec<PlayerName>, _) = Self::decode(page)?;
             return Ok((names.into_iter().map(|name| (name, None)).collect(), plots));
         };
-        let plots = exactly(&page[Self::first_part(page).len()..])?;
+        let plots = decode_exact(&page[Self::owner_prefix(page).len()..])?;
         Ok((owners.into_iter().map(|(name, fields)| (name, Some(fields))).collect(), plots))
     }
 
     /// Appends a page to `into`.
     pub(super) fn encode<T: Serialize>(into: &mut Vec<u8>, value: &T) {
-        into.push(FORM);
+        into.push(FORMAT_PLAIN);
         rmp_serde::encode::write(into, value).expect("writing to memory, of types that have a length");
     }
 
     pub(super) fn decode<T: DeserializeOwned>(page: &[u8]) -> Result<T, PageFault> {
         match page.split_first() {
-            Some((&FORM, rest)) => exactly(rest),
+            Some((&FORMAT_PLAIN, rest)) => decode_exact(rest),
             _ => Err(PageFault::Form(page.first().copied())),
         }
     }
 }
 
 /// Decodes a value that takes all of `bytes`.
-fn exactly<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, PageFault> {
+fn decode_exact<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, PageFault> {
     let value = T::deserialize(&mut rmp_serde::Deserializer::new(&mut bytes))
         .map_err(|refused| PageFault::Decode(refused.to_string()))?;
     if bytes.is_empty() { Ok(value) } else { Err(PageFault::Trailing(bytes.len())) }

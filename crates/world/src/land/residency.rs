@@ -1,10 +1,10 @@
 //! What is in memory and what is in the store: checkpoints, recovery, loading and evicting chunks.
 
 use super::{
-    Changes, Chunk, Land, PageError, PageKey, Ran, Totals,
-    errands::Affairs,
+    Changes, Chunk, ErrandHistory, Land, PageError, PageKey, Totals,
+    errand_sender::PlayerActivity,
     estate::EstatesBuilder,
-    ledger::{Channel, Purse, plus},
+    ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
 };
 use crate::{Acorns, ChunkId, FeatureLevel, RuleBook, WorldSeed};
@@ -22,9 +22,9 @@ pub enum Readiness {
 }
 
 /// What a map's node costs per entry beyond the entry itself, in bytes, when the node is three quarters full.
-pub(super) const NODE: usize = 16;
+pub(super) const BTREE_OVERHEAD: usize = 16;
 /// The most chunks that one call of [`Land::evict_cold`] looks at.
-const PASSED_AT_ONCE: usize = 4_096;
+const MAX_SCANNED: usize = 4_096;
 
 /// Appends a page to a buffer.
 type Write<'a> = &'a dyn Fn(&mut Vec<u8>);
@@ -37,8 +37,8 @@ struct Head {
     harvested: Acorns,
     settled: Acorns,
     /// Not written before anybody has paid for anything: the first release would not read it.
-    #[serde(default, skip_serializing_if = "is_nothing")]
-    trade: (Acorns, Acorns, Acorns),
+    #[serde(default, skip_serializing_if = "is_zero")]
+    spending: (Acorns, Acorns, Acorns),
 }
 
 /// What pages tell of who has land.
@@ -56,18 +56,18 @@ impl Owners {
         if let Some(list) = Page::owners(page).map_err(refused(key))?
             && self.listed.insert(chunk)
         {
-            self.estates.add_chunk(chunk, &list).ok_or_else(|| nobodys(key))?;
+            self.estates.add_chunk(chunk, &list).ok_or_else(|| invalid_ownership(key))?;
         }
         Ok(())
     }
 }
 
-fn nobodys(key: PageKey) -> PageError {
+fn invalid_ownership(key: PageKey) -> PageError {
     refused(key)(PageFault::Invalid("land that nobody can have"))
 }
 
-fn is_nothing(trade: &(Acorns, Acorns, Acorns)) -> bool {
-    *trade == Default::default()
+fn is_zero(spending: &(Acorns, Acorns, Acorns)) -> bool {
+    *spending == Default::default()
 }
 
 impl Land {
@@ -80,27 +80,27 @@ impl Land {
         stored: impl IntoIterator<Item = (ChunkId, C)>,
     ) -> Result<Self, PageError> {
         let mut land = Self::new(seed, rules);
-        let mut headed = false;
+        let mut has_head = false;
         let (mut estates, mut owners) = (BTreeMap::new(), Owners::default());
         for (key, page) in pages {
             let page = page.as_ref();
             let new = match key {
                 PageKey::Head => {
                     land.restore_head(page).map_err(refused(key))?;
-                    !std::mem::replace(&mut headed, true)
+                    !std::mem::replace(&mut has_head, true)
                 }
                 PageKey::Chunk(id) => {
                     let chunk = Chunk::from_page(id, page, &land.rules).map_err(refused(key))?;
                     owners.read(id, page)?;
-                    land.take_in(id, chunk)
+                    land.insert_chunk(id, chunk)
                 }
                 PageKey::Player(player) => {
-                    let purse: Purse = Page::decode(page).map_err(refused(key))?;
-                    if !purse.in_order() {
+                    let wallet: Wallet = Page::decode(page).map_err(refused(key))?;
+                    if !wallet.is_sorted() {
                         return Err(refused(key)(PageFault::Invalid("payments out of order")));
                     }
-                    land.totals.wallets = plus(land.totals.wallets, purse.wallet);
-                    land.purses.restore(player, purse)
+                    land.totals.wallets = plus(land.totals.wallets, wallet.balance);
+                    land.wallets.restore(player, wallet)
                 }
                 PageKey::Channel(from, player) => {
                     let channel: Channel = Page::decode(page).map_err(refused(key))?;
@@ -113,19 +113,19 @@ impl Land {
                     land.outbox.restore(from, player, channel)
                 }
                 PageKey::Affairs(player) => {
-                    let affairs: Affairs = Page::decode(page).map_err(refused(key))?;
-                    let nobodys = PageFault::Invalid("errands that nobody can have given");
-                    let set_aside = affairs.set_aside().ok_or_else(|| refused(key)(nobodys))?;
+                    let activity: PlayerActivity = Page::decode(page).map_err(refused(key))?;
+                    let fault = PageFault::Invalid("errands that nobody can have given");
+                    let set_aside = activity.escrowed().ok_or_else(|| refused(key)(fault))?;
                     land.totals.set_aside = plus(land.totals.set_aside, set_aside);
-                    land.agenda.restore(player, affairs)
+                    land.activities.restore(player, activity)
                 }
                 PageKey::Ran(from, player) => {
-                    let ran: Ran = Page::decode(page).map_err(refused(key))?;
-                    for held in ran.held() {
-                        land.totals.set_aside = plus(land.totals.set_aside, held.acorns());
-                        land.promises.add(held, player, 0);
+                    let history: ErrandHistory = Page::decode(page).map_err(refused(key))?;
+                    for intent in history.intents() {
+                        land.totals.set_aside = plus(land.totals.set_aside, intent.acorns());
+                        land.intents.add(intent, player, 0);
                     }
-                    land.ran.insert((from, player), ran).is_none()
+                    land.histories.insert((from, player), history).is_none()
                 }
                 PageKey::Estate(player) => {
                     let chunks: Vec<(ChunkId, u16)> = Page::decode(page).map_err(refused(key))?;
@@ -146,11 +146,11 @@ impl Land {
         for (player, chunks) in estates {
             // (A chunk without a page went with another part of the land when that was split.)
             let is_here = |chunk: &ChunkId| land.chunks.contains_key(chunk) || land.stored.contains(chunk);
-            let tells_itself = |chunk: &ChunkId| owners.listed.contains(chunk) || !is_here(chunk);
-            let added = owners.estates.add_player(player, chunks, tells_itself);
-            added.ok_or_else(|| nobodys(PageKey::Estate(player)))?;
+            let skip = |chunk: &ChunkId| owners.listed.contains(chunk) || !is_here(chunk);
+            let added = owners.estates.add_player(player, chunks, skip);
+            added.ok_or_else(|| invalid_ownership(PageKey::Estate(player)))?;
         }
-        owners.estates.build(&mut land.estates).map_err(|chunk| nobodys(PageKey::Chunk(chunk)))?;
+        owners.estates.build(&mut land.estates).map_err(|chunk| invalid_ownership(PageKey::Chunk(chunk)))?;
         land.totals.check()?;
         land.changes = Changes::default();
         Ok(land)
@@ -189,7 +189,7 @@ impl Land {
         }
         let loaded = Chunk::from_page(chunk, page, &self.rules).map_err(refused(PageKey::Chunk(chunk)))?;
         self.stored.remove(&chunk);
-        self.take_in(chunk, loaded);
+        self.insert_chunk(chunk, loaded);
         Ok(())
     }
 
@@ -201,7 +201,7 @@ impl Land {
             return false;
         }
         let Some(evicted) = self.chunks.remove(&chunk) else { return false };
-        self.chunk_bytes -= evicted.weight();
+        self.chunk_bytes -= evicted.counted_bytes();
         self.stored.insert(chunk);
         true
     }
@@ -213,12 +213,12 @@ impl Land {
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         let enough = self.chunk_bytes.saturating_sub(bytes);
         let mut evicted = 0;
-        for _ in 0..self.chunks.len().min(PASSED_AT_ONCE) {
-            let behind = (self.hand.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
-            let next = self.chunks.range(behind).next().or_else(|| self.chunks.first_key_value());
+        for _ in 0..self.chunks.len().min(MAX_SCANNED) {
+            let after_hand = (self.hand.map_or(Bound::Unbounded, Bound::Excluded), Bound::Unbounded);
+            let next = self.chunks.range(after_hand).next().or_else(|| self.chunks.first_key_value());
             let Some((&id, chunk)) = next.filter(|_| self.chunk_bytes > enough) else { break };
             self.hand = Some(id);
-            if !chunk.pass_by() && self.evict(id) {
+            if !chunk.take_used() && self.evict(id) {
                 evicted += 1;
             }
         }
@@ -231,17 +231,17 @@ impl Land {
     }
 
     /// Takes a chunk into memory; returns whether it was not there yet.
-    fn take_in(&mut self, id: ChunkId, chunk: Chunk) -> bool {
+    fn insert_chunk(&mut self, id: ChunkId, chunk: Chunk) -> bool {
         let new = self.chunks.insert(id, chunk).is_none();
-        self.weigh(id);
+        self.recount(id);
         new
     }
 
-    fn weigh(&mut self, id: ChunkId) {
+    fn recount(&mut self, id: ChunkId) {
         if let Some(chunk) = self.chunks.get_mut(&id) {
             chunk.touch();
-            self.chunk_bytes -= chunk.weight();
-            self.chunk_bytes += chunk.weigh();
+            self.chunk_bytes -= chunk.counted_bytes();
+            self.chunk_bytes += chunk.recount();
         }
     }
 
@@ -259,7 +259,8 @@ impl Land {
 
     /// The same changes, one after the other, each page in a buffer that the next one overwrites.
     pub fn drain_changes(&mut self, mut take: impl FnMut(PageKey, Option<&[u8]>)) {
-        let Changes { head, chunks, players, channels, estates, affairs, ran } = std::mem::take(&mut self.changes);
+        let Changes { head, chunks, players, channels, estates, activities, histories } =
+            std::mem::take(&mut self.changes);
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
             page.clear();
@@ -270,17 +271,17 @@ impl Land {
         };
         if head {
             let Totals { granted, received, harvested, settled, spent, brought, gone, .. } = self.totals;
-            let head = Head { granted, received, harvested, settled, trade: (spent, brought, gone) };
+            let head = Head { granted, received, harvested, settled, spending: (spent, brought, gone) };
             take(PageKey::Head, Some(&|page| Page::encode(page, &head)));
         }
         for id in chunks {
-            self.weigh(id);
+            self.recount(id);
             let chunk = self.chunks.get(&id).expect("a changed chunk is never evicted");
             take(PageKey::Chunk(id), Some(&|page| chunk.to_page(self.lists_owners, page)));
         }
         for player in players {
-            match self.purses.get(&player) {
-                Some(purse) => take(PageKey::Player(player), Some(&|page| Page::encode(page, purse))),
+            match self.wallets.get(&player) {
+                Some(wallet) => take(PageKey::Player(player), Some(&|page| Page::encode(page, wallet))),
                 None => take(PageKey::Player(player), None),
             }
         }
@@ -290,13 +291,13 @@ impl Land {
                 None => take(PageKey::Channel(from, player), None),
             }
         }
-        for player in affairs {
-            if let Some(affairs) = self.agenda.get(&player) {
-                take(PageKey::Affairs(player), Some(&|page| Page::encode(page, affairs)));
+        for player in activities {
+            if let Some(activity) = self.activities.get(&player) {
+                take(PageKey::Affairs(player), Some(&|page| Page::encode(page, activity)));
             }
         }
-        for (from, player) in ran {
-            take(PageKey::Ran(from, player), Some(&|page| Page::encode(page, &self.ran[&(from, player)])));
+        for (from, player) in histories {
+            take(PageKey::Ran(from, player), Some(&|page| Page::encode(page, &self.histories[&(from, player)])));
         }
         self.lists_estates |= !estates.is_empty();
         for player in estates {
@@ -310,11 +311,14 @@ impl Land {
     /// About how much memory it takes, in bytes: for reports, since it looks at every chunk.
     pub fn heap_bytes(&self) -> usize {
         self.chunks.values().map(Chunk::bytes).sum::<usize>()
-            + self.stored.len() * (size_of::<ChunkId>() + NODE)
-            + self.purses.entries() * (size_of::<(super::PlayerName, Purse)>() * 4 / 3 + NODE)
-            + self.outbox.entries() * (size_of::<(super::PlayerName, Channel)>() * 4 / 3 + NODE)
-            + self.agenda.entries() * (size_of::<(super::PlayerName, Affairs)>() * 4 / 3 + NODE)
-            + self.ran.len() * (size_of::<(super::PlayerName, Ran)>() * 4 / 3 + NODE + Ran::USUAL_BYTES)
+            + self.stored.len() * (size_of::<ChunkId>() + BTREE_OVERHEAD)
+            + self.wallets.entries() * (size_of::<(super::PlayerName, Wallet)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.outbox.entries() * (size_of::<(super::PlayerName, Channel)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.activities.entries() * (size_of::<(super::PlayerName, PlayerActivity)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.histories.len()
+                * (size_of::<(super::PlayerName, ErrandHistory)>() * 4 / 3
+                    + BTREE_OVERHEAD
+                    + ErrandHistory::USUAL_BYTES)
             + self.estates.heap_bytes()
     }
 
@@ -326,7 +330,7 @@ impl Land {
     }
 
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {
-        let Head { granted, received, harvested, settled, trade: (spent, brought, gone) } = Page::decode(page)?;
+        let Head { granted, received, harvested, settled, spending: (spent, brought, gone) } = Page::decode(page)?;
         self.totals = Totals { granted, received, harvested, settled, spent, brought, gone, ..self.totals };
         Ok(())
     }

@@ -6,9 +6,9 @@
 
 use super::{
     Changes, Chunk, Land, PageKey, Totals, audit,
-    errands::Ran,
+    errand_receiver::ErrandHistory,
     ledger::{Channel, minus, plus},
-    trades::Held,
+    trades::Intent,
 };
 use crate::{Acorns, Bucket, TerrainMap, WorldSeed};
 use std::collections::BTreeMap;
@@ -32,39 +32,39 @@ impl Land {
     pub fn split_off(&mut self, first: Bucket) -> Self {
         debug_assert!(self.changes.is_empty(), "a checkpoint of the whole comes first");
         let seed = self.seed;
-        let goes = |bucket: Bucket| bucket >= first;
+        let moves = |bucket: Bucket| bucket >= first;
         let chunks: BTreeMap<_, Chunk> =
-            self.chunks.extract_if(.., |chunk, _| goes(Bucket::of_chunk(seed, *chunk))).collect();
-        let mut half = Self {
+            self.chunks.extract_if(.., |chunk, _| moves(Bucket::of_chunk(seed, *chunk))).collect();
+        let mut child = Self {
             seed,
             rules: self.rules.clone(),
             terrain: TerrainMap::new(seed),
-            stored: self.stored.extract_if(.., |chunk| goes(Bucket::of_chunk(seed, *chunk))).collect(),
-            chunk_bytes: chunks.values().map(Chunk::weight).sum(),
+            stored: self.stored.extract_if(.., |chunk| moves(Bucket::of_chunk(seed, *chunk))).collect(),
+            chunk_bytes: chunks.values().map(Chunk::counted_bytes).sum(),
             chunks,
             hand: None,
-            purses: self.purses.split_off(|player| goes(Bucket::of_player(seed, player))),
-            outbox: self.outbox.split_off(goes),
-            agenda: self.agenda.split_off(|player| goes(Bucket::of_player(seed, player))),
-            ran: self.ran.extract_if(.., |(bucket, _), _| goes(*bucket)).collect(),
-            promises: self.promises.split_off(seed, goes),
+            wallets: self.wallets.split_off(|player| moves(Bucket::of_player(seed, player))),
+            outbox: self.outbox.split_off(moves),
+            activities: self.activities.split_off(|player| moves(Bucket::of_player(seed, player))),
+            histories: self.histories.extract_if(.., |(bucket, _), _| moves(*bucket)).collect(),
+            intents: self.intents.split_off(seed, moves),
             entry: self.entry,
-            estates: self.estates.split_off(|chunk| goes(Bucket::of_chunk(seed, chunk))),
+            estates: self.estates.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
             totals: Totals::default(),
             changes: Changes::default(),
             level: self.level,
             lists_owners: self.lists_owners,
             lists_estates: self.lists_estates,
         };
-        self.chunk_bytes -= half.chunk_bytes;
+        self.chunk_bytes -= child.chunk_bytes;
         self.hand = None;
-        for (player, channel) in half.outbox.channels() {
+        for (player, channel) in child.outbox.channels() {
             self.estates.owe(player, |pending| minus(pending, channel.owed()));
-            half.estates.owe(player, |pending| plus(pending, channel.owed()));
+            child.estates.owe(player, |pending| plus(pending, channel.owed()));
         }
-        half.totals = half.share(&mut self.totals);
-        (self.changes.head, half.changes.head) = (true, true);
-        half
+        child.totals = child.take_totals(&mut self.totals);
+        (self.changes.head, child.changes.head) = (true, true);
+        child
     }
 
     /// Adds everything of another land, which has none of the same buckets. No change of that one may be left that
@@ -77,11 +77,11 @@ impl Land {
         self.chunks.extend(other.chunks);
         self.stored.extend(other.stored);
         self.chunk_bytes += other.chunk_bytes;
-        self.purses.absorb(other.purses);
+        self.wallets.absorb(other.wallets);
         self.outbox.absorb(other.outbox);
-        self.agenda.absorb(other.agenda);
-        self.ran.extend(other.ran);
-        self.promises.absorb(other.promises);
+        self.activities.absorb(other.activities);
+        self.histories.extend(other.histories);
+        self.intents.absorb(other.intents);
         if other.lists_estates {
             // Both checkpoints may have such a page for the same player, and may have come from different nodes.
             self.changes.estates.extend(other.estates.players());
@@ -93,11 +93,13 @@ impl Land {
     }
 
     /// Takes this half's part out of the totals of the whole.
-    fn share(&self, whole: &mut Totals) -> Totals {
+    fn take_totals(&self, whole: &mut Totals) -> Totals {
         let sum = |amounts: &mut dyn Iterator<Item = Acorns>| amounts.fold(Acorns::ZERO, plus);
-        let wallets = self.purses.sum();
-        let set_aside =
-            plus(self.agenda.set_aside(), sum(&mut self.ran.values().flat_map(Ran::held).map(Held::acorns)));
+        let wallets = self.wallets.sum();
+        let set_aside = plus(
+            self.activities.escrowed(),
+            sum(&mut self.histories.values().flat_map(ErrandHistory::intents).map(Intent::acorns)),
+        );
         let in_flight = sum(&mut self.outbox.channels().map(|(_, channel): (_, &Channel)| channel.in_flight));
         let accruing = sum(&mut self.outbox.channels().map(|(_, channel)| channel.accruing));
         let mut take = |from: fn(&mut Totals) -> &mut Acorns, most: Acorns| {
@@ -105,15 +107,15 @@ impl Land {
             *from(whole) = minus(*from(whole), amount);
             amount
         };
-        let (had, owed) = (plus(wallets, set_aside), plus(in_flight, accruing));
-        let (granted, harvested) = (take(|all| &mut all.granted, had), take(|all| &mut all.harvested, owed));
+        let (held, owed) = (plus(wallets, set_aside), plus(in_flight, accruing));
+        let (granted, harvested) = (take(|all| &mut all.granted, held), take(|all| &mut all.harvested, owed));
         Totals {
             wallets: take(|all| &mut all.wallets, wallets),
             set_aside: take(|all| &mut all.set_aside, set_aside),
             in_flight: take(|all| &mut all.in_flight, in_flight),
             accruing: take(|all| &mut all.accruing, accruing),
             granted,
-            received: take(|all| &mut all.received, minus(had, granted)),
+            received: take(|all| &mut all.received, minus(held, granted)),
             harvested,
             brought: take(|all| &mut all.brought, minus(owed, harvested)),
             ..Totals::default()

@@ -57,11 +57,11 @@ impl World {
             line: 1 + text.bytes().take(at).filter(|byte| *byte == b'\n').count(),
             problem,
         };
-        let page: WorldFile = toml::from_str(text).map_err(|refused| {
+        let file: WorldFile = toml::from_str(text).map_err(|refused| {
             let span = refused.span().unwrap_or_default();
             error(Fault { at: span.start, problem: with_value(refused.message(), text, span) })
         })?;
-        page.check().map_err(error)
+        file.check().map_err(error)
     }
 }
 
@@ -98,9 +98,9 @@ struct WorldFile {
     #[serde(default)]
     landscape: Landscape,
     rules: Rules,
-    characters: Spanned<Vec<Inhabitant>>,
-    crops: Spanned<Vec<Plant>>,
-    buildings: Spanned<Vec<Structure>>,
+    characters: Spanned<Vec<CharacterRow>>,
+    crops: Spanned<Vec<CropRow>>,
+    buildings: Spanned<Vec<BuildingRow>>,
     /// The read policies of shards, which are not part of the world.
     #[serde(default, rename = "reads")]
     _reads: IgnoredAny,
@@ -120,7 +120,7 @@ struct Rules {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Inhabitant {
+struct CharacterRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
@@ -130,7 +130,7 @@ struct Inhabitant {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Structure {
+struct BuildingRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
@@ -142,7 +142,7 @@ struct Structure {
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-struct Plant {
+struct CropRow {
     name: Spanned<String>,
     glyph: Spanned<String>,
     about: Spanned<String>,
@@ -170,9 +170,9 @@ impl WorldFile {
             starting_acorns: Acorns(starting_acorns.into_inner()),
             fields_per_chunk,
             max_price: Acorns(max_price.into_inner()),
-            characters: self.characters.into_inner().iter().map(Inhabitant::character).collect::<Result<_, _>>()?,
-            crops: self.crops.into_inner().iter().map(Plant::crop).collect::<Result<_, _>>()?,
-            buildings: self.buildings.into_inner().iter().map(Structure::building).collect::<Result<_, _>>()?,
+            characters: self.characters.into_inner().iter().map(CharacterRow::character).collect::<Result<_, _>>()?,
+            crops: self.crops.into_inner().iter().map(CropRow::crop).collect::<Result<_, _>>()?,
+            buildings: self.buildings.into_inner().iter().map(BuildingRow::building).collect::<Result<_, _>>()?,
         };
         let seed = WorldSeed::new(self.landscape, *self.seed.as_ref()).ok_or_else(|| {
             let most = u32::MAX;
@@ -182,7 +182,7 @@ impl WorldFile {
     }
 }
 
-impl Inhabitant {
+impl CharacterRow {
     fn character(&self) -> Result<Character, Fault> {
         let name = word("name", &self.name)?;
         let effects = effects(&name, self.effects.as_ref())?;
@@ -190,7 +190,7 @@ impl Inhabitant {
     }
 }
 
-impl Structure {
+impl BuildingRow {
     fn building(&self) -> Result<Building, Fault> {
         let name = word("name", &self.name)?;
         let effects = effects(&name, self.effects.as_ref())?;
@@ -227,7 +227,7 @@ fn effects(name: &str, spanned: Option<&Spanned<Percentages>>) -> Result<Effects
     })
 }
 
-impl Plant {
+impl CropRow {
     fn crop(&self) -> Result<Crop, Fault> {
         let ripens_after_ms = duration::parse(self.ripens_after.get_ref())
             .map_err(|problem| fault(&self.ripens_after, format!("ripens_after: {problem}")))?;

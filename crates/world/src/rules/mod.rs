@@ -200,12 +200,12 @@ impl TotalEffects {
 
     /// How long `crop` takes here from sowing, in milliseconds.
     pub fn ripens_after(self, crop: &Crop) -> u32 {
-        cut(crop.ripens_after_ms, self.ripening)
+        shorten(crop.ripens_after_ms, self.ripening)
     }
 
     /// How long the crop still takes when it is tended with `left` milliseconds to go.
     pub fn left_when_tended(self, crop: &Crop, left: u32) -> u32 {
-        cut(left, self.tending + u32::from(crop.tending))
+        shorten(left, self.tending + u32::from(crop.tending))
     }
 
     /// What a harvest of `crop` brings here.
@@ -216,7 +216,7 @@ impl TotalEffects {
 }
 
 /// `time` less `percent` of it, at most [`MAX_CUT`], rounded up.
-fn cut(time: u32, percent: u32) -> u32 {
+fn shorten(time: u32, percent: u32) -> u32 {
     let left = (u64::from(time) * u64::from(100 - percent.min(MAX_CUT))).div_ceil(100);
     u32::try_from(left).expect("at most as much as before")
 }

@@ -60,7 +60,7 @@ impl RuleBook {
 
     /// What `next` changes, by name.
     pub fn differences(&self, next: &Self) -> Vec<Difference> {
-        let (before, after) = (self.facts(), next.facts());
+        let (before, after) = (self.flatten(), next.flatten());
         let all: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
         let difference = |what: &String| {
             let (before, after) = (before.get(what).cloned(), after.get(what).cloned());
@@ -79,10 +79,10 @@ impl RuleBook {
     }
 
     /// Every value in the book, as a file states it.
-    fn facts(&self) -> BTreeMap<String, String> {
+    fn flatten(&self) -> BTreeMap<String, String> {
         let Self { version, name, starting_acorns, fields_per_chunk, max_price, characters, crops, buildings } = self;
-        let mut facts = BTreeMap::new();
-        let mut note = |what: String, value: String| _ = facts.insert(what, value);
+        let mut flatten = BTreeMap::new();
+        let mut note = |what: String, value: String| _ = flatten.insert(what, value);
         note("rules.name".into(), name.clone());
         note("rules.version".into(), version.to_string());
         note("rules.starting_acorns".into(), starting_acorns.to_string());
@@ -115,7 +115,7 @@ impl RuleBook {
             let terrains: Vec<&str> = entry.grows_on.iter().map(crate::Terrain::word).collect();
             note(of("grows_on"), terrains.join(", "));
         }
-        facts
+        flatten
     }
 }
 
@@ -138,12 +138,14 @@ mod tests {
         added.name = "lighthouse".into();
         next.buildings.push(added);
         assert_eq!(now.check_successor(&next), Ok(()));
-        let told = now.differences(&next);
+        let differences = now.differences(&next);
         let yields = format!("crops.{}.yields", now.crops[0].name);
-        assert!(told.iter().any(|difference| difference.what == yields && difference.after.as_deref() == Some("99")));
+        assert!(
+            differences.iter().any(|difference| difference.what == yields && difference.after.as_deref() == Some("99"))
+        );
         let new = |difference: &&Difference| difference.what.starts_with("buildings.lighthouse.");
-        assert!(told.iter().filter(new).all(|difference| difference.before.is_none()));
-        assert_eq!(told.iter().filter(new).count(), 4);
+        assert!(differences.iter().filter(new).all(|difference| difference.before.is_none()));
+        assert_eq!(differences.iter().filter(new).count(), 4);
         assert_eq!(now.differences(&now), []);
     }
 

@@ -188,8 +188,8 @@ fn effects_add_up_in_whole_percent() {
     // 11 acorns plus 150 percent are 27.5.
     assert_eq!((rich.harvest(moss), rich.ripens_after(moss)), (Acorns(27), 8_000));
     assert_eq!(rich.left_when_tended(moss, 1_001), 401, "rounded up, so that nothing ripens before its time");
-    assert_eq!(cut(1_000, 500), 100, "at most 90 percent");
-    assert_eq!(cut(u32::MAX, 0), u32::MAX);
+    assert_eq!(shorten(1_000, 500), 100, "at most 90 percent");
+    assert_eq!(shorten(u32::MAX, 0), u32::MAX);
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! Restores estates from pages, which tell of them in no order.
 
-use super::{Estates, Places};
+use super::{ChunkCounts, Estates};
 use crate::{Banner, ChunkId, PlayerName, grid::CHUNK};
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 #[derive(Debug, Default)]
 pub struct EstatesBuilder {
     /// A player is here once for each page that tells of it.
-    players: Vec<(PlayerName, Places)>,
+    players: Vec<(PlayerName, ChunkCounts)>,
     chunks: BTreeMap<ChunkId, [u16; Banner::COUNT]>,
 }
 
@@ -17,26 +17,26 @@ impl EstatesBuilder {
     pub fn add_chunk(&mut self, chunk: ChunkId, owners: &[(PlayerName, u16)]) -> Option<()> {
         self.players.reserve(owners.len());
         owners.iter().try_for_each(|(player, fields)| {
-            self.players.push((*player, Places::One((chunk, *fields))));
+            self.players.push((*player, ChunkCounts::One((chunk, *fields))));
             self.count(player, chunk, *fields)
         })
     }
 
-    /// Adds the chunks in which a player has fields, without those that `tell_themselves`; `None` if nobody can have these.
+    /// Adds the chunks in which a player has fields, without those that `skip`; `None` if nobody can have these.
     pub fn add_player(
         &mut self,
         player: PlayerName,
         mut chunks: Vec<(ChunkId, u16)>,
-        tell_themselves: impl Fn(&ChunkId) -> bool,
+        skip: impl Fn(&ChunkId) -> bool,
     ) -> Option<()> {
         let sorted = chunks.windows(2).all(|pair| pair[0].0 < pair[1].0);
         let possible = chunks.iter().all(|entry| (1..=CHUNK * CHUNK).contains(&u32::from(entry.1)));
         if chunks.is_empty() || !sorted || !possible {
             return None;
         }
-        chunks.retain(|(chunk, _)| !tell_themselves(chunk));
+        chunks.retain(|(chunk, _)| !skip(chunk));
         chunks.iter().try_for_each(|(chunk, fields)| self.count(&player, *chunk, *fields))?;
-        self.players.extend(Places::new(chunks).map(|places| (player, places)));
+        self.players.extend(ChunkCounts::new(chunks).map(|estate| (player, estate)));
         Some(())
     }
 
@@ -52,18 +52,18 @@ impl EstatesBuilder {
 
     /// Gives `estates` what was collected, in place of the land that it had. If a chunk has listed an owner twice, returns that chunk.
     pub fn build(mut self, estates: &mut Estates) -> Result<(), ChunkId> {
-        let first = |places: &Places| places.chunks()[0].0;
+        let first = |estate: &ChunkCounts| estate.chunks()[0].0;
         self.players
             .sort_unstable_by(|(one, here), (other, there)| one.cmp(other).then(first(here).cmp(&first(there))));
         let mut twice = None;
-        self.players.dedup_by(|(next, more), (player, places)| {
+        self.players.dedup_by(|(next, more), (player, estate)| {
             let is_same = next == player;
             if is_same {
                 for &(chunk, fields) in more.chunks() {
-                    if places.chunks().binary_search_by_key(&chunk, |entry| entry.0).is_ok() {
+                    if estate.chunks().binary_search_by_key(&chunk, |entry| entry.0).is_ok() {
                         twice = Some(chunk);
                     }
-                    places.add(chunk, fields);
+                    estate.add(chunk, fields);
                 }
             }
             is_same

@@ -6,8 +6,8 @@
 
 use super::transfers;
 use crate::errand::{Chore, Transfer, Versions};
-use crate::land::{Land, errands::Open};
-use crate::{Acorns, Asker, ErrandId, FieldId, Offer, Rejection, Report, TradeId, TradeState};
+use crate::land::{Land, errand_sender::PendingErrand};
+use crate::{Asker, ErrandId, FieldId, Offer, Rejection, Report, TradeId, TradeState};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -18,7 +18,7 @@ pub(in crate::land) struct Appraisals {
     /// appraise an offer have the numbers that follow.
     pending: BTreeMap<u64, Pending>,
     /// The versions of the offers that stand to the player.
-    standing: BTreeMap<TradeId, Versions>,
+    received: BTreeMap<TradeId, Versions>,
 }
 
 /// An offer of which the other player has not heard yet.
@@ -32,7 +32,7 @@ struct Pending {
 
 impl Appraisals {
     pub fn is_empty(&self) -> bool {
-        self.pending.is_empty() && self.standing.is_empty()
+        self.pending.is_empty() && self.received.is_empty()
     }
 
     /// The lowest errand number that is reserved.
@@ -47,15 +47,15 @@ impl Appraisals {
 
     /// The versions of an offer to the player; `None` if it has no fields, or was made below feature level 3.
     pub fn versions(&self, id: TradeId) -> Option<&Versions> {
-        self.standing.get(&id)
+        self.received.get(&id)
     }
 
-    pub fn remember(&mut self, id: TradeId, versions: Versions) {
-        self.standing.insert(id, versions);
+    pub fn insert(&mut self, id: TradeId, versions: Versions) {
+        self.received.insert(id, versions);
     }
 
-    pub fn forget(&mut self, id: TradeId) {
-        self.standing.remove(&id);
+    pub fn remove(&mut self, id: TradeId) {
+        self.received.remove(&id);
     }
 
     /// Adds the versions of a report. Returns the offer and its reserved number once every field has a version.
@@ -73,13 +73,13 @@ impl Land {
     /// Asks for the versions of an offer's fields. Returns the errand that will tell the other player, whose report answers `asker`.
     pub(super) fn begin_appraisal(&mut self, offer: Offer, asker: Asker) -> ErrandId {
         let player = offer.id.by;
-        let number = self.manage(player, |affairs| {
-            let number = affairs.take_number();
+        let number = self.update_activity(player, |activity| {
+            let number = activity.take_number();
             for (chunk, fields) in transfers(&offer) {
                 let chore = Chore::Appraise(chunk, fields);
-                affairs.send(Open { chore, funds: Acorns::ZERO, asker: Asker::default(), deal: None });
+                activity.send(PendingErrand::unfunded(chore, Asker::default(), None));
             }
-            affairs.trading_mut().appraisals.pending.insert(number, Pending { offer, asker, versions: Vec::new() });
+            activity.book_mut().appraisals.pending.insert(number, Pending { offer, asker, versions: Vec::new() });
             number
         });
         ErrandId { player, number }
@@ -88,16 +88,16 @@ impl Land {
     /// Takes the report of an appraisal. After an offer's last one, begins the errand that tells the other player, and returns it.
     pub(in crate::land) fn appraised(&mut self, report: &Report) -> Option<ErrandId> {
         let player = report.id.player;
-        self.manage(player, |affairs| {
-            let (number, Pending { offer, asker, versions }) = affairs.trading_mut().appraisals.complete(report)?;
+        self.update_activity(player, |activity| {
+            let (number, Pending { offer, asker, versions }) = activity.book_mut().appraisals.complete(report)?;
             let chore = Chore::TellAppraised(Box::new(offer), versions);
-            affairs.send_as(number, Open { chore, funds: Acorns::ZERO, asker, deal: None });
+            activity.send_as(number, PendingErrand::unfunded(chore, asker, None));
             Some(ErrandId { player, number })
         })
     }
 
     /// Returns the version at which a field is offered, and has the field track its losses.
-    pub(super) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
+    pub(in crate::land) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
         let chunk = self.chunks.get_mut(&field.chunk());
         let owned = chunk.filter(|chunk| chunk.owner(field.offset()) == Some(from));
         let Some(plot) = owned.and_then(|chunk| chunk.plot_mut(field.offset())) else {

@@ -6,7 +6,7 @@
 
 use super::transfers;
 use crate::errand::{Chore, Concluded, Debt, Mark, Site};
-use crate::land::{Land, errands::Open, ledger::plus};
+use crate::land::{Land, errand_sender::PendingErrand, ledger::plus};
 use crate::trade::TradeState;
 use crate::{Acorns, Asker, Bucket, Errand, ErrandId, Millis, Outcome, PlayerName, Rejection, Trade, TradeId};
 use serde::{Deserialize, Serialize};
@@ -14,26 +14,29 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A trade that a player has accepted, until it is settled everywhere.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::land) struct Deal {
+pub(in crate::land) struct Transaction {
     pub(super) trade: TradeId,
     /// Who waits for the outcome; `None` if that was told.
     asker: Option<Asker>,
     /// The acorns of the player who accepted.
     pub(super) funds: Acorns,
-    round: Round,
+    phase: Phase,
     /// The errands of this round whose reports are missing.
-    waits: BTreeSet<u64>,
+    outstanding: BTreeSet<u64>,
 }
 
 /// How far a deal has come.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Round {
+enum Phase {
     /// Every place sets aside what it has to give, or refuses. These errands have set something aside.
-    Holding(Votes),
+    #[serde(rename = "Holding")]
+    Preparing(Votes),
     /// Every place hands over what it holds.
-    Settling,
+    #[serde(rename = "Settling")]
+    Committing,
     /// A place has refused, so every other one keeps what it holds.
-    GivingUp,
+    #[serde(rename = "GivingUp")]
+    Aborting,
 }
 
 /// The errands that have set something aside, by number: each there, in an entry of that log.
@@ -52,15 +55,15 @@ pub struct Decided {
     pub hand_overs: Vec<Errand>,
 }
 
-/// The number of the errand that settles what `hold` has set aside.
-fn settles(hold: u64) -> u64 {
-    hold + 1
+/// The number of the errand that settles what `prepare` has set aside.
+fn resolution_of(prepare: u64) -> u64 {
+    prepare + 1
 }
 
 /// What becomes of an offer if it was accepted, and a place has refused.
 fn state_after(refusal: Rejection) -> TradeState {
     match refusal {
-        // (If an earlier attempt is still being given up there, the offer stands.)
+        // `UnderWay` means that the participant is still aborting an earlier attempt, which leaves the offer open.
         Rejection::TradeEnded { state, .. } if state != TradeState::UnderWay => state,
         Rejection::NoSuchTrade { .. } => TradeState::Withdrawn,
         _ => TradeState::Open,
@@ -81,49 +84,49 @@ impl Land {
         id: TradeId,
         asker: Asker,
     ) -> Result<ErrandId, Rejection> {
-        let offer = self.standing(now, &player, id)?.offer.clone();
+        let offer = self.open_offer(now, &player, id)?.offer.clone();
         if offer.with != player {
             return Err(Rejection::NoSuchTrade { trade: id });
         }
-        self.set_aside(player, offer.wants.acorns)?;
-        let versions = self.agenda.get(&player).and_then(|affairs| affairs.trading().appraisals.versions(id));
-        let holds = transfers(&offer).into_iter().map(|(chunk, fields)| match versions {
+        self.admit_errand(player, offer.wants.acorns)?;
+        let versions = self.activities.get(&player).and_then(|activity| activity.book().appraisals.versions(id));
+        let prepares = transfers(&offer).into_iter().map(|(chunk, fields)| match versions {
             Some(versions) => {
                 let here = versions.iter().filter(|(field, _)| field.chunk() == chunk);
                 Chore::HoldAppraised(chunk, fields, id, here.copied().collect())
             }
             None => Chore::HoldFields(chunk, fields),
         });
-        let chores: Vec<Chore> = std::iter::once(Chore::HoldAcorns(id)).chain(holds).collect();
-        let number = self.manage(player, |affairs| {
-            let number = affairs.take_number();
-            let waits = chores.into_iter().map(|chore| {
-                let hold = affairs.send(Open { chore, funds: Acorns::ZERO, asker, deal: Some(number) });
-                let settles_it = affairs.take_number();
-                debug_assert_eq!(settles_it, settles(hold));
-                hold
+        let chores: Vec<Chore> = std::iter::once(Chore::HoldAcorns(id)).chain(prepares).collect();
+        let number = self.update_activity(player, |activity| {
+            let number = activity.take_number();
+            let outstanding = chores.into_iter().map(|chore| {
+                let prepare = activity.send(PendingErrand::unfunded(chore, asker, Some(number)));
+                let resolution = activity.take_number();
+                debug_assert_eq!(resolution, resolution_of(prepare));
+                prepare
             });
-            let (waits, round) = (waits.collect(), Round::Holding(BTreeMap::new()));
-            let deal = Deal { trade: id, asker: Some(asker), funds: offer.wants.acorns, round, waits };
-            affairs.trading_mut().deals.insert(number, deal);
+            let (outstanding, phase) = (outstanding.collect(), Phase::Preparing(BTreeMap::new()));
+            let transaction =
+                Transaction { trade: id, asker: Some(asker), funds: offer.wants.acorns, phase, outstanding };
+            activity.book_mut().transactions.insert(number, transaction);
             number
         });
-        self.note_trade(player, id, TradeState::UnderWay);
+        self.set_trade_state(player, id, TradeState::UnderWay);
         Ok(ErrandId { player, number })
     }
 
     /// The deal that an errand without a report is a part of.
     pub fn deal_of(&self, id: ErrandId) -> Option<ErrandId> {
-        let number = self.agenda.get(&id.player)?.open(id.number)?.deal?;
+        let number = self.activities.get(&id.player)?.pending(id.number)?.transaction?;
         Some(ErrandId { number, ..id })
     }
 
     /// Whether some place has yet to say if it gives its part in this deal. `known` are the reports that are yet to be written down.
-    pub fn lacks_votes(&self, deal: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
-        let deals = self.agenda.get(&deal.player).map(|affairs| &affairs.trading().deals);
-        let deal_here = deals.and_then(|deals| deals.get(&deal.number));
-        deal_here.is_some_and(|Deal { round, waits, .. }| {
-            matches!(round, Round::Holding(_)) && waits.iter().any(|hold| !known(ErrandId { number: *hold, ..deal }))
+    pub fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
+        let found = self.activities.get(&id.player).and_then(|activity| activity.book().transactions.get(&id.number));
+        found.is_some_and(|Transaction { phase, outstanding, .. }| {
+            matches!(phase, Phase::Preparing(_)) && outstanding.iter().any(|&number| !known(ErrandId { number, ..id }))
         })
     }
 
@@ -131,8 +134,8 @@ impl Land {
     ///
     /// Nobody may have been told to hand anything over: only the leader that proposes this can know.
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
-        let deal = self.agenda.get(&id.player)?.trading().deals.get(&id.number)?;
-        let Deal { trade, round: Round::Holding(_), .. } = *deal else { return None };
+        let transaction = self.activities.get(&id.player)?.book().transactions.get(&id.number)?;
+        let Transaction { trade, phase: Phase::Preparing(_), .. } = *transaction else { return None };
         Some(self.advance(id, None, &Outcome::Rejected(Rejection::Unanswered { trade }), Mark::default()))
     }
 
@@ -142,28 +145,29 @@ impl Land {
     /// The reports leave no choice. So whoever waits can be told at once, and the next errands be sent: whoever leads this land later comes
     /// to the same.
     pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
-        let affairs = self.agenda.get(&id.player)?;
-        let number = affairs.open(id.number)?.deal?;
-        let deal = affairs.trading().deals.get(&number)?;
-        let Round::Holding(votes) = &deal.round else { return None };
-        let name = |number| ErrandId { player: id.player, number };
-        let vote = |hold: &u64| Some((*hold, (affairs.open(*hold)?.chore.site(), agreed(name(*hold))?)));
-        let missing: Option<Votes> = deal.waits.iter().map(vote).collect();
+        let activity = self.activities.get(&id.player)?;
+        let number = activity.pending(id.number)?.transaction?;
+        let transaction = activity.book().transactions.get(&number)?;
+        let Phase::Preparing(votes) = &transaction.phase else { return None };
+        let id_of = |number| ErrandId { player: id.player, number };
+        let vote =
+            |prepare: &u64| Some((*prepare, (activity.pending(*prepare)?.chore.site(), agreed(id_of(*prepare))?)));
+        let missing: Option<Votes> = transaction.outstanding.iter().map(vote).collect();
         let votes: Votes = votes.clone().into_iter().chain(missing?).collect();
-        let hand_over = |(&hold, (site, _)): (&u64, &(Site, Mark))| Errand {
-            id: name(settles(hold)),
-            floor: affairs.floor(),
-            chore: Chore::Settle(*site, hold, true),
+        let commit = |(&prepare, (site, _)): (&u64, &(Site, Mark))| Errand {
+            id: id_of(resolution_of(prepare)),
+            floor: activity.floor(),
+            chore: Chore::Settle(*site, prepare, true),
             funds: Acorns::ZERO,
         };
         Some(Decided {
-            waited: name(number),
+            waited: id_of(number),
             outcome: Outcome::Trade(Box::new(Trade {
                 state: TradeState::Done,
-                ..affairs.trading().trades.get(&deal.trade)?.clone()
+                ..activity.book().trades.get(&transaction.trade)?.clone()
             })),
             marks: votes.values().map(|(_, mark)| *mark).collect(),
-            hand_overs: votes.iter().map(hand_over).collect(),
+            hand_overs: votes.iter().map(commit).collect(),
         })
     }
 
@@ -177,60 +181,75 @@ impl Land {
     ) -> Concluded {
         let ErrandId { player, number } = id;
         let mut concluded = Concluded::default();
-        let Some(mut deal) = self.manage(player, |affairs| affairs.trading_mut().deals.remove(&number)) else {
+        let Some(mut transaction) =
+            self.update_activity(player, |activity| activity.book_mut().transactions.remove(&number))
+        else {
             return concluded;
         };
         if let Some((number, _)) = errand {
-            deal.waits.remove(&number);
+            transaction.outstanding.remove(&number);
         }
         // What the errand has set aside, and where.
         let vote = errand.filter(|(_, chore)| !matches!(chore, Chore::Settle(..)));
         let vote = vote.map(|(number, chore)| (number, (chore.site(), mark)));
-        let is_over = deal.waits.is_empty();
+        let is_last = transaction.outstanding.is_empty();
         // What is to be handed over now, or kept.
-        let (mut freed, mut done) = (Votes::new(), false);
+        let (mut to_resolve, mut commit) = (Votes::new(), false);
         let mut lapsed = false;
-        match (&mut deal.round, outcome) {
-            (Round::Holding(votes), Outcome::Rejected(why)) => {
-                freed = std::mem::take(votes);
-                deal.round = Round::GivingUp;
-                self.put_back(player, std::mem::take(&mut deal.funds), Acorns::ZERO);
+        let refusal = match outcome {
+            Outcome::Rejected(why) => Some(why),
+            Outcome::Agreed
+            | Outcome::Done { .. }
+            | Outcome::Registered { .. }
+            | Outcome::Trade(_)
+            | Outcome::UnderWay(_) => None,
+        };
+        match (&mut transaction.phase, refusal) {
+            (Phase::Preparing(votes), Some(why)) => {
+                to_resolve = std::mem::take(votes);
+                transaction.phase = Phase::Aborting;
+                self.release_escrow(player, std::mem::take(&mut transaction.funds), Acorns::ZERO);
                 lapsed = errand.is_some_and(|(_, chore)| has_lapsed(chore, *why));
-                self.note_trade(player, deal.trade, if lapsed { TradeState::Expired } else { state_after(*why) });
-                concluded.ended = deal.asker.take().map(|asker| (asker, id, Outcome::Rejected(*why), Vec::new()));
+                self.set_trade_state(
+                    player,
+                    transaction.trade,
+                    if lapsed { TradeState::Expired } else { state_after(*why) },
+                );
+                concluded.ended =
+                    transaction.asker.take().map(|asker| (asker, id, Outcome::Rejected(*why), Vec::new()));
             }
-            (Round::Holding(votes), _) => {
+            (Phase::Preparing(votes), None) => {
                 votes.extend(vote);
-                if is_over {
-                    (freed, done) = (std::mem::take(votes), true);
-                    deal.round = Round::Settling;
-                    self.note_trade(player, deal.trade, TradeState::Done);
-                    concluded.owes = self.pay(player, std::mem::take(&mut deal.funds), deal.trade.by);
-                    let marks = freed.values().map(|(_, mark)| *mark).collect();
-                    let trade = self.trade_of(&player, deal.trade).cloned();
+                if is_last {
+                    (to_resolve, commit) = (std::mem::take(votes), true);
+                    transaction.phase = Phase::Committing;
+                    self.set_trade_state(player, transaction.trade, TradeState::Done);
+                    concluded.owes = self.pay(player, std::mem::take(&mut transaction.funds), transaction.trade.by);
+                    let marks = to_resolve.values().map(|(_, mark)| *mark).collect();
+                    let trade = self.find_trade(&player, transaction.trade).cloned();
                     let outcome = trade.map_or(Outcome::Agreed, |trade| Outcome::Trade(Box::new(trade)));
-                    concluded.ended = deal.asker.take().map(|asker| (asker, id, outcome, marks));
+                    concluded.ended = transaction.asker.take().map(|asker| (asker, id, outcome, marks));
                 }
             }
-            (Round::GivingUp, Outcome::Rejected(_)) | (Round::Settling, _) => {}
-            (Round::GivingUp, _) => freed.extend(vote),
+            (Phase::Aborting, Some(_)) | (Phase::Committing, _) => {}
+            (Phase::Aborting, None) => to_resolve.extend(vote),
         }
-        self.manage(player, |affairs| {
-            for (hold, (site, _)) in freed {
-                let chore = Chore::Settle(site, hold, done);
-                let open = Open { chore, funds: Acorns::ZERO, asker: Asker::default(), deal: Some(number) };
-                affairs.send_as(settles(hold), open);
-                deal.waits.insert(settles(hold));
-                concluded.begun.get_or_insert(ErrandId { player, number: settles(hold) });
+        self.update_activity(player, |activity| {
+            for (prepare, (site, _)) in to_resolve {
+                let chore = Chore::Settle(site, prepare, commit);
+                let pending = PendingErrand::unfunded(chore, Asker::default(), Some(number));
+                activity.send_as(resolution_of(prepare), pending);
+                transaction.outstanding.insert(resolution_of(prepare));
+                concluded.begun.get_or_insert(ErrandId { player, number: resolution_of(prepare) });
             }
             if lapsed {
                 // The land of the player who made the offer only hears that the deal failed, and would let the offer stand.
-                let chore = Chore::End(deal.trade, deal.trade.by, TradeState::Expired);
-                let number = affairs.send(Open { chore, funds: Acorns::ZERO, asker: Asker::default(), deal: None });
+                let chore = Chore::End(transaction.trade, transaction.trade.by, TradeState::Expired);
+                let number = activity.send(PendingErrand::unfunded(chore, Asker::default(), None));
                 concluded.begun.get_or_insert(ErrandId { player, number });
             }
-            if !deal.waits.is_empty() {
-                affairs.trading_mut().deals.insert(number, deal);
+            if !transaction.outstanding.is_empty() {
+                activity.book_mut().transactions.insert(number, transaction);
             }
         });
         concluded
@@ -238,10 +257,16 @@ impl Land {
 
     /// Pays acorns that were set aside in a wallet of this land to another player.
     pub(super) fn pay(&mut self, player: PlayerName, amount: Acorns, to: PlayerName) -> Option<Debt> {
-        self.put_back(player, amount, amount);
+        self.release_escrow(player, amount, amount);
         self.totals.brought = plus(self.totals.brought, amount);
         let from = Bucket::of_player(self.seed, &player);
         self.earn(from, to, amount);
         (amount > Acorns::ZERO).then_some((from, to))
     }
+}
+
+#[test]
+fn phases_are_stored_under_their_released_names() {
+    let stored = rmp_serde::to_vec(&[Phase::Preparing(Votes::new()), Phase::Committing, Phase::Aborting]).unwrap();
+    assert_eq!(stored, b"\x93\x81\xa7Holding\x80\xa8Settling\xa8GivingUp");
 }

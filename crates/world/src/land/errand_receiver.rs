@@ -1,0 +1,146 @@
+//! The receiving end of [errands](crate::errand): runs each one exactly once, and keeps its report for retransmissions.
+
+use super::{Land, farm::Context, ledger::plus, trades::Intent};
+use crate::errand::{Chore, Versions};
+use crate::{Acorns, Bucket, Command, Deed, Errand, ErrandId, Millis, Outcome, Rejection, Report, Run, Shift};
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+
+/// What was run in one bucket for one player.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ErrandHistory {
+    /// Errands below this number have ended, and are never run again.
+    floor: u64,
+    /// What became of the others, by number. (Nearly always it is one, and it stays until the player needs this land again: a map would take
+    /// ten times as much.)
+    reports: Vec<(u64, Outcome, Acorns)>,
+    /// What is set aside for the player's trades, by the number of the errand that did it.
+    intents: BTreeMap<u64, Intent>,
+    /// The versions in the reports of appraisals, by number. Empty, and so omitted, below feature level 3.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    versions: BTreeMap<u64, Versions>,
+}
+
+impl ErrandHistory {
+    /// What it usually takes besides its own size, in bytes.
+    pub const USUAL_BYTES: usize = size_of::<(u64, Outcome, Acorns)>();
+
+    /// What is set aside.
+    pub fn intents(&self) -> impl Iterator<Item = &Intent> {
+        self.intents.values()
+    }
+
+    /// The errand with this number has set something aside.
+    pub fn add_intent(&mut self, number: u64, intent: Intent) {
+        self.intents.insert(number, intent);
+    }
+
+    /// Takes what it has set aside.
+    pub fn take_intent(&mut self, number: u64) -> Option<Intent> {
+        self.intents.remove(&number)
+    }
+
+    fn report(&self, id: ErrandId) -> Option<Report> {
+        let at = self.reports.binary_search_by_key(&id.number, |(number, ..)| *number).ok()?;
+        let (_, outcome, spent) = self.reports[at].clone();
+        Some(Report { id, outcome, spent, versions: self.versions.get(&id.number).cloned().unwrap_or_default() })
+    }
+
+    /// Notes what became of an errand that is new, and that those below `floor` have ended.
+    fn record(&mut self, Report { id, outcome, spent, versions }: &Report, floor: u64) {
+        self.floor = self.floor.max(floor);
+        self.reports.retain(|(number, ..)| *number >= floor);
+        self.versions.retain(|number, _| *number >= floor);
+        if !versions.is_empty() {
+            self.versions.insert(id.number, versions.clone());
+        }
+        let at = self.reports.partition_point(|(number, ..)| *number < id.number);
+        self.reports.reserve_exact(1);
+        self.reports.insert(at, (id.number, outcome.clone(), *spent));
+        self.reports.shrink_to(2 * self.reports.len());
+    }
+}
+
+/// The result of an errand that has spent nothing and changed no field.
+fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
+    let outcome = result.map_or_else(Outcome::Rejected, |()| Outcome::Agreed);
+    Run { report: Report::new(id, outcome, Acorns::ZERO), changes: Vec::new(), owes: None }
+}
+
+impl Land {
+    /// Runs an errand on this land, unless it was run before; `None` if it had ended long ago. The errand's chunk must be
+    /// [`Readiness::Ready`](super::Readiness::Ready).
+    pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
+        let Errand { id, floor, ref chore, funds } = *errand;
+        if let Some(report) = self.report(errand) {
+            return Some(Run { report, changes: Vec::new(), owes: None });
+        }
+        let from = chore.site().bucket(self.seed);
+        if self.histories.get(&(from, id.player)).is_some_and(|history| id.number < history.floor) {
+            return None;
+        }
+        let run = match chore {
+            Chore::Do(command, until) => self.run_command((now, *until), id, (command, None), funds),
+            Chore::Buy(purchase, until) => {
+                self.run_command((now, *until), id, (&purchase.command(), Some(purchase.version)), funds)
+            }
+            Chore::Tell(offer) => unchanged(id, self.receive_offer(now, offer, None)),
+            Chore::TellAppraised(offer, versions) => unchanged(id, self.receive_offer(now, offer, Some(versions))),
+            Chore::End(trade, player, state) => {
+                self.receive_end(now, *player, *trade, *state);
+                unchanged(id, Ok(()))
+            }
+            Chore::Appraise(_, fields) => {
+                let mut run = unchanged(id, Ok(()));
+                run.report.versions = fields.iter().map(|transfer| (transfer.field, self.appraise(transfer))).collect();
+                run
+            }
+            Chore::HoldAcorns(trade) => unchanged(id, self.prepare_acorns(now, from, id, *trade)),
+            Chore::HoldFields(_, fields) => unchanged(id, self.prepare_fields(from, id, fields, None)),
+            Chore::HoldAppraised(_, fields, trade, versions) => {
+                unchanged(id, self.prepare_fields(from, id, fields, Some((*trade, versions))))
+            }
+            Chore::Settle(_, prepare, commit) => {
+                let (changes, owes) = self.resolve(from, ErrandId { number: *prepare, ..id }, *commit);
+                Run { changes, owes, ..unchanged(id, Ok(())) }
+            }
+        };
+        self.histories.entry((from, id.player)).or_default().record(&run.report, floor);
+        self.totals.brought = plus(self.totals.brought, run.report.spent);
+        self.changes.head |= run.report.spent > Acorns::ZERO;
+        self.changes.histories.insert((from, id.player));
+        Some(run)
+    }
+
+    fn run_command(
+        &mut self,
+        (now, until): (Millis, Millis),
+        id: ErrandId,
+        (command, seen): (&Command, Option<u32>),
+        funds: Acorns,
+    ) -> Run {
+        let field = command.field().expect("what costs acorns is about a field");
+        let owner = self.field(field).owner;
+        let applied = if now > until {
+            Err(Rejection::TooLate { field })
+        } else {
+            self.apply_paid(Context { field, player: id.player, now }, command, funds, seen)
+        };
+        match applied {
+            Ok((deed, spent)) => {
+                let seller = owner.filter(|_| matches!(deed, Deed::Bought(_)));
+                let sold = seller.as_ref().and_then(|seller| Shift::between(Some(seller), Some(&id.player)));
+                let owes = seller.map(|seller| (Bucket::of_chunk(self.seed, field.chunk()), seller));
+                let outcome = Outcome::Done { deed, field: self.field(field) };
+                Run { report: Report::new(id, outcome, spent), changes: vec![(field, sold)], owes }
+            }
+            Err(rejection) => unchanged(id, Err(rejection)),
+        }
+    }
+
+    /// The report of an errand that was run on this land, if it is still known.
+    pub fn report(&self, errand: &Errand) -> Option<Report> {
+        let from = errand.chore.site().bucket(self.seed);
+        self.histories.get(&(from, errand.id.player))?.report(errand.id)
+    }
+}

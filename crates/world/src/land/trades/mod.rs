@@ -1,0 +1,146 @@
+//! Trades between players: each player's trade book, and the atomic commit that exchanges the goods.
+//!
+//! The accepting player's shard coordinates. The participants are the offering player's wallet and each chunk with fields in the trade.
+//!
+//! 1. **Prepare.** Each participant records an *intent*, which locks its fields or escrows its acorns, or it refuses. Its report is its vote.
+//! 2. **Resolve.** If every vote is yes, each participant commits its intent; otherwise each aborts it.
+//!
+//! Unlike classic two-phase commit there is no commit record to wait for: the trade is committed as soon as all votes are durable.
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | `offers`, `appraisals` | offers until they are accepted, and the versions of their fields |
+//! | `coordinator`, `participant` | the two roles in the atomic commit |
+//! | `intents` | the index of unresolved intents |
+
+mod appraisals;
+mod coordinator;
+mod intents;
+mod offers;
+mod participant;
+
+use crate::errand::Transfer;
+use crate::{Acorns, ChunkId, Millis, Offer, Trade, TradeId, TradeState};
+use appraisals::Appraisals;
+pub use coordinator::Decided;
+use coordinator::Transaction;
+pub(super) use intents::{Intent, IntentIndex};
+use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The most offers that may stand of one player, and to one player.
+const MAX_OFFERS: u32 = 32;
+/// How many of a player's trades are remembered that took place, and as many that came to nothing.
+const ENDED_KEPT: usize = 32;
+/// The trades of one player.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct TradeBook {
+    /// The number of the player's latest offer.
+    offers: u64,
+    /// The trades that the player has a part in, and the last ones that have ended.
+    trades: BTreeMap<TradeId, Trade>,
+    /// Those that have ended, in this order.
+    ended: VecDeque<TradeId>,
+    /// Those that were taken back while they were carried out. If nothing comes of one, its offer does not stand again.
+    expire_on_abort: BTreeSet<TradeId>,
+    /// The trades that the player has accepted and that are not settled everywhere.
+    transactions: BTreeMap<u64, Transaction>,
+    /// Empty, and so omitted, below feature level 3.
+    #[serde(default, skip_serializing_if = "Appraisals::is_empty")]
+    appraisals: Appraisals,
+}
+
+/// The fields of an offer by chunk, each with the players who give and get it.
+fn transfers(offer: &Offer) -> BTreeMap<ChunkId, Vec<Transfer>> {
+    let mut fields = BTreeMap::<ChunkId, Vec<Transfer>>::new();
+    for (goods, from, to) in [(&offer.gives, offer.id.by, offer.with), (&offer.wants, offer.with, offer.id.by)] {
+        for &field in &goods.fields {
+            fields.entry(field.chunk()).or_default().push(Transfer { field, from, to });
+        }
+    }
+    fields
+}
+
+impl TradeBook {
+    /// The versions at which fields are offered.
+    pub fn appraisals(&self) -> &Appraisals {
+        &self.appraisals
+    }
+
+    /// Whether nothing is under way.
+    pub fn is_settled(&self) -> bool {
+        self.transactions.is_empty()
+    }
+
+    /// The number of the oldest deal.
+    pub fn first_transaction(&self) -> Option<u64> {
+        self.transactions.first_key_value().map(|(number, _)| *number)
+    }
+
+    /// The acorns that are set aside for deals, each with the deal's number.
+    pub fn escrowed(&self) -> impl Iterator<Item = (u64, Acorns)> {
+        self.transactions.iter().map(|(number, transaction)| (*number, transaction.funds))
+    }
+
+    fn count_active(&self, which: impl Fn(&Offer) -> bool) -> usize {
+        let is_active = |trade: &&Trade| matches!(trade.state, TradeState::Open | TradeState::UnderWay);
+        self.trades.values().filter(is_active).filter(|trade| which(&trade.offer)).count()
+    }
+
+    /// Notes how far a trade has come.
+    fn set_state(&mut self, id: TradeId, state: TradeState) {
+        let Some(trade) = self.trades.get_mut(&id) else { return };
+        let lapses = self.expire_on_abort.remove(&id) && state == TradeState::Open;
+        let state = if lapses { TradeState::Expired } else { state };
+        trade.state = state;
+        self.ended.retain(|ended| *ended != id);
+        if !matches!(state, TradeState::Open | TradeState::UnderWay) {
+            self.ended.push_back(id);
+            self.appraisals.remove(id);
+        }
+    }
+
+    /// Forgets the trades that ended first, if there are too many of their kind. The last one stays, and so do those that are needed: by a
+    /// deal, or as `is_needed` says.
+    pub(super) fn forget_old(&mut self, is_needed: impl Fn(&TradeId) -> bool) {
+        if self.ended.len() <= ENDED_KEPT {
+            return;
+        }
+        let last = self.ended.back().copied();
+        let in_use = |id: &TradeId| {
+            self.transactions.values().any(|transaction| transaction.trade == *id) || self.appraisals.is_pending(*id)
+        };
+        let is_droppable = |id: &TradeId| Some(*id) != last && !in_use(id) && !is_needed(id);
+        for done in [true, false] {
+            let is_done = |id: &TradeId| self.trades.get(id).is_some_and(|trade| trade.state == TradeState::Done);
+            let is_of_kind = |id: &&TradeId| is_done(id) == done;
+            let all: Vec<TradeId> = self.ended.iter().filter(is_of_kind).copied().collect();
+            let surplus = all.len().saturating_sub(ENDED_KEPT);
+            for id in all.into_iter().filter(is_droppable).take(surplus) {
+                self.trades.remove(&id);
+                self.ended.retain(|ended| *ended != id);
+            }
+        }
+    }
+
+    /// Ends the offers whose time is up.
+    fn expire(&mut self, now: Millis) {
+        let expired = |trade: &&Trade| trade.state == TradeState::Open && trade.state_at(now) == TradeState::Expired;
+        let mut expired: Vec<(Millis, TradeId)> =
+            self.trades.values().filter(expired).map(|trade| (trade.offer.until, trade.offer.id)).collect();
+        expired.sort_unstable();
+        for (_, id) in expired {
+            self.set_state(id, TradeState::Expired);
+        }
+    }
+
+    /// Takes in an offer that stands from now on. The player may have no more of such offers than there is room for.
+    fn add(&mut self, now: Millis, offer: Offer, which: impl Fn(&Offer) -> bool) -> bool {
+        self.expire(now);
+        let has_room = self.count_active(which) < MAX_OFFERS as usize;
+        if has_room {
+            self.trades.insert(offer.id, Trade { offer, state: TradeState::Open });
+        }
+        has_room
+    }
+}

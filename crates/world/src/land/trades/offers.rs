@@ -1,0 +1,189 @@
+//! The life cycle of an offer until it is accepted: made, delivered to the other player, declined, withdrawn or expired.
+
+use super::MAX_OFFERS;
+use crate::errand::Chore::{
+    self, Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
+};
+use crate::errand::Versions;
+use crate::land::{Land, errand_sender::PendingErrand};
+use crate::trade::{self, Bargain, LONGEST_MS, Offer, TradeState};
+use crate::{Acorns, Asker, ErrandId, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId};
+
+/// The most offers that may stand from one player to another, so that nobody uses up all of these.
+const MAX_OFFERS_PER_PAIR: u32 = 8;
+/// The shortest time for which an offer stands, in milliseconds.
+const MIN_LIFETIME: Millis = Millis(1_000);
+
+impl Land {
+    /// The trades that a player of this land has a part in, and the last ones that have ended.
+    pub fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade> {
+        let trades = self.activities.get(player).into_iter().flat_map(|activity| activity.book().trades.values());
+        trades.map(|trade| Trade { state: trade.state_at(now), ..trade.clone() }).collect()
+    }
+
+    /// Whether any trade of a player of this land is being carried out.
+    pub fn is_trading(&self, player: &PlayerName) -> bool {
+        let mut trades = self.activities.get(player).into_iter().flat_map(|activity| activity.book().trades.values());
+        trades.any(|trade| trade.state == TradeState::UnderWay)
+    }
+
+    /// Does what a player asks concerning trades. [`Land::conclude`] will tell `asker` what came of it.
+    pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
+        let begun = match bargain {
+            Bargain::Offer { with, gives, wants, for_ms } => {
+                let until = now.plus((*for_ms).clamp(MIN_LIFETIME.0, LONGEST_MS));
+                let offer = |id| Offer { id, with: *with, gives: gives.clone(), wants: wants.clone(), until };
+                trade::check(&player, with, gives, wants)
+                    .map_err(Rejection::OddTrade)
+                    .and_then(|()| self.offer_trade(now, player, offer, asker))
+            }
+            Bargain::Accept(id) => self.accept(now, player, *id, asker),
+            Bargain::Decline(id) => self.decline(now, player, *id, asker),
+        };
+        begun.map_or_else(Outcome::Rejected, Outcome::UnderWay)
+    }
+
+    fn offer_trade(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        offer: impl FnOnce(TradeId) -> Offer,
+        asker: Asker,
+    ) -> Result<ErrandId, Rejection> {
+        self.admit_errand(player, Acorns::ZERO)?;
+        let offer = self.update_activity(player, |activity| {
+            let book = activity.book_mut();
+            let offer = offer(TradeId { by: player, number: book.offers + 1 });
+            book.expire(now);
+            if book.count_active(|other| (other.id.by, other.with) == (player, offer.with))
+                >= MAX_OFFERS_PER_PAIR as usize
+            {
+                return Err(Rejection::TooManyTrades { player, limit: MAX_OFFERS_PER_PAIR });
+            }
+            if !book.add(now, offer.clone(), |offer| offer.id.by == player) {
+                return Err(Rejection::TooManyTrades { player, limit: MAX_OFFERS });
+            }
+            book.offers += 1;
+            Ok(offer)
+        })?;
+        if self.level >= FeatureLevel::THIRD && offer.gives.fields.len() + offer.wants.fields.len() > 0 {
+            return Ok(self.begin_appraisal(offer, asker));
+        }
+        let chore = Tell(Box::new(offer));
+        Ok(self.send(player, PendingErrand::unfunded(chore, asker, None)))
+    }
+
+    pub(super) fn find_trade(&self, player: &PlayerName, id: TradeId) -> Option<&Trade> {
+        self.activities.get(player)?.book().trades.get(&id)
+    }
+
+    /// An offer that `player` may still do something about.
+    pub(super) fn open_offer(&self, now: Millis, player: &PlayerName, id: TradeId) -> Result<&Trade, Rejection> {
+        let trade = self.find_trade(player, id);
+        let trade = trade.ok_or(Rejection::NoSuchTrade { trade: id })?;
+        match trade.state_at(now) {
+            TradeState::Open => Ok(trade),
+            state => Err(Rejection::TradeEnded { trade: id, state }),
+        }
+    }
+
+    pub(super) fn set_trade_state(&mut self, player: PlayerName, id: TradeId, state: TradeState) {
+        self.update_activity(player, |activity| activity.book_mut().set_state(id, state));
+    }
+
+    /// Has an offer that is being carried out stand no more if nothing comes of that. False if that was so before.
+    fn expire_on_abort(&mut self, player: PlayerName, id: TradeId) -> bool {
+        self.update_activity(player, |activity| activity.book_mut().expire_on_abort.insert(id))
+    }
+
+    fn decline(&mut self, now: Millis, player: PlayerName, id: TradeId, asker: Asker) -> Result<ErrandId, Rejection> {
+        let is_accepted = |trade: &&Trade| trade.state == TradeState::UnderWay;
+        if id.by == player
+            && let Some(with) = self.find_trade(&player, id).filter(is_accepted).map(|trade| trade.offer.with)
+            // It is too late to take it back. But if nothing comes of it, it stands again for neither player.
+            && self.expire_on_abort(player, id)
+            && self.admit_errand(player, Acorns::ZERO).is_ok()
+        {
+            let chore = End(id, with, TradeState::Expired);
+            self.send(player, PendingErrand::unfunded(chore, Asker::default(), None));
+        }
+        let (with, by) = (self.open_offer(now, &player, id)?.offer.with, id.by);
+        let (other, state) = if by == player { (with, TradeState::Withdrawn) } else { (by, TradeState::Declined) };
+        self.admit_errand(player, Acorns::ZERO)?;
+        self.set_trade_state(player, id, state);
+        let chore = End(id, other, state);
+        Ok(self.send(player, PendingErrand::unfunded(chore, asker, None)))
+    }
+
+    /// What a player hears once the other one was told of an offer, or of its end.
+    pub(in crate::land) fn conclude_notification(
+        &mut self,
+        player: PlayerName,
+        chore: &Chore,
+        outcome: &Outcome,
+    ) -> Outcome {
+        if let (Some(offer), Outcome::Rejected(_)) = (chore.offer(), outcome) {
+            // (One that was taken back meanwhile is remembered like others: the answer to that names it.)
+            if self.find_trade(&player, offer.id).is_some_and(|trade| trade.state != TradeState::Withdrawn) {
+                self.update_activity(player, |activity| activity.book_mut().trades.remove(&offer.id));
+            }
+            return outcome.clone();
+        }
+        self.notification_outcome(&player, chore).unwrap_or_else(|| outcome.clone())
+    }
+
+    /// The other player has been told of an offer. If it was taken back before, the word of that may have come first, and is sent again.
+    pub(in crate::land) fn repeat_withdrawal(&mut self, player: PlayerName, chore: &Chore) -> Option<ErrandId> {
+        let offer = chore.offer()?;
+        self.find_trade(&player, offer.id).filter(|trade| trade.state == TradeState::Withdrawn)?;
+        let chore = End(offer.id, offer.with, TradeState::Withdrawn);
+        Some(self.send(player, PendingErrand::unfunded(chore, Asker::default(), None)))
+    }
+
+    /// The trade as its player hears of it who has offered it or ended it. (By now it may have gone further, but every answer to one request
+    /// says the same.)
+    pub(in crate::land) fn notification_outcome(&self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
+        let (offer, state) = match chore {
+            Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
+            End(id, _, state) => {
+                let Some(trade) = self.find_trade(player, *id) else {
+                    return Some(Outcome::Rejected(Rejection::NoSuchTrade { trade: *id }));
+                };
+                (&trade.offer, *state)
+            }
+            Do(..) | Buy(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) | Settle(..) => {
+                return None;
+            }
+        };
+        Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
+    }
+
+    pub(in crate::land) fn receive_offer(
+        &mut self,
+        now: Millis,
+        offer: &Offer,
+        versions: Option<&Versions>,
+    ) -> Result<(), Rejection> {
+        let player = offer.with;
+        self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
+        let has_room = self.update_activity(player, |activity| {
+            let book = activity.book_mut();
+            let has_room = book.add(now, offer.clone(), |other| other.with == player);
+            if let Some(versions) = versions.filter(|_| has_room) {
+                book.appraisals.insert(offer.id, versions.clone());
+            }
+            has_room
+        });
+        has_room.then_some(()).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
+    }
+
+    /// The other player has ended an offer.
+    pub(in crate::land) fn receive_end(&mut self, now: Millis, player: PlayerName, id: TradeId, state: TradeState) {
+        match self.find_trade(&player, id).map(|trade| trade.state_at(now)) {
+            Some(TradeState::Open) => self.set_trade_state(player, id, state),
+            // This player accepts it at the moment. If nothing comes of that, the offer does not stand again.
+            Some(TradeState::UnderWay) => _ = self.expire_on_abort(player, id),
+            Some(TradeState::Done | TradeState::Declined | TradeState::Withdrawn | TradeState::Expired) | None => {}
+        }
+    }
+}
