@@ -1,7 +1,6 @@
 //! Banners: the eight groups that players fall into on a map zoomed out too far to show names.
 //!
-//! A banner follows from the name alone, so it is never sent with a field, and a client that draws a map need not ask
-//! for it. How a banner looks is up to the client.
+//! A banner is a function of the name, so it is never sent with a field. How a banner looks is up to the client.
 
 use crate::{Deed, PlayerName};
 use serde::{Deserialize, Serialize};
@@ -16,8 +15,8 @@ impl Banner {
     /// How many banners there are.
     pub const COUNT: usize = 8;
 
-    /// The banner of a player: FNV-1a (Fowler, Noll, Vo; 32 bits) over the name's UTF-8, folded to three bits. The vectors in
-    /// `game-client/packages/sdk/vectors/banners.json` keep ports honest.
+    /// The banner of a player: FNV-1a (Fowler, Noll, Vo; 32 bits) over the name's UTF-8, folded to three bits. Ports are tested against
+    /// `game-client/packages/sdk/vectors/banners.json`.
     pub fn of(player: &PlayerName) -> Self {
         let hash = player
             .as_bytes()
@@ -153,6 +152,6 @@ mod tests {
         assert_eq!((census.sum(), census.0[sid.index()]), (2, 2));
         assert_eq!((census + census).sum(), 4);
         census.leave(scrat);
-        assert_eq!(census.sum(), 2, "below nothing there is nothing");
+        assert_eq!(census.sum(), 2, "counts saturate at zero");
     }
 }

@@ -1,8 +1,8 @@
 //! The commands that players give to the world, and the answers that they get.
 //!
-//! [`Verb`] is the single list of commands about a field. HTTP, the WebSocket, the command line, the types for
-//! TypeScript and the metrics are made from it. Code that handles the commands one by one matches without a wildcard,
-//! so a new command works everywhere or does not compile.
+//! [`Verb`] is the single list of commands about a field. HTTP, the WebSocket, the command line, the TypeScript types and the metrics are
+//! generated from it. Each [`Command`] declares its price (`funds`), its shard (`route`) and its feature level (`since`) separately and
+//! without a wildcard, so a new command works everywhere or does not compile.
 
 use crate::{
     Acorns, BuildingId, CharacterId, ChunkId, CropId, ErrandId, FeatureLevel, FieldId, Millis, PlayerName, Terrain,
@@ -163,8 +163,7 @@ impl Command {
         }
     }
 
-    /// The most that the player agrees to pay; `None` for what costs nothing. Such a command goes to the land that keeps
-    /// the player's wallet, and from there as an [errand](crate::errand) to the field.
+    /// The most that the player agrees to pay; `None` for a command that is free.
     pub fn funds(&self) -> Option<Acorns> {
         match *self {
             Self::Buy { at_most, .. } | Self::BuildFor { at_most, .. } => Some(at_most),
@@ -210,8 +209,7 @@ impl Command {
         }
     }
 
-    /// The chunk that must be in memory before the command is applied where it is sent; `None` if that is where the
-    /// player's wallet is.
+    /// The chunk whose shard gets the command, and which must be in memory there; `None` if the shard of the player's wallet gets it.
     pub fn chunk(&self) -> Option<ChunkId> {
         match self.route() {
             Route::Field(field) => Some(field.chunk()),
@@ -348,8 +346,8 @@ pub enum Outcome {
     Rejected(Rejection),
     /// A trade was offered, carried out, declined or withdrawn.
     Trade(Box<Trade>),
-    /// It is under way elsewhere, and the outcome will come from there. No client ever hears this.
+    /// Internal: an errand has begun, and its report will carry the outcome. Never sent to a client.
     UnderWay(ErrandId),
-    /// A part of a trade was done as it should be. No client ever hears this.
+    /// Internal: a step of a trade has succeeded. Never sent to a client.
     Agreed,
 }

@@ -1,13 +1,12 @@
-//! Errands: what the land that keeps a player's wallet has other land do.
+//! Errands: exactly-once calls from the shard of a player's wallet to another shard, and their reports.
 //!
-//! A player's acorns belong to the player's own bucket, and a field to its chunk's. So a command that concerns both
-//! goes to the player's land, which sets acorns aside and sends errands. Each is run in a single step where it belongs,
-//! and reported back. Both ends remember what they have done, so errands and reports may be lost, doubled or late.
+//! A wallet belongs to its player's bucket, and a field to its chunk's. A command that involves both goes to the player's shard, which
+//! escrows the acorns and sends errands. The receiver runs each in a single step and reports back. Both ends keep replicated records, so
+//! errands and reports may be lost, duplicated or delayed.
 //!
-//! * To buy a field or to build takes one errand: the field's land decides alone, and nothing is locked.
-//! * An offer first has every place report the versions of its fields, and then tells the other player.
-//! * A trade takes two rounds. In the first, every place sets aside what it has to give, or refuses. What follows is
-//!   decided by these reports alone. In the second, every place hands over what it holds, or keeps it.
+//! * Buying or building takes one errand: the field's shard decides alone, and nothing is locked.
+//! * An offer first collects the versions of its fields, and is then delivered to the other player.
+//! * Accepting an offer starts an atomic commit: one round of errands prepares the goods, and a second one commits or aborts.
 
 use crate::trade::{Offer, TradeState};
 use crate::{
@@ -16,31 +15,31 @@ use crate::{
 use Chore::{Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
 use serde::{Deserialize, Serialize};
 
-/// Names an errand.
+/// Identifies an errand.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct ErrandId {
-    /// The player on whose behalf.
+    /// The player on whose behalf the errand runs.
     pub player: PlayerName,
-    /// Counts the player's errands, from 1.
+    /// The player's sequence number, from 1.
     pub number: u64,
 }
 
-/// Something to be done on other land, and the acorns for it.
+/// A call to another shard, and the acorns that it may spend.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Errand {
-    /// Its name.
+    /// The errand's id.
     pub id: ErrandId,
     /// All the player's errands below this number have ended: their reports may be forgotten.
     pub floor: u64,
-    /// What is to be done.
+    /// The operation.
     pub chore: Chore,
-    /// The acorns that were set aside.
+    /// The acorns in escrow for this errand.
     pub funds: Acorns,
 }
 
 impl Errand {
-    /// As it leaves at this time. Once a clock was wrong, two lands' times may differ for days. So the land that has begun the errand says
-    /// whether it is too late, and not when it will be.
+    /// The errand as it is sent at `now`. After a clock fault, two shards' log times may differ for days. So the sender replaces the
+    /// deadline with its own verdict: expired, or never expiring.
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
         match &mut self.chore {
@@ -55,14 +54,14 @@ impl Errand {
 /// Where an errand is run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub enum Site {
-    /// Where these fields are.
+    /// The shard of this chunk.
     Chunk(ChunkId),
-    /// Where this player's wallet is.
+    /// The shard of this player's wallet.
     Home(PlayerName),
 }
 
 impl Site {
-    /// The bucket that it belongs to.
+    /// The bucket that the site belongs to.
     pub fn bucket(self, seed: WorldSeed) -> Bucket {
         match self {
             Self::Chunk(chunk) => Bucket::of_chunk(seed, chunk),
@@ -71,22 +70,22 @@ impl Site {
     }
 }
 
-/// What an errand is for.
+/// The operation that an errand performs.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Chore {
-    /// Carries out a command that costs acorns, until this time.
+    /// Applies a command that costs acorns, unless this deadline has passed.
     Do(Command, Millis),
-    /// Tells a player of an offer.
+    /// Delivers an offer to its recipient.
     Tell(Box<Offer>),
-    /// Tells a player that an offer has ended.
+    /// Notifies a player that an offer has ended.
     End(TradeId, PlayerName, TradeState),
-    /// Sets the acorns of a trade aside in the wallet of the player who offered it.
+    /// Prepares a trade at the offering player's wallet, by escrowing the offered acorns.
     HoldAcorns(TradeId),
-    /// Sets fields of one chunk aside for a trade.
+    /// Prepares a trade at one chunk, by locking these fields.
     HoldFields(ChunkId, Vec<Transfer>),
-    /// Hands over what the errand with this number set aside there, or gives it back.
+    /// Commits (`true`) or aborts the intent that the errand with this number has prepared.
     Settle(Site, u64, bool),
-    /// Carries out a purchase, until this time.
+    /// Applies a purchase, unless this deadline has passed.
     Buy(Purchase, Millis),
     /// Reports the versions at which fields of one chunk are offered, and has them track their losses from now on.
     Appraise(ChunkId, Vec<Transfer>),
@@ -111,7 +110,7 @@ pub struct Transfer {
 }
 
 impl Chore {
-    /// Where it is done.
+    /// Where the chore runs.
     pub fn site(&self) -> Site {
         match self {
             Do(command, _) => Site::Chunk(command.field().expect("what costs acorns is about a field").chunk()),
@@ -124,7 +123,7 @@ impl Chore {
         }
     }
 
-    /// How many fields it names.
+    /// How many fields the chore lists.
     pub fn fields(&self) -> usize {
         match self {
             Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
@@ -133,7 +132,7 @@ impl Chore {
         }
     }
 
-    /// The command that it carries out, without the condition of a purchase.
+    /// The command that the chore applies, without the condition of a purchase.
     pub fn command(&self) -> Option<Command> {
         match self {
             Do(command, _) => Some(*command),
@@ -143,7 +142,7 @@ impl Chore {
         }
     }
 
-    /// The offer of which it tells a player.
+    /// The offer that the chore delivers.
     pub fn offer(&self) -> Option<&Offer> {
         match self {
             Tell(offer) | TellAppraised(offer, _) => Some(offer),
@@ -152,7 +151,7 @@ impl Chore {
         }
     }
 
-    /// The fields that it appraises or sets aside.
+    /// The fields that the chore appraises or prepares.
     pub fn transfers(&self) -> &[Transfer] {
         match self {
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
@@ -160,7 +159,7 @@ impl Chore {
         }
     }
 
-    /// The chunk that must be in memory before it is done.
+    /// The chunk that must be in memory before the chore runs.
     pub fn chunk(&self) -> Option<ChunkId> {
         match self.site() {
             Site::Chunk(chunk) => Some(chunk),
@@ -169,14 +168,14 @@ impl Chore {
     }
 }
 
-/// What became of an errand.
+/// The reply to an errand.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     /// The errand.
     pub id: ErrandId,
-    /// Whether it was done.
+    /// The errand's result.
     pub outcome: Outcome,
-    /// How many of its acorns it took.
+    /// How many of the escrowed acorns were spent.
     pub spent: Acorns,
     /// What [`Chore::Appraise`] has found. Omitted for other chores, so that feature level 2 reads their reports.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -190,36 +189,36 @@ impl Report {
     }
 }
 
-/// A payment that may be due: the bucket that owes it, and the player.
+/// A channel on which a payment may now be due: the paying bucket, and the payee.
 pub type Debt = (Bucket, PlayerName);
 
-/// An errand that was run on some land.
+/// The effects of running an errand at its receiver.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Run {
-    /// What became of it.
+    /// The reply for the sender.
     pub report: Report,
-    /// The fields that it has changed just now, and whether a player has gained or lost them.
+    /// The fields that this run has changed, each with its change of owner. Empty for a duplicate.
     pub changes: Vec<(FieldId, Option<Shift>)>,
-    /// Whom it has paid.
+    /// The payment that has become due.
     pub owes: Option<Debt>,
 }
 
-/// An errand whose report has come back.
+/// The effects of an errand's report at its sender.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Concluded {
-    /// If a command has ended with it: who gave the command, under which errand its outcome is waited for, the outcome,
-    /// and where that was decided.
+    /// If this completes a command: the requester, the errand that the requester waits on, the outcome, and the log positions that decided
+    /// it.
     pub ended: Option<(Asker, ErrandId, Outcome, Vec<Mark>)>,
-    /// The first of the errands that have begun now.
+    /// The first of the follow-up errands.
     pub begun: Option<ErrandId>,
-    /// Whom it has paid.
+    /// The payment that has become due.
     pub owes: Option<Debt>,
 }
 
-/// Who gave a command, in the caller's own numbers, which mean nothing here: the client, and its request.
+/// The client and request number of a command; opaque to this crate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Asker(pub u128, pub u64);
 
-/// Where a report comes from, in the caller's own numbers: the shard, and the slot.
+/// The shard and slot that produced a report; opaque to this crate.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mark(pub u32, pub u64);

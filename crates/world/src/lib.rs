@@ -1,23 +1,22 @@
 //! The game: a grid of fields, who owns which and what grows there.
 //!
-//! Everything here is a pure function of the state, a command and the time *in the log*: no clock, no randomness, no
-//! files. [`Land::apply`] applies a command; a command that the rules forbid comes back as a [`Rejection`], which is
-//! data. The same code runs on every replica and in the simulator. Terrain and packing use only integers, so that an
-//! implementation in another language can match them to the bit.
+//! Everything here is a pure function of the state, a command and the log's time: no clock, no randomness, no files. [`Land::apply`]
+//! applies a command; one that the rules forbid yields a [`Rejection`], which is data. Terrain and packing use only integers, so that a
+//! port to another language can match them bit for bit.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`zoom`] | levels of detail, and their blocks |
 //! | [`banner`] | the eight groups that players fall into on a map zoomed far out |
 //! | [`quantity`] | units: milliseconds, acorns |
-//! | [`feature`] | feature levels: what every node of a cluster can read |
+//! | [`feature`] | feature levels: which release introduced each command, errand and outcome |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
 //! | [`rules`] | the rule book: characters, crops, buildings, limits |
-//! | [`command`] | what players may ask, and what they hear |
+//! | [`command`] | players' commands, their routing and their outcomes |
 //! | [`purchase`] | buying a field only at the version that the buyer saw |
-//! | [`errand`] | what the land with a player's wallet has other land do |
+//! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
-//! | [`rejection`] | why the rules say no |
+//! | [`rejection`] | why the rules reject a command |
 //! | [`land`] | one shard's part of the world, and `apply` |
 
 pub mod banner;

@@ -1,4 +1,4 @@
-//! Units as types, so that a price is never taken for a time.
+//! The units of money and time, as distinct types.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
@@ -17,7 +17,7 @@ impl Acorns {
     /// The most that one side of a trade may give: 2^53 - 1, the highest number that JavaScript reads from JSON exactly.
     pub const MAX_TRADED: Self = Self((1 << 53) - 1);
 
-    /// The sum, or `None` where it would not fit.
+    /// The sum, or `None` on overflow.
     pub fn checked_add(self, other: Self) -> Option<Self> {
         self.0.checked_add(other.0).map(Self)
     }

@@ -135,7 +135,7 @@ pub enum Rejection {
         /// What the player has agreed to pay.
         needs: Acorns,
     },
-    /// The player has so much under way that was not reported back yet.
+    /// The player has too many errands without a report.
     #[error("{player} has {limit} things under way, or one that takes very long: wait until they are done")]
     TooManyErrands {
         /// The player.
@@ -155,7 +155,7 @@ pub enum Rejection {
         /// The trade.
         trade: TradeId,
     },
-    /// The offer does not stand any more.
+    /// The offer is no longer open.
     #[error("the offer {trade} does not stand any more: it is {}", state.word().replace('_', " "))]
     TradeEnded {
         /// The trade.
@@ -163,19 +163,19 @@ pub enum Rejection {
         /// How it has ended.
         state: TradeState,
     },
-    /// The field's land could not be reached while the command was wanted.
+    /// The field's shard could not be reached before the command's deadline.
     #[error("{field} could not be reached in time: nothing was paid")]
     TooLate {
         /// Which field.
         field: FieldId,
     },
-    /// The field is changing hands at this moment.
+    /// The field is locked by a trade that is prepared and not yet resolved.
     #[error("{field} is being traded at this moment: try again")]
     BeingTraded {
         /// Which field.
         field: FieldId,
     },
-    /// The trade was given up, because some place with a part in it did not answer for long.
+    /// The trade was aborted, because a participant did not vote in time.
     #[error(
         "{trade} cannot take place now, since not everything in it can be reached: the offer stands, so try again later"
     )]
@@ -183,17 +183,17 @@ pub enum Rejection {
         /// The trade.
         trade: TradeId,
     },
-    /// So many offers stand already.
+    /// The limit on open offers is reached.
     #[error(
         "{limit} offers of {player} or to {player} stand already: some must be accepted, declined or withdrawn first"
     )]
     TooManyTrades {
         /// The player who has them.
         player: PlayerName,
-        /// The most that may stand at a time.
+        /// The maximum number of open offers.
         limit: u32,
     },
-    /// Nobody could accept such an offer.
+    /// The offer's terms are invalid.
     #[error("that is no trade: {0}")]
     OddTrade(Odd),
 }

@@ -8,10 +8,10 @@ use std::str::FromStr;
 
 /// The most things that one side of a trade may give.
 pub const MAX_ITEMS: usize = 32;
-/// How long an offer may stand, in milliseconds.
+/// The maximum lifetime of an offer, in milliseconds.
 pub const LONGEST_MS: u64 = 7 * 24 * 3_600_000;
 
-/// Names a trade. Written as `scrat-7`.
+/// Identifies a trade. Written as `scrat-7`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct TradeId {
     /// The player who made the offer.
@@ -51,7 +51,7 @@ pub struct Goods {
 }
 
 impl Goods {
-    /// How many things that are.
+    /// The number of items: each field counts as one, and so do all acorns together.
     pub fn items(&self) -> usize {
         self.fields.len() + usize::from(self.acorns > Acorns::ZERO)
     }
@@ -60,7 +60,7 @@ impl Goods {
 /// An offer to trade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Offer {
-    /// Its name.
+    /// The trade's id.
     pub id: TradeId,
     /// The player to whom it was made.
     pub with: PlayerName,
@@ -68,18 +68,18 @@ pub struct Offer {
     pub gives: Goods,
     /// What that player wants for it.
     pub wants: Goods,
-    /// Nobody can accept it from then on.
+    /// When the offer expires.
     pub until: Millis,
 }
 
-/// How far a trade has come.
+/// The state of a trade.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum TradeState {
-    /// The offer stands.
+    /// The offer can be accepted.
     Open,
-    /// It was accepted, and is being carried out.
+    /// The offer was accepted, and the trade is being prepared.
     UnderWay,
-    /// It takes place: everything has changed hands, or does at this moment.
+    /// The trade is committed: all goods have changed hands, or are about to.
     Done,
     /// The other player did not want it.
     Declined,
@@ -108,18 +108,18 @@ impl TradeState {
 pub struct Trade {
     /// What was offered.
     pub offer: Offer,
-    /// How far it has come.
+    /// The state when the trade was last updated.
     pub state: TradeState,
 }
 
 impl Trade {
-    /// How far it has come at this moment: an offer ends by itself.
+    /// The state at `now`, which takes expiry into account.
     pub fn state_at(&self, now: Millis) -> TradeState {
         if self.state == TradeState::Open && now >= self.offer.until { TradeState::Expired } else { self.state }
     }
 }
 
-/// What a player may ask concerning trades.
+/// A player's request about a trade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Bargain {
     /// Offers a trade to another player.
@@ -130,7 +130,7 @@ pub enum Bargain {
         gives: Goods,
         /// What this player wants for it.
         wants: Goods,
-        /// How long the offer stands, in milliseconds.
+        /// The offer's lifetime, in milliseconds.
         for_ms: u64,
     },
     /// Accepts an offer.
@@ -140,7 +140,7 @@ pub enum Bargain {
 }
 
 impl Bargain {
-    /// Whether it names more than any offer may.
+    /// Whether either side gives more than [`MAX_ITEMS`] items.
     pub fn is_too_much(&self) -> bool {
         matches!(self, Self::Offer { gives, wants, .. } if gives.items().max(wants.items()) > MAX_ITEMS)
     }
@@ -163,7 +163,7 @@ pub enum Odd {
     /// The same field twice.
     #[error("it names a field twice")]
     Twice,
-    /// A player would trade alone.
+    /// Both sides are the same player.
     #[error("it needs another player")]
     Alone,
 }

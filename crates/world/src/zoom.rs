@@ -1,4 +1,4 @@
-//! Views from afar: levels of detail, and the blocks that are viewed, cached and drawn at each.
+//! Levels of detail for zoomed-out maps, and the blocks that are viewed, cached and drawn at each.
 //!
 //! At zoom `n` a *cell* is a square of `4^n` fields a side; a *block* is a square of 64 cells a side. At zoom 0 a cell is a field
 //! and a block a chunk; at zoom 3 a cell is a chunk.

@@ -1,4 +1,4 @@
-//! Acorns neither appear nor vanish: the sums that must balance, within one land and over all lands of a world.
+//! Conservation of acorns: the running totals, and the equations that must hold within one shard and over the whole world.
 
 use super::{Land, Payment};
 use crate::{Acorns, Errand};
@@ -20,25 +20,25 @@ pub struct Totals {
     pub harvested: Acorns,
     /// Harvested here, and known to have been received.
     pub settled: Acorns,
-    /// In the outboxes here, offered. The player's shard may have received it already.
+    /// In the outboxes here, being sent. The player's shard may have received it already.
     pub in_flight: Acorns,
     /// In the outboxes here, waiting until the previous payment is settled.
     pub accruing: Acorns,
-    /// Taken from wallets here for errands that have no report yet.
+    /// In escrow here, for errands without a report and for prepared trades.
     pub set_aside: Acorns,
     /// Ever spent by players of this land.
     pub spent: Acorns,
     /// Ever brought to this land by players who paid for something.
     pub brought: Acorns,
-    /// Of these, what buildings have cost: nobody has it any more.
+    /// The part of `brought` that was spent on buildings, and has left the world.
     pub gone: Acorns,
 }
 
-/// What players have ever paid and earned is counted on from there again.
+/// Two opposite totals are both reduced by this amount once both have reached it.
 const REBASE_STEP: u64 = 1 << 62;
 
 impl Totals {
-    /// Keeps the turnover within its numbers: the same acorns may change hands for ever, and only the differences matter.
+    /// Keeps the totals from overflowing: the same acorns may change hands for ever, and only the differences matter.
     pub(super) fn rebased(mut self) -> Self {
         for (inflow, outflow) in [(&mut self.received, &mut self.spent), (&mut self.settled, &mut self.brought)] {
             if inflow.0 >= REBASE_STEP && outflow.0 >= REBASE_STEP {
@@ -66,7 +66,7 @@ impl Totals {
     }
 }
 
-/// Acorns that came from nowhere, or went nowhere.
+/// A violated conservation law.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{law} does not hold: {left} against {right} acorns")]
 pub struct Imbalance {
@@ -142,7 +142,7 @@ mod tests {
         for _ in 0..9 {
             let price = Acorns(1 << 61);
             for total in [&mut totals.spent, &mut totals.received, &mut totals.brought, &mut totals.settled] {
-                *total = Acorns(total.0.checked_add(price.0).expect("it was counted down in time"));
+                *total = Acorns(total.0.checked_add(price.0).expect("the totals were rebased in time"));
             }
             totals = totals.rebased();
             totals.check().unwrap();

@@ -18,9 +18,9 @@ use std::cell::Cell;
 pub(super) struct Chunk {
     plots: Vec<Plot>,
     owners: Vec<Owner>,
-    /// Whether the chunk was read or changed since eviction last passed it by; for [`super::Land::evict_cold`].
+    /// The reference bit for [`super::Land::evict_cold`]: whether the chunk was used since the clock hand last passed it.
     used: Cell<bool>,
-    /// The chunk's size when it was last weighed.
+    /// The size with which the chunk is counted in the cache.
     counted_bytes: usize,
 }
 
@@ -122,7 +122,7 @@ impl Chunk {
         }
     }
 
-    /// The canonical page: it depends on what is on the land, not on how it came about. `lists_owners`: see [`super::PageKey::Chunk`].
+    /// The canonical page: it depends on the chunk's content, not on its history. `lists_owners`: see [`super::PageKey::Chunk`].
     pub(super) fn to_page(&self, lists_owners: bool, into: &mut Vec<u8>) {
         let mut owners = Vec::with_capacity(self.owners.len());
         // Row here -> row in the page, in the order in which the fields mention them.
@@ -180,23 +180,22 @@ impl Chunk {
         Ok(chunk)
     }
 
-    /// Notes that the chunk is in use.
+    /// Sets the reference bit.
     pub(super) fn touch(&self) {
         self.used.set(true);
     }
 
-    /// Eviction passes the chunk by. Returns whether it was used since the last time.
+    /// Clears the reference bit, and returns its old value.
     pub(super) fn take_used(&self) -> bool {
         self.used.replace(false)
     }
 
-    /// The chunk's size in bytes when it was last weighed; 0 before.
+    /// The chunk's size at the last [`Chunk::recount`]; 0 before the first.
     pub(super) fn counted_bytes(&self) -> usize {
         self.counted_bytes
     }
 
-    /// Weighs the chunk again; returns its weight. Most chunks stop growing at some point, and the spare room of a million of them adds up:
-    /// it is given back.
+    /// Releases spare capacity, which adds up over a million chunks, and returns the new size.
     pub(super) fn recount(&mut self) -> usize {
         self.plots.shrink_to_fit();
         self.owners.shrink_to_fit();

@@ -6,15 +6,15 @@ use crate::{Acorns, Bucket, Command, Deed, Errand, ErrandId, Millis, Outcome, Re
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What was run in one bucket for one player.
+/// The errands that ran in one bucket for one player: the page of [`PageKey::Ran`](super::PageKey::Ran).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ErrandHistory {
     /// Errands below this number have ended, and are never run again.
     floor: u64,
-    /// What became of the others, by number. (Nearly always it is one, and it stays until the player needs this land again: a map would take
-    /// ten times as much.)
+    /// The reports of later errands, sorted by number. There is nearly always just one, kept until the player's next errand here, and a map
+    /// would take ten times the memory.
     reports: Vec<(u64, Outcome, Acorns)>,
-    /// What is set aside for the player's trades, by the number of the errand that did it.
+    /// The unresolved intents, by the number of the errand that prepared each.
     intents: BTreeMap<u64, Intent>,
     /// The versions in the reports of appraisals, by number. Empty, and so omitted, below feature level 3.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -22,20 +22,17 @@ pub(super) struct ErrandHistory {
 }
 
 impl ErrandHistory {
-    /// What it usually takes besides its own size, in bytes.
+    /// The typical heap size of a history, in bytes.
     pub const USUAL_BYTES: usize = size_of::<(u64, Outcome, Acorns)>();
 
-    /// What is set aside.
     pub fn intents(&self) -> impl Iterator<Item = &Intent> {
         self.intents.values()
     }
 
-    /// The errand with this number has set something aside.
     pub fn add_intent(&mut self, number: u64, intent: Intent) {
         self.intents.insert(number, intent);
     }
 
-    /// Takes what it has set aside.
     pub fn take_intent(&mut self, number: u64) -> Option<Intent> {
         self.intents.remove(&number)
     }
@@ -46,7 +43,7 @@ impl ErrandHistory {
         Some(Report { id, outcome, spent, versions: self.versions.get(&id.number).cloned().unwrap_or_default() })
     }
 
-    /// Notes what became of an errand that is new, and that those below `floor` have ended.
+    /// Records a new report, and drops those below the sender's low-water mark `floor`.
     fn record(&mut self, Report { id, outcome, spent, versions }: &Report, floor: u64) {
         self.floor = self.floor.max(floor);
         self.reports.retain(|(number, ..)| *number >= floor);
@@ -68,8 +65,8 @@ fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
 }
 
 impl Land {
-    /// Runs an errand on this land, unless it was run before; `None` if it had ended long ago. The errand's chunk must be
-    /// [`Readiness::Ready`](super::Readiness::Ready).
+    /// Runs an errand, or repeats its report if it ran before; `None` if its number is below the sender's low-water mark. The errand's
+    /// chunk must be [`Readiness::Ready`](super::Readiness::Ready).
     pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
         let Errand { id, floor, ref chore, funds } = *errand;
         if let Some(report) = self.report(errand) {
@@ -138,7 +135,7 @@ impl Land {
         }
     }
 
-    /// The report of an errand that was run on this land, if it is still known.
+    /// The report of an errand that ran here, if it is still retained.
     pub fn report(&self, errand: &Errand) -> Option<Report> {
         let from = errand.chore.site().bucket(self.seed);
         self.histories.get(&(from, errand.id.player))?.report(errand.id)

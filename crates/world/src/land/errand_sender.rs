@@ -12,29 +12,27 @@ use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 
-/// The most errands that a player may have without a report before the next command,
+/// A player with this many pending errands can begin no more commands.
 const MAX_PENDING: u32 = 256;
-/// and the most that may have begun since the oldest of these: until it has ended, the places where they were run remember them.
+/// The limit on errands begun since a player's oldest pending one, whose reports the receivers must all retain.
 const MAX_SPAN: u64 = 4_096;
-/// A purchase that has not left for the field's land within this, in milliseconds, does not take place: the player has long given it up.
-/// (Commands last 100 seconds at most.)
+/// A paid command that is still unsent after this time is refused. Its client gave up long before: requests last 100 seconds at most.
 const TIME_TO_LIVE: Millis = Millis(600_000);
 
-/// What the players of some land have under way with the rest of the world.
+/// The outgoing errands and the trades of all players of a land.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Activities {
     players: BTreeMap<PlayerName, PlayerActivity>,
-    /// The players with errands that have no report. (These are few, and a leader asks for them at every turn.)
+    /// The few players with pending errands, which a leader scans in every turn.
     with_pending: BTreeSet<PlayerName>,
 }
 
 impl Activities {
-    /// What a player has under way.
     pub fn get(&self, player: &PlayerName) -> Option<&PlayerActivity> {
         self.players.get(player)
     }
 
-    /// Changes it.
+    /// Changes a player's activity, and maintains the index.
     fn change<T>(&mut self, player: PlayerName, change: impl FnOnce(&mut PlayerActivity) -> T) -> T {
         let activity = self.players.entry(player).or_default();
         let changed = change(activity);
@@ -47,7 +45,7 @@ impl Activities {
         changed
     }
 
-    /// Restores a player's affairs from a page; false if there were some already.
+    /// Restores a player's activity from a page; false if it was restored before.
     pub fn restore(&mut self, player: PlayerName, activity: PlayerActivity) -> bool {
         if !activity.pending.is_empty() {
             self.with_pending.insert(player);
@@ -55,17 +53,17 @@ impl Activities {
         self.players.insert(player, activity).is_none()
     }
 
-    /// The acorns that are set aside for all of it.
+    /// The acorns in escrow for all players.
     pub fn escrowed(&self) -> Acorns {
         self.players.values().filter_map(PlayerActivity::escrowed).fold(Acorns::ZERO, plus)
     }
 
-    /// How many players ever had anything under way.
+    /// How many players have ever sent or received an errand.
     pub fn entries(&self) -> usize {
         self.players.len()
     }
 
-    /// Takes out what belongs to these players.
+    /// Moves out the activities of these players.
     pub fn split_off(&mut self, moves: impl Fn(&PlayerName) -> bool) -> Self {
         Self {
             players: self.players.extract_if(.., |player, _| moves(player)).collect(),
@@ -73,7 +71,7 @@ impl Activities {
         }
     }
 
-    /// Adds what belongs to other players.
+    /// Merges the activities of other players.
     pub fn absorb(&mut self, other: Self) {
         self.players.extend(other.players);
         self.with_pending.extend(other.with_pending);
@@ -84,23 +82,23 @@ impl Activities {
     }
 }
 
-/// What one player has under way with the rest of the world.
+/// One player's outgoing errands and trades: the page of [`PageKey::Affairs`](super::PageKey::Affairs).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PlayerActivity {
     /// The number of the latest errand.
     last: u64,
-    /// The errands without a report.
+    /// The errands that have no report yet, by number.
     pending: BTreeMap<u64, PendingErrand>,
     book: TradeBook,
 }
 
-/// An errand without a report.
+/// An errand that has no report yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PendingErrand {
     pub(super) chore: Chore,
     pub(super) funds: Acorns,
     pub(super) asker: Asker,
-    /// The deal that it belongs to.
+    /// The number of the transaction that the errand prepares or resolves.
     pub(super) transaction: Option<u64>,
 }
 
@@ -111,20 +109,19 @@ impl PendingErrand {
 }
 
 impl PlayerActivity {
-    /// All errands below this number have ended, and nobody asks for their reports again. (Those of a deal may be needed until all of it is
-    /// settled.)
+    /// The low-water mark: no report below this number is needed again. A transaction needs its reports until it is fully resolved.
     pub(super) fn floor(&self) -> u64 {
         let pending = self.pending.first_key_value().map(|(number, _)| *number);
         let reserved = self.book.first_transaction().into_iter().chain(self.book.appraisals().first_pending());
         pending.into_iter().chain(reserved).min().unwrap_or(self.last + 1)
     }
 
-    /// An errand without a report.
+    /// An errand that has no report yet.
     pub(super) fn pending(&self, number: u64) -> Option<&PendingErrand> {
         self.pending.get(&number)
     }
 
-    /// Takes a number out of the errands' row.
+    /// Reserves the next errand number.
     pub fn take_number(&mut self) -> u64 {
         self.last += 1;
         self.last
@@ -137,22 +134,20 @@ impl PlayerActivity {
         number
     }
 
-    /// Adds an errand with a number that was taken for it.
+    /// Adds an errand under a reserved number.
     pub fn send_as(&mut self, number: u64, pending: PendingErrand) {
         self.pending.insert(number, pending);
     }
 
-    /// The player's trades.
     pub fn book(&self) -> &TradeBook {
         &self.book
     }
 
-    /// The same, to be changed.
     pub fn book_mut(&mut self) -> &mut TradeBook {
         &mut self.book
     }
 
-    /// Forgets old trades that nobody asks for. (While an errand tells the other player of one, that errand's report needs it.)
+    /// Prunes ended trades, except those that a pending notification needs for its answer.
     fn forget_trades(&mut self) {
         let Self { pending, book, .. } = self;
         book.forget_old(|id| {
@@ -163,7 +158,7 @@ impl PlayerActivity {
         });
     }
 
-    /// Whether the player has so much under way that nothing more may begin.
+    /// Whether the player has too many pending errands to begin another command.
     fn is_at_limit(&self) -> bool {
         self.pending.len() >= MAX_PENDING as usize || self.last + 1 - self.floor() >= MAX_SPAN
     }
@@ -173,7 +168,7 @@ impl PlayerActivity {
         Some(Errand { id, floor: self.floor(), chore: chore.clone(), funds: *funds })
     }
 
-    /// The acorns set aside for all of it; `None` if nobody can have such affairs.
+    /// The player's acorns in escrow; `None` if the errand and transaction numbers are inconsistent.
     pub(super) fn escrowed(&self) -> Option<Acorns> {
         let transactions: BTreeMap<u64, Acorns> = self.book.escrowed().collect();
         let is_consistent =
@@ -188,8 +183,7 @@ impl PlayerActivity {
     }
 }
 
-/// What a player hears of a command for which `funds` were set aside. If that was all there was, it may have been too little for a price that
-/// the player had agreed to.
+/// The outcome for the player. If the escrow was less than a price that the player had agreed to, the real cause is a lack of acorns.
 fn explain_shortfall(player: PlayerName, command: &Command, funds: Acorns, outcome: &Outcome) -> Outcome {
     if let Outcome::Rejected(Rejection::CostsMore { price, .. }) = *outcome
         && funds < price
@@ -201,7 +195,7 @@ fn explain_shortfall(player: PlayerName, command: &Command, funds: Acorns, outco
 }
 
 impl Land {
-    /// Changes what a player has under way.
+    /// Changes a player's activity, and marks it for the next checkpoint.
     pub(super) fn update_activity<T>(
         &mut self,
         player: PlayerName,
@@ -211,8 +205,8 @@ impl Land {
         self.activities.change(player, change)
     }
 
-    /// Sets acorns aside for a command that costs at most `agreed`. A player who has fewer may still have enough: only the field's land knows
-    /// the price. `chore` makes the errand's chore from its deadline.
+    /// Escrows up to `agreed` acorns and begins an errand. A smaller balance may suffice, since only the field's shard knows the price.
+    /// `chore` gets the deadline.
     pub(super) fn begin_paid_errand(
         &mut self,
         player: PlayerName,
@@ -228,7 +222,7 @@ impl Land {
         Outcome::UnderWay(self.send(player, PendingErrand { chore, funds, asker, transaction: None }))
     }
 
-    /// Takes acorns out of a player's wallet for an errand that is about to begin.
+    /// Checks the player's limit on pending errands, and escrows `funds` for a new one.
     pub(super) fn admit_errand(&mut self, player: PlayerName, funds: Acorns) -> Result<(), Rejection> {
         if self.activities.get(&player).is_some_and(PlayerActivity::is_at_limit) {
             return Err(Rejection::TooManyErrands { player, limit: MAX_PENDING });
@@ -236,7 +230,7 @@ impl Land {
         self.escrow(player, funds)
     }
 
-    /// Takes acorns out of a player's wallet for something that takes a while.
+    /// Moves acorns from a player's wallet into escrow.
     pub(super) fn escrow(&mut self, player: PlayerName, funds: Acorns) -> Result<(), Rejection> {
         let has = self.player(&player).map_or(Acorns::ZERO, |player| player.acorns);
         if has < funds {
@@ -249,7 +243,7 @@ impl Land {
         Ok(())
     }
 
-    /// Puts back what is left of `funds` after so much was spent.
+    /// Releases `funds` from escrow, and refunds what was not `spent`.
     pub(super) fn release_escrow(&mut self, player: PlayerName, funds: Acorns, spent: Acorns) {
         let rest = minus(funds, spent);
         self.wallets.credit(&player, rest);
@@ -282,14 +276,14 @@ impl Land {
         })
     }
 
-    /// Whether no player of this land has anything under way, and nothing of this land is set aside for a trade.
+    /// Whether this land has no pending errand, no transaction and no unresolved intent.
     pub fn is_settled(&self) -> bool {
         self.intents.is_empty()
             && self.activities.is_settled()
             && self.histories.values().all(|history| history.intents().next().is_none())
     }
 
-    /// What the player may hear of an errand with this report before the report is written down here; `None` if the player must wait.
+    /// The outcome that the player can be sent before this report is in the log; `None` if the player must wait for that.
     pub fn heard(&self, report: &Report) -> Option<Outcome> {
         let ErrandId { player, number } = report.id;
         let PendingErrand { chore, funds, .. } = self.activities.get(&player)?.pending(number)?;
@@ -300,7 +294,7 @@ impl Land {
         }
     }
 
-    /// Takes the report of an errand, which comes from `mark`; `None` if it is known already.
+    /// Applies an errand's report, which was produced at `mark`; `None` for a duplicate.
     pub fn conclude(&mut self, report: &Report, mark: Mark) -> Option<Concluded> {
         let ErrandId { player, number } = report.id;
         let PendingErrand { chore, funds, asker, transaction } = self.activities.get(&player)?.pending(number)?.clone();

@@ -1,11 +1,9 @@
-//! Which player has how much, and where: everything that the land can tell without looking at a single field.
+//! The ownership index, which answers queries about holdings and zoomed-out maps without loading any chunk.
 //!
-//! For each player: the chunks in which it has fields, and the acorns on their way to its wallet. For each chunk: how
-//! many of its fields belong to players of each banner. The second follows from the first. Both stay in memory when
-//! chunks are evicted.
+//! Per player, it holds the chunks with the player's fields and the acorns in transit to the wallet. Per chunk, it holds the number of
+//! fields of each banner. The index stays in memory when chunks are evicted.
 //!
-//! Invariant: a player that has nothing has no entry, a chunk in which a player has no field is not in its list, and
-//! the lists are sorted.
+//! Invariant: the lists are sorted, and have no entries with a count of zero.
 
 mod builder;
 
@@ -16,8 +14,7 @@ use crate::{Acorns, Banner, Block, Census, ChunkId, PlayerName, Zoom};
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 
-/// The chunks in which a player has fields, and how many in each. Most players of a shard have all their fields in one chunk, and there are
-/// millions of players: one chunk takes no memory of its own.
+/// A player's number of fields in each chunk. Most of the millions of players have only one chunk per shard, which needs no allocation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum ChunkCounts {
     One((ChunkId, u16)),
@@ -108,7 +105,7 @@ impl ChunkCounts {
     }
 }
 
-/// See the module's description.
+/// The ownership index of one land.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Estates {
     players: BTreeMap<PlayerName, ChunkCounts>,
@@ -136,7 +133,7 @@ impl Estates {
     /// Counts one field less for `player` in `chunk`.
     pub(super) fn leave(&mut self, player: &PlayerName, chunk: ChunkId) {
         self.owned -= 1;
-        let estate = self.players.get_mut(player).expect("who has a field has a place");
+        let estate = self.players.get_mut(player).expect("every owner is indexed");
         if !estate.take(chunk) {
             self.players.remove(player);
         }
@@ -147,10 +144,10 @@ impl Estates {
         }
     }
 
-    /// Takes out what players have in these chunks. Acorns on their way stay.
+    /// Moves out the entries of these chunks. Acorns in transit stay.
     pub(super) fn split_off(&mut self, moves: impl Fn(ChunkId) -> bool) -> Self {
         let chunks = self.chunks.extract_if(.., |chunk, _| moves(*chunk)).collect();
-        // (Maps that are built at once from what is sorted take less time and less memory than maps that grow.)
+        // Bulk-loading a map from sorted entries takes less time and memory than inserting them.
         let (mut moved, mut remaining) = (Vec::new(), Vec::new());
         for (player, estate) in std::mem::take(&mut self.players) {
             let (gone, kept): (Vec<_>, Vec<_>) = estate.chunks().iter().partition(|(chunk, _)| moves(*chunk));
@@ -163,7 +160,7 @@ impl Estates {
         Self { players: moved.into_iter().collect(), chunks, owned, ..Self::default() }
     }
 
-    /// Adds what players have in other chunks, and the acorns on their way from there.
+    /// Merges the index of other chunks, with their acorns in transit.
     pub(super) fn absorb(&mut self, other: Self) {
         for (player, estate) in &other.players {
             for (chunk, fields) in estate.chunks() {
@@ -175,7 +172,7 @@ impl Estates {
         }
     }
 
-    /// Changes how many acorns are on their way to a player.
+    /// Updates the acorns in transit to a player.
     pub(super) fn owe(&mut self, player: &PlayerName, change: impl FnOnce(Acorns) -> Acorns) {
         let pending = change(self.pending.get(player).copied().unwrap_or(Acorns::ZERO));
         if pending == Acorns::ZERO {

@@ -1,4 +1,4 @@
-//! The rules of one field: what each command checks, in which order, and what it does.
+//! The rules of the commands about a field: what each checks, in which order, and what it changes.
 //!
 //! A command first checks everything and then changes everything, so a rejection has changed nothing.
 
@@ -22,8 +22,7 @@ impl Land {
         self.apply_paid(context, command, Acorns::ZERO, None).map(|(deed, _)| deed)
     }
 
-    /// Applies any command except `Register`, and returns what it has cost, which is at most `funds`. `seen` is the version that a
-    /// buyer has named.
+    /// Applies any command except `Register`, and returns its cost, at most `funds`. `seen` is the version that a buyer has named.
     pub(super) fn apply_paid(
         &mut self,
         context: Context,
@@ -38,7 +37,7 @@ impl Land {
         }
         let free = |deed| (deed, Acorns::ZERO);
         let done = match *command {
-            Command::Register => unreachable!("it is about no field"),
+            Command::Register => unreachable!("`Register` has no field"),
             Command::Claim { character, .. } => self.claim(context, character).map(free),
             Command::Plant { crop, .. } => self.plant(context, crop).map(free),
             Command::Tend { .. } => self.tend(context).map(free),

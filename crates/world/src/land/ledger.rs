@@ -1,12 +1,11 @@
-//! Acorns on their way: an exactly-once outbox per bucket and player, and the wallets they go to.
+//! Wallets, and the transactional outbox that pays acorns into them exactly once across shards.
 //!
-//! A harvest earns on the *channel* from its field's bucket to its player. A channel has at most one payment in flight,
-//! numbered from 1; what is earned meanwhile accrues and goes out as the next one. The payment is offered to the
-//! player's shard again and again until that shard says it has it ([`Outbox::settle`]); the wallet remembers the last
-//! number it took from each bucket ([`Wallets::receive`]) and takes no number twice. Both ends are replicated state, so
-//! messages between them may be lost, doubled or late.
+//! A harvest is queued on the *channel* from its field's bucket to its player. A channel has at most one payment in flight, numbered from
+//! 1; later earnings accrue and become the next payment. A payment is retransmitted until the player's shard acknowledges it
+//! ([`Outbox::settle`]), and the wallet deduplicates by the last number from each bucket ([`Wallets::receive`]). Both ends are replicated
+//! state, so messages between them may be lost, duplicated or delayed.
 //!
-//! Channels go with their bucket and purses with their player, so a split moves both whole. Numbers are never forgotten.
+//! Channels belong to their bucket and wallets to their player's, so a split moves both whole. Numbers are never forgotten.
 
 use crate::{Acorns, Bucket, PlayerName};
 use serde::{Deserialize, Serialize};
@@ -81,8 +80,7 @@ impl Outbox {
         }
     }
 
-    /// Notes that the player's shard has payment `seq`. Returns the amount that has thereby left this outbox, or `None`
-    /// if the payment was settled before.
+    /// Applies the acknowledgement of payment `seq`. Returns its amount, or `None` for a duplicate.
     pub(super) fn settle(&mut self, from: Bucket, player: PlayerName, seq: u64) -> Option<Acorns> {
         let channel = self.channels.get_mut(&(from, player))?;
         if channel.seq != seq || channel.in_flight == Acorns::ZERO {
@@ -126,7 +124,7 @@ impl Outbox {
         self.channels.insert((from, player), channel).is_none()
     }
 
-    /// Takes out the channels of these buckets.
+    /// Moves out the channels of these buckets.
     pub(super) fn split_off(&mut self, moves: impl Fn(Bucket) -> bool) -> Self {
         Self {
             channels: self.channels.extract_if(.., |(from, _), _| moves(*from)).collect(),
@@ -156,7 +154,7 @@ pub(super) struct Wallet {
     /// Whether the player has entered the world; acorns may arrive before it does.
     pub(super) registered: bool,
     pub(super) balance: Acorns,
-    /// The last payment taken from each bucket, by bucket.
+    /// The number of the last payment from each bucket, sorted by bucket.
     pub(super) received: Vec<(Bucket, u64)>,
 }
 
@@ -165,7 +163,7 @@ impl Wallet {
         self.received.binary_search_by_key(&from, |entry| entry.0).map_or(0, |at| self.received[at].1)
     }
 
-    /// How much of what was due is not in the wallet yet.
+    /// How much of `due` has not been received yet.
     pub(super) fn outstanding(&self, due: &Due) -> Acorns {
         match self.last_received(due.from).cmp(&due.seq) {
             Ordering::Less => plus(due.in_flight, due.accruing),
@@ -187,7 +185,7 @@ pub(super) struct Wallets {
     digest: u64,
 }
 
-/// What one purse adds to the digest: nothing, if there might as well be none.
+/// One wallet's term of the digest; 0 for a wallet that is equivalent to none.
 fn digest_of(player: &PlayerName, wallet: &Wallet) -> u64 {
     let Wallet { registered, balance, .. } = wallet;
     let content = balance.0 << 1 | u64::from(*registered);
@@ -195,12 +193,12 @@ fn digest_of(player: &PlayerName, wallet: &Wallet) -> u64 {
 }
 
 impl Wallets {
-    /// A number that differs wherever anybody's wallet does.
+    /// An order-independent checksum of all wallets.
     pub(super) fn digest(&self) -> u64 {
         self.digest
     }
 
-    /// Changes a player's purse, which may be new.
+    /// Changes a player's wallet, creating it if necessary.
     fn change<T>(&mut self, player: &PlayerName, change: impl FnOnce(&mut Wallet) -> T) -> T {
         let wallet = self.players.entry(*player).or_default();
         let before = digest_of(player, wallet);
@@ -224,17 +222,16 @@ impl Wallets {
         })
     }
 
-    /// Takes acorns out of a wallet that holds at least so many. (Somebody who has none yet may take none out.)
+    /// Debits a wallet, which must hold at least `amount`.
     pub(super) fn debit(&mut self, player: &PlayerName, amount: Acorns) {
         self.change(player, |wallet| wallet.balance = minus(wallet.balance, amount));
     }
 
-    /// Puts acorns back into a wallet.
     pub(super) fn credit(&mut self, player: &PlayerName, amount: Acorns) {
         self.change(player, |wallet| wallet.balance = plus(wallet.balance, amount));
     }
 
-    /// Takes a payment; false if it was taken before (or never sent).
+    /// Credits a payment; false if it is a duplicate or was never sent.
     pub(super) fn receive(&mut self, payment: &Payment) -> bool {
         if payment.seq == 0 {
             // Numbers begin at 1, so no shard ever sent this.
@@ -251,7 +248,7 @@ impl Wallets {
         })
     }
 
-    /// Takes out the wallets of these players.
+    /// Moves out the wallets of these players.
     pub(super) fn split_off(&mut self, moves: impl Fn(&PlayerName) -> bool) -> Self {
         let players: BTreeMap<PlayerName, Wallet> = self.players.extract_if(.., |player, _| moves(player)).collect();
         let gone = players.iter().map(|(player, wallet)| digest_of(player, wallet));

@@ -1,16 +1,14 @@
 //! One shard's part of the world: the chunks and the players whose buckets it holds.
 //!
-//! A [`Land`] is a value. [`Land::apply`] changes it, as a pure function of the state, the log's time and a command, so
-//! every replica that applies the same log holds the same land. Which buckets it holds is not its business: it keeps
-//! what it is given.
+//! [`Land::apply`] is a pure function of the state, the log's time and a command, so every replica that applies the same log holds the same
+//! land. A [`Land`] does not know its range of buckets: it keeps what it is given.
 //!
-//! Its life on a replica:
+//! A replica calls:
 //!
 //! 1. [`Land::new`] at the beginning of the world, or [`Land::restore`] from the pages of a checkpoint;
 //! 2. for each entry of the log [`Land::apply`], [`Land::receive`] or [`Land::settle`]; a command's chunk must be
 //!    [`Readiness::Ready`] first, otherwise its page goes to [`Land::load_chunk`];
-//! 3. at a checkpoint [`Land::take_changes`], all written as one, and only when they are durable [`Land::evict_cold`],
-//!    which drops chunks that were not used lately from memory.
+//! 3. at a checkpoint [`Land::take_changes`], whose pages are written atomically; once they are durable, [`Land::evict_cold`].
 //!
 //! | module | what it holds |
 //! |---|---|
@@ -72,15 +70,15 @@ pub struct Land {
     stored: BTreeSet<ChunkId>,
     /// The size of the chunks in memory, each as of when it was loaded or last taken for a checkpoint.
     chunk_bytes: usize,
-    /// The chunk at which the last eviction stopped; the next one goes on after it.
+    /// The hand of the clock algorithm: the chunk at which the last eviction stopped.
     hand: Option<ChunkId>,
     wallets: Wallets,
     outbox: Outbox,
-    /// What players of this land have under way elsewhere.
+    /// The outgoing errands and the trades of this land's players.
     activities: Activities,
-    /// What was run on this land for players, wherever those are.
+    /// The incoming errands, by the bucket in which they ran and the player who sent them.
     histories: BTreeMap<(Bucket, PlayerName), ErrandHistory>,
-    /// What of it is set aside for trades.
+    /// The index of the intents in `histories`.
     intents: IntentIndex,
     /// See [`Land::begin`].
     entry: u64,
@@ -151,12 +149,12 @@ impl Land {
         &self.rules
     }
 
-    /// The entry of the log with this number is applied next. (The numbers are the caller's own, and grow.)
+    /// Sets the position of the log entry that is applied next. Positions are opaque, and must increase.
     pub fn begin(&mut self, entry: u64) {
         self.entry = entry;
     }
 
-    /// From now on, these rules are in force.
+    /// Replaces the rule book.
     pub fn adopt(&mut self, rules: RuleBook) {
         self.rules = rules;
     }
@@ -168,7 +166,7 @@ impl Land {
         self.apply_for(Asker::default(), now, player, command)
     }
 
-    /// The same for a caller who wants to be told by [`Land::conclude`] what became of a command that costs acorns.
+    /// Like [`Land::apply`]. If the command becomes an errand, [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
         let field = match command.route() {
             Route::Field(field) => field,
@@ -184,7 +182,7 @@ impl Land {
         }
     }
 
-    /// Begins a purchase. [`Land::conclude`] will tell `asker` what came of it.
+    /// Begins a purchase. [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn purchase(&mut self, asker: Asker, now: Millis, player: PlayerName, purchase: Purchase) -> Outcome {
         self.begin_paid_errand(player, |until| Chore::Buy(purchase, until), purchase.at_most, (now, asker))
     }
@@ -215,8 +213,7 @@ impl Land {
         fields
     }
 
-    /// Like [`Land::fields_in`], but includes fields that are free again: all fields inside `rect` that have ever had
-    /// an owner.
+    /// Like [`Land::fields_in`], but with all fields that have ever had an owner.
     pub fn touched_in(&self, rect: Rect, keep: impl Fn(ChunkId) -> bool) -> Vec<FieldView> {
         let mut views = Vec::new();
         for id in rect.chunks().filter(|id| keep(*id)) {
@@ -234,8 +231,7 @@ impl Land {
         Some(PlayerView { name: *name, acorns: wallet.balance })
     }
 
-    /// How many fields of this land a player has, and the acorns harvested here that its wallet is not known to have
-    /// received.
+    /// A player's number of fields here, and the acorns earned here whose receipt the wallet has not acknowledged.
     pub fn holdings(&self, player: &PlayerName) -> (u64, Acorns) {
         self.estates.of(player)
     }
@@ -245,7 +241,7 @@ impl Land {
         self.outbox.dues(*player).collect()
     }
 
-    /// How much of what other land owed a player has not come into the wallet yet.
+    /// How many acorns of `dues`, which other shards owed the player, have not reached the wallet yet.
     pub fn lacks(&self, player: &PlayerName, dues: &[Due]) -> Acorns {
         let nothing = Wallet::default();
         let wallet = self.wallets.get(player).unwrap_or(&nothing);
@@ -278,7 +274,7 @@ impl Land {
         self.estates.owned()
     }
 
-    /// All payments in flight from this land. Each is offered to its player's shard until it is settled.
+    /// All payments in flight from this land. Each is retransmitted until it is acknowledged with [`Land::settle`].
     pub fn payments(&self) -> impl Iterator<Item = Payment> {
         self.outbox.payments(None)
     }
@@ -294,8 +290,7 @@ impl Land {
         channel.map(|channel| channel.payment(from, player))
     }
 
-    /// Takes a payment into a wallet of this land, unless it was taken before. Either way the source may be told that
-    /// it is here.
+    /// Credits a payment to a wallet of this land, unless it is a duplicate. Either way, the payment may be acknowledged.
     pub fn receive(&mut self, payment: &Payment) {
         if self.wallets.receive(payment) {
             self.totals.wallets = plus(self.totals.wallets, payment.amount);
@@ -306,13 +301,12 @@ impl Land {
         }
     }
 
-    /// Whether a wallet of this land has taken that payment.
+    /// Whether this payment has been credited here.
     pub fn has_received(&self, payment: &Payment) -> bool {
         self.wallets.get(&payment.player).is_some_and(|wallet| payment.seq <= wallet.last_received(payment.from))
     }
 
-    /// Notes that the player's shard has that payment: it leaves this land, and the next one goes out if anything has
-    /// accrued. A payment that was settled before changes nothing.
+    /// Applies the acknowledgement of a payment, and starts the next one if acorns have accrued. A duplicate changes nothing.
     pub fn settle(&mut self, from: Bucket, player: &PlayerName, seq: u64) {
         if let Some(amount) = self.outbox.settle(from, *player, seq) {
             let channel = *self.outbox.channel(from, *player).expect("it settled just now");
@@ -327,7 +321,7 @@ impl Land {
         }
     }
 
-    /// A number that differs wherever the wallet of any player of this land does.
+    /// A checksum of all wallets of this land.
     pub fn wallets_digest(&self) -> u64 {
         self.wallets.digest()
     }
@@ -349,7 +343,7 @@ impl Land {
         Outcome::Registered { player: self.player(player).expect("it is registered now"), new }
     }
 
-    /// Owes a player acorns that were harvested or brought here.
+    /// Queues acorns that were harvested or paid here for a player's wallet.
     fn earn(&mut self, from: Bucket, player: PlayerName, amount: Acorns) {
         if amount == Acorns::ZERO {
             // A payment of zero could not be told from no payment.

@@ -1,8 +1,7 @@
-//! How state becomes bytes for checkpoints and snapshots: pages by key.
+//! The keys and the encoding of the pages in checkpoints and snapshots.
 //!
-//! A page is a version byte and a MessagePack value (structs as arrays). Its bytes depend on what it holds, never on how
-//! that came about. Decoding checks every rule that `apply` relies on: any bytes give a page or an error, never a panic
-//! and never a state that `apply` could not have made.
+//! A page is a format byte and a MessagePack value (structs as arrays, variants by name). Its bytes depend on its content, never on its
+//! history. Decoding checks every invariant that `apply` relies on: any bytes give a valid page or an error, never a panic.
 
 use super::plot::{OwnerIndex, Plot};
 use crate::{Acorns, Bucket, BuildingId, CharacterId, ChunkId, CropId, Millis, PlayerName, RuleBook};
@@ -19,13 +18,12 @@ pub enum PageKey {
     Player(PlayerName),
     /// What a bucket owes a player.
     Channel(Bucket, PlayerName),
-    /// The chunks of this land in which a player has fields, and how many in each. Written up to feature level 1; says nothing of a chunk
-    /// that lists its owners itself. (A checkpoint then has a page for each chunk that has changed, and not one for each player that has
-    /// claimed something.)
+    /// A player's number of fields in each chunk. Written only at feature level 1, and overridden by a chunk's page that lists its owners.
+    /// That form needs one page per changed chunk instead of one per claiming player.
     Estate(PlayerName),
-    /// What a player has under way with other land: errands, offers and trades.
+    /// A player's outgoing errands, offers and trades.
     Affairs(PlayerName),
-    /// The errands that were run for a player in a bucket.
+    /// The reports and intents of the errands that ran for a player in a bucket.
     Ran(Bucket, PlayerName),
 }
 
@@ -33,8 +31,8 @@ impl PageKey {
     /// The first byte of every chunk's key.
     const CHUNK_TAG: u8 = 1;
 
-    /// How much of the page with this key a node needs when it starts: its first so many bytes, or `None` for all of it. Chunks stay on the
-    /// disk until somebody looks at them; only who has land there is known at once.
+    /// The length of the prefix of this page that recovery needs; `None` for all of it. Chunks stay on the disk until they are used, and
+    /// only their owners are loaded at once.
     pub fn needed(key: &[u8], page: &[u8]) -> Option<usize> {
         (key.first() == Some(&Self::CHUNK_TAG)).then(|| Page::owner_prefix(page).len())
     }
@@ -106,7 +104,7 @@ pub enum PageError {
     /// Two pages with the same key.
     #[error("the page {0:?} came twice")]
     Twice(PageKey),
-    /// Every page is well formed, but together they say that acorns came from nowhere or went nowhere.
+    /// Every page is well formed, but together they violate the conservation of acorns.
     #[error("the pages do not add up, some are missing or of another checkpoint: {0}")]
     Imbalance(#[from] super::Imbalance),
 }
@@ -121,18 +119,18 @@ pub enum PageFault {
     #[error("it cannot be decoded: {0}")]
     Decode(String),
     /// The right shape, followed by this many more bytes.
-    #[error("there are {0} bytes behind its end")]
+    #[error("it has {0} trailing bytes")]
     Trailing(usize),
     /// The right shape with an impossible content.
     #[error("it holds {0}")]
     Invalid(&'static str),
 }
 
-/// The form of most pages.
+/// The format byte of most pages.
 const FORMAT_PLAIN: u8 = 1;
-/// The form of a chunk's page that lists the owners first. Their length (4 bytes, big-endian) follows, then they, then the fields.
+/// The format byte of a chunk's page that lists its owners. It is followed by the list's length (4 bytes, big-endian), the list and the
+/// fields.
 const FORMAT_WITH_OWNERS: u8 = 2;
-/// Where the owners begin.
 const OWNERS_OFFSET: usize = 5;
 
 /// Players, and how many fields each has.
@@ -152,7 +150,7 @@ impl Page {
         rmp_serde::encode::write(into, plots).expect("writing to memory, of types that have a length");
     }
 
-    /// The part of a chunk's page that tells its owners; of other forms, only the form.
+    /// The prefix of a chunk's page up to the end of its owners; only the format byte if it lists none.
     fn owner_prefix(page: &[u8]) -> &[u8] {
         let length = match page {
             [FORMAT_WITH_OWNERS, a, b, c, d, ..] => {
@@ -233,7 +231,7 @@ pub(super) struct PlotPage {
     pub(super) intact_since: Option<u32>,
 }
 
-/// All plots of a chunk as a page has them, one after the other: with a whole list of them first, most of a checkpoint would be copying.
+/// Serializes a chunk's plots one by one. Collecting them first would make copying dominate a checkpoint.
 pub(super) struct PlotPages<'a> {
     pub(super) plots: &'a [Plot],
     /// The row that each owner has in the page.

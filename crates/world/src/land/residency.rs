@@ -1,4 +1,4 @@
-//! What is in memory and what is in the store: checkpoints, recovery, loading and evicting chunks.
+//! Persistence of a [`Land`]: recovery from pages, the changed pages for a checkpoint, and loading and evicting chunks.
 
 use super::{
     Changes, Chunk, ErrandHistory, Land, PageError, PageKey, Totals,
@@ -36,12 +36,12 @@ struct Head {
     received: Acorns,
     harvested: Acorns,
     settled: Acorns,
-    /// Not written before anybody has paid for anything: the first release would not read it.
+    /// `spent`, `brought` and `gone`. Omitted while they are zero, so that the first release can read the page.
     #[serde(default, skip_serializing_if = "is_zero")]
     spending: (Acorns, Acorns, Acorns),
 }
 
-/// What pages tell of who has land.
+/// The ownership data collected during recovery.
 #[derive(Default)]
 struct Owners {
     /// The chunks whose own pages list their owners.
@@ -63,7 +63,7 @@ impl Owners {
 }
 
 fn invalid_ownership(key: PageKey) -> PageError {
-    refused(key)(PageFault::Invalid("land that nobody can have"))
+    refused(key)(PageFault::Invalid("an impossible list of owners"))
 }
 
 fn is_zero(spending: &(Acorns, Acorns, Acorns)) -> bool {
@@ -114,7 +114,7 @@ impl Land {
                 }
                 PageKey::Affairs(player) => {
                     let activity: PlayerActivity = Page::decode(page).map_err(refused(key))?;
-                    let fault = PageFault::Invalid("errands that nobody can have given");
+                    let fault = PageFault::Invalid("inconsistent errand numbers");
                     let set_aside = activity.escrowed().ok_or_else(|| refused(key)(fault))?;
                     land.totals.set_aside = plus(land.totals.set_aside, set_aside);
                     land.activities.restore(player, activity)
@@ -144,7 +144,7 @@ impl Land {
         }
         land.lists_estates = !estates.is_empty();
         for (player, chunks) in estates {
-            // (A chunk without a page went with another part of the land when that was split.)
+            // A chunk without a page has moved to another shard in a split.
             let is_here = |chunk: &ChunkId| land.chunks.contains_key(chunk) || land.stored.contains(chunk);
             let skip = |chunk: &ChunkId| owners.listed.contains(chunk) || !is_here(chunk);
             let added = owners.estates.add_player(player, chunks, skip);
@@ -156,8 +156,8 @@ impl Land {
         Ok(land)
     }
 
-    /// The log is at this feature level: from level 2 on, checkpoints list the owners of each chunk, and not the land of each player.
-    /// From level 3 on, the fields of new offers are appraised.
+    /// Sets the log's feature level. From level 2 on, checkpoints list the owners of each chunk instead of the land of each player. From
+    /// level 3 on, the fields of new offers are appraised.
     pub fn raise(&mut self, level: FeatureLevel) {
         self.level = level;
         self.lists_owners = level >= FeatureLevel::LEVELLED;
@@ -172,7 +172,7 @@ impl Land {
         if self.stored.contains(&chunk) { Readiness::Stored } else { Readiness::Ready }
     }
 
-    /// Keeps a chunk that is in memory from being evicted soon: a command or a read needs it, and waits for others.
+    /// Marks a resident chunk as used, so that it is not evicted while a command or read waits for other chunks.
     pub fn keep(&self, chunk: ChunkId) {
         if let Some(chunk) = self.chunks.get(&chunk) {
             chunk.touch();
@@ -206,8 +206,8 @@ impl Land {
         true
     }
 
-    /// Evicts chunks until about `bytes` bytes are free: those that were not used since eviction last passed them by
-    /// (the second-chance algorithm). Looks at a few thousand chunks at most; returns how many it has evicted.
+    /// Frees about `bytes` bytes with the clock (second-chance) algorithm. Scans a few thousand chunks at most, and returns how many it
+    /// evicted.
     ///
     /// Call this only when all changes ever taken are durable.
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
@@ -230,7 +230,7 @@ impl Land {
         self.chunk_bytes
     }
 
-    /// Takes a chunk into memory; returns whether it was not there yet.
+    /// Makes a chunk resident; returns whether it is new.
     fn insert_chunk(&mut self, id: ChunkId, chunk: Chunk) -> bool {
         let new = self.chunks.insert(id, chunk).is_none();
         self.recount(id);
@@ -257,7 +257,7 @@ impl Land {
         pages
     }
 
-    /// The same changes, one after the other, each page in a buffer that the next one overwrites.
+    /// Like [`Land::take_changes`], but passes each page in a buffer that is reused.
     pub fn drain_changes(&mut self, mut take: impl FnMut(PageKey, Option<&[u8]>)) {
         let Changes { head, chunks, players, channels, estates, activities, histories } =
             std::mem::take(&mut self.changes);

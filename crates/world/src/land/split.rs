@@ -1,8 +1,8 @@
-//! One land becomes two, and two become one.
+//! Splits a [`Land`] at a bucket, and merges two.
 //!
-//! Everything belongs to a bucket: fields to their chunk's, wallets and affairs to their player's, debts and errands to the
-//! one where they arose. So a split only moves what is there. The running totals follow: what was ever granted, harvested or
-//! brought is divided so that each half adds up, and both together to what they did before.
+//! All state belongs to a bucket: fields to their chunk's, wallets and outgoing errands to their player's, payments and incoming errands to
+//! the bucket in which they arose. So a split only moves entries. The running totals are divided so that each part balances and their sum
+//! is unchanged.
 
 use super::{
     Changes, Chunk, Land, PageKey, Totals, audit,
@@ -14,7 +14,7 @@ use crate::{Acorns, Bucket, TerrainMap, WorldSeed};
 use std::collections::BTreeMap;
 
 impl PageKey {
-    /// The bucket that a page belongs to; `None` if it tells something of the whole land.
+    /// The bucket that a page belongs to; `None` if the page describes the whole land.
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {
             Self::Head | Self::Estate(_) => None,
@@ -26,8 +26,7 @@ impl PageKey {
 }
 
 impl Land {
-    /// Takes out everything that belongs to the bucket `first` or a later one. No change may be left that
-    /// [`Land::take_changes`] has not taken.
+    /// Moves out the buckets from `first` on. All changes must have been taken with [`Land::take_changes`].
     #[must_use]
     pub fn split_off(&mut self, first: Bucket) -> Self {
         debug_assert!(self.changes.is_empty(), "a checkpoint of the whole comes first");
@@ -67,8 +66,7 @@ impl Land {
         child
     }
 
-    /// Adds everything of another land, which has none of the same buckets. No change of that one may be left that
-    /// [`Land::take_changes`] has not taken.
+    /// Merges a land with disjoint buckets, all of whose changes must have been taken with [`Land::take_changes`].
     pub fn absorb(&mut self, other: Self) {
         debug_assert!(other.changes.is_empty(), "a last checkpoint of it comes first");
         if other.rules.version > self.rules.version {
@@ -92,7 +90,7 @@ impl Land {
         self.changes.head = true;
     }
 
-    /// Takes this half's part out of the totals of the whole.
+    /// Moves this child's share out of the totals of the whole.
     fn take_totals(&self, whole: &mut Totals) -> Totals {
         let sum = |amounts: &mut dyn Iterator<Item = Acorns>| amounts.fold(Acorns::ZERO, plus);
         let wallets = self.wallets.sum();

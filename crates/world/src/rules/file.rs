@@ -1,7 +1,6 @@
 //! A world file: seed and rule book as people write them, in TOML. `maps/worlds/ice-age.toml` is the commented example.
 //!
-//! Parsing is strict, because everybody would play with a slip in a table: anything unknown is refused, and every error
-//! names file, line and value.
+//! Parsing is strict, because a typo would affect every player: unknown keys are refused, and every error names file, line and value.
 
 use super::{
     Building, Character, Crop, Effects, MAX_CUT, MAX_ENTRIES, MAX_FIELDS_PER_CHUNK, RuleBook, TerrainSet, duration,
@@ -17,7 +16,7 @@ const MAX_NAME: usize = 24;
 const MAX_ABOUT: usize = 200;
 /// The most that an error shows of a value, in characters.
 const MAX_SHOWN: usize = 60;
-/// The most acorns that any number in a world file may give. Far below 2^64, so that no sum overflows in the life of a game.
+/// The bound on acorns in a world file. It is far below 2^64, so that no sum overflows.
 const MAX_ACORNS: u64 = 1_000_000_000;
 
 /// A world to start: its name, its seed and its rules.
@@ -44,7 +43,7 @@ pub struct WorldFileError {
 }
 
 impl World {
-    /// The world that is started unless another is named: `maps/worlds/ice-age.toml`, as it was when this was built.
+    /// The default world: `maps/worlds/ice-age.toml`, embedded at build time.
     pub fn ice_age() -> Self {
         let text = include_str!("../../../../maps/worlds/ice-age.toml");
         Self::parse("maps/worlds/ice-age.toml", text).expect("the tests read it")
@@ -202,7 +201,7 @@ impl BuildingRow {
     }
 }
 
-/// What an entry does, in any numbers that people may write.
+/// An entry's effects, before their ranges are checked.
 #[derive(Clone, Copy, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 struct Percentages {
@@ -278,7 +277,7 @@ fn word(what: &str, spanned: &Spanned<String>) -> Result<String, Fault> {
 }
 
 fn glyph(spanned: &Spanned<String>) -> Result<char, Fault> {
-    // (Behind many emoji, an invisible sign asks for colours.)
+    // Many emoji end with an invisible variation selector.
     let mut chars = spanned.get_ref().trim_end_matches('\u{fe0f}').chars();
     match (chars.next(), chars.next()) {
         (Some(glyph), None) if !glyph.is_control() && !glyph.is_whitespace() => Ok(glyph),

@@ -1,9 +1,8 @@
 //! The rule book: who lives in the world, what grows there, what can be built, and the limits.
 //!
-//! People write it as a file ([`file`](mod@file)). It travels as a value in the log and to clients; a replica never
-//! reads it from a file. Ids are positions in its tables, and fields remember ids: a newer version may append entries
-//! and change numbers, but never reorder or remove entries. All arithmetic is on integers, percent by percent, so every
-//! replica agrees.
+//! Operators write it as a [`file`](mod@file). It travels as a value in the log and to clients; a replica never reads it from a file. Ids
+//! are positions in its tables, and fields store ids: a newer version may append entries and change numbers, but never reorder or remove
+//! entries. All arithmetic is on integer percentages, so every replica agrees.
 
 mod duration;
 pub mod file;
@@ -102,7 +101,7 @@ pub struct Building {
     pub costs: Acorns,
 }
 
-#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde asks like this")]
+#[expect(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
 fn is_free(costs: &Acorns) -> bool {
     *costs == Acorns::ZERO
 }

@@ -1,4 +1,4 @@
-//! One edition of a rule book after another: whether a running world can go on with the next one, and what it changes.
+//! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
 use super::{Effects, RuleBook};
 use crate::command::EntryKind;
@@ -6,10 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 pub use primitives::Difference;
 
-/// Why a running world cannot go on with a rule book.
+/// Why a rule book cannot replace the one in force.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum NotASuccessor {
-    /// It states no later version.
+    /// The version has not increased.
     #[error("the world has version {now} of its rules, and this is version {next}: {}", match now.checked_add(1) { Some(next) => format!("write `version = {next}`"), None => "there is no higher one, so the rules of this world are final".to_owned() })]
     Version {
         /// The version in force.
@@ -17,7 +17,7 @@ pub enum NotASuccessor {
         /// The version of the book.
         next: u32,
     },
-    /// Fields remember entries by their position.
+    /// An entry was moved or removed, although fields refer to entries by position.
     #[error("{kind} number {} is '{now}' in the running world and {}: keep all entries in their order, and add new ones at the end", at + 1, match next { Some(next) => format!("'{next}' here"), None => "missing here".to_owned() })]
     Moved {
         /// The table.
@@ -40,7 +40,7 @@ impl primitives::Edition for RuleBook {
 }
 
 impl RuleBook {
-    /// Whether a world with these rules can go on with `next`.
+    /// Checks that `next` can replace these rules.
     pub fn check_successor(&self, next: &Self) -> Result<(), NotASuccessor> {
         if next.version <= self.version {
             return Err(NotASuccessor::Version { now: self.version, next: next.version });

@@ -1,9 +1,8 @@
 //! The land's shape: a pure function of the world's seed.
 //!
-//! Only integer hashing and fixed-point value noise, in unsigned 32-bit arithmetic throughout, so that a port to
-//! another language (TypeScript with `Math.imul`) agrees to the bit and terrain never needs to be sent or stored. The
-//! golden vectors in `tests/golden/` check every port. Changing anything here moves mountains under players of running
-//! worlds: a new kind of land is a new [`Landscape`].
+//! Only integer hashing and fixed-point value noise, in unsigned 32-bit arithmetic, so that a port to another language (TypeScript with
+//! `Math.imul`) agrees bit for bit and terrain is never sent or stored. The golden vectors in `tests/golden/` check every port. Any change
+//! here would alter the terrain of running worlds: add a new [`Landscape`] instead.
 //!
 //! Invariant: over the whole grid at least 60 % of the fields are claimable, whatever the seed.
 

@@ -1,19 +1,19 @@
-//! Restores estates from pages, which tell of them in no order.
+//! Rebuilds the ownership index from checkpoint pages, which arrive in any order.
 
 use super::{ChunkCounts, Estates};
 use crate::{Banner, ChunkId, PlayerName, grid::CHUNK};
 use std::collections::BTreeMap;
 
-/// Collects who has fields where. There may be millions of players: sorting them once is several times as fast as finding the place of each.
+/// Collects ownership entries. With millions of players, sorting once is several times as fast as inserting each.
 #[derive(Debug, Default)]
 pub struct EstatesBuilder {
-    /// A player is here once for each page that tells of it.
+    /// One entry per player and page.
     players: Vec<(PlayerName, ChunkCounts)>,
     chunks: BTreeMap<ChunkId, [u16; Banner::COUNT]>,
 }
 
 impl EstatesBuilder {
-    /// Adds the owners of a chunk, and how many of its fields each has; `None` if no chunk can have these.
+    /// Adds a chunk's owners with their numbers of fields; `None` if these are impossible.
     pub fn add_chunk(&mut self, chunk: ChunkId, owners: &[(PlayerName, u16)]) -> Option<()> {
         self.players.reserve(owners.len());
         owners.iter().try_for_each(|(player, fields)| {
@@ -22,7 +22,7 @@ impl EstatesBuilder {
         })
     }
 
-    /// Adds the chunks in which a player has fields, without those that `skip`; `None` if nobody can have these.
+    /// Adds a player's chunks, except those to `skip`; `None` if the list is impossible.
     pub fn add_player(
         &mut self,
         player: PlayerName,
@@ -50,7 +50,7 @@ impl EstatesBuilder {
         Some(())
     }
 
-    /// Gives `estates` what was collected, in place of the land that it had. If a chunk has listed an owner twice, returns that chunk.
+    /// Replaces the ownership entries of `estates`. Fails with a chunk that has listed an owner twice.
     pub fn build(mut self, estates: &mut Estates) -> Result<(), ChunkId> {
         let first = |estate: &ChunkCounts| estate.chunks()[0].0;
         self.players

@@ -1,4 +1,4 @@
-//! What players pay for: never more than was agreed, exactly once, over a network that guarantees nothing.
+//! Paid commands spend at most the agreed amount, exactly once, although errands are lost, duplicated and delayed.
 
 use super::*;
 use crate::errand::Mark;
@@ -38,7 +38,7 @@ fn a_field_changes_hands_with_all_that_is_on_it_and_its_owner_gets_the_price() {
     let (mut land, mut home, field) = market(Some(30));
     done(land.apply(Millis(0), &name("sid"), &Command::Plant { field, crop: MOSS }));
     let errand = pay(&mut home, Command::Buy { field, at_most: Acorns(40) });
-    assert_eq!(wallet(&home, "scrat"), 60, "the agreed price is set aside");
+    assert_eq!(wallet(&home, "scrat"), 60, "the agreed price is in escrow");
     audit(&[&land, &home]).unwrap();
     let report = run(&mut land, &errand);
     audit(&[&land, &home]).unwrap();
@@ -57,8 +57,8 @@ fn a_field_changes_hands_with_all_that_is_on_it_and_its_owner_gets_the_price() {
 }
 
 #[test]
-fn a_purchase_that_nobody_waits_for_any_more_does_not_take_place() {
-    // (What the field's land takes for the time does not matter.)
+fn a_purchase_that_is_sent_after_its_deadline_is_refused() {
+    // The receiver's time does not matter.
     for (later, there, bought) in [(600_001, 0, true), (600_001, u64::MAX / 2, true), (600_002, 1, false)] {
         let (mut land, mut home, field) = market(Some(30));
         let errand = pay(&mut home, Command::Buy { field, at_most: Acorns(40) }).leaving(Millis(later));
@@ -112,7 +112,7 @@ fn nothing_is_bought_that_costs_more_than_was_agreed_or_is_not_for_sale() {
 }
 
 #[test]
-fn who_agrees_to_pay_more_than_there_is_in_the_wallet_can_buy_what_costs_less() {
+fn a_limit_above_the_balance_still_buys_what_the_balance_covers() {
     let scrat = name("scrat");
     for (price, left) in [(30, 70), (130, 100)] {
         let (mut land, mut home, field) = market(Some(price));
@@ -153,19 +153,19 @@ fn a_building_takes_its_price_out_of_the_world() {
 }
 
 #[test]
-fn a_player_has_so_many_errands_under_way_and_they_are_told_in_order() {
+fn pending_errands_are_limited_and_listed_in_order() {
     let (_, mut home, field) = market(None);
     let errands: Vec<ErrandId> =
         (0..256).map(|_| pay(&mut home, Command::Buy { field, at_most: Acorns(0) }).id).collect();
-    let told = |home: &Land, after| home.errands_after(after).map(|errand| errand.id).collect::<Vec<_>>();
-    assert_eq!(told(&home, None), errands);
-    assert_eq!(told(&home, Some(errands[100])), errands[101..]);
+    let listed = |home: &Land, after| home.errands_after(after).map(|errand| errand.id).collect::<Vec<_>>();
+    assert_eq!(listed(&home, None), errands);
+    assert_eq!(listed(&home, Some(errands[100])), errands[101..]);
     let outcome = home.apply(Millis(1), &name("scrat"), &Command::Buy { field, at_most: Acorns(0) });
     assert!(matches!(outcome, Outcome::Rejected(Rejection::TooManyErrands { limit: 256, .. })));
 }
 
 #[test]
-fn an_errand_that_nobody_reports_keeps_its_player_from_nothing_else_for_long() {
+fn an_unreported_errand_blocks_its_player_only_after_many_later_ones() {
     let (mut land, mut home, field) = market(None);
     let first = pay(&mut home, Command::Buy { field, at_most: Acorns(0) });
     for _ in 1..4_096 {

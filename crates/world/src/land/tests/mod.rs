@@ -1,4 +1,4 @@
-//! Tests of lands small enough to look through.
+//! Tests of [`Land`], and their shared fixtures.
 
 mod errands;
 mod farming;

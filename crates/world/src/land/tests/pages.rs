@@ -158,7 +158,7 @@ fn owners_that_no_chunk_can_have_are_refused() {
         Page::encode_with_owners(&mut page, &owners, &());
         let (world, head) = (small(), [] as [(PageKey, &[u8]); 0]);
         let refused = Land::restore(world.seed, world.rules, head, [(chunk, page)]).map(|_| ());
-        let (key, fault) = (PageKey::Chunk(chunk), PageFault::Invalid("land that nobody can have"));
+        let (key, fault) = (PageKey::Chunk(chunk), PageFault::Invalid("an impossible list of owners"));
         assert_eq!(refused, Err(PageError::Refused { key, fault }), "{owners:?}");
     }
 }
@@ -245,7 +245,7 @@ fn a_command_on_a_chunk_that_is_not_loaded_is_a_bug() {
 }
 
 #[test]
-fn a_lost_page_shows() {
+fn a_missing_page_is_detected() {
     let (_, store, _) = lived_in();
     for key in store.keys().filter(|key| matches!(key, PageKey::Head | PageKey::Player(_) | PageKey::Channel(..))) {
         let mut lossy = store.clone();
@@ -386,7 +386,7 @@ fn impossible_chunks_are_refused_with_what_is_impossible() {
 }
 
 #[test]
-fn a_land_that_absorbs_what_another_node_has_stored_still_knows_who_owns_what() {
+fn ownership_survives_a_merge_with_a_child_from_another_nodes_checkpoint() {
     let map = TerrainMap::new(small().seed);
     let bucket = |field: &FieldId| Bucket::of_chunk(small().seed, field.chunk());
     let field_in = |cx: u32| {
@@ -408,14 +408,14 @@ fn a_land_that_absorbs_what_another_node_has_stored_still_knows_who_owns_what() 
     one.raise(FeatureLevel::LEVELLED);
     checkpoint(&mut one, &mut ours);
     // The second field's part is split off, comes back from the other node, and is absorbed.
-    let goes = |key: &PageKey| key.bucket(small().seed).is_some_and(|at| at >= bucket(&fields[1]));
+    let moves = |key: &PageKey| key.bucket(small().seed).is_some_and(|at| at >= bucket(&fields[1]));
     let _ = one.split_off(bucket(&fields[1]));
-    ours.retain(|key, _| !goes(key));
-    theirs.retain(|key, _| goes(key) || matches!(key, PageKey::Estate(_)));
-    let mut half = reopen(&theirs).expect("the pages were made by us");
-    half.raise(FeatureLevel::LEVELLED);
-    one.absorb(half);
-    ours.extend(theirs.into_iter().filter(|(key, _)| goes(key)));
+    ours.retain(|key, _| !moves(key));
+    theirs.retain(|key, _| moves(key) || matches!(key, PageKey::Estate(_)));
+    let mut child = reopen(&theirs).expect("the pages were made by us");
+    child.raise(FeatureLevel::LEVELLED);
+    one.absorb(child);
+    ours.extend(theirs.into_iter().filter(|(key, _)| moves(key)));
     checkpoint(&mut one, &mut ours);
     assert_eq!((one.owned_fields(), reopen(&ours).expect("the pages were made by us").owned_fields()), (2, 2));
 }

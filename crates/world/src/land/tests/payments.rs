@@ -1,4 +1,4 @@
-//! Harvests on their way to wallets: exactly once, over a network that guarantees nothing.
+//! Payments reach wallets exactly once, although messages are lost, duplicated and delayed.
 
 use super::{random::xorshift, *};
 
@@ -53,7 +53,7 @@ fn acorns_harvested_while_a_payment_is_under_way_go_with_the_next() {
     source.settle(from, &sid, 2);
     source.settle(from, &sid, 0);
     source.settle(from, &name("scrat"), 1);
-    assert_eq!(source.holdings(&sid), (1, Acorns(33)), "no news settles nothing");
+    assert_eq!(source.holdings(&sid), (1, Acorns(33)), "an acknowledgement of another payment changes nothing");
     source.settle(from, &sid, 1);
     assert_eq!(source.payments().map(|payment| (payment.seq, payment.amount)).collect::<Vec<_>>(), [(2, Acorns(22))]);
     source.settle(from, &sid, 1);
@@ -97,7 +97,7 @@ fn a_payment_without_a_number_was_never_sent() {
 }
 
 #[test]
-fn an_acorn_on_its_way_counts_once_whatever_happens_between_a_look_at_the_land_and_one_at_the_wallet() {
+fn acorns_in_transit_count_once_although_outbox_and_wallet_are_read_at_different_times() {
     let sid = name("sid");
     let (mut seed, mut on_their_way) = (7, 0);
     for _ in 0..500 {

@@ -125,8 +125,7 @@ fn playground() -> Vec<FieldId> {
     good.chain(fields_of(|terrain| !terrain.claimable(), 1)).collect()
 }
 
-/// Plays a game on two lands, one with the fields and one with the wallets, over an unreliable messenger, and returns
-/// each land's steps.
+/// Plays on two lands, one with the fields and one with the wallets, over an unreliable network. Returns each land's steps.
 fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
     let (mut dice, fields) = (Dice(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15)), playground());
     let [mut source, mut home] = [land(), land()];
@@ -136,26 +135,26 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
     let (mut now, mut trades) = (1_000, 0);
     for _ in 0..steps {
         now += dice.below(3_000);
-        let place = if dice.below(5) == 0 {
+        let side = if dice.below(5) == 0 {
             let (player, bargain) = bargain(&mut dice, Millis(now), &fields, [&source, &home]);
             played[1].push(Step::Bargain(Millis(now), player, bargain));
             1
         } else {
             let (player, command) = command(&mut dice, &fields, &source);
-            let place = usize::from(command.chunk().is_none());
-            played[place].push(Step::Play(Millis(now), player, command));
-            place
+            let side = usize::from(command.chunk().is_none());
+            played[side].push(Step::Play(Millis(now), player, command));
+            side
         };
-        step([&mut source, &mut home][place], &played[place][played[place].len() - 1]);
+        step([&mut source, &mut home][side], &played[side][played[side].len() - 1]);
         // Errands and their reports are lost, doubled and late, too.
         sent.extend(home.errands_after(None));
         for _ in 0..dice.below(4) {
             if !sent.is_empty() {
                 let errand = sent[usize::try_from(dice.below(sent.len() as u64)).expect("few")].clone();
-                let place = usize::from(errand.chore.chunk().is_none());
-                let run = [&mut source, &mut home][place].run(Millis(now), &errand);
+                let side = usize::from(errand.chore.chunk().is_none());
+                let run = [&mut source, &mut home][side].run(Millis(now), &errand);
                 trades += usize::from(matches!(errand.chore, Chore::Settle(.., true)) && run.is_some());
-                played[place].push(Step::Run(Millis(now), errand));
+                played[side].push(Step::Run(Millis(now), errand));
                 if let Some(run) = run.filter(|_| dice.below(2) == 0) {
                     home.conclude(&run.report, Mark::default());
                     played[1].push(Step::Conclude(run.report));
@@ -169,18 +168,18 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
             [&source, &home]
                 .into_iter()
                 .enumerate()
-                .flat_map(|(place, land)| land.payments().map(move |payment| (place, payment))),
+                .flat_map(|(side, land)| land.payments().map(move |payment| (side, payment))),
         );
         late.dedup();
         // Messages are lost, doubled and late, but a settlement is only ever sent after its payment was received.
         for _ in 0..dice.below(3) {
             if !late.is_empty() {
-                let (place, payment) = late[usize::try_from(dice.below(late.len() as u64)).expect("few")];
+                let (side, payment) = late[usize::try_from(dice.below(late.len() as u64)).expect("few")];
                 played[1].push(Step::Receive(payment));
                 home.receive(&payment);
                 if dice.below(2) == 0 {
-                    played[place].push(Step::Settle(payment));
-                    [&mut source, &mut home][place].settle(payment.from, &payment.player, payment.seq);
+                    played[side].push(Step::Settle(payment));
+                    [&mut source, &mut home][side].settle(payment.from, &payment.player, payment.seq);
                 }
             }
         }
@@ -274,7 +273,7 @@ fn bucket(step: &Step) -> Bucket {
 }
 
 #[test]
-fn lands_that_are_split_and_merged_go_on_as_they_would_have_done_in_one_piece() {
+fn splits_and_merges_change_no_outcome() {
     let (mut held, mut merged) = (0, 0);
     for seed in 1..=20 {
         for steps in game(seed * 104_729, 600) {
@@ -299,24 +298,24 @@ fn lands_that_are_split_and_merged_go_on_as_they_would_have_done_in_one_piece() 
                     let room = u64::from(last - first.0);
                     let cut = Bucket(first.0 + u16::try_from(1 + dice.below(room)).expect("16 bits"));
                     held += usize::from(!part.is_settled());
-                    let mut half = part.split_off(cut);
-                    let goes = |key: &PageKey| key.bucket(small().seed).is_some_and(|bucket| bucket >= cut);
-                    let mut other: Pages = store.extract_if(.., |key, _| goes(key)).collect();
+                    let mut child = part.split_off(cut);
+                    let moves = |key: &PageKey| key.bucket(small().seed).is_some_and(|bucket| bucket >= cut);
+                    let mut other: Pages = store.extract_if(.., |key, _| moves(key)).collect();
                     let both = store.iter().filter(|(key, _)| matches!(key, PageKey::Estate(_)));
                     other.extend(both.map(|(key, page)| (*key, page.clone())));
-                    for (land, store) in [(part, store), (&mut half, &mut other)] {
+                    for (land, store) in [(part, store), (&mut child, &mut other)] {
                         checkpoint(land, store);
                         let mut again = reopen(store).expect("it adds up");
                         load_all(&mut again, store);
                         assert_eq!(everything(&again), everything(land), "seed {seed}");
                     }
-                    parts.insert(at + 1, (cut, half, other));
+                    parts.insert(at + 1, (cut, child, other));
                 } else if dice.below(150) == 0 && parts.len() > 1 {
                     let at = usize::try_from(dice.below(parts.len() as u64 - 1)).expect("few");
-                    let (_, mut half, mut other) = parts.remove(at + 1);
+                    let (_, mut child, mut other) = parts.remove(at + 1);
                     let (_, part, store) = &mut parts[at];
-                    checkpoint(&mut half, &mut other);
-                    part.absorb(half);
+                    checkpoint(&mut child, &mut other);
+                    part.absorb(child);
                     other.remove(&PageKey::Head);
                     store.extend(other);
                     checkpoint(part, store);
@@ -371,10 +370,10 @@ fn the_census_is_a_count_of_the_fields_at_every_level() {
                 }
             }
             let blocks: BTreeSet<Block> = fields.iter().map(|field| Block::of(zoom, *field)).collect();
-            let told = blocks.into_iter().flat_map(|block| {
+            let listed = blocks.into_iter().flat_map(|block| {
                 land.census(block).into_iter().map(move |(offset, census)| ((block, offset), census))
             });
-            assert_eq!(told.collect::<BTreeMap<_, _>>(), counted, "seed {seed}, {zoom:?}");
+            assert_eq!(listed.collect::<BTreeMap<_, _>>(), counted, "seed {seed}, {zoom:?}");
         }
         let estates: u64 = ["sid", "scrat", "manny", "diego"]
             .map(|player| land.estate(&name(player)).iter().map(|(_, fields)| u64::from(*fields)).sum::<u64>())

@@ -1,8 +1,8 @@
 //! Appraisals: the versions at which the fields of an offer are offered.
 //!
-//! Before the other player hears of an offer, the land of each field reports the field's version, and tracks its losses from then on. The
-//! versions travel with the offer, and come back with the errands that set the fields aside. A field that was harvested or has changed
-//! hands since is refused; one that was only planted, tended, built on or priced is not.
+//! Before an offer is delivered, each field's shard reports the field's version, and tracks its losses from then on. The versions travel
+//! with the offer, and come back with the prepare errands. A field that was harvested or has changed hands since is refused; one that was
+//! only planted, tended, built on or priced is not.
 
 use super::transfers;
 use crate::errand::{Chore, Transfer, Versions};
@@ -14,14 +14,14 @@ use std::collections::BTreeMap;
 /// The appraisals of one player's trades.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::land) struct Appraisals {
-    /// The player's offers that wait for versions, by the number that is reserved for the errand that will tell of each. The errands that
-    /// appraise an offer have the numbers that follow.
+    /// The player's offers that wait for versions, by the number reserved for the errand that will deliver each. An offer's appraisal
+    /// errands have the numbers that follow.
     pending: BTreeMap<u64, Pending>,
-    /// The versions of the offers that stand to the player.
+    /// The versions of the active offers to the player.
     received: BTreeMap<TradeId, Versions>,
 }
 
-/// An offer of which the other player has not heard yet.
+/// An offer that is not delivered yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Pending {
     offer: Offer,
@@ -70,7 +70,7 @@ impl Appraisals {
 }
 
 impl Land {
-    /// Asks for the versions of an offer's fields. Returns the errand that will tell the other player, whose report answers `asker`.
+    /// Requests the versions of an offer's fields. Returns the errand that will deliver the offer, whose report answers `asker`.
     pub(super) fn begin_appraisal(&mut self, offer: Offer, asker: Asker) -> ErrandId {
         let player = offer.id.by;
         let number = self.update_activity(player, |activity| {
@@ -85,7 +85,7 @@ impl Land {
         ErrandId { player, number }
     }
 
-    /// Takes the report of an appraisal. After an offer's last one, begins the errand that tells the other player, and returns it.
+    /// Applies an appraisal's report. After an offer's last one, begins and returns the errand that delivers the offer.
     pub(in crate::land) fn appraised(&mut self, report: &Report) -> Option<ErrandId> {
         let player = report.id.player;
         self.update_activity(player, |activity| {

@@ -1,8 +1,8 @@
-//! Deals: trades that were accepted, until they are settled everywhere.
+//! The coordinator of a trade's atomic commit, on the accepting player's shard: sends the prepares, counts the votes, and sends the commits
+//! or aborts.
 //!
-//! The land of the player who accepts an offer carries it out, in two rounds of [errands](crate::errand). It never
-//! decides anything: whether the trade takes place follows from the reports of the first round, and each of these was
-//! decided where the goods are. So whoever goes on with it comes to the same result.
+//! The outcome is a function of the votes, each of which is durable in its participant's log. So a new leader of the coordinating shard
+//! collects the same votes and reaches the same outcome. The one exception is an abort after a time-out: see [`Land::give_up`].
 
 use super::transfers;
 use crate::errand::{Chore, Concluded, Debt, Mark, Site};
@@ -12,55 +12,54 @@ use crate::{Acorns, Asker, Bucket, Errand, ErrandId, Millis, Outcome, PlayerName
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A trade that a player has accepted, until it is settled everywhere.
+/// An accepted trade, until every participant has resolved it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::land) struct Transaction {
     pub(super) trade: TradeId,
-    /// Who waits for the outcome; `None` if that was told.
+    /// The requester; `None` once the outcome was returned.
     asker: Option<Asker>,
-    /// The acorns of the player who accepted.
+    /// The accepting player's acorns in escrow.
     pub(super) funds: Acorns,
     phase: Phase,
-    /// The errands of this round whose reports are missing.
+    /// The errands whose reports are missing.
     outstanding: BTreeSet<u64>,
 }
 
-/// How far a deal has come.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum Phase {
-    /// Every place sets aside what it has to give, or refuses. These errands have set something aside.
+    /// The participants are voting. These have voted yes so far.
     #[serde(rename = "Holding")]
     Preparing(Votes),
-    /// Every place hands over what it holds.
+    /// All have voted yes, and are committing.
     #[serde(rename = "Settling")]
     Committing,
-    /// A place has refused, so every other one keeps what it holds.
+    /// A participant has voted no or timed out, and the others are aborting.
     #[serde(rename = "GivingUp")]
     Aborting,
 }
 
-/// The errands that have set something aside, by number: each there, in an entry of that log.
+/// The yes votes, by the number of the prepare errand: the participant, and the log position of its intent.
 type Votes = BTreeMap<u64, (Site, Mark)>;
 
-/// What follows once every place has agreed to give its part in a deal.
+/// The consequences of a unanimous vote, computed before the votes are in the coordinator's log.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Decided {
-    /// The errand under which the outcome is waited for.
+    /// The transaction, on which the requester waits.
     pub waited: ErrandId,
     /// The outcome.
     pub outcome: Outcome,
-    /// Where it was decided.
+    /// The log positions of the votes.
     pub marks: Vec<Mark>,
-    /// The errands that hand everything over.
+    /// The errands that commit the intents.
     pub hand_overs: Vec<Errand>,
 }
 
-/// The number of the errand that settles what `prepare` has set aside.
+/// The number that is reserved for the errand that commits or aborts `prepare`.
 fn resolution_of(prepare: u64) -> u64 {
     prepare + 1
 }
 
-/// What becomes of an offer if it was accepted, and a place has refused.
+/// The state of an offer after a participant has voted no.
 fn state_after(refusal: Rejection) -> TradeState {
     match refusal {
         // `UnderWay` means that the participant is still aborting an earlier attempt, which leaves the offer open.
@@ -76,7 +75,7 @@ fn has_lapsed(chore: &Chore, refusal: Rejection) -> bool {
 }
 
 impl Land {
-    /// Takes an offer's acorns out of the wallet, and has every other place set aside what it has to give.
+    /// Begins a transaction: escrows the accepting player's acorns, and sends a prepare to every participant.
     pub(super) fn accept(
         &mut self,
         now: Millis,
@@ -116,13 +115,13 @@ impl Land {
         Ok(ErrandId { player, number })
     }
 
-    /// The deal that an errand without a report is a part of.
+    /// The transaction that a pending errand belongs to.
     pub fn deal_of(&self, id: ErrandId) -> Option<ErrandId> {
         let number = self.activities.get(&id.player)?.pending(id.number)?.transaction?;
         Some(ErrandId { number, ..id })
     }
 
-    /// Whether some place has yet to say if it gives its part in this deal. `known` are the reports that are yet to be written down.
+    /// Whether a transaction still lacks votes. `known` says which reports have arrived but are not in the log yet.
     pub fn lacks_votes(&self, id: ErrandId, known: impl Fn(ErrandId) -> bool) -> bool {
         let found = self.activities.get(&id.player).and_then(|activity| activity.book().transactions.get(&id.number));
         found.is_some_and(|Transaction { phase, outstanding, .. }| {
@@ -130,20 +129,19 @@ impl Land {
         })
     }
 
-    /// Gives up a deal of which some place has not said for long whether it gives its part; `None` if every place has said so by now.
+    /// Aborts a transaction whose votes have timed out; `None` if it is no longer being prepared.
     ///
-    /// Nobody may have been told to hand anything over: only the leader that proposes this can know.
+    /// No commit may have been sent for it, which only the leader that began the transaction can know.
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
         let transaction = self.activities.get(&id.player)?.book().transactions.get(&id.number)?;
         let Transaction { trade, phase: Phase::Preparing(_), .. } = *transaction else { return None };
         Some(self.advance(id, None, &Outcome::Rejected(Rejection::Unanswered { trade }), Mark::default()))
     }
 
-    /// What follows if all errands by which a trade's goods are set aside, of which `id` is one, have agreed. `agreed` says where, of those
-    /// whose reports are yet to be written down.
+    /// The outcome and the commit errands of the transaction that the prepare `id` belongs to, if every participant has voted yes. `agreed`
+    /// returns the log position of a yes vote that is not in this log yet.
     ///
-    /// The reports leave no choice. So whoever waits can be told at once, and the next errands be sent: whoever leads this land later comes
-    /// to the same.
+    /// The votes determine the outcome, so the leader may answer and send the commits at once: any later leader would do the same.
     pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
         let activity = self.activities.get(&id.player)?;
         let number = activity.pending(id.number)?.transaction?;
@@ -171,7 +169,7 @@ impl Land {
         })
     }
 
-    /// An errand of deal `id` has its report, which comes from `mark`; or the deal is given up without one.
+    /// Advances transaction `id` with the report of one `errand`, produced at `mark`, or aborts it without one.
     pub(in crate::land) fn advance(
         &mut self,
         id: ErrandId,
@@ -189,11 +187,11 @@ impl Land {
         if let Some((number, _)) = errand {
             transaction.outstanding.remove(&number);
         }
-        // What the errand has set aside, and where.
+        // The report of a prepare is a vote.
         let vote = errand.filter(|(_, chore)| !matches!(chore, Chore::Settle(..)));
         let vote = vote.map(|(number, chore)| (number, (chore.site(), mark)));
         let is_last = transaction.outstanding.is_empty();
-        // What is to be handed over now, or kept.
+        // The intents to commit or abort now.
         let (mut to_resolve, mut commit) = (Votes::new(), false);
         let mut lapsed = false;
         let refusal = match outcome {
@@ -243,7 +241,7 @@ impl Land {
                 concluded.begun.get_or_insert(ErrandId { player, number: resolution_of(prepare) });
             }
             if lapsed {
-                // The land of the player who made the offer only hears that the deal failed, and would let the offer stand.
+                // The offering player's shard sees only an abort, and would reopen the offer.
                 let chore = Chore::End(transaction.trade, transaction.trade.by, TradeState::Expired);
                 let number = activity.send(PendingErrand::unfunded(chore, Asker::default(), None));
                 concluded.begun.get_or_insert(ErrandId { player, number });
@@ -255,7 +253,7 @@ impl Land {
         concluded
     }
 
-    /// Pays acorns that were set aside in a wallet of this land to another player.
+    /// Pays escrowed acorns of a player of this land to another player.
     pub(super) fn pay(&mut self, player: PlayerName, amount: Acorns, to: PlayerName) -> Option<Debt> {
         self.release_escrow(player, amount, amount);
         self.totals.brought = plus(self.totals.brought, amount);

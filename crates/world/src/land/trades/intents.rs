@@ -7,17 +7,17 @@ use crate::{Acorns, Bucket, ChunkId, FieldId, PlayerName, Rect, TradeId, WorldSe
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// What is set aside for a trade in one place.
+/// The goods that one participant has prepared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::land) enum Intent {
-    /// Acorns of the player who made the offer.
+    /// Escrowed acorns of the offering player.
     Acorns(TradeId, Acorns),
-    /// Fields.
+    /// Locked fields of one chunk.
     Fields(Vec<Transfer>),
 }
 
 impl Intent {
-    /// The acorns among it.
+    /// The acorns in escrow for this intent.
     pub fn acorns(&self) -> Acorns {
         match self {
             Self::Acorns(_, amount) => *amount,
@@ -26,15 +26,15 @@ impl Intent {
     }
 }
 
-/// What is known of something that is set aside.
+/// One prepared field, or the prepared acorns of one trade.
 #[derive(Clone, Copy, Debug)]
 struct Entry {
     /// The owner.
     from: PlayerName,
-    /// The player who is to get it.
+    /// The recipient.
     to: PlayerName,
-    /// The entry of the log that set it aside; 0 if that was before the last start, or if another part of the trade may have been handed
-    /// over.
+    /// The log position of the prepare. It is 0, which makes every read wait, after a recovery, split or merge, and once a part of the
+    /// trade may be visible.
     since: u64,
 }
 
@@ -44,14 +44,14 @@ impl Entry {
     }
 }
 
-/// See the module's description.
+/// The unresolved intents of a land.
 #[derive(Clone, Debug, Default)]
 pub(in crate::land) struct IntentIndex {
     fields: BTreeMap<(ChunkId, u16), Entry>,
     acorns: BTreeMap<TradeId, Entry>,
 }
 
-/// What was set aside before the first entry of this log.
+/// Positions in another shard's log mean nothing here, so the entry counts as older than every read.
 fn reset_since<K>((key, entry): (K, Entry)) -> (K, Entry) {
     (key, Entry { since: 0, ..entry })
 }
@@ -61,12 +61,11 @@ fn key_of(field: FieldId) -> (ChunkId, u16) {
 }
 
 impl IntentIndex {
-    /// Whether nothing is set aside.
     pub fn is_empty(&self) -> bool {
         self.fields.is_empty() && self.acorns.is_empty()
     }
 
-    /// Something is set aside for the trade that `acceptor` has accepted.
+    /// Indexes an intent of the trade that `acceptor` coordinates, prepared at log position `since`.
     pub fn add(&mut self, intent: &Intent, acceptor: PlayerName, since: u64) {
         match intent {
             Intent::Acorns(trade, _) => _ = self.acorns.insert(*trade, Entry { from: trade.by, to: acceptor, since }),
@@ -77,7 +76,7 @@ impl IntentIndex {
         }
     }
 
-    /// It is handed over, or given back.
+    /// Removes an intent that was committed or aborted.
     pub fn remove(&mut self, intent: &Intent) {
         match intent {
             Intent::Acorns(trade, _) => _ = self.acorns.remove(trade),
@@ -87,30 +86,30 @@ impl IntentIndex {
         }
     }
 
-    /// Whoever is shown from now on what has changed hands between two players must not be shown the rest as it was.
+    /// Makes every read wait for the remaining intents between two players, so that none sees a trade half committed.
     pub fn expose(&mut self, one: &PlayerName, other: &PlayerName) {
         let all = self.fields.values_mut().chain(self.acorns.values_mut());
         let between = all.filter(|entry| entry.concerns(one) && entry.concerns(other));
         between.for_each(|entry| entry.since = 0);
     }
 
-    /// Whether this field is set aside.
+    /// Whether this field is locked.
     pub fn contains(&self, field: FieldId) -> bool {
-        // (Hardly ever is anything set aside, and every command asks.)
+        // Every command asks, and the index is nearly always empty.
         !self.fields.is_empty() && self.fields.contains_key(&key_of(field))
     }
 
-    /// Who is to get this field, if it is set aside.
+    /// The recipient of this field, if it is locked.
     pub fn recipient(&self, field: FieldId) -> Option<PlayerName> {
         Some(self.fields.get(&key_of(field))?.to)
     }
 
-    /// Whether this field was set aside by this entry of the log or an earlier one.
+    /// Whether this field is locked, and has been since `as_of` or earlier.
     pub fn contains_as_of(&self, field: FieldId, as_of: u64) -> bool {
         !self.fields.is_empty() && self.fields.get(&key_of(field)).is_some_and(|entry| entry.since <= as_of)
     }
 
-    /// Whether any field in a rectangle was.
+    /// The same for any field in a rectangle.
     pub fn any_in_rect(&self, rect: Rect, as_of: u64) -> bool {
         if self.fields.is_empty() {
             return false;
@@ -121,25 +120,25 @@ impl IntentIndex {
         fields.any(|(key, entry)| entry.since <= as_of && inside(key))
     }
 
-    /// Whether anything was that this player gives or gets.
+    /// The same for any goods that this player gives or gets.
     pub fn any_of_player(&self, player: &PlayerName, as_of: u64) -> bool {
         self.fields.values().chain(self.acorns.values()).any(|entry| entry.since <= as_of && entry.concerns(player))
     }
 
-    /// How many fields of a chunk a player is to get.
+    /// How many locked fields of a chunk have this player as their recipient.
     pub fn incoming(&self, player: &PlayerName, chunk: ChunkId) -> usize {
         let fields = self.fields.range((chunk, 0)..=(chunk, u16::MAX));
         fields.filter(|(_, entry)| entry.to == *player).count()
     }
 
-    /// Takes out what belongs to these buckets. From now on, another log tells of it.
+    /// Moves out the entries of these buckets.
     pub fn split_off(&mut self, seed: WorldSeed, moves: impl Fn(Bucket) -> bool) -> Self {
         let fields = self.fields.extract_if(.., |(chunk, _), _| moves(Bucket::of_chunk(seed, *chunk)));
         let acorns = self.acorns.extract_if(.., |trade, _| moves(Bucket::of_player(seed, &trade.by)));
         Self { fields: fields.map(reset_since).collect(), acorns: acorns.map(reset_since).collect() }
     }
 
-    /// Adds what belongs to other buckets, of which another log has told so far.
+    /// Merges the entries of other buckets.
     pub fn absorb(&mut self, other: Self) {
         self.fields.extend(other.fields.into_iter().map(reset_since));
         self.acorns.extend(other.acorns.into_iter().map(reset_since));

@@ -28,22 +28,22 @@ pub(super) use intents::{Intent, IntentIndex};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// The most offers that may stand of one player, and to one player.
+/// The limit on active offers from one player, and to one player.
 const MAX_OFFERS: u32 = 32;
-/// How many of a player's trades are remembered that took place, and as many that came to nothing.
+/// How many committed trades are remembered per player, and how many that ended otherwise.
 const ENDED_KEPT: usize = 32;
 /// The trades of one player.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct TradeBook {
     /// The number of the player's latest offer.
     offers: u64,
-    /// The trades that the player has a part in, and the last ones that have ended.
+    /// The player's active trades, and the most recently ended ones.
     trades: BTreeMap<TradeId, Trade>,
-    /// Those that have ended, in this order.
+    /// The ended trades, oldest first.
     ended: VecDeque<TradeId>,
-    /// Those that were taken back while they were carried out. If nothing comes of one, its offer does not stand again.
+    /// The trades that were withdrawn or declined while being prepared. If one aborts, its offer does not reopen.
     expire_on_abort: BTreeSet<TradeId>,
-    /// The trades that the player has accepted and that are not settled everywhere.
+    /// The transactions that this player coordinates, by number, until every participant has resolved them.
     transactions: BTreeMap<u64, Transaction>,
     /// Empty, and so omitted, below feature level 3.
     #[serde(default, skip_serializing_if = "Appraisals::is_empty")]
@@ -67,17 +67,17 @@ impl TradeBook {
         &self.appraisals
     }
 
-    /// Whether nothing is under way.
+    /// Whether the player coordinates no transaction.
     pub fn is_settled(&self) -> bool {
         self.transactions.is_empty()
     }
 
-    /// The number of the oldest deal.
+    /// The number of the oldest transaction.
     pub fn first_transaction(&self) -> Option<u64> {
         self.transactions.first_key_value().map(|(number, _)| *number)
     }
 
-    /// The acorns that are set aside for deals, each with the deal's number.
+    /// Each transaction's number, and the acorns in escrow for it.
     pub fn escrowed(&self) -> impl Iterator<Item = (u64, Acorns)> {
         self.transactions.iter().map(|(number, transaction)| (*number, transaction.funds))
     }
@@ -87,7 +87,6 @@ impl TradeBook {
         self.trades.values().filter(is_active).filter(|trade| which(&trade.offer)).count()
     }
 
-    /// Notes how far a trade has come.
     fn set_state(&mut self, id: TradeId, state: TradeState) {
         let Some(trade) = self.trades.get_mut(&id) else { return };
         let lapses = self.expire_on_abort.remove(&id) && state == TradeState::Open;
@@ -100,8 +99,8 @@ impl TradeBook {
         }
     }
 
-    /// Forgets the trades that ended first, if there are too many of their kind. The last one stays, and so do those that are needed: by a
-    /// deal, or as `is_needed` says.
+    /// Prunes the oldest ended trades beyond [`ENDED_KEPT`], but not the latest, nor one that a transaction, an appraisal or `is_needed`
+    /// needs.
     pub(super) fn forget_old(&mut self, is_needed: impl Fn(&TradeId) -> bool) {
         if self.ended.len() <= ENDED_KEPT {
             return;
@@ -134,7 +133,7 @@ impl TradeBook {
         }
     }
 
-    /// Takes in an offer that stands from now on. The player may have no more of such offers than there is room for.
+    /// Adds an open offer, unless the active offers that match `which` have reached their limit.
     fn add(&mut self, now: Millis, offer: Offer, which: impl Fn(&Offer) -> bool) -> bool {
         self.expire(now);
         let has_room = self.count_active(which) < MAX_OFFERS as usize;

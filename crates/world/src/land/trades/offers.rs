@@ -9,25 +9,24 @@ use crate::land::{Land, errand_sender::PendingErrand};
 use crate::trade::{self, Bargain, LONGEST_MS, Offer, TradeState};
 use crate::{Acorns, Asker, ErrandId, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId};
 
-/// The most offers that may stand from one player to another, so that nobody uses up all of these.
+/// The limit on active offers from one player to another, so that no sender can exhaust a recipient's quota.
 const MAX_OFFERS_PER_PAIR: u32 = 8;
-/// The shortest time for which an offer stands, in milliseconds.
 const MIN_LIFETIME: Millis = Millis(1_000);
 
 impl Land {
-    /// The trades that a player of this land has a part in, and the last ones that have ended.
+    /// A player's active trades, and the most recently ended ones.
     pub fn trades(&self, player: &PlayerName, now: Millis) -> Vec<Trade> {
         let trades = self.activities.get(player).into_iter().flat_map(|activity| activity.book().trades.values());
         trades.map(|trade| Trade { state: trade.state_at(now), ..trade.clone() }).collect()
     }
 
-    /// Whether any trade of a player of this land is being carried out.
+    /// Whether any trade of this player is accepted and not yet committed or aborted.
     pub fn is_trading(&self, player: &PlayerName) -> bool {
         let mut trades = self.activities.get(player).into_iter().flat_map(|activity| activity.book().trades.values());
         trades.any(|trade| trade.state == TradeState::UnderWay)
     }
 
-    /// Does what a player asks concerning trades. [`Land::conclude`] will tell `asker` what came of it.
+    /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
         let begun = match bargain {
             Bargain::Offer { with, gives, wants, for_ms } => {
@@ -77,7 +76,7 @@ impl Land {
         self.activities.get(player)?.book().trades.get(&id)
     }
 
-    /// An offer that `player` may still do something about.
+    /// The trade, if `player` knows it and its offer is open at `now`.
     pub(super) fn open_offer(&self, now: Millis, player: &PlayerName, id: TradeId) -> Result<&Trade, Rejection> {
         let trade = self.find_trade(player, id);
         let trade = trade.ok_or(Rejection::NoSuchTrade { trade: id })?;
@@ -91,7 +90,7 @@ impl Land {
         self.update_activity(player, |activity| activity.book_mut().set_state(id, state));
     }
 
-    /// Has an offer that is being carried out stand no more if nothing comes of that. False if that was so before.
+    /// Keeps an accepted offer from reopening if its transaction aborts; false if that was arranged before.
     fn expire_on_abort(&mut self, player: PlayerName, id: TradeId) -> bool {
         self.update_activity(player, |activity| activity.book_mut().expire_on_abort.insert(id))
     }
@@ -100,7 +99,7 @@ impl Land {
         let is_accepted = |trade: &&Trade| trade.state == TradeState::UnderWay;
         if id.by == player
             && let Some(with) = self.find_trade(&player, id).filter(is_accepted).map(|trade| trade.offer.with)
-            // It is too late to take it back. But if nothing comes of it, it stands again for neither player.
+            // It is too late to withdraw. But if the transaction aborts, the offer reopens for neither player.
             && self.expire_on_abort(player, id)
             && self.admit_errand(player, Acorns::ZERO).is_ok()
         {
@@ -115,7 +114,7 @@ impl Land {
         Ok(self.send(player, PendingErrand::unfunded(chore, asker, None)))
     }
 
-    /// What a player hears once the other one was told of an offer, or of its end.
+    /// Applies the report of an errand that delivered an offer or its end, and returns the outcome for the sender.
     pub(in crate::land) fn conclude_notification(
         &mut self,
         player: PlayerName,
@@ -123,7 +122,7 @@ impl Land {
         outcome: &Outcome,
     ) -> Outcome {
         if let (Some(offer), Outcome::Rejected(_)) = (chore.offer(), outcome) {
-            // (One that was taken back meanwhile is remembered like others: the answer to that names it.)
+            // Keep an offer that was withdrawn meanwhile: the answer to the withdrawal contains it.
             if self.find_trade(&player, offer.id).is_some_and(|trade| trade.state != TradeState::Withdrawn) {
                 self.update_activity(player, |activity| activity.book_mut().trades.remove(&offer.id));
             }
@@ -132,7 +131,7 @@ impl Land {
         self.notification_outcome(&player, chore).unwrap_or_else(|| outcome.clone())
     }
 
-    /// The other player has been told of an offer. If it was taken back before, the word of that may have come first, and is sent again.
+    /// After an offer's delivery, repeats its withdrawal, which may have overtaken the offer.
     pub(in crate::land) fn repeat_withdrawal(&mut self, player: PlayerName, chore: &Chore) -> Option<ErrandId> {
         let offer = chore.offer()?;
         self.find_trade(&player, offer.id).filter(|trade| trade.state == TradeState::Withdrawn)?;
@@ -140,8 +139,7 @@ impl Land {
         Some(self.send(player, PendingErrand::unfunded(chore, Asker::default(), None)))
     }
 
-    /// The trade as its player hears of it who has offered it or ended it. (By now it may have gone further, but every answer to one request
-    /// says the same.)
+    /// The outcome of making or ending an offer. It ignores later changes, so that every answer to one request is the same.
     pub(in crate::land) fn notification_outcome(&self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
         let (offer, state) = match chore {
             Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
@@ -177,11 +175,11 @@ impl Land {
         has_room.then_some(()).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
     }
 
-    /// The other player has ended an offer.
+    /// Applies the other player's notice that an offer has ended.
     pub(in crate::land) fn receive_end(&mut self, now: Millis, player: PlayerName, id: TradeId, state: TradeState) {
         match self.find_trade(&player, id).map(|trade| trade.state_at(now)) {
             Some(TradeState::Open) => self.set_trade_state(player, id, state),
-            // This player accepts it at the moment. If nothing comes of that, the offer does not stand again.
+            // The offer is being accepted: it must not reopen if that aborts.
             Some(TradeState::UnderWay) => _ = self.expire_on_abort(player, id),
             Some(TradeState::Done | TradeState::Declined | TradeState::Withdrawn | TradeState::Expired) | None => {}
         }

@@ -46,7 +46,7 @@ impl Land {
         self.histories.entry((bucket, prepare.player)).or_default().add_intent(prepare.number, intent);
     }
 
-    /// Whether these fields can be set aside for a trade.
+    /// Checks that the fields are unlocked, have the expected owners, and fit the recipients' limits.
     fn check_fields(&self, fields: &[Transfer]) -> Result<(), Rejection> {
         let limit = self.rules.fields_per_chunk;
         for &Transfer { field, from, to } in fields {
@@ -103,32 +103,33 @@ impl Land {
         }
     }
 
-    /// Whether a field is set aside for a trade.
+    /// Whether a field is locked by an unresolved intent.
     pub fn is_being_traded(&self, field: FieldId) -> bool {
         self.intents.contains(field)
     }
 
-    /// Whether an errand is to appraise or set aside a field that an earlier trade has yet to hand over to whoever gives it now.
+    /// Whether the chore must wait for an earlier trade to commit: the chore's giver is the recipient of an unresolved intent on the same
+    /// field.
     pub fn is_ahead(&self, chore: &Chore) -> bool {
         chore.transfers().iter().any(|transfer| self.intents.recipient(transfer.field) == Some(transfer.from))
     }
 
-    /// Whether a field had been set aside for a trade by this entry of the log, and nobody here can say yet to whom it belongs.
+    /// Whether a field has an unresolved intent that was prepared at or before log position `by`.
     pub fn is_undecided(&self, field: FieldId, by: u64) -> bool {
         self.intents.contains_as_of(field, by)
     }
 
-    /// Whether that is so for any field in a rectangle.
+    /// Like [`Land::is_undecided`], for any field in a rectangle.
     pub fn has_undecided(&self, rect: Rect, by: u64) -> bool {
         self.intents.any_in_rect(rect, by)
     }
 
-    /// Whether that is so for anything that this player gives or gets.
+    /// Like [`Land::is_undecided`], for any goods that this player gives or gets.
     pub fn is_undecided_for(&self, player: &PlayerName, by: u64) -> bool {
         self.intents.any_of_player(player, by)
     }
 
-    /// How many fields of a chunk a player has, or is to get in trades for which they are set aside.
+    /// How many fields of a chunk a player owns, or will own if all intents commit.
     pub(in crate::land) fn fields_with_incoming(&self, chunk: ChunkId, player: &PlayerName) -> usize {
         let has = self.chunks.get(&chunk).map_or(0, |chunk| chunk.fields_of(player));
         has as usize + self.intents.incoming(player, chunk)

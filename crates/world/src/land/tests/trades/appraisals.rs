@@ -27,12 +27,12 @@ impl Fair {
     fn sell(&mut self, field: FieldId, seller: &str, buyer: &str) {
         self.farm(0, seller, Command::Offer { field, price: Some(Acorns::ZERO) });
         self.home.apply_for(ASKER, Millis(10), &name(buyer), &Command::Buy { field, at_most: Acorns::ZERO });
-        done(self.carry_out().expect("an outcome"));
+        done(self.complete_all().expect("an outcome"));
     }
 
     fn accept(&mut self, id: TradeId) -> Outcome {
         self.begin("sid", &Bargain::Accept(id));
-        self.carry_out().expect("an outcome")
+        self.complete_all().expect("an outcome")
     }
 
     /// Replaces both lands with what their first checkpoints restore.
@@ -139,7 +139,7 @@ fn a_field_that_is_offered_before_it_is_owned_must_arrive_as_it_was() {
             fair.farm(RIPE, "sid", Command::Harvest { field });
         }
         fair.home.apply_for(ASKER, Millis(10), &name("scrat"), &Command::Buy { field, at_most: Acorns::ZERO });
-        fair.carry_out();
+        fair.complete_all();
         assert_eq!(is_done(&fair.accept(id)), !is_stripped);
     }
 }
@@ -158,22 +158,22 @@ fn an_appraisal_of_several_chunks_survives_restarts_and_repeated_errands() {
     fair.farm(RIPE, "scrat", Command::Harvest { field: near });
     fair.restart();
     assert_eq!(fair.run(&first), report, "the version is the one that was found first");
-    fair.settle(&first);
+    fair.complete(&first);
     assert_eq!(fair.states("sid", 12), [], "one version is missing");
     fair.restart();
-    let Some(Outcome::Trade(trade)) = fair.carry_out() else { panic!("no offer") };
+    let Some(Outcome::Trade(trade)) = fair.complete_all() else { panic!("no offer") };
     fair.restart();
     assert_eq!(fair.accept(trade.offer.id), lapsed(trade.offer.id));
 }
 
 #[test]
-fn an_offer_that_is_taken_back_during_its_appraisal_does_not_stand() {
+fn an_offer_withdrawn_during_its_appraisal_stays_withdrawn() {
     let mut fair = Fair::at(FeatureLevel::THIRD);
     let (gives, wants) = (fair.goods(&[0], 0), fair.goods(&[], 5));
     fair.begin("scrat", &Bargain::Offer { with: name("sid"), gives, wants, for_ms: 60_000 });
     fair.begin("scrat", &Bargain::Decline(TradeId { by: name("scrat"), number: 1 }));
     while let Some(errand) = { fair.home.errands_after(None).last() } {
-        fair.settle(&errand);
+        fair.complete(&errand);
     }
     assert_eq!([fair.states("scrat", 12), fair.states("sid", 12)], [[TradeState::Withdrawn]; 2]);
 }
@@ -185,7 +185,7 @@ fn a_purchase_takes_place_only_at_the_version_that_it_names() {
     let buy = |fair: &mut Fair, at_most, version| {
         let purchase = Purchase::new(field, Acorns(at_most), version);
         fair.home.purchase(ASKER, Millis(10), name("sid"), purchase);
-        match fair.carry_out().expect("an outcome") {
+        match fair.complete_all().expect("an outcome") {
             Outcome::Rejected(why) if purchase.is_outdated(&why) => "outdated",
             Outcome::Rejected(why) => why.reason(),
             outcome => done(outcome).0.word(),
