@@ -8,7 +8,7 @@
 #![expect(clippy::disallowed_types, clippy::disallowed_methods, reason = "it measures; the crate has no clock")]
 
 use std::time::Instant;
-use world::{ChunkId, Command, CropId, FieldId, Land, Millis, Outcome, PlayerName, Terrain, TerrainMap, rules::World};
+use world::{ChunkId, Command, FieldId, Land, Millis, Outcome, PlayerName, Terrain, TerrainMap, rules::World};
 
 fn main() {
     let World { seed, rules, .. } = World::ice_age();
@@ -37,9 +37,9 @@ fn main() {
     let took = started.elapsed();
     report("1,000,000 claimed fields", before, &land);
     println!("one claim: {} ns", took.as_nanos() / 1_000_000);
-    for (chunk, part, field) in orders.iter().step_by(10) {
-        for (now, command) in [(0, plant(*field, crop)), (60_000, Command::Harvest { field: *field })] {
-            done(&land.apply(Millis(now), owner(*chunk, *part), &command));
+    for &(chunk, part, field) in orders.iter().step_by(10) {
+        for (now, command) in [(0, Command::Plant { field, crop }), (60_000, Command::Harvest { field })] {
+            done(&land.apply(Millis(now), owner(chunk, part), &command));
         }
     }
     report("and a tenth of them harvested", before, &land);
@@ -51,10 +51,6 @@ fn main() {
     let row = (0..1_000_000).map(|x| map.at(FieldId::new(x, 8_200).expect("on the grid")));
     let lakes = row.filter(|terrain| *terrain == Terrain::Lake).count();
     println!("terrain: {} ns a field along a row ({lakes} of them lake)", started.elapsed().as_nanos() / 1_000_000);
-}
-
-fn plant(field: FieldId, crop: CropId) -> Command {
-    Command::Plant { field, crop }
 }
 
 fn done(outcome: &Outcome) {

@@ -60,7 +60,7 @@ impl Chunk {
         let at = match self.find(offset) {
             Ok(at) => at,
             Err(at) => {
-                self.plots.insert(at, Plot::new(offset));
+                self.plots.insert(at, Plot::with_version(offset, 0));
                 at
             }
         };

@@ -29,14 +29,6 @@ impl ErrandHistory {
         self.intents.values()
     }
 
-    pub fn add_intent(&mut self, number: u64, intent: Intent) {
-        self.intents.insert(number, intent);
-    }
-
-    pub fn take_intent(&mut self, number: u64) -> Option<Intent> {
-        self.intents.remove(&number)
-    }
-
     fn report(&self, id: ErrandId) -> Option<Report> {
         let at = self.reports.binary_search_by_key(&id.number, |(number, ..)| *number).ok()?;
         let (_, outcome, spent) = self.reports[at].clone();
@@ -68,7 +60,7 @@ impl Land {
     /// Runs an errand, or repeats its report if it ran before; `None` if its number is below the sender's low-water mark. The errand's
     /// chunk must be [`Readiness::Ready`](super::Readiness::Ready).
     pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
-        let Errand { id, floor, ref chore, funds } = *errand;
+        let Errand { id, floor, ref chore, .. } = *errand;
         if let Some(report) = self.report(errand) {
             return Some(Run { report, changes: Vec::new(), owes: None });
         }
@@ -77,9 +69,9 @@ impl Land {
             return None;
         }
         let run = match chore {
-            Chore::Do(command, until) => self.run_command((now, *until), id, (command, None), funds),
+            Chore::Do(command, until) => self.run_paid(now, errand, command, *until, None),
             Chore::Buy(purchase, until) => {
-                self.run_command((now, *until), id, (&purchase.command(), Some(purchase.version)), funds)
+                self.run_paid(now, errand, &purchase.command(), *until, Some(purchase.version))
             }
             Chore::Tell(offer) => unchanged(id, self.receive_offer(now, offer, None)),
             Chore::TellAppraised(offer, versions) => unchanged(id, self.receive_offer(now, offer, Some(versions))),
@@ -92,13 +84,19 @@ impl Land {
                 run.report.versions = fields.iter().map(|transfer| (transfer.field, self.appraise(transfer))).collect();
                 run
             }
-            Chore::HoldAcorns(trade) => unchanged(id, self.prepare_acorns(now, from, id, *trade)),
-            Chore::HoldFields(_, fields) => unchanged(id, self.prepare_fields(from, id, fields, None)),
+            Chore::HoldAcorns(trade) => {
+                let intent = self.prepare_acorns(now, id.player, *trade);
+                self.vote(from, id, intent)
+            }
+            Chore::HoldFields(_, fields) => self.vote(from, id, self.prepare_fields(fields)),
             Chore::HoldAppraised(_, fields, trade, versions) => {
-                unchanged(id, self.prepare_fields(from, id, fields, Some((*trade, versions))))
+                let intent = self.prepare_fields(fields);
+                self.vote(from, id, intent.and_then(|intent| self.check_intact(*trade, versions).map(|()| intent)))
             }
             Chore::Settle(_, prepare, commit) => {
-                let (changes, owes) = self.resolve(from, ErrandId { number: *prepare, ..id }, *commit);
+                let history = self.histories.get_mut(&(from, id.player));
+                let intent = history.and_then(|history| history.intents.remove(prepare));
+                let (changes, owes) = intent.map(|intent| self.resolve(id.player, intent, *commit)).unwrap_or_default();
                 Run { changes, owes, ..unchanged(id, Ok(())) }
             }
         };
@@ -109,13 +107,17 @@ impl Land {
         Some(run)
     }
 
-    fn run_command(
-        &mut self,
-        (now, until): (Millis, Millis),
-        id: ErrandId,
-        (command, seen): (&Command, Option<u32>),
-        funds: Acorns,
-    ) -> Run {
+    /// Records the intent and votes yes, or votes no.
+    fn vote(&mut self, bucket: Bucket, id: ErrandId, intent: Result<Intent, Rejection>) -> Run {
+        let vote = intent.map(|intent| {
+            self.intents.add(&intent, id.player, self.entry);
+            self.histories.entry((bucket, id.player)).or_default().intents.insert(id.number, intent);
+        });
+        unchanged(id, vote)
+    }
+
+    fn run_paid(&mut self, now: Millis, errand: &Errand, command: &Command, until: Millis, seen: Option<u32>) -> Run {
+        let Errand { id, funds, .. } = *errand;
         let field = command.field().expect("what costs acorns is about a field");
         let owner = self.field(field).owner;
         let applied = if now > until {

@@ -3,11 +3,8 @@
 use super::Land;
 use super::ledger::{minus, plus};
 use super::trades::TradeBook;
-use crate::errand::Chore::{
-    self, Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
-};
-use crate::errand::{Concluded, Mark};
-use crate::{Acorns, Asker, Command, Errand, ErrandId, Millis, Outcome, PlayerName, Rejection, Report};
+use crate::errand::{Chore, Concluded, Mark};
+use crate::{Acorns, Asker, Command, Errand, ErrandId, Millis, Outcome, PlayerName, Rejection, Report, TradeId};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -17,7 +14,7 @@ const MAX_PENDING: u32 = 256;
 /// The limit on errands begun since a player's oldest pending one, whose reports the receivers must all retain.
 const MAX_SPAN: u64 = 4_096;
 /// A paid command that is still unsent after this time is refused. Its client gave up long before: requests last 100 seconds at most.
-const TIME_TO_LIVE: Millis = Millis(600_000);
+pub(super) const TIME_TO_LIVE: Millis = Millis(600_000);
 
 /// The outgoing errands and the trades of all players of a land.
 #[derive(Clone, Debug, Default)]
@@ -150,12 +147,9 @@ impl PlayerActivity {
     /// Prunes ended trades, except those that a pending notification needs for its answer.
     fn forget_trades(&mut self) {
         let Self { pending, book, .. } = self;
-        book.forget_old(|id| {
-            let mut chores = pending.values().map(|errand| &errand.chore);
-            chores.any(|chore| {
-                matches!(chore, End(ended, ..) if ended == id) || chore.offer().is_some_and(|offer| offer.id == *id)
-            })
-        });
+        let chores = || pending.values().map(|errand| &errand.chore);
+        let is_ending = |id: &TradeId| chores().any(|chore| matches!(chore, Chore::End(ended, ..) if ended == id));
+        book.forget_old(|id| is_ending(id) || chores().filter_map(Chore::offer).any(|offer| offer.id == *id));
     }
 
     /// Whether the player has too many pending errands to begin another command.
@@ -171,13 +165,9 @@ impl PlayerActivity {
     /// The player's acorns in escrow; `None` if the errand and transaction numbers are inconsistent.
     pub(super) fn escrowed(&self) -> Option<Acorns> {
         let transactions: BTreeMap<u64, Acorns> = self.book.escrowed().collect();
-        let is_consistent =
-            self.pending.keys().chain(transactions.keys()).max().is_none_or(|number| *number <= self.last)
-                && self
-                    .pending
-                    .values()
-                    .filter_map(|pending| pending.transaction)
-                    .all(|transaction| transactions.contains_key(&transaction));
+        let highest = self.pending.keys().chain(transactions.keys()).max();
+        let mut parents = self.pending.values().filter_map(|pending| pending.transaction);
+        let is_consistent = highest <= Some(&self.last) && parents.all(|number| transactions.contains_key(&number));
         let amounts = self.pending.values().map(|pending| pending.funds).chain(transactions.values().copied());
         is_consistent.then(|| amounts.fold(Acorns::ZERO, plus))
     }
@@ -196,29 +186,17 @@ fn explain_shortfall(player: PlayerName, command: &Command, funds: Acorns, outco
 
 impl Land {
     /// Changes a player's activity, and marks it for the next checkpoint.
-    pub(super) fn update_activity<T>(
-        &mut self,
-        player: PlayerName,
-        change: impl FnOnce(&mut PlayerActivity) -> T,
-    ) -> T {
+    pub(super) fn update_activity<T>(&mut self, player: PlayerName, f: impl FnOnce(&mut PlayerActivity) -> T) -> T {
         self.changes.activities.insert(player);
-        self.activities.change(player, change)
+        self.activities.change(player, f)
     }
 
     /// Escrows up to `agreed` acorns and begins an errand. A smaller balance may suffice, since only the field's shard knows the price.
-    /// `chore` gets the deadline.
-    pub(super) fn begin_paid_errand(
-        &mut self,
-        player: PlayerName,
-        chore: impl FnOnce(Millis) -> Chore,
-        agreed: Acorns,
-        (now, asker): (Millis, Asker),
-    ) -> Outcome {
+    pub(super) fn send_paid(&mut self, player: PlayerName, chore: Chore, agreed: Acorns, asker: Asker) -> Outcome {
         let funds = self.player(&player).map_or(agreed, |player| agreed.min(player.acorns));
         if let Err(rejection) = self.admit_errand(player, funds) {
             return Outcome::Rejected(rejection);
         }
-        let chore = chore(now.plus(TIME_TO_LIVE.0));
         Outcome::UnderWay(self.send(player, PendingErrand { chore, funds, asker, transaction: None }))
     }
 
@@ -300,14 +278,16 @@ impl Land {
         let PendingErrand { chore, funds, asker, transaction } = self.activities.get(&player)?.pending(number)?.clone();
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.pending.remove(&number));
         let outcome = match &chore {
-            Do(command, _) => explain_shortfall(player, command, funds, &report.outcome),
-            Buy(purchase, _) => explain_shortfall(player, &purchase.command(), funds, &report.outcome),
-            Tell(_) | TellAppraised(..) | End(..) => self.conclude_notification(player, &chore, &report.outcome),
-            Appraise(..) => {
+            Chore::Do(command, _) => explain_shortfall(player, command, funds, &report.outcome),
+            Chore::Buy(purchase, _) => explain_shortfall(player, &purchase.command(), funds, &report.outcome),
+            Chore::Tell(_) | Chore::TellAppraised(..) | Chore::End(..) => {
+                self.conclude_notification(player, &chore, &report.outcome)
+            }
+            Chore::Appraise(..) => {
                 remove(self);
                 return Some(Concluded { begun: self.appraised(report), ..Concluded::default() });
             }
-            HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) | Settle(..) => {
+            Chore::HoldAcorns(_) | Chore::HoldFields(..) | Chore::HoldAppraised(..) | Chore::Settle(..) => {
                 remove(self);
                 let transaction = ErrandId { player, number: transaction? };
                 return Some(self.advance(transaction, Some((number, &chore)), &report.outcome, mark));

@@ -48,7 +48,7 @@ use crate::{
 pub use audit::{Imbalance, Totals, audit};
 use chunk::Chunk;
 use errand_receiver::ErrandHistory;
-use errand_sender::Activities;
+use errand_sender::{Activities, TIME_TO_LIVE};
 use estate::Estates;
 pub use ledger::{Due, Payment};
 use ledger::{Outbox, Wallet, Wallets, minus, plus};
@@ -172,8 +172,8 @@ impl Land {
             Route::Field(field) => field,
             Route::Register => return self.register(player),
             Route::Errand => {
-                let funds = command.funds().unwrap_or(Acorns::ZERO);
-                return self.begin_paid_errand(*player, |until| Chore::Do(*command, until), funds, (now, asker));
+                let chore = Chore::Do(*command, now.plus(TIME_TO_LIVE.0));
+                return self.send_paid(*player, chore, command.funds().unwrap_or(Acorns::ZERO), asker);
             }
         };
         match self.farm(farm::Context { field, player: *player, now }, command) {
@@ -184,7 +184,7 @@ impl Land {
 
     /// Begins a purchase. [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn purchase(&mut self, asker: Asker, now: Millis, player: PlayerName, purchase: Purchase) -> Outcome {
-        self.begin_paid_errand(player, |until| Chore::Buy(purchase, until), purchase.at_most, (now, asker))
+        self.send_paid(player, Chore::Buy(purchase, now.plus(TIME_TO_LIVE.0)), purchase.at_most, asker)
     }
 
     /// A field as it is now. Its chunk must be [`Readiness::Ready`].

@@ -45,11 +45,6 @@ struct Extras {
 }
 
 impl Plot {
-    /// Untouched land.
-    pub(super) fn new(offset: u16) -> Self {
-        Self::with_version(offset, 0)
-    }
-
     /// Land without an owner that has seen `version` changes.
     pub(super) fn with_version(offset: u16, version: u32) -> Self {
         Self {

@@ -5,12 +5,12 @@
 //! is unchanged.
 
 use super::{
-    Changes, Chunk, Land, PageKey, Totals, audit,
+    Chunk, Land, PageKey, Totals, audit,
     errand_receiver::ErrandHistory,
-    ledger::{Channel, minus, plus},
+    ledger::{minus, plus},
     trades::Intent,
 };
-use crate::{Acorns, Bucket, TerrainMap, WorldSeed};
+use crate::{Acorns, Bucket, WorldSeed};
 use std::collections::BTreeMap;
 
 impl PageKey {
@@ -35,13 +35,9 @@ impl Land {
         let chunks: BTreeMap<_, Chunk> =
             self.chunks.extract_if(.., |chunk, _| moves(Bucket::of_chunk(seed, *chunk))).collect();
         let mut child = Self {
-            seed,
-            rules: self.rules.clone(),
-            terrain: TerrainMap::new(seed),
             stored: self.stored.extract_if(.., |chunk| moves(Bucket::of_chunk(seed, *chunk))).collect(),
             chunk_bytes: chunks.values().map(Chunk::counted_bytes).sum(),
             chunks,
-            hand: None,
             wallets: self.wallets.split_off(|player| moves(Bucket::of_player(seed, player))),
             outbox: self.outbox.split_off(moves),
             activities: self.activities.split_off(|player| moves(Bucket::of_player(seed, player))),
@@ -49,11 +45,10 @@ impl Land {
             intents: self.intents.split_off(seed, moves),
             entry: self.entry,
             estates: self.estates.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
-            totals: Totals::default(),
-            changes: Changes::default(),
             level: self.level,
             lists_owners: self.lists_owners,
             lists_estates: self.lists_estates,
+            ..Self::new(seed, self.rules.clone())
         };
         self.chunk_bytes -= child.chunk_bytes;
         self.hand = None;
@@ -92,14 +87,11 @@ impl Land {
 
     /// Moves this child's share out of the totals of the whole.
     fn take_totals(&self, whole: &mut Totals) -> Totals {
-        let sum = |amounts: &mut dyn Iterator<Item = Acorns>| amounts.fold(Acorns::ZERO, plus);
         let wallets = self.wallets.sum();
-        let set_aside = plus(
-            self.activities.escrowed(),
-            sum(&mut self.histories.values().flat_map(ErrandHistory::intents).map(Intent::acorns)),
-        );
-        let in_flight = sum(&mut self.outbox.channels().map(|(_, channel): (_, &Channel)| channel.in_flight));
-        let accruing = sum(&mut self.outbox.channels().map(|(_, channel)| channel.accruing));
+        let intents = self.histories.values().flat_map(ErrandHistory::intents);
+        let set_aside = intents.map(Intent::acorns).fold(self.activities.escrowed(), plus);
+        let in_flight = self.outbox.channels().map(|(_, channel)| channel.in_flight).fold(Acorns::ZERO, plus);
+        let accruing = self.outbox.channels().map(|(_, channel)| channel.accruing).fold(Acorns::ZERO, plus);
         let mut take = |from: fn(&mut Totals) -> &mut Acorns, most: Acorns| {
             let amount = most.min(*from(whole));
             *from(whole) = minus(*from(whole), amount);

@@ -193,10 +193,7 @@ impl BuildingRow {
     fn building(&self) -> Result<Building, Fault> {
         let name = word("name", &self.name)?;
         let effects = effects(&name, self.effects.as_ref())?;
-        if let Some(costs) = &self.costs {
-            number("costs", costs, 0, MAX_ACORNS)?;
-        }
-        let costs = Acorns(self.costs.as_ref().map_or(0, |costs| *costs.get_ref()));
+        let costs = Acorns(self.costs.as_ref().map_or(Ok(0), |costs| number("costs", costs, 0, MAX_ACORNS))?);
         Ok(Building { name, glyph: glyph(&self.glyph)?, about: about(&self.about)?, effects, costs })
     }
 }
@@ -310,10 +307,8 @@ fn table<E>(what: &str, spanned: &Spanned<Vec<E>>, name: impl Fn(&E) -> &Spanned
     let entries = spanned.get_ref();
     if entries.is_empty() || entries.len() > MAX_ENTRIES {
         let at = entries.get(MAX_ENTRIES).map_or(spanned.span().start, |entry| name(entry).span().start);
-        return Err(Fault {
-            at,
-            problem: format!("{what} has {} entries: 1 to {MAX_ENTRIES} are allowed", entries.len()),
-        });
+        let problem = format!("{what} has {} entries: 1 to {MAX_ENTRIES} are allowed", entries.len());
+        return Err(Fault { at, problem });
     }
     let mut seen = BTreeSet::new();
     for entry in entries {

@@ -45,11 +45,7 @@ impl RuleBook {
         if next.version <= self.version {
             return Err(NotASuccessor::Version { now: self.version, next: next.version });
         }
-        for (kind, mine, theirs) in [
-            (EntryKind::Character, self.names().0, next.names().0),
-            (EntryKind::Crop, self.names().1, next.names().1),
-            (EntryKind::Building, self.names().2, next.names().2),
-        ] {
+        for ((kind, mine), (_, theirs)) in self.names().into_iter().zip(next.names()) {
             if let Some(at) = (0..mine.len()).find(|&at| theirs.get(at) != Some(&mine[at])) {
                 let next = theirs.get(at).map(|name| (*name).to_owned());
                 return Err(NotASuccessor::Moved { kind, at, now: mine[at].to_owned(), next });
@@ -70,12 +66,12 @@ impl RuleBook {
     }
 
     /// The names of characters, crops and buildings.
-    fn names(&self) -> (Vec<&str>, Vec<&str>, Vec<&str>) {
-        (
-            self.characters.iter().map(|entry| entry.name.as_str()).collect(),
-            self.crops.iter().map(|entry| entry.name.as_str()).collect(),
-            self.buildings.iter().map(|entry| entry.name.as_str()).collect(),
-        )
+    fn names(&self) -> [(EntryKind, Vec<&str>); 3] {
+        [
+            (EntryKind::Character, self.characters.iter().map(|entry| entry.name.as_str()).collect()),
+            (EntryKind::Crop, self.crops.iter().map(|entry| entry.name.as_str()).collect()),
+            (EntryKind::Building, self.buildings.iter().map(|entry| entry.name.as_str()).collect()),
+        ]
     }
 
     /// Every value in the book, as a file states it.

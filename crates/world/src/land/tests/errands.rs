@@ -2,9 +2,7 @@
 
 use super::*;
 use crate::errand::Mark;
-use crate::{Asker, BuildingId, Errand, ErrandId, Report};
-
-const ASKER: Asker = Asker(7, 8);
+use crate::{BuildingId, Errand, ErrandId, Report};
 
 /// Land with a field of sid's, and land with the wallets of sid and scrat, who have 100 acorns each.
 fn market(price: Option<u64>) -> (Land, Land, FieldId) {
@@ -95,16 +93,9 @@ fn nothing_is_bought_that_costs_more_than_was_agreed_or_is_not_for_sale() {
     for (price, at_most, reason) in [(Some(31), 30, "costs_more"), (None, 30, "not_for_sale")] {
         let (mut land, mut home, field) = market(price);
         let command = Command::Buy { field, at_most: Acorns(at_most) };
-        let outcome = home.apply_for(ASKER, Millis(1), &name("scrat"), &command);
-        let outcome = match outcome {
-            Outcome::UnderWay(id) => {
-                let report = run(&mut land, &home.errand(id).unwrap());
-                home.conclude(&report, Mark::default());
-                report.outcome
-            }
-            refused => refused,
-        };
-        let Outcome::Rejected(why) = outcome else { panic!("{outcome:?}") };
+        let report = run(&mut land, &pay(&mut home, command));
+        home.conclude(&report, Mark::default());
+        let Outcome::Rejected(why) = report.outcome else { panic!("{report:?}") };
         assert_eq!((why.reason(), wallet(&home, "scrat")), (reason, 100));
         assert_eq!(land.field(field).owner, Some(name("sid")));
         audit(&[&land, &home]).unwrap();
@@ -173,10 +164,8 @@ fn an_unreported_errand_blocks_its_player_only_after_many_later_ones() {
         home.conclude(&report, Mark::default()).expect("it was under way");
     }
     let late = Command::Buy { field, at_most: Acorns(0) };
-    assert!(matches!(
-        home.apply(Millis(1), &name("scrat"), &late),
-        Outcome::Rejected(Rejection::TooManyErrands { .. })
-    ));
+    let outcome = home.apply(Millis(1), &name("scrat"), &late);
+    assert!(matches!(outcome, Outcome::Rejected(Rejection::TooManyErrands { .. })));
     home.conclude(&run(&mut land, &first), Mark::default()).expect("it was under way");
     pay(&mut home, late);
 }

@@ -10,6 +10,7 @@ mod trades;
 use super::*;
 use crate::{CharacterId, CropId, Deed, Rejection, Terrain, rules::tests::small};
 
+const ASKER: Asker = Asker(7, 8);
 pub(super) const VOLE: CharacterId = CharacterId(0);
 pub(super) const MAMMOTH: CharacterId = CharacterId(1);
 pub(super) const MOSS: CropId = CropId(0);

@@ -396,12 +396,9 @@ fn ownership_survives_a_merge_with_a_child_from_another_nodes_checkpoint() {
     let mut fields: Vec<FieldId> = (0..100).filter_map(field_in).take(2).collect();
     fields.sort_by_key(bucket);
     let (mut one, mut ours) = (land(), Pages::new());
-    let claim = |land: &mut Land, field| {
-        done(land.apply(Millis(0), &name("scrat"), &Command::Claim { field, character: VOLE }));
-    };
-    claim(&mut one, fields[0]);
+    claim(&mut one, "scrat", fields[0]);
     checkpoint(&mut one, &mut ours);
-    claim(&mut one, fields[1]);
+    claim(&mut one, "scrat", fields[1]);
     // Another node stores this while pages list the land of each player. Here the next checkpoint lists the owners of each chunk.
     let (mut other, mut theirs) = (one.clone(), ours.clone());
     checkpoint(&mut other, &mut theirs);

@@ -164,12 +164,9 @@ fn game(seed: u64, steps: u64) -> [Vec<Step>; 2] {
         if sent.len() > 40 {
             sent.drain(..20);
         }
-        late.extend(
-            [&source, &home]
-                .into_iter()
-                .enumerate()
-                .flat_map(|(side, land)| land.payments().map(move |payment| (side, payment))),
-        );
+        for (side, land) in [&source, &home].into_iter().enumerate() {
+            late.extend(land.payments().map(|payment| (side, payment)));
+        }
         late.dedup();
         // Messages are lost, doubled and late, but a settlement is only ever sent after its payment was received.
         for _ in 0..dice.below(3) {

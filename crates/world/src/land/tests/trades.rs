@@ -5,9 +5,7 @@ mod appraisals;
 use super::*;
 use crate::errand::{Concluded, ErrandId, Mark};
 use crate::trade::Odd;
-use crate::{Asker, Bargain, Errand, Goods, Report, TradeId, TradeState};
-
-const ASKER: Asker = Asker(7, 8);
+use crate::{Bargain, Errand, Goods, Report, TradeId, TradeState};
 
 /// Land with fields, and land with the wallets of scrat and sid, who have 100 acorns each. Scrat owns the first two
 /// fields, and sid the next two.
@@ -262,12 +260,8 @@ fn an_offer_stays_open_if_it_is_accepted_again_while_the_first_attempt_aborts() 
 fn the_first_no_vote_answers_the_player() {
     let mut fair = Fair::new();
     let id = fair.offer(fair.goods(&[0, 1], 30), fair.goods(&[2], 5));
-    fair.home.apply_for(
-        ASKER,
-        Millis(10),
-        &name("scrat"),
-        &Command::Buy { field: fair.fields[3], at_most: Acorns(80) },
-    );
+    let buy = Command::Buy { field: fair.fields[3], at_most: Acorns(80) };
+    fair.home.apply_for(ASKER, Millis(10), &name("scrat"), &buy);
     let spends = fair.home.errands_after(None).next().expect("it has begun");
     fair.begin("sid", &Bargain::Accept(id));
     let prepare = fair.home.errands_after(Some(spends.id)).find(|errand| errand.chore.chunk().is_none());
@@ -371,13 +365,8 @@ fn each_of_many_concurrent_declines_is_answered() {
         fair.home.apply(Millis(0), &name(by), &Command::Register);
         fair.home.apply(Millis(0), &name(with), &Command::Register);
         for _ in 0..8 {
-            let terms = Bargain::Offer {
-                with: name(with),
-                gives: fair.goods(&[], 1),
-                wants: fair.goods(&[], 2),
-                for_ms: 60_000,
-            };
-            offers.push(fair.request(by, &terms).0);
+            let (gives, wants) = (fair.goods(&[], 1), fair.goods(&[], 2));
+            offers.push(fair.request(by, &Bargain::Offer { with: name(with), gives, wants, for_ms: 60_000 }).0);
         }
     }
     for id in &offers {

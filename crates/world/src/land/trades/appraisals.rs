@@ -86,7 +86,7 @@ impl Land {
     }
 
     /// Applies an appraisal's report. After an offer's last one, begins and returns the errand that delivers the offer.
-    pub(in crate::land) fn appraised(&mut self, report: &Report) -> Option<ErrandId> {
+    pub(crate) fn appraised(&mut self, report: &Report) -> Option<ErrandId> {
         let player = report.id.player;
         self.update_activity(player, |activity| {
             let (number, Pending { offer, asker, versions }) = activity.book_mut().appraisals.complete(report)?;
@@ -97,7 +97,7 @@ impl Land {
     }
 
     /// Returns the version at which a field is offered, and has the field track its losses.
-    pub(in crate::land) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
+    pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
         let chunk = self.chunks.get_mut(&field.chunk());
         let owned = chunk.filter(|chunk| chunk.owner(field.offset()) == Some(from));
         let Some(plot) = owned.and_then(|chunk| chunk.plot_mut(field.offset())) else {
@@ -112,7 +112,7 @@ impl Land {
     }
 
     /// Refuses a trade if one of these fields has lost something, or changed hands, since it was offered.
-    pub(super) fn check_intact(&self, trade: TradeId, versions: &Versions) -> Result<(), Rejection> {
+    pub(crate) fn check_intact(&self, trade: TradeId, versions: &Versions) -> Result<(), Rejection> {
         let is_intact = |&(field, version): &(FieldId, u32)| {
             let plot = self.chunks.get(&field.chunk()).and_then(|chunk| chunk.plot(field.offset()));
             plot.is_some_and(|plot| plot.is_intact_since(version))

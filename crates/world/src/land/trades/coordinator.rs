@@ -106,9 +106,8 @@ impl Land {
                 prepare
             });
             let (outstanding, phase) = (outstanding.collect(), Phase::Preparing(BTreeMap::new()));
-            let transaction =
-                Transaction { trade: id, asker: Some(asker), funds: offer.wants.acorns, phase, outstanding };
-            activity.book_mut().transactions.insert(number, transaction);
+            let txn = Transaction { trade: id, asker: Some(asker), funds: offer.wants.acorns, phase, outstanding };
+            activity.book_mut().transactions.insert(number, txn);
             number
         });
         self.set_trade_state(player, id, TradeState::UnderWay);
@@ -133,8 +132,8 @@ impl Land {
     ///
     /// No commit may have been sent for it, which only the leader that began the transaction can know.
     pub fn give_up(&mut self, id: ErrandId) -> Option<Concluded> {
-        let transaction = self.activities.get(&id.player)?.book().transactions.get(&id.number)?;
-        let Transaction { trade, phase: Phase::Preparing(_), .. } = *transaction else { return None };
+        let txn = self.activities.get(&id.player)?.book().transactions.get(&id.number)?;
+        let Transaction { trade, phase: Phase::Preparing(_), .. } = *txn else { return None };
         Some(self.advance(id, None, &Outcome::Rejected(Rejection::Unanswered { trade }), Mark::default()))
     }
 
@@ -145,12 +144,11 @@ impl Land {
     pub fn decided(&self, id: ErrandId, agreed: impl Fn(ErrandId) -> Option<Mark>) -> Option<Decided> {
         let activity = self.activities.get(&id.player)?;
         let number = activity.pending(id.number)?.transaction?;
-        let transaction = activity.book().transactions.get(&number)?;
-        let Phase::Preparing(votes) = &transaction.phase else { return None };
+        let txn = activity.book().transactions.get(&number)?;
+        let Phase::Preparing(votes) = &txn.phase else { return None };
         let id_of = |number| ErrandId { player: id.player, number };
-        let vote =
-            |prepare: &u64| Some((*prepare, (activity.pending(*prepare)?.chore.site(), agreed(id_of(*prepare))?)));
-        let missing: Option<Votes> = transaction.outstanding.iter().map(vote).collect();
+        let vote = |&prepare: &u64| Some((prepare, (activity.pending(prepare)?.chore.site(), agreed(id_of(prepare))?)));
+        let missing: Option<Votes> = txn.outstanding.iter().map(vote).collect();
         let votes: Votes = votes.clone().into_iter().chain(missing?).collect();
         let commit = |(&prepare, (site, _)): (&u64, &(Site, Mark))| Errand {
             id: id_of(resolution_of(prepare)),
@@ -158,19 +156,17 @@ impl Land {
             chore: Chore::Settle(*site, prepare, true),
             funds: Acorns::ZERO,
         };
+        let offer = activity.book().trades.get(&txn.trade)?.offer.clone();
         Some(Decided {
             waited: id_of(number),
-            outcome: Outcome::Trade(Box::new(Trade {
-                state: TradeState::Done,
-                ..activity.book().trades.get(&transaction.trade)?.clone()
-            })),
+            outcome: Outcome::Trade(Box::new(Trade { offer, state: TradeState::Done })),
             marks: votes.values().map(|(_, mark)| *mark).collect(),
             hand_overs: votes.iter().map(commit).collect(),
         })
     }
 
     /// Advances transaction `id` with the report of one `errand`, produced at `mark`, or aborts it without one.
-    pub(in crate::land) fn advance(
+    pub(crate) fn advance(
         &mut self,
         id: ErrandId,
         errand: Option<(u64, &Chore)>,
@@ -179,18 +175,15 @@ impl Land {
     ) -> Concluded {
         let ErrandId { player, number } = id;
         let mut concluded = Concluded::default();
-        let Some(mut transaction) =
-            self.update_activity(player, |activity| activity.book_mut().transactions.remove(&number))
-        else {
-            return concluded;
-        };
+        let txn = self.update_activity(player, |activity| activity.book_mut().transactions.remove(&number));
+        let Some(mut txn) = txn else { return concluded };
         if let Some((number, _)) = errand {
-            transaction.outstanding.remove(&number);
+            txn.outstanding.remove(&number);
         }
         // The report of a prepare is a vote.
         let vote = errand.filter(|(_, chore)| !matches!(chore, Chore::Settle(..)));
         let vote = vote.map(|(number, chore)| (number, (chore.site(), mark)));
-        let is_last = transaction.outstanding.is_empty();
+        let is_last = txn.outstanding.is_empty();
         // The intents to commit or abort now.
         let (mut to_resolve, mut commit) = (Votes::new(), false);
         let mut lapsed = false;
@@ -202,31 +195,26 @@ impl Land {
             | Outcome::Trade(_)
             | Outcome::UnderWay(_) => None,
         };
-        match (&mut transaction.phase, refusal) {
+        match (&mut txn.phase, refusal) {
             (Phase::Preparing(votes), Some(why)) => {
                 to_resolve = std::mem::take(votes);
-                transaction.phase = Phase::Aborting;
-                self.release_escrow(player, std::mem::take(&mut transaction.funds), Acorns::ZERO);
+                txn.phase = Phase::Aborting;
+                self.release_escrow(player, std::mem::take(&mut txn.funds), Acorns::ZERO);
                 lapsed = errand.is_some_and(|(_, chore)| has_lapsed(chore, *why));
-                self.set_trade_state(
-                    player,
-                    transaction.trade,
-                    if lapsed { TradeState::Expired } else { state_after(*why) },
-                );
-                concluded.ended =
-                    transaction.asker.take().map(|asker| (asker, id, Outcome::Rejected(*why), Vec::new()));
+                self.set_trade_state(player, txn.trade, if lapsed { TradeState::Expired } else { state_after(*why) });
+                concluded.ended = txn.asker.take().map(|asker| (asker, id, Outcome::Rejected(*why), Vec::new()));
             }
             (Phase::Preparing(votes), None) => {
                 votes.extend(vote);
                 if is_last {
                     (to_resolve, commit) = (std::mem::take(votes), true);
-                    transaction.phase = Phase::Committing;
-                    self.set_trade_state(player, transaction.trade, TradeState::Done);
-                    concluded.owes = self.pay(player, std::mem::take(&mut transaction.funds), transaction.trade.by);
+                    txn.phase = Phase::Committing;
+                    self.set_trade_state(player, txn.trade, TradeState::Done);
+                    concluded.owes = self.pay(player, std::mem::take(&mut txn.funds), txn.trade.by);
                     let marks = to_resolve.values().map(|(_, mark)| *mark).collect();
-                    let trade = self.find_trade(&player, transaction.trade).cloned();
+                    let trade = self.find_trade(&player, txn.trade).cloned();
                     let outcome = trade.map_or(Outcome::Agreed, |trade| Outcome::Trade(Box::new(trade)));
-                    concluded.ended = transaction.asker.take().map(|asker| (asker, id, outcome, marks));
+                    concluded.ended = txn.asker.take().map(|asker| (asker, id, outcome, marks));
                 }
             }
             (Phase::Aborting, Some(_)) | (Phase::Committing, _) => {}
@@ -235,19 +223,19 @@ impl Land {
         self.update_activity(player, |activity| {
             for (prepare, (site, _)) in to_resolve {
                 let chore = Chore::Settle(site, prepare, commit);
-                let pending = PendingErrand::unfunded(chore, Asker::default(), Some(number));
-                activity.send_as(resolution_of(prepare), pending);
-                transaction.outstanding.insert(resolution_of(prepare));
-                concluded.begun.get_or_insert(ErrandId { player, number: resolution_of(prepare) });
+                let resolution = resolution_of(prepare);
+                activity.send_as(resolution, PendingErrand::unfunded(chore, Asker::default(), Some(number)));
+                txn.outstanding.insert(resolution);
+                concluded.begun.get_or_insert(ErrandId { player, number: resolution });
             }
             if lapsed {
                 // The offering player's shard sees only an abort, and would reopen the offer.
-                let chore = Chore::End(transaction.trade, transaction.trade.by, TradeState::Expired);
+                let chore = Chore::End(txn.trade, txn.trade.by, TradeState::Expired);
                 let number = activity.send(PendingErrand::unfunded(chore, Asker::default(), None));
                 concluded.begun.get_or_insert(ErrandId { player, number });
             }
-            if !transaction.outstanding.is_empty() {
-                activity.book_mut().transactions.insert(number, transaction);
+            if !txn.outstanding.is_empty() {
+                activity.book_mut().transactions.insert(number, txn);
             }
         });
         concluded

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The goods that one participant has prepared.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(in crate::land) enum Intent {
+pub(crate) enum Intent {
     /// Escrowed acorns of the offering player.
     Acorns(TradeId, Acorns),
     /// Locked fields of one chunk.
@@ -81,7 +81,9 @@ impl IntentIndex {
         match intent {
             Intent::Acorns(trade, _) => _ = self.acorns.remove(trade),
             Intent::Fields(fields) => {
-                fields.iter().for_each(|transfer| _ = self.fields.remove(&key_of(transfer.field)))
+                for transfer in fields {
+                    self.fields.remove(&key_of(transfer.field));
+                }
             }
         }
     }

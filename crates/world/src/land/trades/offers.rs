@@ -54,9 +54,8 @@ impl Land {
             let book = activity.book_mut();
             let offer = offer(TradeId { by: player, number: book.offers + 1 });
             book.expire(now);
-            if book.count_active(|other| (other.id.by, other.with) == (player, offer.with))
-                >= MAX_OFFERS_PER_PAIR as usize
-            {
+            let to_same_player = book.count_active(|other| (other.id.by, other.with) == (player, offer.with));
+            if to_same_player >= MAX_OFFERS_PER_PAIR as usize {
                 return Err(Rejection::TooManyTrades { player, limit: MAX_OFFERS_PER_PAIR });
             }
             if !book.add(now, offer.clone(), |offer| offer.id.by == player) {
@@ -68,8 +67,7 @@ impl Land {
         if self.level >= FeatureLevel::THIRD && offer.gives.fields.len() + offer.wants.fields.len() > 0 {
             return Ok(self.begin_appraisal(offer, asker));
         }
-        let chore = Tell(Box::new(offer));
-        Ok(self.send(player, PendingErrand::unfunded(chore, asker, None)))
+        Ok(self.send(player, PendingErrand::unfunded(Tell(Box::new(offer)), asker, None)))
     }
 
     pub(super) fn find_trade(&self, player: &PlayerName, id: TradeId) -> Option<&Trade> {
@@ -78,8 +76,7 @@ impl Land {
 
     /// The trade, if `player` knows it and its offer is open at `now`.
     pub(super) fn open_offer(&self, now: Millis, player: &PlayerName, id: TradeId) -> Result<&Trade, Rejection> {
-        let trade = self.find_trade(player, id);
-        let trade = trade.ok_or(Rejection::NoSuchTrade { trade: id })?;
+        let trade = self.find_trade(player, id).ok_or(Rejection::NoSuchTrade { trade: id })?;
         match trade.state_at(now) {
             TradeState::Open => Ok(trade),
             state => Err(Rejection::TradeEnded { trade: id, state }),
@@ -110,17 +107,11 @@ impl Land {
         let (other, state) = if by == player { (with, TradeState::Withdrawn) } else { (by, TradeState::Declined) };
         self.admit_errand(player, Acorns::ZERO)?;
         self.set_trade_state(player, id, state);
-        let chore = End(id, other, state);
-        Ok(self.send(player, PendingErrand::unfunded(chore, asker, None)))
+        Ok(self.send(player, PendingErrand::unfunded(End(id, other, state), asker, None)))
     }
 
     /// Applies the report of an errand that delivered an offer or its end, and returns the outcome for the sender.
-    pub(in crate::land) fn conclude_notification(
-        &mut self,
-        player: PlayerName,
-        chore: &Chore,
-        outcome: &Outcome,
-    ) -> Outcome {
+    pub(crate) fn conclude_notification(&mut self, player: PlayerName, chore: &Chore, outcome: &Outcome) -> Outcome {
         if let (Some(offer), Outcome::Rejected(_)) = (chore.offer(), outcome) {
             // Keep an offer that was withdrawn meanwhile: the answer to the withdrawal contains it.
             if self.find_trade(&player, offer.id).is_some_and(|trade| trade.state != TradeState::Withdrawn) {
@@ -132,7 +123,7 @@ impl Land {
     }
 
     /// After an offer's delivery, repeats its withdrawal, which may have overtaken the offer.
-    pub(in crate::land) fn repeat_withdrawal(&mut self, player: PlayerName, chore: &Chore) -> Option<ErrandId> {
+    pub(crate) fn repeat_withdrawal(&mut self, player: PlayerName, chore: &Chore) -> Option<ErrandId> {
         let offer = chore.offer()?;
         self.find_trade(&player, offer.id).filter(|trade| trade.state == TradeState::Withdrawn)?;
         let chore = End(offer.id, offer.with, TradeState::Withdrawn);
@@ -140,7 +131,7 @@ impl Land {
     }
 
     /// The outcome of making or ending an offer. It ignores later changes, so that every answer to one request is the same.
-    pub(in crate::land) fn notification_outcome(&self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
+    pub(crate) fn notification_outcome(&self, player: &PlayerName, chore: &Chore) -> Option<Outcome> {
         let (offer, state) = match chore {
             Tell(offer) | TellAppraised(offer, _) => (&**offer, TradeState::Open),
             End(id, _, state) => {
@@ -156,7 +147,7 @@ impl Land {
         Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
     }
 
-    pub(in crate::land) fn receive_offer(
+    pub(crate) fn receive_offer(
         &mut self,
         now: Millis,
         offer: &Offer,
@@ -176,7 +167,7 @@ impl Land {
     }
 
     /// Applies the other player's notice that an offer has ended.
-    pub(in crate::land) fn receive_end(&mut self, now: Millis, player: PlayerName, id: TradeId, state: TradeState) {
+    pub(crate) fn receive_end(&mut self, now: Millis, player: PlayerName, id: TradeId, state: TradeState) {
         match self.find_trade(&player, id).map(|trade| trade.state_at(now)) {
             Some(TradeState::Open) => self.set_trade_state(player, id, state),
             // The offer is being accepted: it must not reopen if that aborts.

@@ -1,53 +1,27 @@
 //! A participant in a trade's atomic commit: prepares its goods by recording an intent, and later commits or aborts that intent.
 
 use super::Intent;
-use crate::errand::{Chore, Debt, Transfer, Versions};
+use crate::errand::{Chore, Debt, Transfer};
 use crate::land::Land;
-use crate::{
-    Acorns, Bucket, ChunkId, ErrandId, FieldId, Millis, PlayerName, Rect, Rejection, Shift, TradeId, TradeState,
-};
+use crate::{Acorns, ChunkId, FieldId, Millis, PlayerName, Rect, Rejection, Shift, TradeId, TradeState};
+
+type Handovers = Vec<(FieldId, Option<Shift>)>;
 
 impl Land {
-    /// Escrows the acorns that a player of this land has offered, and marks the offer as under way.
-    pub(in crate::land) fn prepare_acorns(
-        &mut self,
-        now: Millis,
-        bucket: Bucket,
-        prepare: ErrandId,
-        trade: TradeId,
-    ) -> Result<(), Rejection> {
-        let offer = &self.open_offer(now, &trade.by, trade)?.offer;
-        if offer.with != prepare.player {
-            return Err(Rejection::NoSuchTrade { trade });
+    /// Escrows the acorns that a player of this land has offered to `with`, and marks the offer as under way.
+    pub(crate) fn prepare_acorns(&mut self, now: Millis, with: PlayerName, id: TradeId) -> Result<Intent, Rejection> {
+        let offer = &self.open_offer(now, &id.by, id)?.offer;
+        if offer.with != with {
+            return Err(Rejection::NoSuchTrade { trade: id });
         }
         let amount = offer.gives.acorns;
-        self.escrow(trade.by, amount)?;
-        self.set_trade_state(trade.by, trade, TradeState::UnderWay);
-        self.record_intent(bucket, prepare, Intent::Acorns(trade, amount));
-        Ok(())
+        self.escrow(id.by, amount)?;
+        self.set_trade_state(id.by, id, TradeState::UnderWay);
+        Ok(Intent::Acorns(id, amount))
     }
 
-    /// Locks fields of one chunk. If they were `appraised`, they must have lost nothing since.
-    pub(in crate::land) fn prepare_fields(
-        &mut self,
-        bucket: Bucket,
-        prepare: ErrandId,
-        fields: &[Transfer],
-        appraised: Option<(TradeId, &Versions)>,
-    ) -> Result<(), Rejection> {
-        self.check_fields(fields)?;
-        appraised.map_or(Ok(()), |(trade, versions)| self.check_intact(trade, versions))?;
-        self.record_intent(bucket, prepare, Intent::Fields(fields.to_vec()));
-        Ok(())
-    }
-
-    fn record_intent(&mut self, bucket: Bucket, prepare: ErrandId, intent: Intent) {
-        self.intents.add(&intent, prepare.player, self.entry);
-        self.histories.entry((bucket, prepare.player)).or_default().add_intent(prepare.number, intent);
-    }
-
-    /// Checks that the fields are unlocked, have the expected owners, and fit the recipients' limits.
-    fn check_fields(&self, fields: &[Transfer]) -> Result<(), Rejection> {
+    /// The intent for these fields, if they are unlocked, have the expected owners, and fit the recipients' limits.
+    pub(crate) fn prepare_fields(&self, fields: &[Transfer]) -> Result<Intent, Rejection> {
         let limit = self.rules.fields_per_chunk;
         for &Transfer { field, from, to } in fields {
             if self.intents.contains(field) {
@@ -64,25 +38,16 @@ impl Land {
                 return Err(Rejection::TooManyInChunk { field, player: to, limit });
             }
         }
-        Ok(())
+        Ok(Intent::Fields(fields.to_vec()))
     }
 
-    /// Commits or aborts the intent that `prepare` has recorded, if any. Returns the fields that changed hands, and the payment now due.
-    pub(in crate::land) fn resolve(
-        &mut self,
-        bucket: Bucket,
-        prepare: ErrandId,
-        commit: bool,
-    ) -> (Vec<(FieldId, Option<Shift>)>, Option<Debt>) {
-        let history = self.histories.get_mut(&(bucket, prepare.player));
-        let Some(intent) = history.and_then(|history| history.take_intent(prepare.number)) else {
-            return (Vec::new(), None);
-        };
+    /// Commits or aborts an intent of the trade that `acceptor` coordinates. Returns the fields that changed hands, and the payment now due.
+    pub(crate) fn resolve(&mut self, acceptor: PlayerName, intent: Intent, commit: bool) -> (Handovers, Option<Debt>) {
         self.intents.remove(&intent);
         match intent {
             Intent::Acorns(trade, amount) if commit => {
                 self.set_trade_state(trade.by, trade, TradeState::Done);
-                (Vec::new(), self.pay(trade.by, amount, prepare.player))
+                (Vec::new(), self.pay(trade.by, amount, acceptor))
             }
             Intent::Acorns(trade, amount) => {
                 self.set_trade_state(trade.by, trade, TradeState::Open);
@@ -130,7 +95,7 @@ impl Land {
     }
 
     /// How many fields of a chunk a player owns, or will own if all intents commit.
-    pub(in crate::land) fn fields_with_incoming(&self, chunk: ChunkId, player: &PlayerName) -> usize {
+    pub(crate) fn fields_with_incoming(&self, chunk: ChunkId, player: &PlayerName) -> usize {
         let has = self.chunks.get(&chunk).map_or(0, |chunk| chunk.fields_of(player));
         has as usize + self.intents.incoming(player, chunk)
     }
