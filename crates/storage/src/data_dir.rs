@@ -252,7 +252,7 @@ impl DataDir {
 
     /// Turns a rolled-back disk into an empty one with a new incarnation. The stored data is removed when the stores are opened.
     pub fn forget(&mut self, incarnation: Incarnation) -> Result<(), DataError> {
-        let identity = Identity { incarnation: incarnation, ..self.meta.identity };
+        let identity = Identity { incarnation, ..self.meta.identity };
         self.meta = Meta { identity, boots: 0, stores: false, ..self.meta };
         self.write_meta()
     }
