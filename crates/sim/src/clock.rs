@@ -3,14 +3,46 @@
 use host::{Mono, Now};
 use world::Millis;
 
-/// True simulated time, in microseconds since the run began. Nodes and clients see only their own [`Clock`].
+/// True simulated time since the run began. Nodes and clients see only their own [`Clock`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Time(pub u64);
+pub struct Time(pub Micros);
 
-/// One millisecond, in microseconds.
-pub const MS: u64 = 1_000;
-/// One second, in microseconds.
-pub const SECOND: u64 = 1_000_000;
+/// A duration in microseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Micros(pub u64);
+
+/// One millisecond.
+pub const MS: Micros = Micros(1_000);
+/// One second.
+pub const SECOND: Micros = Micros(1_000_000);
+
+impl Micros {
+    /// A number of milliseconds, for constants.
+    pub const fn from_ms(ms: u64) -> Self {
+        Self(ms * MS.0)
+    }
+}
+
+macro_rules! operators {
+    ($($trait:ident::$method:ident($a:ident: $left:ty, $b:ident: $right:ty) -> $output:ty = $result:expr;)*) => {$(
+        impl std::ops::$trait<$right> for $left {
+            type Output = $output;
+
+            fn $method(self, $b: $right) -> $output {
+                let $a = self;
+                $result
+            }
+        }
+    )*};
+}
+
+operators! {
+    Add::add(a: Micros, b: Micros) -> Micros = Micros(a.0 + b.0);
+    Sub::sub(a: Micros, b: Micros) -> Micros = Micros(a.0 - b.0);
+    Mul::mul(a: u64, b: Micros) -> Micros = Micros(a * b.0);
+    Div::div(a: Micros, b: u64) -> Micros = Micros(a.0 / b);
+    Div::div(a: Micros, b: Micros) -> u64 = a.0 / b.0;
+}
 
 /// About 12 days. Up to here the drift arithmetic does not overflow.
 const MAX_RUN_TIME: u64 = 1 << 40;
@@ -19,21 +51,29 @@ const MAX_RUN_TIME: u64 = 1 << 40;
 const WALL_CLOCK_START_MS: u64 = 1_780_000_000_000;
 
 impl Time {
-    /// This moment and `micros` more.
+    /// The start of the run.
+    pub const ZERO: Self = Self(Micros(0));
+
+    /// This time plus `duration`.
     #[must_use]
-    pub fn plus(self, micros: u64) -> Self {
-        Self(self.0.saturating_add(micros))
+    pub fn plus(self, duration: Micros) -> Self {
+        Self(Micros(self.micros().saturating_add(duration.0)))
     }
 
-    /// Microseconds since `earlier`; 0 if that is later.
-    pub fn since(self, earlier: Self) -> u64 {
-        self.0.saturating_sub(earlier.0)
+    /// The time since `earlier`; zero if that is later.
+    pub fn since(self, earlier: Self) -> Micros {
+        Micros(self.micros().saturating_sub(earlier.micros()))
+    }
+
+    /// Microseconds since the start of the run.
+    pub fn micros(self) -> u64 {
+        self.0.0
     }
 }
 
 impl std::fmt::Display for Time {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.pad(&format!("{}.{:06}", self.0 / SECOND, self.0 % SECOND))
+        f.pad(&format!("{}.{:06}", self.0 / SECOND, self.micros() % SECOND.0))
     }
 }
 
@@ -59,21 +99,21 @@ impl Clock {
     pub fn when(&self, mono: Mono) -> Time {
         let elapsed = mono.0.saturating_sub(self.began);
         if elapsed > MAX_RUN_TIME {
-            return Time(u64::MAX);
+            return Time(Micros(u64::MAX));
         }
         let guess = elapsed * 1_000_000 / 1_000_000_u64.saturating_add_signed(self.drift_ppm);
         // Rounding may have overshot.
         let mut time = guess.saturating_sub(2);
-        while self.mono(Time(time)) < mono.0 {
+        while self.mono(Time(Micros(time))) < mono.0 {
             time += 1;
         }
-        Time(time)
+        Time(Micros(time))
     }
 
     fn mono(&self, time: Time) -> u64 {
-        debug_assert!(time.0 <= MAX_RUN_TIME, "runs last minutes");
-        let drift = time.0.cast_signed() * self.drift_ppm / 1_000_000;
-        self.began + time.0.saturating_add_signed(drift)
+        debug_assert!(time.micros() <= MAX_RUN_TIME, "runs last minutes");
+        let drift = time.micros().cast_signed() * self.drift_ppm / 1_000_000;
+        self.began + time.micros().saturating_add_signed(drift)
     }
 }
 
@@ -85,10 +125,10 @@ mod tests {
     fn when_inverts_read_for_fast_and_slow_clocks() {
         for drift_ppm in [-30_000, -1, 0, 7, 50_000] {
             let clock = Clock { began: 77, drift_ppm, wall_ahead_ms: -3 };
-            for at in [0, 1, 999_999, 31 * SECOND + 1] {
-                let mono = clock.read(Time(at)).mono;
+            for at in [0, 1, 999_999, 31_000_001] {
+                let mono = clock.read(Time(Micros(at))).mono;
                 let back = clock.when(mono);
-                assert!(back <= Time(at) && clock.read(back).mono >= mono, "{drift_ppm} {at} {back}");
+                assert!(back <= Time(Micros(at)) && clock.read(back).mono >= mono, "{drift_ppm} {at} {back}");
             }
         }
     }

@@ -31,7 +31,7 @@ mod rollbacks;
 mod upgrades;
 mod watchers;
 
-use crate::clock::{Clock, MS, SECOND, Time};
+use crate::clock::{Clock, MS, Micros, SECOND, Time};
 use crate::digest::Digest;
 use crate::disk::Disk;
 use crate::event_queue::EventQueue;
@@ -122,7 +122,6 @@ pub struct Cluster {
     /// The fields that all players contend for.
     hot: Vec<FieldId>,
 
-    /// The current time of the run.
     now: Time,
     queue: EventQueue<Event>,
     random: Random,
@@ -137,9 +136,7 @@ pub struct Cluster {
     /// The original machines, while all nodes run on empty data directories.
     unmounted: Option<Unmounted>,
     health_check: HealthCheck,
-    /// The clients.
     players: Vec<Player>,
-    /// What each player watches.
     watches: Vec<Option<Watch>>,
     recovery: Recovery,
 
@@ -165,7 +162,7 @@ impl Cluster {
                 Machine::new(id, clock, Disk::new(speed), tuning, founding.clone())
             })
             .collect();
-        let clock = |random: &mut Random| Clock { began: random.below(SECOND), ..Clock::default() };
+        let clock = |random: &mut Random| Clock { began: random.duration(SECOND).0, ..Clock::default() };
         let players: Vec<Player> = (0..plan.players)
             .map(|number| {
                 let clock = clock(&mut random);
@@ -175,7 +172,7 @@ impl Cluster {
         let pools = FieldPool::of(&map);
         let hot = (0..plan.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
         let mut cluster = Self {
-            now: Time(0),
+            now: Time::ZERO,
             queue: EventQueue::default(),
             random,
             network,
@@ -204,8 +201,8 @@ impl Cluster {
             for node in cluster.plan.node_ids() {
                 cluster.queue.schedule(Time(MS), Event::Connect(player, node));
             }
-            if cluster.plan.act_every > 0 {
-                let first = cluster.random.below(cluster.plan.act_every);
+            if cluster.plan.act_every > Micros(0) {
+                let first = cluster.random.duration(cluster.plan.act_every);
                 cluster.queue.schedule(Time(100 * MS + first), Event::Act(player));
             }
         }
@@ -223,18 +220,18 @@ impl Cluster {
         }
     }
 
-    /// Runs for `micros` of simulated time.
-    pub fn run_for(&mut self, micros: u64) {
-        let until = self.now.plus(micros);
+    /// Runs for `duration` of simulated time.
+    pub fn run_for(&mut self, duration: Micros) {
+        let until = self.now.plus(duration);
         while self.oracle.violation().is_none() && self.queue.next_at().is_some_and(|at| at <= until) {
             self.step();
         }
         self.now = until;
     }
 
-    /// Runs until `done` holds, for at most `micros`. Returns whether it holds.
-    pub fn run_until(&mut self, micros: u64, mut done: impl FnMut(&Self) -> bool) -> bool {
-        let until = self.now.plus(micros);
+    /// Runs until `done` holds, for at most `duration`. Returns whether it holds.
+    pub fn run_until(&mut self, duration: Micros, mut done: impl FnMut(&Self) -> bool) -> bool {
+        let until = self.now.plus(duration);
         while !done(self) {
             if self.oracle.violation().is_some() || self.queue.next_at().is_none_or(|at| at > until) {
                 return false;
@@ -353,11 +350,11 @@ impl Cluster {
         let Some((at, event)) = self.queue.pop() else { return false };
         self.now = at;
         self.stats.events += 1;
-        self.stats.simulated = at.0;
+        self.stats.simulated = at.micros();
         if self.stats.events > MAX_EVENTS {
             self.oracle.report(at, "progress", format!("{MAX_EVENTS} events without an end: the run is livelocked"));
         }
-        self.digest.mix(at.0);
+        self.digest.mix(at.micros());
         self.dispatch(event);
         true
     }

@@ -7,7 +7,7 @@ mod crash;
 mod model;
 mod pages;
 
-use crate::clock::{MS, Time};
+use crate::clock::{MS, Micros, Time};
 use crate::random::Random;
 use bytes::Bytes;
 pub use crash::CrashLoss;
@@ -25,18 +25,17 @@ use world::ChunkId;
 /// Catch-up reads this many bytes at a time.
 const READ_BYTES: usize = 64 << 10;
 
-/// How fast a disk is, in microseconds.
-#[derive(Clone, Copy, Debug)]
+/// How fast a disk is.
+#[derive(Clone, Copy, Debug, Default)]
 pub struct DiskSpeed {
     /// The minimum duration of a sync.
-    pub sync: u64,
+    pub sync: Micros,
     /// The maximum that is added to `sync`.
-    pub jitter: u64,
+    pub jitter: Micros,
     /// The duration of a page job, in syncs.
     pub pages: u64,
 }
 
-/// A job for the log.
 #[derive(Debug)]
 enum LogJob {
     Write(Write),
@@ -99,7 +98,7 @@ impl DiskError {
 }
 
 /// A disk, with everything that outlives its machine's process.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Disk {
     log: MemoryLog,
     pages: MemoryPages,
@@ -112,9 +111,7 @@ pub struct Disk {
     pages_free_at: Time,
     /// The disk does nothing until this time.
     stalled_until: Time,
-    /// How fast the disk is.
     speed: DiskSpeed,
-    /// Whether the disk has no space left.
     full: bool,
     /// How many more writes fit into the reserve of a full disk.
     reserve: u32,
@@ -124,7 +121,6 @@ pub struct Disk {
     refused: bool,
     /// How many page writes were refused for lack of space.
     refusals: u64,
-    /// The oracle's model of the contents.
     model: DiskModel,
 }
 
@@ -142,23 +138,7 @@ const RESERVE: u32 = 12;
 impl Disk {
     /// An empty disk.
     pub fn new(speed: DiskSpeed) -> Self {
-        Self {
-            log: MemoryLog::new(),
-            pages: MemoryPages::new(),
-            log_jobs: VecDeque::new(),
-            page_jobs: VecDeque::new(),
-            sync_ends: Time(0),
-            next_sync_ends: None,
-            pages_free_at: Time(0),
-            stalled_until: Time(0),
-            speed,
-            full: false,
-            reserve: 0,
-            failing: false,
-            refused: false,
-            refusals: 0,
-            model: DiskModel::default(),
-        }
+        Self { speed, ..Self::default() }
     }
 
     /// Replaces the disk with an empty one of the same speed, and returns the model of the old one.
@@ -282,7 +262,7 @@ impl Disk {
     /// Clears stalls, pending sync failures and slowness. Corrupt data stays corrupt.
     pub fn repair(&mut self) {
         self.failing = false;
-        self.stalled_until = Time(0);
+        self.stalled_until = Time::ZERO;
         self.speed = DiskSpeed { sync: self.speed.sync.min(2 * MS), jitter: MS, pages: 2 };
     }
 
@@ -331,7 +311,7 @@ impl Disk {
             // The sync of the waiting jobs has begun, or is over.
             self.sync_ends = std::mem::take(&mut self.next_sync_ends).unwrap_or(self.sync_ends);
         }
-        let took = self.speed.sync + random.below(self.speed.jitter);
+        let took = self.speed.sync + random.duration(self.speed.jitter);
         if now >= self.sync_ends {
             self.sync_ends = now.max(self.stalled_until).plus(took);
             return self.sync_ends;
@@ -342,7 +322,7 @@ impl Disk {
 
     fn page_time(&mut self, now: Time, random: &mut Random) -> Time {
         let start = now.max(self.pages_free_at).max(self.stalled_until);
-        self.pages_free_at = start.plus(self.speed.pages * (self.speed.sync + random.below(self.speed.jitter)));
+        self.pages_free_at = start.plus(self.speed.pages * (self.speed.sync + random.duration(self.speed.jitter)));
         self.pages_free_at
     }
 }

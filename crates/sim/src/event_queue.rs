@@ -71,14 +71,15 @@ impl<E> Eq for Scheduled<E> {}
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clock::Micros;
 
     #[test]
     fn events_pop_by_time_then_in_scheduling_order() {
         let mut queue = EventQueue::default();
         for (at, what) in [(5, 'c'), (1, 'a'), (5, 'd'), (2, 'b')] {
-            queue.schedule(Time(at), what);
+            queue.schedule(Time(Micros(at)), what);
         }
-        assert_eq!(queue.next_at(), Some(Time(1)));
+        assert_eq!(queue.next_at(), Some(Time(Micros(1))));
         let order: String = std::iter::from_fn(|| queue.pop()).map(|(_, what)| what).collect();
         assert_eq!(order, "abcd");
     }

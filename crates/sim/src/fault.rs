@@ -1,7 +1,7 @@
 //! The kinds of faults, and the random fault script of a seed. Each seed enables only some kinds (swarm testing, Groce et al. 2012), so
 //! that one fault does not always mask another.
 
-use crate::clock::{MS, Time};
+use crate::clock::{MS, Micros, Time};
 use crate::network::Partition;
 use crate::random::Random;
 use paxos::NodeId;
@@ -23,8 +23,8 @@ pub enum Fault {
     Pause(NodeId),
     /// A paused process resumes.
     Resume(NodeId),
-    /// A machine's disk stalls for this many microseconds.
-    Stall(NodeId, u64),
+    /// A machine's disk stalls for this duration.
+    Stall(NodeId, Micros),
     /// A machine's disk has no space left.
     Fill(NodeId),
     /// A machine's disk has space again.
@@ -81,7 +81,7 @@ impl fmt::Display for Fault {
             Self::Start(node) => write!(f, "{node} is switched on"),
             Self::Pause(node) => write!(f, "{node} is paused"),
             Self::Resume(node) => write!(f, "{node} is resumed"),
-            Self::Stall(node, time) => write!(f, "{node}'s disk stalls for {} ms", time / MS),
+            Self::Stall(node, time) => write!(f, "{node}'s disk stalls for {} ms", *time / MS),
             Self::Fill(node) => write!(f, "{node}'s disk is full"),
             Self::FreeSpace(node) => write!(f, "{node}'s disk has space again"),
             Self::FailSync(node) => write!(f, "{node}'s next sync fails"),
@@ -135,31 +135,11 @@ enum Kind {
     DrainAll,
 }
 
+#[rustfmt::skip]
 const KINDS: [Kind; 24] = [
-    Kind::Sides,
-    Kind::OneWay,
-    Kind::Chain,
-    Kind::Star,
-    Kind::Crash,
-    Kind::CrashAll,
-    Kind::Bounce,
-    Kind::Pause,
-    Kind::Stall,
-    Kind::Fill,
-    Kind::FailSync,
-    Kind::Corrupt,
-    Kind::Wipe,
-    Kind::RollBack,
-    Kind::EditConfig,
-    Kind::StepClock,
-    Kind::Transfer,
-    Kind::Reconfigure,
-    Kind::Order,
-    Kind::Upgrade,
-    Kind::EditPolicy,
-    Kind::Unmount,
-    Kind::Intrude,
-    Kind::DrainAll,
+    Kind::Sides, Kind::OneWay, Kind::Chain, Kind::Star, Kind::Crash, Kind::CrashAll, Kind::Bounce, Kind::Pause,
+    Kind::Stall, Kind::Fill, Kind::FailSync, Kind::Corrupt, Kind::Wipe, Kind::RollBack, Kind::EditConfig, Kind::StepClock,
+    Kind::Transfer, Kind::Reconfigure, Kind::Order, Kind::Upgrade, Kind::EditPolicy, Kind::Unmount, Kind::Intrude, Kind::DrainAll,
 ];
 
 /// A random script of faults between `from` and `until`, in order of time, ending with [`Fault::RepairAll`].
@@ -173,7 +153,7 @@ pub fn script(random: &mut Random, nodes: &[NodeId], from: Time, until: Time) ->
     while at < until {
         let kind = *random.pick(&kinds);
         add_fault(random, nodes, kind, at, &mut script);
-        at = at.plus(every / 4 + random.below(every * 3 / 2));
+        at = at.plus(every / 4 + random.duration(3 * every / 2));
     }
     script.retain(|(at, _)| *at < until);
     script.push((until, Fault::RepairAll));
@@ -183,7 +163,7 @@ pub fn script(random: &mut Random, nodes: &[NodeId], from: Time, until: Time) ->
 }
 
 /// How long faults stay frozen.
-pub const FREEZE_DURATION: u64 = 13_000 * MS;
+pub const FREEZE_DURATION: Micros = Micros::from_ms(13_000);
 
 /// Inserts a freeze before the script's final repair.
 pub fn freeze_faults(script: &mut Vec<(Time, Fault)>) {
@@ -260,7 +240,7 @@ fn add_fault(random: &mut Random, nodes: &[NodeId], kind: Kind, at: Time, script
             // The damage is found while the node runs, or when it next starts.
             if random.chance(500_000) {
                 let back = at.plus(random.between(1, 500) * MS);
-                script.extend([(at.plus(random.below(MS)), Fault::Crash(node)), (back, Fault::Start(node))]);
+                script.extend([(at.plus(random.duration(MS)), Fault::Crash(node)), (back, Fault::Start(node))]);
             }
         }
         Kind::Wipe => script.extend([(at, Fault::Wipe(node)), (end, Fault::Start(node))]),

@@ -1,5 +1,6 @@
 //! Hooks that let a scenario drop, delay or duplicate individual messages.
 
+use crate::clock::Micros;
 use crate::oracle::PlayerNo;
 use paxos::NodeId;
 use wire::peer::Frame;
@@ -13,10 +14,10 @@ pub enum Delivery {
     Normal,
     /// Never.
     Drop,
-    /// After this many microseconds.
-    Delay(u64),
-    /// Normally, and again after this many microseconds.
-    Duplicate(u64),
+    /// After this duration.
+    Delay(Micros),
+    /// Normally, and again after this duration.
+    Duplicate(Micros),
 }
 
 /// Decides how a message is delivered.

@@ -5,7 +5,7 @@ mod disks;
 mod metadata;
 mod process;
 
-use crate::clock::{Clock, Time};
+use crate::clock::{Clock, Micros, Time};
 use crate::cluster::Event;
 use crate::disk::DiskModel;
 use crate::disk::{Disk, DiskCopy};
@@ -43,7 +43,7 @@ pub struct Machine {
     /// The founding layout on the node's disk, once it is confirmed.
     founding: Option<Founding>,
     /// The longest lease grant that the node may have given with this disk.
-    longest_grant: u64,
+    longest_grant: Micros,
     incarnation: Incarnation,
     /// Whether the disk is corrupt and must be replaced.
     damaged: bool,
@@ -62,9 +62,7 @@ struct Process {
     host: Host,
     /// While the process is paused, the events that have arrived since.
     held: Option<Vec<Event>>,
-    /// Whether a turn is scheduled.
     turn_scheduled: bool,
-    /// When the next tick is scheduled.
     tick_at: Option<Time>,
     /// The slot up to which each replica was last seen to have applied its log.
     applied: BTreeMap<ShardId, Slot>,
@@ -83,7 +81,6 @@ struct Metadata {
     roster: Roster,
     /// The recorded boots of this node and its peers.
     memories: Memories,
-    /// The node's release, and the feature level of its data.
     levels: LevelState,
     /// The slot of the last snapshot installed in each shard.
     installed: BTreeMap<ShardId, Slot>,
@@ -112,7 +109,7 @@ impl Machine {
             disk,
             metadata: Metadata::default(),
             founding: None,
-            longest_grant: 0,
+            longest_grant: Micros(0),
             incarnation: first_incarnation(id),
             damaged: false,
             retired: false,

@@ -1,6 +1,6 @@
 //! The simulated network: latency, message loss, duplication, reordering and partitions.
 
-use crate::clock::MS;
+use crate::clock::{MS, Micros};
 use crate::interceptor::Delivery;
 use crate::random::Random;
 use paxos::NodeId;
@@ -16,15 +16,15 @@ pub struct NetworkFaults {
     /// Messages delayed, and so reordered, per million.
     pub delayed: u32,
     /// The maximum extra delay.
-    pub max_delay: u64,
+    pub max_delay: Micros,
 }
 
 /// The links between all machines.
 #[derive(Clone, Debug)]
 pub struct Network {
-    /// One-way latency of each link, in microseconds, without jitter.
-    latency: Vec<Vec<u64>>,
-    jitter: u64,
+    /// One-way latency of each link, without jitter.
+    latency: Vec<Vec<Micros>>,
+    jitter: Micros,
     faults: NetworkFaults,
     blocked: BTreeSet<(NodeId, NodeId)>,
 }
@@ -44,7 +44,7 @@ pub enum Partition {
 
 impl Network {
     /// A network without partitions: `latency[a][b]` is from node a + 1 to node b + 1.
-    pub fn new(latency: Vec<Vec<u64>>, jitter: u64, faults: NetworkFaults) -> Self {
+    pub fn new(latency: Vec<Vec<Micros>>, jitter: Micros, faults: NetworkFaults) -> Self {
         Self { latency, jitter, faults, blocked: BTreeSet::new() }
     }
 
@@ -79,30 +79,30 @@ impl Network {
     }
 
     /// The delays of the zero, one or two copies of a message that arrive.
-    pub fn delays(&self, random: &mut Random, delivery: Delivery, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
+    pub fn delays(&self, random: &mut Random, delivery: Delivery, from: NodeId, to: NodeId) -> [Option<Micros>; 2] {
         match delivery {
             Delivery::Normal => self.pass(random, from, to),
             Delivery::Drop => [None, None],
-            Delivery::Delay(micros) => [Some(micros), None],
-            Delivery::Duplicate(micros) => [Some(self.delay(random, from, to)), Some(micros)],
+            Delivery::Delay(duration) => [Some(duration), None],
+            Delivery::Duplicate(duration) => [Some(self.delay(random, from, to)), Some(duration)],
         }
     }
 
-    fn pass(&self, random: &mut Random, from: NodeId, to: NodeId) -> [Option<u64>; 2] {
+    fn pass(&self, random: &mut Random, from: NodeId, to: NodeId) -> [Option<Micros>; 2] {
         if !self.is_open(from, to) || random.chance(self.faults.loss) {
             return [None, None];
         }
         let first = self.delay(random, from, to);
         let second =
-            random.chance(self.faults.duplicates).then(|| self.delay(random, from, to) + random.below(100 * MS));
+            random.chance(self.faults.duplicates).then(|| self.delay(random, from, to) + random.duration(100 * MS));
         [Some(first), second]
     }
 
-    /// How long one message takes, in microseconds.
-    pub fn delay(&self, random: &mut Random, from: NodeId, to: NodeId) -> u64 {
+    /// How long one message takes.
+    pub fn delay(&self, random: &mut Random, from: NodeId, to: NodeId) -> Micros {
         let base = self.latency[index(from)][index(to)];
-        let late = if random.chance(self.faults.delayed) { random.below(self.faults.max_delay) } else { 0 };
-        base + random.below(self.jitter) + late
+        let late = if random.chance(self.faults.delayed) { random.duration(self.faults.max_delay) } else { Micros(0) };
+        base + random.duration(self.jitter) + late
     }
 }
 
@@ -133,7 +133,7 @@ mod tests {
     use super::*;
 
     fn open(partition: &Partition) -> Vec<(u32, u32)> {
-        let mut network = Network::new(vec![vec![1; 3]; 3], 1, NetworkFaults::default());
+        let mut network = Network::new(vec![vec![Micros(1); 3]; 3], Micros(1), NetworkFaults::default());
         network.partition(partition);
         let pairs = (1..=3).flat_map(|a| (1..=3).map(move |b| (a, b))).filter(|(a, b)| a != b);
         pairs.filter(|&(a, b)| network.is_open(NodeId(a), NodeId(b))).collect()

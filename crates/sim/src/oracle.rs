@@ -138,7 +138,6 @@ pub struct Oracle {
     offers: OfferLog,
     balances: Balances,
     stats: OracleStats,
-    /// The first violation.
     violation: Option<Violation>,
 }
 
@@ -252,5 +251,5 @@ impl Oracle {
 
 /// Converts a time for the `checker` crate.
 fn at(time: Time) -> At {
-    At(time.0)
+    At(time.micros())
 }

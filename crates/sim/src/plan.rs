@@ -1,6 +1,6 @@
 //! The parameters of a run: drawn from a seed, or set by a scenario.
 
-use crate::clock::{Clock, MS, SECOND, Time};
+use crate::clock::{Clock, MS, Micros, SECOND, Time};
 use crate::disk::DiskSpeed;
 use crate::fault::{self, Fault};
 use crate::network::NetworkFaults;
@@ -14,7 +14,7 @@ use placement::policy::PolicyEntry;
 use placement::{Deciding, Founding, PolicyBook};
 use std::time::Duration;
 
-/// One run's parameters. Times in microseconds.
+/// One run's parameters.
 #[derive(Clone, Debug)]
 pub struct Plan {
     /// The seed of all random choices during the run.
@@ -30,7 +30,7 @@ pub struct Plan {
     /// How many fields all players contend for.
     pub hot_fields: usize,
     /// The average time between a player's operations; 0 if only the scenario issues operations.
-    pub act_every: u64,
+    pub act_every: Micros,
     /// When players stop acting.
     pub act_until: Time,
     /// Players continue after `act_until` until they have issued this many commands in total.
@@ -40,9 +40,9 @@ pub struct Plan {
     /// The quorum system of each shard.
     pub deciding: Deciding,
     /// The one-way latency between any two machines.
-    pub latency: Vec<Vec<u64>>,
+    pub latency: Vec<Vec<Micros>>,
     /// The most that is added to the latency.
-    pub jitter: u64,
+    pub jitter: Micros,
     /// The network's faults until [`Fault::RepairAll`].
     pub network_faults: NetworkFaults,
     /// How fast each machine's disk is.
@@ -52,9 +52,9 @@ pub struct Plan {
     /// How many of the clients also watch land.
     pub watchers: usize,
     /// The maximum delay between a node's input and its turn.
-    pub turn_delay: u64,
+    pub turn_delay: Micros,
     /// The time between two probes of a peer.
-    pub probe_every: u64,
+    pub probe_every: Micros,
     /// Each machine's tuning.
     pub tunings: Vec<Tuning>,
     /// Whether nodes get a random new tuning at each boot.
@@ -68,7 +68,7 @@ pub struct Plan {
     /// The rate limit of snapshot transfers, in bytes per second.
     pub snapshot_rate: u64,
     /// How long a checkpoint stays pinned for a snapshot transfer.
-    pub snapshot_kept: u64,
+    pub snapshot_kept: Micros,
     /// The clients' options.
     pub options: Options,
     /// About how many bytes of chunks a node keeps in memory.
@@ -86,7 +86,7 @@ pub struct Plan {
     /// The earliest end of the run.
     pub min_duration: Time,
     /// How long the cluster may take to recover after all faults are repaired.
-    pub recovery_timeout: u64,
+    pub recovery_timeout: Micros,
     /// What is broken on purpose.
     pub sabotage: Sabotage,
 }
@@ -95,9 +95,9 @@ pub struct Plan {
 #[derive(Clone, Copy, Debug)]
 pub struct Tuning {
     /// How long a peer may be silent before it is suspected.
-    pub election_timeout: u64,
+    pub election_timeout: Micros,
     /// The duration of the node's lease grants.
-    pub lease_grant: u64,
+    pub lease_grant: Micros,
     /// Whether the node's leaders serve strong reads under a lease.
     pub leases: bool,
 }
@@ -127,7 +127,7 @@ impl Plan {
         let count = nodes as usize;
         for a in 0..count {
             for b in 0..a {
-                let one_way = if wan { random.between(5, 90) * MS } else { random.between(50, 900) };
+                let one_way = if wan { random.between(5, 90) * MS } else { Micros(random.between(50, 900)) };
                 (plan.latency[a][b], plan.latency[b][a]) = (one_way, one_way);
             }
         }
@@ -138,7 +138,7 @@ impl Plan {
             6 => Deciding::Home(3),
             _ => Deciding::Majority,
         };
-        plan.jitter = if wan { random.between(1, 30) * MS } else { random.between(10, 2_000) };
+        plan.jitter = if wan { random.between(1, 30) * MS } else { Micros(random.between(10, 2_000)) };
         let mut rate = |most: u64| {
             let on = random.chance(500_000);
             let rate = random.below(most);
@@ -152,12 +152,12 @@ impl Plan {
         };
         for disk in &mut plan.disks {
             let slow = random.chance(150_000);
-            let sync = if slow { random.between(5_000, 40_000) } else { random.between(80, 3_000) };
+            let sync = if slow { Micros(random.between(5_000, 40_000)) } else { Micros(random.between(80, 3_000)) };
             *disk = DiskSpeed { sync, jitter: sync, pages: random.between(1, 12) };
         }
         let drifts = random.chance(600_000);
         for clock in &mut plan.clocks {
-            clock.began = random.below(1_000 * SECOND);
+            clock.began = random.duration(1_000 * SECOND).0;
             if drifts {
                 // Includes the exact limits of the drift that nodes are configured to tolerate.
                 let reach = i64::try_from(MAX_DRIFT_PPM).unwrap_or(0);
@@ -167,7 +167,7 @@ impl Plan {
             }
         }
         plan.retune_on_restart = random.chance(300_000);
-        plan.turn_delay = *random.pick(&[0, 0, 20, 300]);
+        plan.turn_delay = Micros(*random.pick(&[0, 0, 20, 300]));
         plan.checkpoint_bytes = *random.pick(&[300, 1_500, 6_000, 40_000, 1 << 20]);
         plan.trim_eagerly = random.chance(300_000);
         plan.memory_bytes = if seed % 4 == 1 { TIGHT_MEMORY } else { plan.memory_bytes };
@@ -228,18 +228,18 @@ impl Plan {
             shards,
             players: 2,
             hot_fields: 1,
-            act_every: 0,
+            act_every: Micros(0),
             watchers: 0,
-            act_until: Time(0),
+            act_until: Time::ZERO,
             min_commands: 0,
             regions: 1,
             deciding: Deciding::Majority,
-            latency: (0..count).map(|a| (0..count).map(|b| if a == b { 20 } else { 300 }).collect()).collect(),
-            jitter: 100,
+            latency: (0..count).map(|a| (0..count).map(|b| Micros(if a == b { 20 } else { 300 })).collect()).collect(),
+            jitter: Micros(100),
             network_faults: NetworkFaults::default(),
-            disks: vec![DiskSpeed { sync: 500, jitter: 200, pages: 4 }; count],
+            disks: vec![DiskSpeed { sync: Micros(500), jitter: Micros(200), pages: 4 }; count],
             clocks: vec![Clock::default(); count],
-            turn_delay: 0,
+            turn_delay: Micros(0),
             probe_every: 250 * MS,
             tunings: vec![Tuning { election_timeout: SECOND, lease_grant: SECOND, leases: true }; count],
             retune_on_restart: false,
@@ -255,7 +255,7 @@ impl Plan {
             encode: false,
             releases: Releases::Held,
             script: Vec::new(),
-            min_duration: Time(0),
+            min_duration: Time::ZERO,
             recovery_timeout: 15 * SECOND,
             sabotage: Sabotage::None,
         }

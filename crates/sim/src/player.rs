@@ -2,7 +2,7 @@
 
 mod workload;
 
-use crate::clock::{Clock, Time};
+use crate::clock::{Clock, Micros, Time};
 use crate::network::index;
 use crate::oracle::Invocation;
 use crate::random::Random;
@@ -79,15 +79,12 @@ pub struct Player {
     conns: Vec<Option<ConnId>>,
     /// The connections whose break is scheduled.
     breaking: BTreeSet<ConnId>,
-    /// The operations in flight.
     pending: BTreeMap<OpId, Pending>,
     /// The number of the command that each attempt sent.
     attempts: BTreeMap<u64, RequestNo>,
-    /// When the client is woken next.
     wake_at: Option<Time>,
     /// The results, kept for scenarios.
     results: BTreeMap<OpId, Result<Success, Failure>>,
-    /// Whether the player has registered.
     registered: bool,
     /// The fields that the player believes it owns.
     mine: Vec<FieldId>,
@@ -263,7 +260,7 @@ impl Player {
     /// When to schedule the client's timer; `None` if it is already scheduled early enough.
     pub fn schedule_wake(&mut self, time: Time) -> Option<Time> {
         let when = self.proto.next_timeout()?;
-        let at = self.clock.when(host::Mono(when.0)).max(time.plus(1));
+        let at = self.clock.when(host::Mono(when.0)).max(time.plus(Micros(1)));
         if self.wake_at.is_some_and(|wake| wake <= at) {
             return None;
         }

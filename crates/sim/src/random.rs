@@ -1,5 +1,6 @@
 //! The seeded random number generator of a run. It uses only integers, so that every platform draws the same values.
 
+use crate::clock::Micros;
 use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 
@@ -21,6 +22,11 @@ impl Random {
     /// A number from 0 up to, but not including, `end` (0 if `end` is 0).
     pub fn below(&mut self, end: u64) -> u64 {
         if end == 0 { 0 } else { self.0.next_u64() % end }
+    }
+
+    /// A duration below `end`.
+    pub fn duration(&mut self, end: Micros) -> Micros {
+        Micros(self.below(end.0))
     }
 
     /// A number from `low` to `high`, both included.

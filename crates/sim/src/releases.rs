@@ -3,7 +3,7 @@
 //! An old release is the current code, configured to read only an earlier level. It sends no later messages and must receive none, because
 //! the real first release drops a whole frame that contains an unknown message.
 
-use crate::clock::SECOND;
+use crate::clock::{Micros, SECOND};
 use crate::random::Random;
 use host::{Kept, UpgradeConfig};
 use wire::Hold;
@@ -21,7 +21,7 @@ pub enum Releases {
     Newest,
     /// The cluster was founded with the first release, and each boot draws a release that may run there. The level is raised once every
     /// machine has run the newest release for this long.
-    Mixed(u64),
+    Mixed(Micros),
 }
 
 impl Releases {
@@ -72,7 +72,7 @@ impl LevelState {
         let founded_by = if releases == Releases::Newest { FeatureLevel::NEWEST } else { FeatureLevel::FIRST };
         let born = *self.founded_at.get_or_insert(founded_by);
         let hold = if releases == Releases::Held { Hold { number: 1, on: true } } else { self.hold };
-        let finalize_after = if let Releases::Mixed(after) = releases { after } else { u64::MAX };
+        let finalize_after = if let Releases::Mixed(after) = releases { after.0 } else { u64::MAX };
         UpgradeConfig { program: reads.first_version().to_owned(), reads, data: self.data, born, hold, finalize_after }
     }
 

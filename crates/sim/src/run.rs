@@ -40,7 +40,7 @@ pub fn run(plan: Plan, traced: bool) -> Report {
     let failure = if result.is_ok() {
         cluster.oracle().violation().map(Violation::to_string)
     } else {
-        let what = PANIC.with(|panic| panic.borrow_mut().take());
+        let what = PANIC.take();
         Some(format!("an assertion failed at {}: {}", cluster.now(), what.unwrap_or_default()))
     };
     let digest = cluster.digest();
@@ -55,7 +55,7 @@ fn quiet_panics() {
         let others = panic::take_hook();
         panic::set_hook(Box::new(move |info| {
             if RUNNING.get() {
-                PANIC.with(|panic| *panic.borrow_mut() = Some(info.to_string()));
+                PANIC.set(Some(info.to_string()));
             } else {
                 others(info);
             }

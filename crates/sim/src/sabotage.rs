@@ -2,6 +2,7 @@
 //! simulated disk or wire, so the production code needs no switches for them.
 
 use bytes::Bytes;
+use paxos::{Message, Slot};
 use placement::Lives;
 use wire::peer::{Frame, PeerMessage};
 use wire::{Answer, AnswerBody, Reply, Request, RequestBody};
@@ -67,18 +68,12 @@ impl Sabotage {
         let forged = frame.messages.iter().filter_map(|message| {
             let PeerMessage::Paxos { shard, configuration, message } = message else { return None };
             let answer = match (self, message) {
-                (Self::ForgedVotes, paxos::Message::Accept { ballot, at, values, .. }) => {
-                    let through = paxos::Slot(at.0 + values.len() as u64 - 1);
-                    paxos::Message::Ack {
-                        ballot: *ballot,
-                        through,
-                        chosen: paxos::Slot::ZERO,
-                        safe: paxos::Slot::ZERO,
-                        gap: false,
-                    }
+                (Self::ForgedVotes, Message::Accept { ballot, at, values, .. }) => {
+                    let through = Slot(at.0 + values.len() as u64 - 1);
+                    Message::Ack { ballot: *ballot, through, chosen: Slot::ZERO, safe: Slot::ZERO, gap: false }
                 }
-                (Self::ForgedConfirmations, paxos::Message::Confirm { ballot, round }) => {
-                    paxos::Message::Confirmed { ballot: *ballot, round: *round }
+                (Self::ForgedConfirmations, Message::Confirm { ballot, round }) => {
+                    Message::Confirmed { ballot: *ballot, round: *round }
                 }
                 _ => return None,
             };
@@ -118,7 +113,7 @@ impl Sabotage {
     pub(crate) fn alter_requests(self, requests: &mut [Request]) {
         for request in requests {
             if let (Self::ForgottenSessions, RequestBody::Read { after, .. }) = (self, &mut request.body) {
-                *after = paxos::Slot::ZERO;
+                *after = Slot::ZERO;
             }
         }
     }

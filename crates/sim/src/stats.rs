@@ -8,7 +8,7 @@ macro_rules! counters {
         /// Counters of one run, or of many.
         #[derive(Clone, Debug, Default, PartialEq, Eq)]
         pub struct Stats {
-            $($(#[$doc])* pub $name: u64,)*
+            $(#[doc = concat!("Printed as \"", $label, "\".")] $(#[$doc])* pub $name: u64,)*
             /// Received messages, by kind and by the receiver's role.
             pub received: Received,
         }
@@ -35,11 +35,8 @@ macro_rules! counters {
 counters! {
     /// Simulated microseconds.
     simulated = "",
-    /// Events processed.
     events = "events",
-    /// Turns of nodes.
     turns = "turns",
-    /// Frames between nodes.
     frames = "frames",
     /// Paxos messages in those frames.
     messages = "messages",
@@ -49,11 +46,8 @@ counters! {
     duplicated = "frames doubled",
     /// Power failures.
     crashes = "crashes",
-    /// Restarts.
     restarts = "restarts",
-    /// Pauses.
     pauses = "pauses",
-    /// Network partitions.
     partitions = "partitions",
     /// Disks that stalled.
     stalls = "disk stalls",
@@ -107,7 +101,6 @@ counters! {
     transfers = "transfers",
     /// Configuration changes requested.
     changes = "changes",
-    /// Orders to the directory.
     orders = "orders to the directory",
     /// Nodes removed from the cluster.
     removed = "nodes removed",
@@ -137,7 +130,6 @@ counters! {
     installed = "checkpoints installed",
     /// Elections that were won.
     elections = "elections",
-    /// Commands begun.
     commands = "commands",
     /// Commands done.
     done = "done",
@@ -147,9 +139,7 @@ counters! {
     refused = "refused",
     /// Commands whose outcome is unknown.
     unknown = "unknown",
-    /// Reads answered.
     reads = "reads",
-    /// Reads that failed.
     failed_reads = "reads failed",
     /// Receipts checked against everything acknowledged, by any node.
     receipts = "receipts checked",
@@ -157,7 +147,6 @@ counters! {
     session_reads = "reads checked",
     /// Queries for several fields at once.
     batched_reads = "fields read together",
-    /// Views answered.
     viewed = "views answered",
     /// Answers to watchers.
     watched = "watches answered",
@@ -193,11 +182,9 @@ counters! {
     log_reads = "catch-ups from disk",
     /// Chunks loaded again.
     chunk_loads = "chunk loads",
-    /// Checkpoints made.
     checkpoints = "checkpoints",
     /// Log trims.
     releases = "log releases",
-    /// Answers repeated.
     repeats = "answers repeated",
     /// Refusals: the leader was deposed.
     deposed = "deposed",

@@ -58,11 +58,6 @@ impl FieldPool {
 
 /// The rule book of every run. Crops ripen within seconds.
 pub fn rules() -> RuleBook {
-    static RULES: OnceLock<RuleBook> = OnceLock::new();
-    RULES.get_or_init(make_rules).clone()
-}
-
-fn make_rules() -> RuleBook {
     let effects = |harvest, ripening, tending| Effects { harvest, ripening, tending };
     let crop = |name: &str, ripens_after_ms, yields| Crop {
         name: name.to_owned(),

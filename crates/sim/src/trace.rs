@@ -90,15 +90,9 @@ fn peer(message: &PeerMessage) -> String {
             format!("started {} ({:x}), log ends at {}", start.boot, start.name, start.reached)
         }
         PeerMessage::Origin { founding, certain, .. } => {
-            format!(
-                "founded with {} shards, {} voters, {:?}, certain: {certain}",
-                founding.shards, founding.voters, founding.nodes
-            )
+            format!("{founding:?}, certain: {certain}")
         }
-        PeerMessage::Remembered { lives, sure } => {
-            let lives: Vec<_> = lives.iter().collect();
-            format!("remembers {lives:?}, sure: {sure}")
-        }
+        PeerMessage::Remembered { lives, sure } => format!("remembers {lives:?}, sure: {sure}"),
         PeerMessage::Pay { from, to, payment } => {
             format!("pay s{from} to s{to}: {} acorns to {}, number {}", payment.amount, payment.player, payment.seq)
         }

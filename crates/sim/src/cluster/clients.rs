@@ -1,7 +1,7 @@
 //! Drives the simulated clients: issues their operations, carries requests and answers, and reports the results to the oracle.
 
 use super::{Cluster, Event};
-use crate::clock::{MS, SECOND};
+use crate::clock::{MS, Micros, SECOND};
 use crate::interceptor::Delivery;
 use crate::network::index;
 use crate::oracle::{PlayerNo, ViewKind};
@@ -94,7 +94,7 @@ impl Cluster {
         }
         // Players speed up after `act_until` if faults kept them below `min_commands`.
         let every = if self.now >= self.plan.act_until { self.plan.act_every / 8 } else { self.plan.act_every };
-        let pause = every / 2 + self.random.below(every);
+        let pause = every / 2 + self.random.duration(every);
         self.queue.schedule(self.now.plus(pause), Event::Act(number));
     }
 
@@ -176,7 +176,7 @@ impl Cluster {
         if let Operation::Read(read, ..) = pending.operation {
             self.on_watch_result(number, read, result.as_ref().ok());
         }
-        if self.plan.act_every == 0 {
+        if self.plan.act_every == Micros(0) {
             self.players[number].keep_result(op, result);
         }
     }
@@ -220,12 +220,11 @@ impl Cluster {
 
     /// Passes an outcome to the player's workload, and to the liveness probe that issued the command, if any.
     fn learn(&mut self, number: PlayerNo, pending: &Pending, outcome: &Outcome) {
-        let player = &mut self.players[number];
-        player.learn(outcome);
-        let name = player.name();
+        self.players[number].learn(outcome);
+        let name = self.players[number].name();
         if let Outcome::Done { deed: Deed::Claimed, field } = outcome
             && !self.hot.contains(&field.field)
-            && self.plan.act_every > 0
+            && self.plan.act_every > Micros(0)
         {
             self.oracle.on_claim(self.now, field.field, name);
         }
@@ -351,7 +350,7 @@ impl Cluster {
     /// Schedules the break of a connection that lost a message: streams either deliver everything or fail.
     fn lose_connection(&mut self, number: PlayerNo, node: NodeId, conn: ConnId) {
         if self.players[number].note_loss(conn) {
-            let at = self.now.plus(100 * MS + self.random.below(2 * SECOND));
+            let at = self.now.plus(100 * MS + self.random.duration(2 * SECOND));
             self.queue.schedule(at, Event::Disconnect(number, node, conn));
         }
     }

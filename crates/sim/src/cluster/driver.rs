@@ -1,7 +1,7 @@
 //! The simulator's driver for `host`: delivers frames, requests and disk completions to a node, and carries out its turns.
 
 use super::{Cluster, Event, Packet};
-use crate::clock::{MS, SECOND};
+use crate::clock::{Micros, SECOND};
 use crate::coverage::{self, Role};
 use crate::disk::{Completion, DiskError};
 use crate::machine::{Machine, ReplicaChanges};
@@ -16,9 +16,9 @@ use wire::peer::{Frame, PeerMessage};
 use wire::{AnswerBody, Refusal};
 
 /// How long a log job waits before it retries a full disk.
-const LOG_RETRY_INTERVAL: u64 = 200 * MS;
+const LOG_RETRY_INTERVAL: Micros = Micros::from_ms(200);
 /// How long a page job waits before it retries a full disk.
-const PAGES_RETRY_INTERVAL: u64 = SECOND;
+const PAGES_RETRY_INTERVAL: Micros = SECOND;
 
 impl Cluster {
     pub(super) fn handle_machine_event(&mut self, node: NodeId, event: Event) {
@@ -200,16 +200,10 @@ impl Cluster {
                 machine.moved(&moves);
                 for (shard, membership) in moves {
                     match membership {
-                        Membership::Joined(number) => {
-                            self.stats.joins += 1;
-                            self.trace
-                                .note(self.now, || format!("{node}         joins s{shard} in configuration {number}"));
-                        }
-                        Membership::Left(_) => {
-                            self.stats.leaves += 1;
-                            self.trace.note(self.now, || format!("{node}         has left s{shard}"));
-                        }
+                        Membership::Joined(_) => self.stats.joins += 1,
+                        Membership::Left(_) => self.stats.leaves += 1,
                     }
+                    self.trace.note(self.now, || format!("{node}         s{shard} {membership:?}"));
                 }
             }
         }
@@ -217,12 +211,12 @@ impl Cluster {
 
     /// Runs or schedules a turn for a node that has received input.
     pub(super) fn wake_machine(&mut self, node: NodeId) {
-        if self.plan.turn_delay == 0 {
+        if self.plan.turn_delay == Micros(0) {
             return self.turn(node);
         }
         let machine = &mut self.machines[index(node)];
         if machine.schedule_turn() {
-            let at = self.now.plus(self.random.between(1, self.plan.turn_delay));
+            let at = self.now.plus(Micros(self.random.between(1, self.plan.turn_delay.0)));
             self.queue.schedule(at, Event::Turn(node, machine.generation()));
         }
     }

@@ -5,7 +5,7 @@
 //! the first claim until after the last are checked.
 
 use super::{Cluster, Event};
-use crate::clock::{MS, SECOND, Time};
+use crate::clock::{Micros, Time};
 use crate::fault::FREEZE_DURATION;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Player};
@@ -15,10 +15,10 @@ use wire::RequestNo;
 use world::{CharacterId, Command, FeatureLevel, FieldId};
 
 /// Disk stalls end and failure detectors settle within this time after the last fault.
-const SETTLING_TIME: u64 = 5 * SECOND;
+const SETTLING_TIME: Micros = Micros::from_ms(5_000);
 /// When claims are started, relative to the last fault. The remaining time lets the reports reflect what the claims caused.
-const CLAIM_WINDOW: std::ops::Range<u64> = 6 * SECOND..9 * SECOND;
-const SAMPLE_INTERVAL: u64 = 100 * MS;
+const CLAIM_WINDOW: std::ops::Range<Micros> = Micros::from_ms(6_000)..Micros::from_ms(9_000);
+const SAMPLE_INTERVAL: Micros = Micros::from_ms(100);
 
 /// The probes of the current freeze.
 #[derive(Debug, Default)]

@@ -24,7 +24,7 @@ impl Cluster {
             Fault::Start(node) => self.start(*node),
             Fault::Pause(node) => self.pause(*node),
             Fault::Resume(node) => self.resume(*node),
-            Fault::Stall(node, micros) => self.stall(*node, *micros),
+            Fault::Stall(node, duration) => self.stall(*node, *duration),
             Fault::Fill(node) => self.fill(*node),
             Fault::FreeSpace(node) => self.clear_space(*node),
             Fault::FailSync(node) => self.fail_sync(*node),
@@ -81,10 +81,10 @@ impl Cluster {
         let machine = &mut self.machines[index(leader)];
         let now = machine.now(self.now);
         let Some(host) = machine.awake() else { return false };
-        let invocation = host.transfer(now, shard, to).is_ok();
-        self.stats.transfers += u64::from(invocation);
+        let has_begun = host.transfer(now, shard, to).is_ok();
+        self.stats.transfers += u64::from(has_begun);
         self.wake_machine(leader);
-        invocation
+        has_begun
     }
 
     /// Asks the leader of `shard` for a random configuration change, selected by `roll`.

@@ -1,7 +1,7 @@
 //! Boots, crashes and pauses machines, and injects disk faults.
 
 use super::{Cluster, Event};
-use crate::clock::{MS, SECOND};
+use crate::clock::{MS, Micros, SECOND};
 use crate::disk::DiskError;
 use crate::machine::BootState;
 use crate::network::index;
@@ -41,7 +41,7 @@ impl Cluster {
         }
         self.count_start(node, &found);
         if self.plan.retune_on_restart {
-            let election_timeout = self.plan.tunings[index(node)].election_timeout * *self.random.pick(&[1, 1, 2, 3]);
+            let election_timeout = *self.random.pick(&[1, 1, 2, 3]) * self.plan.tunings[index(node)].election_timeout;
             let lease_grant = election_timeout / self.random.between(1, 5);
             let leases = self.random.chance(900_000);
             self.machines[index(node)].tune(Tuning { election_timeout, lease_grant, leases });
@@ -109,7 +109,7 @@ impl Cluster {
         }
         for (conn, player) in self.connections.end(node) {
             let notices = if self.random.chance(700_000) { 10 * MS } else { 2 * SECOND };
-            let at = self.now.plus(self.random.below(notices));
+            let at = self.now.plus(self.random.duration(notices));
             self.queue.schedule(at, Event::Disconnect(player, node, conn));
         }
     }
@@ -126,10 +126,10 @@ impl Cluster {
         }
     }
 
-    /// Stalls a machine's disk for `micros`.
-    pub fn stall(&mut self, node: NodeId, micros: u64) {
+    /// Stalls a machine's disk for `duration`.
+    pub fn stall(&mut self, node: NodeId, duration: Micros) {
         self.stats.stalls += 1;
-        self.machines[index(node)].disk_mut().stall(self.now.plus(micros));
+        self.machines[index(node)].disk_mut().stall(self.now.plus(duration));
     }
 
     /// Fills a machine's disk.

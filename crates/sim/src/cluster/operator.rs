@@ -24,7 +24,6 @@ enum Repair {
 #[derive(Debug, Default)]
 pub(super) struct Operator {
     repairs: BTreeMap<(ShardId, NodeId), Repair>,
-    /// Whether the next round is scheduled.
     scheduled: bool,
 }
 
@@ -71,15 +70,11 @@ impl Cluster {
             });
             let others =
                 |voter: &NodeId| *voter != node && self.machines[index(*voter)].is_intact_member(&configuration);
+            let model = |voter| self.machine(voter).disk().model();
             // Unless another voter knows that the last configuration change is chosen, the previous voters still count.
-            let is_known = configuration
-                .quorum
-                .voters()
-                .iter()
-                .filter(|voter| others(voter))
-                .any(|voter| self.machines[index(*voter)].disk().model().knows(shard, since));
-            let remains =
-                |voter| others(&voter) && self.machines[index(voter)].disk().model().is_durable_through(shard, since);
+            let is_known =
+                configuration.quorum.voters().iter().any(|voter| others(voter) && model(*voter).knows(shard, since));
+            let remains = |voter| others(&voter) && model(voter).is_durable_through(shard, since);
             settled
                 && is_known
                 && configuration.quorum.accept_quorum_where(remains)

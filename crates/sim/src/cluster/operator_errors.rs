@@ -148,15 +148,12 @@ impl Cluster {
                 files,
                 asks: true,
             };
+            let roster = Roster { version: u64::MAX, removed: [node].into(), ..Roster::default() };
             let messages = vec![
                 PeerMessage::Introduction(Box::new(introduction)),
                 PeerMessage::Remembered { lives, sure: true },
                 PeerMessage::Started(later),
-                PeerMessage::Roster(Box::new(Roster {
-                    version: u64::MAX,
-                    removed: [node].into(),
-                    ..Roster::default()
-                })),
+                PeerMessage::Roster(Box::new(roster)),
             ];
             host.handle_connected(now, from, key, FeatureLevel::NEWEST);
             host.handle_frame(now, from, Frame { incarnation: Incarnation(roll), messages, ..Frame::default() });

@@ -2,7 +2,7 @@
 //! oracle.
 
 use super::{Cluster, Event};
-use crate::clock::{Clock, MS, SECOND, Time};
+use crate::clock::{Clock, Micros, SECOND, Time};
 use crate::network::index;
 use crate::oracle::Lands;
 use crate::player::{Operation, Player};
@@ -14,7 +14,7 @@ use world::land::{PageKey, Readiness};
 use world::{CharacterId, ChunkId, Command, Land};
 
 /// How often recovery is checked.
-const CHECK_INTERVAL: u64 = 250 * MS;
+const CHECK_INTERVAL: Micros = Micros::from_ms(250);
 
 /// The progress of the final phase.
 #[derive(Debug)]
@@ -110,8 +110,8 @@ impl Cluster {
         if self.now.since(since) > self.plan.recovery_timeout
             && let Some(what) = recovery_blocker
         {
-            let patience = self.plan.recovery_timeout / SECOND;
-            return self.oracle.report(self.now, "liveness", format!("{patience} s after the repair, {what}"));
+            let timeout = self.plan.recovery_timeout / SECOND;
+            return self.oracle.report(self.now, "liveness", format!("{timeout} s after the repair, {what}"));
         }
         // A configuration change requested before the repair may since have added the incarnation of a lost disk.
         self.wake_operator();
@@ -132,11 +132,7 @@ impl Cluster {
         for machine in self.member_machines() {
             let Some(host) = machine.host() else { return Some(format!("{} is off", machine.id())) };
             if !host.is_ready() {
-                let leaderless = host.leaderless();
-                return Some(format!(
-                    "{} is not ready: {leaderless} shards without a leader it would follow",
-                    machine.id()
-                ));
+                return Some(format!("{} is not ready: {} leaderless shards", machine.id(), host.leaderless()));
             }
         }
         for info in self.map.shards() {

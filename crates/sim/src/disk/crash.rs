@@ -45,7 +45,7 @@ impl Disk {
         self.pages.restart();
         (self.failing, self.refused) = (false, false);
         // The queued jobs died with the process.
-        (self.sync_ends, self.next_sync_ends, self.pages_free_at) = (Time(0), None, Time(0));
+        (self.sync_ends, self.next_sync_ends, self.pages_free_at) = (Time::ZERO, None, Time::ZERO);
         if sabotage == Sabotage::Amnesia {
             (self.log, self.pages, self.model) = (MemoryLog::new(), MemoryPages::new(), DiskModel::default());
         }

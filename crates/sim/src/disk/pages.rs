@@ -14,7 +14,6 @@ use world::land::PageKey;
 /// The size of a snapshot part: small, so that even the test world's snapshots have several parts.
 const PART_BYTES: usize = 700;
 
-/// A job for the page store.
 #[derive(Clone, Debug)]
 pub(super) enum PageJob {
     Checkpoint(ShardId, Cut),
@@ -176,11 +175,12 @@ impl Disk {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::clock::Micros;
     use crate::disk::DiskSpeed;
 
     #[test]
     fn a_write_that_finds_the_disk_full_may_be_durable_and_is_reported_once_after_its_retry() {
-        let mut disk = Disk::new(DiskSpeed { sync: 1, jitter: 1, pages: 1 });
+        let mut disk = Disk::new(DiskSpeed { sync: Micros(1), jitter: Micros(1), pages: 1 });
         let (shard, slot) = (ShardId(1), Slot(7));
         let cut = Cut { slot, head: Bytes::new(), pages: Vec::new(), reshaped: None };
         disk.page_jobs.push_back(PageJob::Checkpoint(shard, cut));

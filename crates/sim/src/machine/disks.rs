@@ -1,7 +1,7 @@
 //! A machine's disks over time: full, damaged, replaced by a new incarnation, or rolled back to an older copy.
 
 use super::{DiskImage, Machine, Metadata, first_incarnation};
-use crate::clock::Time;
+use crate::clock::{Micros, Time};
 use crate::disk::{Disk, DiskModel};
 use crate::random::Random;
 use crate::releases::LevelState;
@@ -79,7 +79,7 @@ impl Machine {
         let known = self.disk.replace();
         self.former_disks.insert(self.incarnation, self.before_rollback.take().unwrap_or(known));
         self.incarnation = Incarnation(self.incarnation.0 + (1 << 32));
-        (self.damaged, self.longest_grant, self.founding) = (false, 0, None);
+        (self.damaged, self.longest_grant, self.founding) = (false, Micros(0), None);
         self.metadata = Metadata::default();
     }
 

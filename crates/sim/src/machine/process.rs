@@ -1,7 +1,7 @@
 //! A machine's node process: pauses, turns, ticks, and what its replicas have done.
 
 use super::{Machine, Process};
-use crate::clock::Time;
+use crate::clock::{Micros, Time};
 use crate::cluster::Event;
 use crate::disk::{CrashLoss, DiskError};
 use crate::random::Random;
@@ -91,7 +91,7 @@ impl Machine {
     /// When to schedule the node's next tick; `None` if it is already scheduled for that time.
     pub fn schedule_tick(&mut self, time: Time) -> Option<Time> {
         let process = self.process.as_mut()?;
-        let at = self.clock.when(process.host.next_tick()).max(time.plus(1));
+        let at = self.clock.when(process.host.next_tick()).max(time.plus(Micros(1)));
         (process.tick_at.replace(at) != Some(at)).then_some(at)
     }
 

@@ -104,12 +104,8 @@ impl Oracle {
     fn check_answers(&mut self, time: Time, client_of: impl Fn(PlayerNo) -> ClientId) {
         let differs = self.answers.iter().find_map(|(&(player, number), received)| {
             let decided = self.decided.get(&(client_of(player), number)).map(|(_, outcome)| outcome);
-            (decided != Some(received)).then(|| {
-                format!(
-                    "client {player} received {received:?} for its request {}, but by the log it is {decided:?}",
-                    number.0
-                )
-            })
+            (decided != Some(received))
+                .then(|| format!("client {player} received {received:?} for {number:?}, the log has {decided:?}"))
         });
         let resurrected = self.expired.iter().find_map(|&(player, number)| {
             let (_, outcome) = self.decided.get(&(client_of(player), number))?;

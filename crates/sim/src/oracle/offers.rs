@@ -1,11 +1,9 @@
 //! Checks that fields change hands only at the version at which they were offered or purchased.
 
 use checker::{ChangedGoods, Offers, goods};
-use shard::Item;
 use shard::state::{Effected, State};
 use std::collections::BTreeMap;
-use world::errand::Chore;
-use world::{Bargain, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
+use world::{FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
 
 /// A log item's role in an offer or purchase.
 pub(super) enum OfferEvent {
@@ -15,34 +13,6 @@ pub(super) enum OfferEvent {
     Delivered(Box<Offer>),
     /// A purchase reaches its field.
     Purchased(Purchase),
-}
-
-impl OfferEvent {
-    pub fn of(item: &Item) -> Option<Self> {
-        match item {
-            Item::Bargain(ticket, bargain) if matches!(**bargain, Bargain::Offer { .. }) => {
-                Some(Self::Made(ticket.player))
-            }
-            Item::Errand(errand) => match &errand.chore {
-                Chore::Buy(purchase, _) => Some(Self::Purchased(*purchase)),
-                chore => chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
-            },
-            Item::Client(_)
-            | Item::Bargain(..)
-            | Item::Purchase(..)
-            | Item::Genesis(_)
-            | Item::Receive(_)
-            | Item::Settle { .. }
-            | Item::Raise(_)
-            | Item::Order(_)
-            | Item::Report(..)
-            | Item::Rules(_)
-            | Item::Split(..)
-            | Item::Freeze
-            | Item::Absorb(..)
-            | Item::GiveUp(_) => None,
-        }
-    }
 }
 
 /// The offers and purchases of a run.

@@ -11,7 +11,8 @@ use placement::ShardId;
 use shard::state::{Due, Effected, State};
 use shard::{Batch, Born, Frozen, Item};
 use wire::{ClientId, RequestNo};
-use world::{Acorns, Asker, FieldId, Outcome, PlayerName, TradeState};
+use world::errand::Chore;
+use world::{Acorns, Asker, Bargain, FieldId, Outcome, PlayerName, TradeState};
 
 impl Oracle {
     /// Checks the slots of `shard` after `before` up to `now_applied`, which `machines[at]` has applied. Returns how many of them no
@@ -63,10 +64,8 @@ impl Oracle {
             };
             let (first, seen) = *self.fingerprints.entry((shard, now_applied)).or_insert((machine.id(), print));
             if seen != print {
-                let what = format!(
-                    "after slot {now_applied} of shard {shard} {first} has {seen:?}, {} {print:?}",
-                    machine.id()
-                );
+                let what =
+                    format!("at slot {now_applied} of s{shard} {first} has {seen:?}, {} {print:?}", machine.id());
                 self.report(time, "same state", what);
             }
         }
@@ -90,13 +89,12 @@ impl Oracle {
         };
         self.check_levels(time, machines, shard, &batch);
         self.stats.raised_logs += batch.items.iter().filter(|item| matches!(item, Item::Raise(_))).count() as u64;
-        let commands: Vec<_> = batch.items.iter().map(client_command).collect();
+        let (commands, offer_events): (Vec<_>, Vec<_>) = batch.items.iter().map(classify).unzip();
         if let Some(&Item::Absorb(child, at)) = batch.items.iter().find(|item| matches!(item, Item::Absorb(..))) {
             // The first replica to apply the child's freeze may have merged it away in the same turn, unobserved.
             self.catch_up(time, machines, child, at);
         }
         let prepared = batch.items.iter().flat_map(trades::prepared_fields).collect();
-        let offer_events = batch.items.iter().map(OfferEvent::of).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
         let effects = shadow.apply(slot, batch);
@@ -252,22 +250,29 @@ impl Oracle {
     }
 }
 
-/// The client command that an item carries, if any.
-fn client_command(item: &Item) -> Option<(ClientId, RequestNo, PlayerName)> {
+/// The client command that an item carries, and its role in an offer or purchase.
+fn classify(item: &Item) -> (Option<(ClientId, RequestNo, PlayerName)>, Option<OfferEvent>) {
     match item {
-        Item::Client(envelope) => Some((envelope.client, envelope.number, envelope.player)),
-        Item::Bargain(ticket, _) | Item::Purchase(ticket, _) => Some((ticket.client, ticket.number, ticket.player)),
+        Item::Client(envelope) => (Some((envelope.client, envelope.number, envelope.player)), None),
+        Item::Purchase(ticket, _) => (Some((ticket.client, ticket.number, ticket.player)), None),
+        Item::Bargain(ticket, bargain) => {
+            let made = matches!(**bargain, Bargain::Offer { .. }).then_some(OfferEvent::Made(ticket.player));
+            (Some((ticket.client, ticket.number, ticket.player)), made)
+        }
+        Item::Errand(errand) => match &errand.chore {
+            Chore::Buy(purchase, _) => (None, Some(OfferEvent::Purchased(*purchase))),
+            chore => (None, chore.offer().map(|offer| OfferEvent::Delivered(Box::new(offer.clone())))),
+        },
         Item::Genesis(_)
         | Item::Receive(_)
         | Item::Settle { .. }
         | Item::Raise(_)
         | Item::Order(_)
-        | Item::Errand(_)
         | Item::Report(..)
         | Item::Rules(_)
         | Item::Split(..)
         | Item::Freeze
         | Item::Absorb(..)
-        | Item::GiveUp(_) => None,
+        | Item::GiveUp(_) => (None, None),
     }
 }

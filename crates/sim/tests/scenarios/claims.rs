@@ -34,7 +34,7 @@ fn concurrent_claims_of_one_field_have_one_winner_whom_the_loser_is_told() {
 fn a_claim_retried_at_a_new_leader_gets_its_first_outcome() {
     let mut cluster = cluster(3);
     let field = field(&cluster, 0);
-    cluster.interceptor().answers(|node, _, _| if node == N1 { Delivery::Drop } else { Delivery::Normal });
+    cluster.interceptor().answers(|node, _, _| drop_if(node == N1));
     let op = claim(&mut cluster, 1, field);
     let before = applied(&cluster, N1);
     assert!(cluster.run_until(SECOND, |cluster| applied(cluster, N1) > before), "the claim was not applied");

@@ -23,11 +23,8 @@ fn log_time_runs_steadily_when_all_clocks_are_stepped_and_corrected() {
             let mut claim_at_once = |cluster: &mut Cluster| {
                 let begin = cluster.now();
                 must_claim(cluster, 1, fields.next().expect("one for each"));
-                assert!(
-                    cluster.now().0 - begin.0 < SECOND,
-                    "{off} ms off: it took {} ms",
-                    (cluster.now().0 - begin.0) / MS
-                );
+                let took = cluster.now().since(begin);
+                assert!(took < SECOND, "{off} ms off: it took {took:?}");
                 (cluster.now().0 / MS, log_time(cluster))
             };
             let mut before = claim_at_once(&mut cluster);

@@ -11,7 +11,7 @@ const ALL: [NodeId; 3] = [N1, N2, N3];
 fn under_load(seed: u64, script: Vec<(Time, Fault)>) -> Plan {
     let mut plan = Plan::quiet(seed, 3, 3, 2);
     for disk in &mut plan.disks {
-        (disk.sync, disk.jitter) = (4_000, 8_000);
+        (disk.sync, disk.jitter) = (4 * MS, 8 * MS);
     }
     let end = Time(20 * SECOND);
     let script = script.into_iter().chain([(end, Fault::RepairAll)]).collect();
@@ -52,7 +52,7 @@ fn tails_torn_by_power_failures_lose_nothing_acknowledged() {
         }
         let mut plan = under_load(seed, script);
         plan.act_every = 50 * MS;
-        plan.disks.iter_mut().for_each(|disk| disk.sync = 15_000);
+        plan.disks.iter_mut().for_each(|disk| disk.sync = 15 * MS);
         assert_passes(plan, |stats| torn += stats.partly_torn);
     }
     assert!(torn >= 5, "only {torn} tails were torn in the middle: too few to prove anything");

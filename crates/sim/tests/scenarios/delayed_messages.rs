@@ -18,7 +18,7 @@ fn a_new_leader_answers_no_strong_read_before_an_entry_of_its_own_ballot_is_chos
     // A new leader can have its ballot confirmed, but cannot get a value chosen.
     cluster.interceptor().frames(|_, _, frame| {
         let accepts = paxos_of(frame).any(|message| matches!(message, Message::Accept { .. }));
-        if accepts { Delivery::Drop } else { Delivery::Normal }
+        drop_if(accepts)
     });
     assert!(cluster.run_until(10 * SECOND, |cluster| matches!(leader(cluster), Some(N2 | N3))));
     let confirmed = confirmations(&cluster);
@@ -47,7 +47,7 @@ fn an_acknowledgement_over_a_gap_counts_for_nothing() {
         // Retransmissions are dropped too, until the assertions below have run.
         let again =
             !open.get() && paxos_of(frame).any(|m| matches!(m, Message::Accept { at, .. } if at.0 == before.0 + 1));
-        if first || again { Delivery::Drop } else { Delivery::Normal }
+        drop_if(first || again)
     });
     let (early, late) = (field(&cluster, 0), field(&cluster, 1));
     let first = claim(&mut cluster, 0, early);
@@ -91,7 +91,7 @@ fn a_late_acknowledgement_of_an_old_ballot_is_ignored() {
     let arrived = Rc::new(Cell::new(false));
     let seen = Rc::clone(&arrived);
     cluster.interceptor().frames(move |from, _, frame| {
-        if from == N2 && paxos_of(frame).next().is_some() {
+        if from == N2 && has_paxos(frame) {
             return Delivery::Drop;
         }
         seen.set(seen.get() || (from == N1 && paxos_of(frame).any(carries_commands)));

@@ -198,7 +198,7 @@ fn a_joining_node_accepts_peers_whose_disks_were_replaced_since_it_met_them() {
 #[test]
 fn the_simulator_wipes_no_disk_that_a_pending_configuration_change_needs() {
     // Turns are delayed, so that the change is still unwritten below.
-    let mut cluster = cluster_of(Plan { turn_delay: 300, ..quiet(7, 3, 3, 1) });
+    let mut cluster = cluster_of(Plan { turn_delay: Micros(300), ..quiet(7, 3, 3, 1) });
     claim_nth(&mut cluster, 0, 0);
     let leader = leader(&cluster).expect("claims are served");
     let others: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
@@ -213,16 +213,13 @@ fn the_simulator_wipes_no_disk_that_a_pending_configuration_change_needs() {
 
 #[test]
 fn the_recovery_time_out_starts_when_slow_disks_have_finished_their_jobs() {
-    let slow = DiskSpeed { sync: 10 * MS, jitter: 1, pages: 1_000 };
+    let slow = DiskSpeed { sync: 10 * MS, jitter: Micros(1), pages: 1_000 };
     let mut cluster = cluster_of(Plan { disks: vec![slow; 3], checkpoint_bytes: 1, ..Plan::quiet(7, 3, 3, 1) });
     claim_nth(&mut cluster, 0, 0);
     let now = cluster.now();
     cluster.repair_all();
     let since = cluster.repaired_at().expect("all faults are repaired");
-    assert!(
-        since.since(now) > 5 * SECOND,
-        "a checkpoint of 10 s is being written, and {since} is not much after {now}"
-    );
+    assert!(since.since(now) > 5 * SECOND, "{since} is too soon after {now} for a checkpoint of 10 s");
     cluster.run_to_end();
     assert_no_violation(&cluster);
 }

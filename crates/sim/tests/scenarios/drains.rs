@@ -74,8 +74,8 @@ fn a_node_absent_during_splits_merges_and_its_drain_drops_its_replicas() {
 fn a_paused_drain_resumes_after_a_replica_was_moved_manually() {
     let mut cluster = managed_cluster(7, 5, SHARDS);
     order(&mut cluster, DirectoryAsk::Begin(Task::Drain(N2)));
-    let invocation = held(&cluster, N2);
-    assert!(cluster.run_until(20 * SECOND, |cluster| held(cluster, N2) < invocation));
+    let initially = held(&cluster, N2);
+    assert!(cluster.run_until(20 * SECOND, |cluster| held(cluster, N2) < initially));
     order(&mut cluster, DirectoryAsk::Pause(JobId(1), true));
     cluster.run_for(2 * SECOND);
     let left = held(&cluster, N2);

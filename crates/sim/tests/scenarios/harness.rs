@@ -14,7 +14,7 @@ use world::{Bucket, CharacterId, Command, Deed, FeatureLevel, FieldId, Outcome, 
 
 // Nearly every scenario needs these.
 pub use paxos::NodeId;
-pub use sim::clock::{MS, SECOND};
+pub use sim::clock::{MS, Micros, SECOND};
 pub use sim::cluster::Cluster;
 pub use sim::interceptor::Delivery;
 pub use sim::network::Partition;
@@ -326,6 +326,14 @@ pub fn applied(cluster: &Cluster, node: NodeId) -> Slot {
 pub fn delay_parts_to_n4(_: NodeId, to: NodeId, frame: &Frame) -> Delivery {
     let is_part = frame.messages.iter().any(|message| matches!(message, PeerMessage::Part(_)));
     if to == N4 && is_part { Delivery::Delay(100 * MS) } else { Delivery::Normal }
+}
+
+pub fn drop_if(condition: bool) -> Delivery {
+    if condition { Delivery::Drop } else { Delivery::Normal }
+}
+
+pub fn has_paxos(frame: &Frame) -> bool {
+    paxos_of(frame).next().is_some()
 }
 
 /// The Paxos messages in a frame.

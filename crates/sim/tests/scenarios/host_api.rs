@@ -14,15 +14,15 @@ fn survey(cluster: &Cluster, node: NodeId) -> host::Survey {
     host.survey(now(cluster, node))
 }
 
-/// The answer of `node` to a read, if the answer is sent `micros` after the turn.
-fn answer_after(cluster: &mut Cluster, node: NodeId, level: Level, micros: u64) -> AnswerBody {
+/// The answer of `node` to a read, if the answer is sent `delay` after the turn.
+fn answer_after(cluster: &mut Cluster, node: NodeId, level: Level, delay: Micros) -> AnswerBody {
     let (field, now) = (field(cluster, 0), now(cluster, node));
     let host = cluster.machine_mut(node).host_mut().expect("it runs");
     let query = Query::Field(field);
     let body = RequestBody::Read { shard: SHARD, query, level, after: paxos::Slot::ZERO, past: Vec::new() };
     host.handle_request(now, ConnId(77), Request { id: 5, body });
     host.finish_turn(now);
-    let answers = host.take_answers(now.mono.plus(micros));
+    let answers = host.take_answers(now.mono.plus(delay.0));
     let (_, answers) = answers.into_iter().find(|(conn, _)| *conn == ConnId(77)).expect("it is answered");
     assert_eq!(answers.len(), 1);
     answers.into_iter().next().expect("one").body
@@ -61,16 +61,14 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     for peer in &leader.peers {
         assert!(peer.heard && peer.lag == 0, "{peer:?}");
         assert!(peer.round_trip.is_some_and(|micros| (100..50_000).contains(&micros)), "{peer:?}");
-        assert!((500 * MS..SECOND).contains(&peer.support), "{peer:?}");
+        assert!((500 * MS..SECOND).contains(&Micros(peer.support)), "{peer:?}");
     }
     let [shard] = leader.shards[..] else { panic!("{:?}", leader.shards) };
-    assert_eq!(
-        (shard.shard, shard.leader, shard.chosen, shard.applied),
-        (SHARD, Some(N1), applied(&cluster, N1), shard.chosen)
-    );
+    assert_eq!((shard.shard, shard.leader), (SHARD, Some(N1)));
+    assert_eq!((shard.chosen, shard.applied), (applied(&cluster, N1), shard.chosen));
     assert_eq!((shard.in_flight, shard.queued, shard.waiting_reads, shard.watchers, shard.lag), (0, 0, 0, 0, 0));
     assert!(shard.batches > 0 && shard.batched >= shard.batches);
-    assert!((500 * MS..SECOND).contains(&shard.lease), "{shard:?}");
+    assert!((500 * MS..SECOND).contains(&Micros(shard.lease)), "{shard:?}");
     let [shard] = follower.shards[..] else { panic!("{:?}", follower.shards) };
     assert_eq!((shard.leader, shard.lease, shard.lag, shard.batches), (Some(N1), 0, 0, 0));
 

@@ -43,7 +43,7 @@ fn strong_reads_are_never_stale_during_repeated_leadership_transfers() {
 
 #[test]
 fn the_late_prepare_of_an_abandoned_transfer_breaks_no_lease() {
-    const LATE: u64 = 8 * SECOND;
+    const LATE: Micros = Micros::from_ms(8_000);
     for reaches_leader in [false, true] {
         let mut cluster = cluster(3);
         let (old, contested) = (ballot(&cluster, N1), field(&cluster, 0));
@@ -61,7 +61,7 @@ fn the_late_prepare_of_an_abandoned_transfer_breaks_no_lease() {
                     seen.set(ballot);
                     Delivery::Delay(LATE)
                 }
-                _ if from == N3 && paxos_of(frame).next().is_some() => Delivery::Drop,
+                _ if from == N3 && has_paxos(frame) => Delivery::Drop,
                 _ => Delivery::Normal,
             }
         });
@@ -97,8 +97,8 @@ fn a_voter_keeps_its_lease_grant_when_it_learns_late_of_the_leaders_restart() {
     let between = |a: NodeId, b: NodeId, (from, to)| (from, to) == (a, b) || (from, to) == (b, a);
     cluster.interceptor().frames(move |from, to, frame| {
         let lost = between(N1, N2, (from, to)) && probes(frame);
-        let lost = lost || between(N1, N3, (from, to)) && paxos_of(frame).next().is_some();
-        if lost { Delivery::Drop } else { Delivery::Normal }
+        let lost = lost || between(N1, N3, (from, to)) && has_paxos(frame);
+        drop_if(lost)
     });
     restart(&mut cluster, N1);
     assert!(cluster.run_until(5 * SECOND, |cluster| leader(cluster) == Some(N1) && ballot(cluster, N1) > old));
@@ -108,16 +108,16 @@ fn a_voter_keeps_its_lease_grant_when_it_learns_late_of_the_leaders_restart() {
     // n2 learns of the restart, but n1 gets no heartbeat replies from n2, and no Paxos messages pass to or from n1. The other two elect a
     // new leader.
     cluster.interceptor().frames(move |from, to, frame| {
-        let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
+        let paxos = (from == N1 || to == N1) && has_paxos(frame);
         let heard = frame.messages.iter().any(|message| matches!(message, PeerMessage::Heard(_)));
-        if paxos || to == N1 && from == N2 && heard { Delivery::Drop } else { Delivery::Normal }
+        drop_if(paxos || to == N1 && from == N2 && heard)
     });
     let another = |cluster: &Cluster| matches!(leader(cluster), Some(N2 | N3)) && ballot(cluster, N2) > anew;
     assert!(cluster.run_until(10 * SECOND, another), "n2 and n3 have a leader of their own");
     // Now n1 receives n2's lease grants again, but they are not for n1's ballot.
     cluster.interceptor().frames(move |from, to, frame| {
-        let paxos = (from == N1 || to == N1) && paxos_of(frame).next().is_some();
-        if paxos { Delivery::Drop } else { Delivery::Normal }
+        let paxos = (from == N1 || to == N1) && has_paxos(frame);
+        drop_if(paxos)
     });
     for _ in 0..20 {
         n1_reads_while_n3_claims(&mut cluster, contested);

@@ -77,12 +77,8 @@ fn a_divergent_policy_in_the_controllers_file_has_no_effect() {
 fn simultaneous_drains_of_all_nodes_leave_enough_in_service() {
     let mut cluster = recorded(5, Sabotage::None);
     let in_service = |cluster: &Cluster| -> Vec<NodeId> {
-        directory(cluster)
-            .nodes()
-            .iter()
-            .filter(|(_, listed)| listed.duty == Duty::Full)
-            .map(|(node, _)| *node)
-            .collect()
+        let nodes = directory(cluster).nodes().iter();
+        nodes.filter(|(_, listed)| listed.duty == Duty::Full).map(|(node, _)| *node).collect()
     };
     for _retry in 0..5 {
         for node in in_service(&cluster) {

@@ -4,8 +4,8 @@ use crate::harness::*;
 use client_proto::{Failure, OpId, Options, Read, Reason, Success};
 use placement::ShardId;
 use sim::player::Operation;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, atomic};
+use std::cell::Cell;
+use std::rc::Rc;
 use wire::peer::PeerMessage;
 use world::{Command, FieldId, Rect};
 
@@ -14,7 +14,7 @@ fn busy_cluster(nodes: u32, shards: u32) -> Cluster {
     let timeout = std::time::Duration::from_mins(1);
     let options = Options { max_in_flight: 1 << 16, request_timeout: timeout, ..Options::default() };
     // Without jitter, messages arrive in order, as on a stream.
-    cluster_of(Plan { options, jitter: 1, ..quiet(7, nodes, 3, shards) })
+    cluster_of(Plan { options, jitter: Micros(1), ..quiet(7, nodes, 3, shards) })
 }
 
 /// Submits `count` commands at once, and returns the slot of each.
@@ -93,17 +93,10 @@ fn views_beyond_a_turns_budget_are_served_in_later_turns() {
     let mut cluster = busy_cluster(3, 4);
     let field = claim_nth(&mut cluster, 0, 0);
     // Each view is one row of the map, so it spans a thousand chunks. Each starts at another column, so none can be reused.
-    let ops = cluster.begin_all(
-        0,
-        (0..300).map(|x| {
-            let corner = FieldId::new(x, field.y()).expect("on the grid");
-            Operation::Read(
-                Read::View(Rect::new(corner, 65_536, 1).expect("within the size limit")),
-                Level::Eventual,
-                Some(N1),
-            )
-        }),
-    );
+    let row =
+        |x| Rect::new(FieldId::new(x, field.y()).expect("on the grid"), 65_536, 1).expect("within the size limit");
+    let view = |x| Operation::Read(Read::View(row(x)), Level::Eventual, Some(N1));
+    let ops = cluster.begin_all(0, (0..300).map(view));
     let shown = results(&mut cluster, 0, &ops);
     let whole = |shown: &Result<Success, Failure>| matches!(shown, Ok(Success::View { fields, .. }) if fields.unpack().iter().any(|shown| shown.field == field));
     assert!(shown.iter().all(whole), "{:?}", shown.iter().find(|shown| !whole(shown)));
@@ -134,12 +127,12 @@ fn a_stalled_disk_does_not_delay_shards_led_by_other_nodes() {
 }
 
 /// Counts the messages between replicas from now on.
-fn counted(cluster: &mut Cluster) -> Arc<AtomicU64> {
-    let count: Arc<AtomicU64> = Arc::default();
-    let seen = Arc::clone(&count);
+fn counted(cluster: &mut Cluster) -> Rc<Cell<u64>> {
+    let count: Rc<Cell<u64>> = Rc::default();
+    let seen = Rc::clone(&count);
     cluster.interceptor().frames(move |_, _, frame| {
         let messages = frame.messages.iter().filter(|message| matches!(message, PeerMessage::Paxos { .. })).count();
-        seen.fetch_add(messages as u64, Ordering::Relaxed);
+        seen.set(seen.get() + messages as u64);
         Delivery::Normal
     });
     count
@@ -157,10 +150,10 @@ fn strong_reads_under_a_lease_cost_no_message_between_replicas() {
         for _ in 0..1_000 {
             assert_owner(&mut cluster, 0, field, 0, 5);
         }
-        let messages = messages.load(atomic::Ordering::Relaxed);
+        let messages = messages.get();
         assert!(
             (least..=most).contains(&messages),
-            "{messages} messages for 1,000 reads with lease grants of {lease_grant} us"
+            "{messages} messages for 1,000 reads with lease grants of {lease_grant:?}"
         );
         recover_and_check(&mut cluster);
     }

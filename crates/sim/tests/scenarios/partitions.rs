@@ -5,7 +5,7 @@ use client_proto::{Applied, Failure, Reason};
 use placement::ShardId;
 use std::collections::BTreeMap;
 
-const ELECTION_TIMEOUT: u64 = SECOND;
+const ELECTION_TIMEOUT: Micros = SECOND;
 
 #[test]
 fn in_a_partition_the_majority_serves_and_the_minority_serves_only_eventual_reads() {
@@ -80,9 +80,7 @@ fn the_hub_of_a_star_leads_256_shards_within_four_election_time_outs() {
 fn the_hub_of_a_star_leads_despite_the_shortest_log_and_loses_nothing() {
     let mut cluster = cluster(5);
     // n3 misses a few claims.
-    cluster.interceptor().frames(|_, to, frame| {
-        if to == N3 && paxos_of(frame).next().is_some() { Delivery::Drop } else { Delivery::Normal }
-    });
+    cluster.interceptor().frames(|_, to, frame| drop_if(to == N3 && has_paxos(frame)));
     let fields: Vec<_> = (0..6).map(|nth| field(&cluster, nth)).collect();
     for &field in &fields {
         must_claim(&mut cluster, 0, field);

@@ -41,7 +41,7 @@ fn a_change_whose_proposer_crashes_does_not_block_the_next_one() {
         cluster.interceptor().frames(move |from, to, frame| {
             let is_change = |message: &Message| matches!(message, Message::Accept { values, .. } if values.iter().any(|value| matches!(value, Value::Stop(_))));
             let lost = after % 3 == 0 || (after % 3 == 1 && to != N2);
-            if from == N1 && lost && paxos_of(frame).any(is_change) { Delivery::Drop } else { Delivery::Normal }
+            drop_if(from == N1 && lost && paxos_of(frame).any(is_change))
         });
         cluster.ask_for(N1, SHARD, Change::Add(N4));
         cluster.run_for(MS);
@@ -108,7 +108,8 @@ fn redundant_and_impossible_changes_leave_the_configuration_alone() {
     cluster.ask_for(N1, SHARD, Change::Add(N4));
     assert!(cluster.run_until(5 * SECOND, |cluster| number(cluster) == 1), "it is added");
     cluster.run_for(2 * SECOND);
-    let before = (ballot(&cluster, N1), cluster.oracle().stats().reconfigurations);
+    let state = |cluster: &Cluster| (ballot(cluster, N1), cluster.oracle().stats().reconfigurations);
+    let before = state(&cluster);
     let redundant = [
         Change::Lead(N1),
         Change::Add(N2),
@@ -120,11 +121,7 @@ fn redundant_and_impossible_changes_leave_the_configuration_alone() {
     for change in redundant {
         cluster.ask_for(N1, SHARD, change);
         cluster.run_for(SECOND);
-        assert_eq!(
-            (ballot(&cluster, N1), cluster.oracle().stats().reconfigurations, number(&cluster)),
-            (before.0, before.1, 1),
-            "{change:?}"
-        );
+        assert_eq!((state(&cluster), number(&cluster)), (before, 1), "{change:?}");
     }
     // Changes that are impossible are not made: only voters can be replaced, or lead.
     for change in [Change::Replace { old: N4, new: N5 }, Change::Lead(N4)] {

@@ -148,7 +148,7 @@ fn two_racing_controllers_found_one_directory() {
 
 /// Harvests a field outside the wallet's shard, delays payments to that shard's initial voters by `late`, and runs `happens`. The harvest
 /// must be credited exactly once.
-fn harvest_late(mut cluster: Cluster, late: u64, happens: impl FnOnce(&mut Cluster, Bucket)) {
+fn harvest_late(mut cluster: Cluster, late: Micros, happens: impl FnOnce(&mut Cluster, Bucket)) {
     let wallet_of = |cluster: &Cluster, player| {
         let bucket = Bucket::of_player(sim::test_world::SEED, &name(cluster, player));
         (bucket, cluster.map().shard_of(bucket).clone())

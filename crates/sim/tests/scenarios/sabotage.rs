@@ -1,7 +1,7 @@
 //! Tests of the oracle: each injects a deliberate bug, which some check must catch.
 
 use paxos::NodeId;
-use sim::clock::{MS, SECOND, Time};
+use sim::clock::{MS, Micros, SECOND, Time};
 use sim::fault::Fault;
 use sim::network::Partition;
 use sim::plan::Plan;
@@ -9,11 +9,11 @@ use sim::releases::Releases;
 use sim::run::run;
 use sim::sabotage::Sabotage;
 
-/// Runs seeds until one fails, and returns the failure.
-fn first_failure(seeds: u64, sabotage: Sabotage, change: impl Fn(&mut Plan)) -> String {
-    (1..=seeds)
-        .find_map(|seed| failure(seed, sabotage, &change))
-        .unwrap_or_else(|| panic!("{sabotage:?} went unnoticed in {seeds} seeds"))
+/// Runs seeds until one fails, and asserts that it violates one of `properties`.
+fn assert_detected(properties: &[&str], seeds: u64, sabotage: Sabotage, change: impl Fn(&mut Plan)) {
+    let failure = (1..=seeds).find_map(|seed| failure(seed, sabotage, &change));
+    let failure = failure.unwrap_or_else(|| panic!("{sabotage:?} went unnoticed in {seeds} seeds"));
+    assert!(properties.iter().any(|property| failure.starts_with(property)), "{properties:?} expected: {failure}");
 }
 
 fn failure(seed: u64, sabotage: Sabotage, change: &impl Fn(&mut Plan)) -> Option<String> {
@@ -21,10 +21,6 @@ fn failure(seed: u64, sabotage: Sabotage, change: &impl Fn(&mut Plan)) -> Option
     plan.sabotage = sabotage;
     change(&mut plan);
     run(plan, false).failure
-}
-
-fn assert_violates(failure: &str, properties: &[&str]) {
-    assert!(properties.iter().any(|property| failure.starts_with(property)), "{properties:?} expected: {failure}");
 }
 
 /// One node after the other loses power, again and again.
@@ -52,14 +48,12 @@ fn a_disk_that_forgets_in_a_crash_is_detected() {
 
 #[test]
 fn writes_reported_durable_too_early_are_detected() {
-    let failure = first_failure(5, Sabotage::EarlyDurability, |_| ());
-    assert_violates(&failure, &["durability"]);
+    assert_detected(&["durability"], 5, Sabotage::EarlyDurability, |_| ());
 }
 
 #[test]
 fn forged_votes_are_detected() {
-    let failure = first_failure(20, Sabotage::ForgedVotes, |_| ());
-    assert_violates(&failure, &["durability"]);
+    assert_detected(&["durability"], 20, Sabotage::ForgedVotes, |_| ());
 }
 
 /// Repeatedly isolates the only shard's leader with its clients. Its clock is far too slow, so it notices late.
@@ -80,7 +74,7 @@ fn cut_slow_leader_off(plan: &mut Plan) {
 
 #[test]
 fn stale_reads_after_forged_confirmations_are_detected() {
-    let failure = first_failure(40, Sabotage::ForgedConfirmations, |plan| {
+    assert_detected(&["linearizability", "receipts"], 40, Sabotage::ForgedConfirmations, |plan| {
         cut_slow_leader_off(plan);
         plan.sabotage = Sabotage::ForgedConfirmations;
         // No lease is ever long enough to be useful.
@@ -88,70 +82,59 @@ fn stale_reads_after_forged_confirmations_are_detected() {
             tuning.lease_grant = MS;
         }
     });
-    assert_violates(&failure, &["linearizability", "receipts"]);
 }
 
 #[test]
 fn a_lease_broken_by_excessive_clock_drift_is_detected() {
-    let failure = first_failure(40, Sabotage::None, cut_slow_leader_off);
-    assert_violates(&failure, &["leases", "receipts", "linearizability"]);
+    assert_detected(&["leases", "receipts", "linearizability"], 40, Sabotage::None, cut_slow_leader_off);
 }
 
 #[test]
 fn inflated_payments_are_detected() {
-    let failure = first_failure(20, Sabotage::InflatedPayments, |_| ());
-    assert_violates(&failure, &["conservation", "same state"]);
+    assert_detected(&["conservation", "same state"], 20, Sabotage::InflatedPayments, |_| ());
 }
 
 #[test]
 fn an_answer_with_a_wrong_owner_is_detected() {
-    let failure = first_failure(5, Sabotage::WrongOwners, |_| ());
-    assert_violates(&failure, &["linearizability", "exactly once"]);
+    assert_detected(&["linearizability", "exactly once"], 5, Sabotage::WrongOwners, |_| ());
 }
 
 #[test]
 fn a_repeated_answer_that_differs_is_detected() {
-    let failure = first_failure(40, Sabotage::ChangedRepeats, |_| ());
-    assert_violates(&failure, &["exactly once"]);
+    assert_detected(&["exactly once"], 40, Sabotage::ChangedRepeats, |_| ());
 }
 
 #[test]
 fn a_strong_read_with_a_wrong_bound_is_detected() {
-    let failure = first_failure(3, Sabotage::WrongBounds, |_| ());
-    assert_violates(&failure, &["receipts"]);
+    assert_detected(&["receipts"], 3, Sabotage::WrongBounds, |_| ());
 }
 
 #[test]
 fn a_change_missing_from_a_watch_is_detected() {
-    let failure = first_failure(20, Sabotage::LostChanges, |_| ());
-    assert_violates(&failure, &["watches"]);
+    assert_detected(&["watches"], 20, Sabotage::LostChanges, |_| ());
 }
 
 #[test]
 fn a_field_missing_from_a_view_is_detected() {
-    let failure = first_failure(20, Sabotage::ShortViews, |_| ());
-    assert_violates(&failure, &["views"]);
+    assert_detected(&["views"], 20, Sabotage::ShortViews, |_| ());
 }
 
 #[test]
 fn a_bound_based_on_a_low_commit_watermark_is_detected() {
-    let failure = first_failure(20, Sabotage::LowWatermarks, |_| ());
-    assert_violates(&failure, &["receipts"]);
+    assert_detected(&["receipts"], 20, Sabotage::LowWatermarks, |_| ());
 }
 
 #[test]
 fn a_lost_session_position_is_detected() {
-    let failure = first_failure(20, Sabotage::ForgottenSessions, |_| ());
-    assert_violates(&failure, &["sessions"]);
+    assert_detected(&["sessions"], 20, Sabotage::ForgottenSessions, |_| ());
 }
 
 #[test]
 fn a_cluster_that_stays_partitioned_fails_the_liveness_check() {
-    let failure = first_failure(3, Sabotage::None, |plan| {
+    assert_detected(&["liveness"], 3, Sabotage::None, |plan| {
         plan.script.retain(|(_, fault)| *fault == Fault::RepairAll);
-        plan.script.push((Time(20 * SECOND + 1), Fault::Partition(Partition::Sides(vec![NodeId(1)]))));
+        plan.script.push((Time(20 * SECOND + Micros(1)), Fault::Partition(Partition::Sides(vec![NodeId(1)]))));
     });
-    assert_violates(&failure, &["liveness"]);
 }
 
 #[test]
@@ -165,16 +148,14 @@ fn the_same_scripts_pass_without_sabotage() {
 
 #[test]
 fn a_replica_that_applies_at_another_feature_level_is_detected() {
-    let failure = first_failure(20, Sabotage::ForgottenLevels, |plan| {
+    assert_detected(&["same state"], 20, Sabotage::ForgottenLevels, |plan| {
         plan.releases = Releases::Newest;
         plan.checkpoint_bytes = 300;
         bounce(plan);
     });
-    assert_violates(&failure, &["same state"]);
 }
 
 #[test]
 fn a_trade_of_changed_goods_is_detected() {
-    let failure = first_failure(40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
-    assert_violates(&failure, &["goods as offered"]);
+    assert_detected(&["goods as offered"], 40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
 }

@@ -6,12 +6,18 @@ use std::sync::{Arc, Mutex};
 use wire::Change;
 use wire::peer::PeerMessage;
 
-/// Adds n4 to a shard whose log is trimmed, and runs until this many parts of its snapshot have been read.
-fn a_snapshot_under_way(parts: u64) -> Cluster {
-    let plan = Plan { checkpoint_bytes: 200, trim_eagerly: true, ..quiet(7, 5, 3, 1) };
-    let mut cluster = cluster_of(plan);
+/// A cluster in which a new replica needs a snapshot.
+fn with_trimmed_log(snapshot_rate: u64) -> Cluster {
+    let mut cluster =
+        cluster_of(Plan { checkpoint_bytes: 200, trim_eagerly: true, snapshot_rate, ..quiet(7, 5, 3, 1) });
     claim_many(&mut cluster, 60);
     cluster.run_for(SECOND);
+    cluster
+}
+
+/// Adds n4 to a shard whose log is trimmed, and runs until this many parts of its snapshot have been read.
+fn a_snapshot_under_way(parts: u64) -> Cluster {
+    let mut cluster = with_trimmed_log(1 << 20);
     cluster.interceptor().frames(delay_parts_to_n4);
     cluster.ask_for(N1, SHARD, Change::Add(N4));
     let before = cluster.stats().parts;
@@ -35,7 +41,7 @@ fn a_snapshot_transfer_resumes_after_a_crash() {
 fn a_snapshot_transfer_resumes_after_a_long_partition() {
     let mut cluster = a_snapshot_under_way(1);
     cluster.run_for(50 * MS);
-    cluster.interceptor().frames(|from, to, _| if from == N4 || to == N4 { Delivery::Drop } else { Delivery::Normal });
+    cluster.interceptor().frames(|from, to, _| drop_if(from == N4 || to == N4));
     // Long enough for n4 to give up, but not for the sender to unpin its checkpoint.
     cluster.run_for(20 * SECOND);
     let asked: Arc<Mutex<Vec<Option<Bytes>>>> = Arc::default();
@@ -63,7 +69,7 @@ fn a_snapshot_comes_from_another_node_when_its_sender_leaves_the_shard() {
     cluster.interceptor().frames(|from, to, frame| {
         let is_of_it = |message: &PeerMessage| matches!(message, PeerMessage::Pull { .. } | PeerMessage::Part(_));
         let lost = [from, to] == [N1, N4] || [from, to] == [N4, N1];
-        if lost && frame.messages.iter().any(is_of_it) { Delivery::Drop } else { Delivery::Normal }
+        drop_if(lost && frame.messages.iter().any(is_of_it))
     });
     cluster.ask_for(N1, SHARD, Change::Lead(N2));
     assert!(cluster.run_until(SECOND, |cluster| leader(cluster) == Some(N2)));
@@ -92,10 +98,7 @@ fn a_checkpoint_is_unpinned_some_time_after_its_transfer() {
 #[test]
 fn a_snapshot_transfer_respects_its_rate_limit() {
     let time = |snapshot_rate| {
-        let plan = Plan { checkpoint_bytes: 200, trim_eagerly: true, snapshot_rate, ..quiet(7, 5, 3, 1) };
-        let mut cluster = cluster_of(plan);
-        claim_many(&mut cluster, 60);
-        cluster.run_for(SECOND);
+        let mut cluster = with_trimmed_log(snapshot_rate);
         let bytes: Arc<Mutex<usize>> = Arc::default();
         let seen = Arc::clone(&bytes);
         cluster.interceptor().frames(move |_, _, frame| {
@@ -110,14 +113,14 @@ fn a_snapshot_transfer_respects_its_rate_limit() {
         let (installed, begin) = (cluster.stats().installed, cluster.now());
         cluster.ask_for(N1, SHARD, Change::Add(N4));
         assert!(cluster.run_until(60 * SECOND, |cluster| cluster.stats().installed > installed));
-        let micros = cluster.now().0 - begin.0;
+        let took = cluster.now().0 - begin.0;
         recover_and_check(&mut cluster);
         let bytes = *bytes.lock().expect("no error");
-        (bytes as u64, micros)
+        (bytes as u64, took)
     };
     let (bytes, slowly) = time(200);
     assert!(bytes > 400, "{bytes} bytes before the last part");
-    assert!(slowly >= bytes * 5_000, "{bytes} bytes in {slowly} us");
+    assert!(slowly >= bytes * 5 * MS, "{bytes} bytes in {slowly:?}");
     let (_, fast) = time(1 << 20);
-    assert!(fast < slowly / 4, "{fast} us, and {slowly} us when it must be slow");
+    assert!(fast < slowly / 4, "{fast:?}, and {slowly:?} when it must be slow");
 }

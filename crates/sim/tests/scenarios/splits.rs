@@ -171,7 +171,7 @@ fn a_voter_that_learns_late_of_a_split_joins_the_child_shard() {
         }
         cluster.interceptor().frames(move |_, to, frame| {
             let tells = |message: &PeerMessage| matches!(message, PeerMessage::Paxos { shard, .. } if *shard == SHARD);
-            if to == late && frame.messages.iter().any(tells) { Delivery::Drop } else { Delivery::Normal }
+            drop_if(to == late && frame.messages.iter().any(tells))
         });
         let child = split(&mut cluster, SHARD);
         for nth in 0..5 {

@@ -77,10 +77,18 @@ impl Market {
         begin(&mut self.cluster, player, Operation::Trade(accept))
     }
 
-    /// Accepts an offer of the first field for the second, and asserts that the trade commits.
-    fn must_accept(&mut self, player: PlayerNo, trade: TradeId) {
-        let op = self.accept(player, trade, self.fields[0], self.fields[1]);
-        assert!(is_traded(&result(&mut self.cluster, player, op, 5)));
+    /// Has `from` offer the first field for the second, and starts the other player's acceptance.
+    fn start_trade(&mut self, from: PlayerNo) -> (TradeId, OpId) {
+        let [a, b] = self.fields;
+        let trade = self.offer(from, a, b);
+        (trade, self.accept(1 - from, trade, a, b))
+    }
+
+    /// Runs such a trade, and asserts that it commits.
+    fn must_trade(&mut self, from: PlayerNo) -> TradeId {
+        let (trade, op) = self.start_trade(from);
+        assert!(is_traded(&result(&mut self.cluster, 1 - from, op, 5)));
+        trade
     }
 
     /// The state of a trade, as one of its players reads it; `None` if the read is unavailable.
@@ -144,13 +152,11 @@ fn of_two_conflicting_trades_at_most_one_commits() {
 #[test]
 fn a_trade_is_atomic_when_leaders_die_at_any_moment() {
     let mut market = Market::new(5);
-    let [a, b] = market.fields;
     let (mut owners, mut traded) = ([0, 1], 0);
     for moment in 0..60 {
         // The owner of the first field offers it.
         let from = owners[0];
-        let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
+        let (trade, op) = market.start_trade(from);
         market.cluster.run_for(moment / 3 * MS / 2);
         let of_field = shard_of(&market.cluster, market.fields[usize::from(moment % 2 == 0)]);
         let shards = [
@@ -188,12 +194,12 @@ fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
     let [a, b] = market.fields;
     let (mut from, mut during, mut claimed) = (0, 0, 0);
     // How long it takes from the order until a shard is split, and until it is merged.
-    let mut takes = [0; 2];
+    let mut takes = [Micros(0); 2];
     for moment in 0..62 {
         let trade = market.offer(from, a, b);
         let cluster = &mut market.cluster;
         // Align with the controller's next round, on which that delay depends.
-        cluster.run_for(SECOND - cluster.now().0 % SECOND);
+        cluster.run_for(SECOND - Micros(cluster.now().micros() % SECOND.0));
         let place = match moment / 2 % 3 {
             0 => bucket_of(a),
             1 => Bucket::of_player(SEED, &name(cluster, 0)),
@@ -208,12 +214,12 @@ fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
         let (shards, ordered) = (map.shards().len(), cluster.now());
         let is_resharded = |cluster: &Cluster| cluster.map().shards().len() != shards;
         order(cluster, ask);
-        if takes[kind] == 0 {
+        if takes[kind] == Micros(0) {
             assert!(cluster.run_until(20 * SECOND, is_resharded), "the order had no effect");
             takes[kind] = cluster.now().since(ordered);
         } else {
             let at = ordered.plus(takes[kind] + moment / 2 * MS - 20 * MS);
-            cluster.run_for(at.0.saturating_sub(cluster.now().0));
+            cluster.run_for(at.since(cluster.now()));
         }
         let still = !is_resharded(cluster);
         let op = market.accept(1 - from, trade, a, b);
@@ -244,11 +250,10 @@ fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
 #[test]
 fn no_read_sees_part_of_a_trade_after_a_participants_failover() {
     let mut market = Market::new(5);
-    let [a, b] = market.fields;
+    let b = market.fields[1];
     let (mut from, mut new) = (0, 0);
     for moment in 0..40 {
-        let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
+        let (_, op) = market.start_trade(from);
         market.cluster.run_for(moment * MS / 4);
         let place = shard_of(&market.cluster, b);
         let leader = market.cluster.leader(place).expect("there is one");
@@ -276,8 +281,7 @@ fn a_view_of_several_shards_sees_a_trade_atomically() {
     let [a, b] = market.fields;
     let (mut from, mut new) = (0, 0);
     for moment in 0..300 {
-        let trade = market.offer(from, a, b);
-        let op = market.accept(1 - from, trade, a, b);
+        let (_, op) = market.start_trade(from);
         market.cluster.run_for(moment % 100 * MS / 4);
         let look = Operation::Read(Read::View(rect), Level::Strong, None);
         let look = begin(&mut market.cluster, from, look);
@@ -335,9 +339,8 @@ fn a_participant_without_a_quorum_aborts_the_trade_and_blocks_no_field() {
     start_all(cluster, dead);
     cluster.run_for(10 * SECOND);
     assert_eq!(market.owners(), [0, 1], "the trade was aborted");
-    let trade = market.offer(0, a, b);
     // The aborted trade has left no intent behind.
-    market.must_accept(1, trade);
+    market.must_trade(0);
     recover_and_check(&mut market.cluster);
 }
 
@@ -374,8 +377,7 @@ fn session_reads_at_every_replica_reflect_an_accepted_trade() {
     let mut market = Market::new(3);
     let [a, b] = market.fields;
     for (from, owners) in [(0, [1, 0]), (1, [0, 1])] {
-        let trade = market.offer(from, a, b);
-        market.must_accept(1 - from, trade);
+        let trade = market.must_trade(from);
         let mut shown = 0;
         for node in [N1, N2, N3] {
             for (field, expected) in [(a, owners[0]), (b, owners[1])] {
@@ -401,10 +403,9 @@ fn session_reads_at_every_replica_reflect_an_accepted_trade() {
 #[test]
 fn the_new_owner_can_use_a_traded_field_immediately() {
     let mut market = Market::new(3);
-    let [a, b] = market.fields;
+    let a = market.fields[0];
     for from in [0, 1, 0, 1, 0, 1] {
-        let trade = market.offer(from, a, b);
-        market.must_accept(1 - from, trade);
+        market.must_trade(from);
         let asks = [(1 - from, true), (from, false)].map(|(player, is_owner)| {
             let price = Command::Offer { field: a, price: Some(Acorns(3)) };
             (player, is_owner, begin(&mut market.cluster, player, Operation::Command(price)))
@@ -423,21 +424,18 @@ fn the_new_owner_can_use_a_traded_field_immediately() {
 #[test]
 fn a_trade_waits_for_the_previous_trades_intents_after_a_failover() {
     let mut market = Market::new(5);
-    let [a, b] = market.fields;
+    let b = market.fields[1];
     for from in [0, 1].repeat(10) {
-        let trade = market.offer(from, a, b);
-        market.must_accept(1 - from, trade);
+        market.must_trade(from);
         // The shard cannot resolve its intent until it has a new leader.
         let leader = market.cluster.leader(shard_of(&market.cluster, b)).expect("there is one");
         market.cluster.crash(leader);
-        let back = market.offer(1 - from, a, b);
-        let op = market.accept(from, back, a, b);
+        let (_, op) = market.start_trade(1 - from);
         let heard = result(&mut market.cluster, from, op, 20);
         assert!(is_traded(&heard), "{heard:?}");
         market.cluster.start(leader);
         market.cluster.run_for(3 * SECOND);
-        let trade = market.offer(from, a, b);
-        market.must_accept(1 - from, trade);
+        market.must_trade(from);
     }
     recover_and_check(&mut market.cluster);
 }
@@ -500,18 +498,19 @@ fn a_trade_takes_two_consecutive_consensus_rounds() {
     let (mut claims, mut trades) = (Vec::new(), Vec::new());
     for nth in 0..15 {
         let field = market.cluster.pools()[nth % SHARDS as usize].field(101 + nth).expect("there are enough");
-        let invocation = market.cluster.now();
+        let start = market.cluster.now();
         must_claim(&mut market.cluster, 0, field);
-        claims.push(market.cluster.now().since(invocation));
+        claims.push(market.cluster.now().since(start));
         let from = nth % 2;
         let trade = market.offer(from, a, b);
-        let invocation = market.cluster.now();
-        market.must_accept(1 - from, trade);
-        trades.push(market.cluster.now().since(invocation));
+        let start = market.cluster.now();
+        let op = market.accept(1 - from, trade, a, b);
+        assert!(is_traded(&result(&mut market.cluster, 1 - from, op, 5)));
+        trades.push(market.cluster.now().since(start));
     }
     let [claim, trade] = [claims, trades].map(|mut times| {
         times.sort_unstable();
         times[times.len() / 2]
     });
-    assert!(2 * trade < 5 * claim, "a claim takes {claim} us, and a trade {trade} us");
+    assert!(2 * trade < 5 * claim, "a claim takes {claim:?}, and a trade {trade:?}");
 }

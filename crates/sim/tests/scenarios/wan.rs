@@ -7,11 +7,11 @@ use sim::releases::Releases;
 use wire::Change;
 use world::{CharacterId, Command};
 
-/// One way, in microseconds.
-const FAR: u64 = 100 * MS;
+/// One way.
+const FAR: Micros = Micros::from_ms(100);
 
 /// Sets the one-way latency between every two machines, by their indexes.
-fn set_latencies(plan: &mut Plan, latency: impl Fn(usize, usize) -> u64) {
+fn set_latencies(plan: &mut Plan, latency: impl Fn(usize, usize) -> Micros) {
     for (a, row) in plan.latency.iter_mut().enumerate() {
         for (b, way) in row.iter_mut().enumerate().filter(|(b, _)| a != *b) {
             *way = latency(a, b);
@@ -22,14 +22,14 @@ fn set_latencies(plan: &mut Plan, latency: impl Fn(usize, usize) -> u64) {
 /// Five nodes, each a tenth of a second from the others, and a player near each.
 fn far_apart() -> Cluster {
     let mut plan = quiet(7, 5, 3, 1);
-    set_latencies(&mut plan, |a, b| FAR + 100 * (a.abs_diff(b) as u64));
+    set_latencies(&mut plan, |a, b| FAR + Micros(100 * a.abs_diff(b) as u64));
     cluster_of(plan)
 }
 
 /// Has every player claim and abandon a field repeatedly while `does` runs, and returns the highest latency.
-fn longest(cluster: &mut Cluster, does: impl FnOnce(&mut Cluster)) -> u64 {
+fn longest(cluster: &mut Cluster, does: impl FnOnce(&mut Cluster)) -> Micros {
     let mut waits = [None; 5];
-    let (mut longest, mut does) = (0, Some(does));
+    let (mut longest, mut does) = (Micros(0), Some(does));
     for step in 0..500 {
         if step == 50 {
             does.take().expect("once")(cluster);
@@ -37,11 +37,11 @@ fn longest(cluster: &mut Cluster, does: impl FnOnce(&mut Cluster)) -> u64 {
         for (player, wait) in waits.iter_mut().enumerate() {
             let field = field(cluster, player);
             let mut owned = false;
-            if let Some((op, invocation)) = *wait {
+            if let Some((op, start)) = *wait {
                 let Some(result) = cluster.result(player, op) else { continue };
                 owned = is_claimed(result);
                 assert!(result.is_ok(), "{result:?}");
-                longest = longest.max(cluster.now().0 - invocation);
+                longest = longest.max(cluster.now().0 - start);
             }
             let command =
                 if owned { Command::Abandon { field } } else { Command::Claim { field, character: CharacterId(0) } };
@@ -62,15 +62,15 @@ fn a_leadership_transfer_or_new_member_delays_claims_by_few_round_trips() {
     let other = [N1, N2, N3].into_iter().find(|node| *node != leader).expect("another voter");
     let lead = longest(&mut cluster, |cluster| cluster.ask_for(leader, SHARD, Change::Lead(other)));
     let add = longest(&mut cluster, |cluster| cluster.ask_for(other, SHARD, Change::Add(N4)));
-    println!("a claim takes at most {usual} us, {lead} while the leader changes, {add} while a node joins");
-    assert!(usual < 5 * FAR, "{usual}");
-    assert!(lead < 13 * FAR && add < 9 * FAR, "{lead} and {add} with {FAR} one way");
+    println!("a claim takes at most {usual:?}, {lead:?} while the leader changes, {add:?} while a node joins");
+    assert!(usual < 5 * FAR, "{usual:?}");
+    assert!(lead < 13 * FAR && add < 9 * FAR, "{lead:?} and {add:?} with {FAR:?} one way");
     cluster.run_for(SECOND);
     recover_and_check(&mut cluster);
 }
 
 /// Five nodes, of which n1 and n2 are neighbours; returns how long a claim beside n1 takes while n1 leads.
-fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, u64) {
+fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, Micros) {
     let mut plan = Plan { deciding, releases: Releases::Newest, ..quiet(7, 5, 5, 1) };
     set_latencies(&mut plan, |a, b| if a + b == 1 { 2 * MS } else { FAR });
     let mut cluster = cluster_of(plan);
@@ -78,9 +78,9 @@ fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, u64) {
     let first = leader(&cluster).expect("there is a leader");
     cluster.ask_for(first, SHARD, Change::Lead(N1));
     cluster.run_for(2 * SECOND);
-    let (field, invocation) = (field(&cluster, 0), cluster.now().0);
+    let (field, start) = (field(&cluster, 0), cluster.now().0);
     must_claim(&mut cluster, 0, field);
-    let took = cluster.now().0 - invocation;
+    let took = cluster.now().0 - start;
     (cluster, took)
 }
 
@@ -88,7 +88,7 @@ fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, u64) {
 fn with_a_quorum_of_any_two_a_claim_waits_only_for_the_nearest_voter() {
     let (_, by_majority) = claim_beside_two_neighbours(Deciding::Majority);
     let (mut cluster, by_any_two) = claim_beside_two_neighbours(Deciding::Any(2));
-    assert!(by_majority > 2 * FAR && by_any_two < FAR / 4, "{by_majority} and {by_any_two} us");
+    assert!(by_majority > 2 * FAR && by_any_two < FAR / 4, "{by_majority:?} and {by_any_two:?}");
     cluster.crash(N1);
     cluster.run_for(5 * SECOND);
     claim_nth(&mut cluster, 1, 1);
