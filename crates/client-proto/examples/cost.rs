@@ -2,6 +2,8 @@
 //! nodes that answer at once, or reads of single fields if called with the word `reads`. A pure crate has no clock, so
 //! run it under one: `time cargo run --release -p client-proto --example cost`, or under `perf record`.
 
+#![expect(clippy::disallowed_methods, reason = "a program reads its arguments")]
+
 use client_proto::{ClientProto, Now, Options, Read};
 use paxos::{NodeId, Slot};
 use placement::ShardMap;

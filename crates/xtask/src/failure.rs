@@ -1,4 +1,4 @@
-//! The reasons why a command of this tool can fail.
+//! The error type of all `xtask` commands, and its exit status.
 
 use std::{fmt, io};
 
@@ -60,7 +60,7 @@ pub enum Failure {
         /// The number of survivors that are not on the list.
         survivors: usize,
         /// The number of entries without a survivor.
-        idle: usize,
+        stale: usize,
     },
 }
 
@@ -90,9 +90,9 @@ impl fmt::Display for Failure {
             }
             Self::Untidy(1) => f.write_str("1 house rule is broken, see above"),
             Self::Untidy(count) => write!(f, "{count} house rules are broken, see above"),
-            Self::Mutants { survivors, idle } => write!(
+            Self::Mutants { survivors, stale } => write!(
                 f,
-                "{survivors} mutants survived and {idle} accepted ones did not, see above: kill them by a test or simpler \
+                "{survivors} mutants survived and {stale} accepted ones did not, see above: kill them by a test or simpler \
                  code, or accept the equivalent in {} with a reason",
                 crate::mutants::LIST
             ),

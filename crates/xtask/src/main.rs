@@ -1,11 +1,10 @@
-//! The project's own tool, run as `cargo xtask`: it sets up, runs, tests and tidies. One command tries the project out, and one checks it.
-//! People and CI use the same commands, so that both do the same.
+//! `cargo xtask`: sets up, runs, tests and packs the project. People and CI use the same commands.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | [`setup`] | installs what must be on the machine before anything is built |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
-//! | [`run`] | builds one of our programs and becomes it: `up`, `sim`, `bench` |
+//! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `bench` |
 //! | [`check`] | the inner loop: lints and tests for what has changed |
 //! | [`test`](mod@test) | everything that CI runs, step by step |
 //! | [`background`] | runs steps at idle priority beside the tests |
@@ -17,7 +16,7 @@
 //! | [`dist`] | makes the archive that operators unpack |
 //! | [`generate`] | generates files from others |
 //! | [`tidy`] | checks the house rules |
-//! | [`mutants`] | makes deliberate mistakes one by one, to find those that the tests miss |
+//! | [`mutants`] | mutation testing |
 //! | [`failure`] | the reasons for a failure, and the exit status |
 
 mod api;
@@ -48,7 +47,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask check [--since REV]   the inner loop: format, lints, unit tests and 100 seeds for what differs from REV (HEAD)
   cargo xtask test [--all] [STEP ...]
                                     everything CI runs; --all adds the extended tests; `test --help` lists the steps
-  cargo xtask tidy                  the house rules alone: layers, purity, lengths, manners
+  cargo xtask tidy                  the house rules alone: layers, encapsulation, lengths, leftovers
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape]
                                     play clusters under faults, with assertions; the last line is `digest ...`
@@ -79,7 +78,7 @@ const TEST_HELP: &str = "\
 cargo xtask test [--all] [STEP ...] [-- ARGS]
 
 Runs everything that CI runs, or only the named steps. --all adds the extended tests, which build earlier releases.
-ARGS go to the tests of the steps `unit` and `test`: `cargo xtask test test -- storms:: --nocapture`.
+ARGS go to the tests of the steps `unit` and `test`: `cargo xtask test test -- node_failures:: --nocapture`.
 
 Steps:";
 

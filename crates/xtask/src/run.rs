@@ -1,5 +1,5 @@
-//! Builds one of our programs and then becomes it: signals sent to `cargo xtask up` reach the cluster itself, and its exit status is that
-//! of `cargo xtask`.
+//! Builds one of our programs and replaces this process with it (`exec`), so that signals reach the program itself and its exit status
+//! is that of `cargo xtask`.
 
 use crate::{
     Failure, page, setup,
@@ -8,19 +8,19 @@ use crate::{
 use std::{os::unix::process::CommandExt, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
-const LIVELY: [&str; 2] = ["--bots", "20"];
+const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
 
 /// `up [-- ARGS]`
 pub fn up(arguments: &[String]) -> Result<(), Failure> {
     setup::programs()?;
     page::build(&Workspace::find()?)?;
-    let lively = LIVELY.map(str::to_owned);
+    let default = DEFAULT_UP_ARGUMENTS.map(str::to_owned);
     let arguments = match arguments {
-        [] => &lively,
+        [] => &default,
         [dashes, rest @ ..] if dashes == "--" => rest,
         other => other,
     };
-    become_program(&["icefarm"], "icefarm", "up", arguments)
+    build_and_exec(&["icefarm"], "icefarm", "up", arguments)
 }
 
 /// `sim ARGS`: the tests' build of the simulator, which has assertions and overflow checks.
@@ -47,24 +47,13 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
         return Err(Failure::Usage("bench what? `cargo xtask bench claims`".to_owned()));
     };
     let verb = match what.as_str() {
-        "claims" => "bench-claims",
-        "scale" => "bench-scale",
-        "slow-disk" => "bench-slow-disk",
-        "reads" => "bench-reads",
-        "trades" => "bench-trades",
-        "viewers" => "bench-viewers",
-        "failover" => "bench-failover",
-        "restart" => "bench-restart",
-        "rebuild" => "bench-rebuild",
-        "growth" => "bench-growth",
-        "regions" => "bench-regions",
-        "soak" => "soak",
-        "idle" => "idle",
-        "paths" => "paths",
+        "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
+        | "growth" | "regions" => format!("bench-{what}"),
+        "soak" | "idle" | "paths" => what.clone(),
         other => return Err(Failure::Usage(format!("there is no benchmark '{other}'"))),
     };
     setup::programs()?;
-    become_program(&["icefarm", "icefarm-load"], "icefarm-load", verb, rest)
+    build_and_exec(&["icefarm", "icefarm-load"], "icefarm-load", &verb, rest)
 }
 
 /// `load PROFILE [ARGS]`: the profile is a file, or the name of one in `load/profiles`.
@@ -76,7 +65,7 @@ pub fn load(arguments: &[String]) -> Result<(), Failure> {
     let profile = if ours.exists() { ours.display().to_string() } else { profile.clone() };
     setup::programs()?;
     let arguments: Vec<String> = std::iter::once(profile).chain(rest.iter().cloned()).collect();
-    become_program(&["icefarm", "icefarm-load"], "icefarm-load", "run", &arguments)
+    build_and_exec(&["icefarm", "icefarm-load"], "icefarm-load", "run", &arguments)
 }
 
 /// `race [ARGS]`, `race profile [ARGS]`, `race paths [ARGS]`, or `race show FILE`.
@@ -112,7 +101,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
 
 /// Builds `programs` (with progress on stderr, so that stdout is left to the program), then turns this process into `program FIRST
 /// ARGUMENTS`. Returns only on failure.
-fn become_program(programs: &[&str], program: &str, first: &str, arguments: &[String]) -> Result<(), Failure> {
+fn build_and_exec(programs: &[&str], program: &str, first: &str, arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
     // Build the whole workspace and not just these packages: then features are chosen as in the tests, and nothing is built twice.
     let mut build = workspace.cargo(&["build", "--release", "--workspace"]);

@@ -1,4 +1,4 @@
-//! Installs what must be on the machine before anything is built. It looks first, and uses the network only if something is missing.
+//! Installs the system packages and toolchain components that a command needs. The network is used only if something is missing.
 
 use crate::{Failure, workspace::succeed};
 use std::{
@@ -42,7 +42,7 @@ const FOR_PROXYING: [Needed; 2] = [
 ];
 
 /// The language of the tool that tests the API.
-const FOR_ASKING: [Needed; 1] =
+const FOR_API_TESTS: [Needed; 1] =
     [Needed { program: "python3", why: "the API is checked with a tool written in it", packages: PYTHON }];
 /// The packages with Python and its virtual environments.
 const PYTHON: &[&str] = &["python3", "python3-venv"];
@@ -96,24 +96,24 @@ pub fn programs() -> Result<(), Failure> {
     install(&NEEDED)
 }
 
-/// Does the same for the programs that only the tests need. All at once, because the package manager reads its lists anew for each call.
+/// Installs the programs that only the tests need. All at once, because the package manager reads its lists anew for each call.
 pub fn test_programs() -> Result<(), Failure> {
     let needed = FOR_COUNTING.into_iter().chain(FOR_BROWSING).chain(FOR_PROXYING).chain(FOR_RELEASES);
     let needed: Vec<_> = needed.chain(FOR_ROOT.into_iter().filter(|_| is_root())).collect();
     install(&needed)
 }
 
-/// Does the same for the programs that build and unpack earlier releases.
+/// Installs the programs that build and unpack earlier releases.
 pub fn release_programs() -> Result<(), Failure> {
     install(&FOR_RELEASES)
 }
 
-/// Does the same for the programs that make and test the archive.
+/// Installs the programs that make and test the archive.
 pub fn dist_programs() -> Result<(), Failure> {
     install(&FOR_DIST)
 }
 
-/// Does the same for the programs that build the web page.
+/// Installs the programs that build the web page.
 pub fn page_programs() -> Result<(), Failure> {
     install(&FOR_THE_PAGE)?;
     let output = Command::new("node").arg("--version").output();
@@ -128,15 +128,15 @@ pub fn page_programs() -> Result<(), Failure> {
     )))
 }
 
-/// Does the same for the tool that tests the API.
+/// Installs the tool that tests the API.
 pub fn python() -> Result<(), Failure> {
-    install(&FOR_ASKING)?;
+    install(&FOR_API_TESTS)?;
     let mut whole = Command::new("python3");
     let whole = whole.args(["-c", "import venv, ensurepip"]).stderr(Stdio::null()).status();
     if whole.is_ok_and(|status| status.success()) {
         return Ok(());
     }
-    bring(PYTHON, "python3's venv (the API is checked with a tool that it keeps apart)")
+    apt_install(PYTHON, "python3's venv (the API is checked with a tool that it keeps apart)")
 }
 
 /// The first two numbers of a version: 20 and 19 of `v20.19.2`.
@@ -145,30 +145,30 @@ fn version(text: &str) -> Option<(u32, u32)> {
     Some((numbers.next()?.ok()?, numbers.next()?.ok()?))
 }
 
-/// Does the same for the programs that only the race needs.
+/// Installs the programs that only the race needs.
 pub fn race_programs() -> Result<(), Failure> {
     install(&NEEDED)?;
     install(&FOR_THE_RACE)
 }
 
-/// Does the same for the programs that `race profile` needs. (It is built together with the race, so it needs the same programs.)
+/// Installs the programs that `race profile` needs. (It is built together with the race, so it needs the same programs.)
 pub fn profile_programs() -> Result<(), Failure> {
     race_programs()?;
     install(&FOR_PROFILING)
 }
 
 fn install(needed: &[Needed]) -> Result<(), Failure> {
-    let missing: Vec<_> = needed.iter().filter(|needed| !is_here(needed.program)).collect();
+    let missing: Vec<_> = needed.iter().filter(|needed| !is_installed(needed.program)).collect();
     if missing.is_empty() {
         return Ok(());
     }
     let packages: Vec<_> = missing.iter().flat_map(|needed| needed.packages).copied().collect();
     let list: Vec<_> = missing.iter().map(|needed| format!("{} ({})", needed.program, needed.why)).collect();
-    bring(&packages, &list.join(", "))
+    apt_install(&packages, &list.join(", "))
 }
 
 /// Installs these packages, because `missing` was not found.
-fn bring(packages: &[&str], missing: &str) -> Result<(), Failure> {
+fn apt_install(packages: &[&str], missing: &str) -> Result<(), Failure> {
     if !on_path("apt-get") || !is_root() {
         let packages = packages.join(" ");
         return Err(Failure::Missing(format!(
@@ -198,7 +198,7 @@ pub fn components() -> Result<(), Failure> {
 }
 
 /// Whether a program, given by name, or a file, given by path, is on this machine.
-fn is_here(program: &str) -> bool {
+fn is_installed(program: &str) -> bool {
     if program.starts_with('/') { Path::new(program).exists() } else { on_path(program) }
 }
 
@@ -234,6 +234,6 @@ mod tests {
         assert!(!on_path("no-such-program-anywhere"));
         assert!(!is_program(Path::new("/etc/passwd")), "a file that is no program");
         assert!(!is_program(Path::new("/")), "a folder");
-        assert!(is_here("sh") && is_here("/etc/passwd") && !is_here("/etc/no-such-file"));
+        assert!(is_installed("sh") && is_installed("/etc/passwd") && !is_installed("/etc/no-such-file"));
     }
 }

@@ -74,14 +74,7 @@ pub fn metadata(arguments: &[&str]) -> Result<Value, Failure> {
     if let Some(manifest) = manifest {
         command.arg("--manifest-path").arg(manifest);
     }
-    let output = command
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|source| Failure::Start { program: "cargo".to_owned(), source })?;
-    if !output.status.success() {
-        return Err(Failure::Ended { command: "cargo metadata".to_owned(), status: output.status });
-    }
-    serde_json::from_slice(&output.stdout).map_err(|error| Failure::Cargo(error.to_string()))
+    serde_json::from_str(&capture(&mut command)?).map_err(|error| Failure::Cargo(error.to_string()))
 }
 
 /// The same cargo that runs this tool, so that a `+toolchain` applies to everything.
@@ -105,7 +98,7 @@ pub fn succeed(command: &mut Command) -> Result<(), Failure> {
     if status.success() { Ok(()) } else { Err(Failure::Ended { command: shown(command), status }) }
 }
 
-/// Does the same, and returns the output.
+/// Like [`succeed`], and returns the stdout.
 pub fn capture(command: &mut Command) -> Result<String, Failure> {
     let output = command.stderr(Stdio::inherit()).output();
     let output = output.map_err(|source| Failure::Start { program: shown(command), source })?;

@@ -4,8 +4,8 @@ use crate::Failure;
 use crate::common::log_floor::{self, Batch};
 use serde::Serialize;
 use std::path::Path;
-use transport::echo_baseline::echo_floor;
 use std::time::Duration;
+use transport::echo_baseline::echo_floor;
 
 /// How long each floor is measured.
 const TIME: Duration = Duration::from_secs(2);

@@ -159,6 +159,7 @@ impl Stage {
             }
         }
         if option_env!("REWRITE_PLAYS").is_some() {
+            #[expect(clippy::disallowed_methods, reason = "rewrites the expected transcript on request")]
             std::fs::write(path, told).expect("the play can be written");
             return;
         }

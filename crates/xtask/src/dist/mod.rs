@@ -3,15 +3,15 @@
 //!
 //! | module | what it holds |
 //! |---|---|
-//! | [`bare`] | tries the archive where nothing else is installed |
+//! | [`smoke_test`] | runs the archive in a bare Debian |
 //! | [`glibc`] | the oldest glibc that runs the program |
 
-mod bare;
 mod glibc;
+mod smoke_test;
 
 use crate::{
     Failure, page, setup,
-    workspace::{Workspace, capture, metadata, succeed},
+    workspace::{Workspace, capture, create_folder, metadata, succeed},
 };
 use std::{
     env, fs,
@@ -20,7 +20,7 @@ use std::{
 };
 
 /// An archive that is larger than this has to be looked into.
-const MOST_BYTES: u64 = 14_000_000;
+const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
 const FILES: [(&str, &str); 11] = [
@@ -64,11 +64,11 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     let archive = pack(&workspace, &folder, &name)?;
     let size = fs::metadata(&archive).map_err(|source| Failure::Read { path: archive.clone(), source })?.len();
     println!("{}: {}.{} MB", archive.display(), size / 1_000_000, size / 100_000 % 10);
-    if size > MOST_BYTES {
-        let problem = format!("it has {size} bytes, but {MOST_BYTES} should be enough");
+    if size > MAX_BYTES {
+        let problem = format!("it has {size} bytes, but {MAX_BYTES} should be enough");
         return Err(Failure::Malformed { path: archive.display().to_string(), problem });
     }
-    if tried { bare::run(&unpacked, &folder.join("bare")) } else { Ok(()) }
+    if tried { smoke_test::run(&unpacked, &folder.join("bare")) } else { Ok(()) }
 }
 
 /// Puts all files in the places where they will be unpacked.
@@ -77,18 +77,18 @@ fn stage(workspace: &Workspace, to: &Path) -> Result<(), Failure> {
         fs::remove_dir_all(to).map_err(|source| Failure::Write { path: to.to_owned(), source })?;
     }
     let program = to.join("bin/icefarm");
-    make_room(&program)?;
+    create_parent(&program)?;
     succeed(Command::new("strip").arg("-o").arg(&program).arg(workspace.program("icefarm")))?;
     for (from, name) in FILES {
         let target = to.join(name);
-        make_room(&target)?;
+        create_parent(&target)?;
         succeed(Command::new("cp").arg("-r").arg(workspace.root.join(from)).arg(target))?;
     }
     glibc::state(&program, &to.join("README.md"))?;
     succeed(Command::new(&program).arg("man").arg(to.join("share/man/man1")))?;
     for (shell, name) in COMPLETIONS {
         let target = to.join("share").join(name);
-        make_room(&target)?;
+        create_parent(&target)?;
         let script = capture(Command::new(&program).args(["completions", shell]))?;
         fs::write(&target, script).map_err(|source| Failure::Write { path: target, source })?;
     }
@@ -97,9 +97,8 @@ fn stage(workspace: &Workspace, to: &Path) -> Result<(), Failure> {
 }
 
 /// Creates the folder that will contain `path`.
-fn make_room(path: &Path) -> Result<(), Failure> {
-    let folder = path.parent().unwrap_or(path);
-    fs::create_dir_all(folder).map_err(|source| Failure::Write { path: folder.to_owned(), source })
+fn create_parent(path: &Path) -> Result<(), Failure> {
+    create_folder(path.parent().unwrap_or(path))
 }
 
 /// Packs the staged folder next to it. The result does not depend on who packs it, or when.

@@ -1,12 +1,12 @@
-//! Finds out what the tests would miss: cargo-mutants makes small mistakes in the code one by one, and a mistake that no test notices
-//! survives. A survivor calls for a better test or simpler code, or it is accepted with a reason.
+//! `cargo xtask mutants`: mutation testing with cargo-mutants. A mutant that no test notices survives; it calls for a better test or
+//! simpler code, or it is accepted with a reason.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | [`suite`] | the crates that are mutated, and the tests that must notice |
 //! | [`outcome`] | the outcome of each mutant so far, also over interrupted runs |
 //! | [`accepted`] | the survivors that are accepted, and why |
-//! | [`report`] | the figures and the survivors |
+//! | [`report`] | the mutation scores and the survivors |
 
 mod accepted;
 mod outcome;
@@ -16,7 +16,7 @@ mod suite;
 use crate::{
     Failure,
     tidy::tree::Tree,
-    workspace::{Workspace, succeed},
+    workspace::{Workspace, capture, succeed, write},
 };
 use accepted::Accepted;
 pub use accepted::LIST;
@@ -25,7 +25,7 @@ use report::Report;
 use std::{
     env, fs,
     path::{Path, PathBuf},
-    process::{Command, Stdio},
+    process::Command,
 };
 use suite::Suite;
 
@@ -55,7 +55,7 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
         let folder = if diff.is_some() { folder.join("in-diff") } else { folder.clone() }.join(suite.package);
         match &diff {
             Some(_) => outcome::begin(&folder)?,
-            None => outcome::go_on(&folder, &suite.fingerprint(&tree))?,
+            None => outcome::resume(&folder, &suite.fingerprint(&tree))?,
         }
         for tests in suite.stages() {
             test(&workspace, &tool, suite, tests, &folder, diff.as_deref())?;
@@ -113,17 +113,10 @@ fn test(
 
 /// Writes the changes since `revision` to a file, as the tool expects them.
 fn write_diff(workspace: &Workspace, folder: &Path, revision: &str) -> Result<PathBuf, Failure> {
-    let output = Command::new("git")
-        .current_dir(&workspace.root)
-        .args(["diff", "--no-ext-diff", revision, "--"])
-        .stderr(Stdio::inherit())
-        .output()
-        .map_err(|source| Failure::Start { program: "git".to_owned(), source })?;
-    if !output.status.success() {
-        return Err(Failure::Ended { command: format!("git diff {revision}"), status: output.status });
-    }
+    let diff =
+        capture(Command::new("git").current_dir(&workspace.root).args(["diff", "--no-ext-diff", revision, "--"]))?;
     let path = folder.join("changes.diff");
-    fs::write(&path, output.stdout).map_err(unwritable(&path))?;
+    write(&path, diff.as_bytes())?;
     Ok(path)
 }
 

@@ -34,7 +34,7 @@ pub fn begin(folder: &Path) -> Result<(), Failure> {
 
 /// Prepares `folder` for continuing the last run, if the code is still the same. (A killed mutant counts as killed from then on, even if
 /// the tests have become weaker since.)
-pub fn go_on(folder: &Path, fingerprint: &str) -> Result<(), Failure> {
+pub fn resume(folder: &Path, fingerprint: &str) -> Result<(), Failure> {
     let path = folder.join(FINGERPRINT);
     if fs::read_to_string(&path).is_ok_and(|known| known == fingerprint) {
         return Outcomes::read(folder).map(drop);
@@ -47,8 +47,8 @@ impl Outcomes {
     /// Reads all outcomes, and records those that are settled.
     pub fn read(folder: &Path) -> Result<Self, Failure> {
         Ok(Self {
-            killed: settle(&folder.join(KILLED), &folder.join("mutants.out/caught.txt"))?,
-            unviable: settle(&folder.join(UNVIABLE), &folder.join("mutants.out/unviable.txt"))?,
+            killed: accumulate(&folder.join(KILLED), &folder.join("mutants.out/caught.txt"))?,
+            unviable: accumulate(&folder.join(UNVIABLE), &folder.join("mutants.out/unviable.txt"))?,
             timed_out: lines(&folder.join("mutants.out/timeout.txt"))?,
             survived: lines(&folder.join("mutants.out/missed.txt"))?,
         })
@@ -56,7 +56,7 @@ impl Outcomes {
 }
 
 /// Adds the findings of the tool's last run to those of earlier runs.
-fn settle(kept: &Path, news: &Path) -> Result<BTreeSet<String>, Failure> {
+fn accumulate(kept: &Path, news: &Path) -> Result<BTreeSet<String>, Failure> {
     let mut names = lines(kept)?;
     names.append(&mut lines(news)?);
     let text: String = names.iter().flat_map(|name| [name, "\n"]).collect();
@@ -90,12 +90,12 @@ mod tests {
         let folder = std::env::temp_dir().join(format!("xtask-outcomes-{}", std::process::id()));
         let sizes =
             || Outcomes::read(&folder).map(|outcomes| (outcomes.killed.len(), outcomes.survived.len())).unwrap();
-        go_on(&folder, "v1").unwrap();
+        resume(&folder, "v1").unwrap();
         ran(&folder, "a\nb\n", "c\nd\n");
-        go_on(&folder, "v1").unwrap();
+        resume(&folder, "v1").unwrap();
         ran(&folder, "c\n", "d\n");
         assert_eq!(sizes(), (3, 1), "a and b were left out, c was killed by a new test");
-        go_on(&folder, "v2").unwrap();
+        resume(&folder, "v2").unwrap();
         assert_eq!(sizes(), (0, 0));
         fs::remove_dir_all(&folder).unwrap();
     }

@@ -1,4 +1,4 @@
-//! The figures and the survivors.
+//! Prints the mutation score of each crate and its surviving mutants.
 
 use super::{
     accepted::{Accepted, Entry, LIST},
@@ -40,7 +40,7 @@ pub struct Report {
     accepted: usize,
     unaccepted: Vec<String>,
     /// Entries of the list that have no survivor.
-    idle: Vec<Entry>,
+    stale: Vec<Entry>,
 }
 
 impl Report {
@@ -50,7 +50,7 @@ impl Report {
         let accepts = |entry: &Entry| survivors.iter().flat_map(|(_, survivor)| survivor).any(|s| entry.accepts(s));
         let prefix = format!("crates/{package}/");
         let ours = accepted.entries.iter().filter(|entry| whole && entry.file.starts_with(&prefix));
-        let idle = ours.filter(|entry| !accepts(entry)).cloned().collect();
+        let stale = ours.filter(|entry| !accepts(entry)).cloned().collect();
         let is_accepted = |survivor: &Option<Survivor>| {
             survivor.as_ref().is_some_and(|survivor| accepted.entries.iter().any(|entry| entry.accepts(survivor)))
         };
@@ -63,7 +63,7 @@ impl Report {
             unviable: outcomes.unviable.len(),
             accepted: survivors.len() - unaccepted.len(),
             unaccepted,
-            idle,
+            stale,
         }
     }
 
@@ -99,12 +99,12 @@ pub fn print(reports: &[Report]) -> Result<(), Failure> {
     for survivor in reports.iter().flat_map(|report| &report.unaccepted) {
         println!("survived: {survivor}");
     }
-    for entry in reports.iter().flat_map(|report| &report.idle) {
+    for entry in reports.iter().flat_map(|report| &report.stale) {
         println!("{LIST}: {}: '{}' at '{}' does not survive, or no longer does", entry.file, entry.mutant, entry.at);
     }
     let survivors = reports.iter().map(|report| report.unaccepted.len()).sum();
-    let idle = reports.iter().map(|report| report.idle.len()).sum();
-    if survivors + idle == 0 { Ok(()) } else { Err(Failure::Mutants { survivors, idle }) }
+    let stale = reports.iter().map(|report| report.stale.len()).sum();
+    if survivors + stale == 0 { Ok(()) } else { Err(Failure::Mutants { survivors, stale }) }
 }
 
 #[cfg(test)]
@@ -145,12 +145,12 @@ mod tests {
         assert!(print(&[accepted]).is_ok());
         let unlisted = report(&[PLACE], "> c", false);
         assert_eq!(unlisted.unaccepted, [PLACE]);
-        assert!(matches!(print(&[unlisted]), Err(Failure::Mutants { survivors: 1, idle: 0 })));
+        assert!(matches!(print(&[unlisted]), Err(Failure::Mutants { survivors: 1, stale: 0 })));
     }
 
     #[test]
-    fn an_entry_that_nobody_needs_is_told_of_when_everything_was_looked_at() {
+    fn a_stale_entry_is_reported_only_after_a_full_run() {
         assert!(print(&[report(&[], "> b", false)]).is_ok(), "its mutant was not made");
-        assert!(matches!(print(&[report(&[], "> b", true)]), Err(Failure::Mutants { survivors: 0, idle: 1 })));
+        assert!(matches!(print(&[report(&[], "> b", true)]), Err(Failure::Mutants { survivors: 0, stale: 1 })));
     }
 }

@@ -41,13 +41,13 @@ impl Suite {
 
 /// Tests of the simulator that do not check the crate's code: they check that its own checks work, that a run can be repeated exactly, and
 /// how the log handles a torn tail.
-const NOT_OF_THE_CODE: &[&str] = &["sabotage", "played_twice", "tails_torn"];
+const SIMULATOR_SELF_TESTS: &[&str] = &["sabotage", "played_twice", "tails_torn"];
 
 /// The crates that hold the project's guarantees and do no I/O.
 const SUITES: [Suite; 3] = [
     Suite { package: "paxos", tests: &["paxos"], skipped: &["found_out"], environment: &[("STORM_SEEDS", "400")] },
-    Suite { package: "shard", tests: &["shard", "sim"], skipped: NOT_OF_THE_CODE, environment: &[] },
-    Suite { package: "host", tests: &["host", "sim"], skipped: NOT_OF_THE_CODE, environment: &[] },
+    Suite { package: "shard", tests: &["shard", "sim"], skipped: SIMULATOR_SELF_TESTS, environment: &[] },
+    Suite { package: "host", tests: &["host", "sim"], skipped: SIMULATOR_SELF_TESTS, environment: &[] },
 ];
 
 pub fn all() -> Vec<&'static Suite> {

@@ -59,8 +59,7 @@ mod tests {
     const ON: &str = "debug-assertions = true\noverflow-checks = true\n";
 
     fn problems(manifest: &str) -> Vec<String> {
-        let files = vec![File { path: MANIFEST.to_owned(), text: manifest.to_owned() }];
-        assertions(&Tree { files, ..Tree::default() }).iter().map(ToString::to_string).collect()
+        assertions(&File::alone(MANIFEST, manifest)).iter().map(ToString::to_string).collect()
     }
 
     #[test]

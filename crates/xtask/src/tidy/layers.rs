@@ -18,11 +18,11 @@ pub struct Layer {
     pub name: &'static str,
     pub kind: Kind,
     /// The crates of this workspace that it may use.
-    pub knows: &'static [&'static str],
+    pub imports: &'static [&'static str],
 }
 
-const fn layer(name: &'static str, kind: Kind, knows: &'static [&'static str]) -> Layer {
-    Layer { name, kind, knows }
+const fn layer(name: &'static str, kind: Kind, imports: &'static [&'static str]) -> Layer {
+    Layer { name, kind, imports }
 }
 
 /// From the lowest layer up: each crate may use only those listed before it, so there can be no cycle. `ARCHITECTURE.md` explains why.
@@ -151,14 +151,17 @@ const IMPURE: [(&str, &str); 17] = [
 ];
 
 /// The crates that the simulator may not link: with them it would no longer be a single thread that depends only on its seed.
-const UNDETERMINISTIC: [&str; 6] = ["getrandom", "mio", "quinn", "rand", "rayon", "tokio"];
+const NONDETERMINISTIC: [&str; 6] = ["getrandom", "mio", "quinn", "rand", "rayon", "tokio"];
 
 /// The crates that may not be in the build at all.
-const NEVER: [(&str, &str); 3] = [
+const BANNED: [(&str, &str); 3] = [
     ("aws-lc-rs", "a second TLS provider beside ring makes rustls panic at run time"),
     ("aws-lc-sys", "a second TLS provider beside ring makes rustls panic at run time"),
     ("openssl-sys", "we verify certificates with rustls alone"),
 ];
+
+/// The clippy configuration that every pure crate links to, relative to the crate.
+const PURE_LINTS: &str = "../pure-clippy.toml";
 
 /// The row of a crate.
 pub fn of(name: &str) -> Option<&'static Layer> {
@@ -174,10 +177,13 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             error(format!("'{}' has no layer: give it one in crates/xtask/src/tidy/layers.rs", member.name));
             continue;
         };
-        for sibling in member.siblings.iter().filter(|sibling| !layer.knows.contains(&sibling.as_str())) {
-            error(format!("{} must not know {sibling} (see LAYERS in crates/xtask/src/tidy/layers.rs)", member.name));
+        for sibling in member.siblings.iter().filter(|sibling| !layer.imports.contains(&sibling.as_str())) {
+            error(format!("{} must not import {sibling} (see LAYERS in crates/xtask/src/tidy/layers.rs)", member.name));
         }
         if layer.kind == Pure {
+            if member.lint_link.as_deref() != Some(PURE_LINTS) {
+                error(format!("{} is pure and needs the lints for that: ln -s {PURE_LINTS} clippy.toml", member.name));
+            }
             for external in member.externals.iter().filter(|name| !PURE_EXTERNALS.contains(&name.as_str())) {
                 error(format!("{} is pure and must not be built on {external}", member.name));
             }
@@ -186,7 +192,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             }
         }
         if layer.kind == Deterministic {
-            for name in UNDETERMINISTIC.iter().filter(|name| member.reaches.contains(**name)) {
+            for name in NONDETERMINISTIC.iter().filter(|name| member.reaches.contains(**name)) {
                 error(format!("{} is one thread under one seed, but {name} is linked into it", member.name));
             }
         }
@@ -201,8 +207,9 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             findings.push(Finding::error(format!("{}/Cargo.toml", member.folder), 0, problem));
         }
     }
-    let never = NEVER.iter().filter(|(name, _)| tree.packages.contains(*name));
-    findings.extend(never.map(|(name, why)| Finding::error("Cargo.lock", 0, format!("{name} is in the build: {why}"))));
+    let banned = BANNED.iter().filter(|(name, _)| tree.packages.contains(*name));
+    findings
+        .extend(banned.map(|(name, why)| Finding::error("Cargo.lock", 0, format!("{name} is in the build: {why}"))));
     findings
 }
 
@@ -213,6 +220,7 @@ mod tests {
 
     fn tree(name: &str, change: impl FnOnce(&mut Member)) -> Tree {
         let mut member = Member { name: name.to_owned(), folder: format!("crates/{name}"), ..Member::default() };
+        member.lint_link = Some(PURE_LINTS.to_owned());
         change(&mut member);
         Tree { members: vec![member], ..Tree::default() }
     }
@@ -222,61 +230,51 @@ mod tests {
     }
 
     #[test]
-    fn every_row_knows_only_rows_above_it() {
+    fn every_row_imports_only_rows_above_it() {
         for (at, layer) in LAYERS.iter().enumerate() {
-            for known in layer.knows {
-                assert!(LAYERS[..at].iter().any(|above| above.name == *known), "{} knows {known}", layer.name);
+            for known in layer.imports {
+                assert!(LAYERS[..at].iter().any(|above| above.name == *known), "{} imports {known}", layer.name);
             }
         }
     }
 
     #[test]
-    fn a_pure_crate_knows_only_pure_crates() {
+    fn a_pure_crate_imports_only_pure_crates() {
         for layer in LAYERS.iter().filter(|layer| layer.kind == Pure) {
-            for known in layer.knows {
-                assert!(of(known).is_some_and(|known| known.kind == Pure), "{} knows {known}", layer.name);
+            for known in layer.imports {
+                assert!(of(known).is_some_and(|known| known.kind == Pure), "{} imports {known}", layer.name);
             }
         }
     }
 
     #[test]
     fn a_lower_layer_that_imports_a_higher_one_is_found() {
-        let found = problems(&tree("paxos", |member| {
-            member.siblings.insert("world".to_owned());
-        }));
-        assert!(found.len() == 1 && found[0].contains("paxos must not know world"), "{found:?}");
-        let found = problems(&tree("client-proto", |member| {
-            member.siblings.insert("host".to_owned());
-        }));
-        assert!(found.len() == 1 && found[0].contains("client-proto must not know host"), "{found:?}");
-        assert!(
-            problems(&tree("host", |member| {
-                member.siblings.insert("shard".to_owned());
-            }))
-            .is_empty()
-        );
+        let found = problems(&tree("paxos", |member| _ = member.siblings.insert("world".to_owned())));
+        assert!(found.len() == 1 && found[0].contains("paxos must not import world"), "{found:?}");
+        let found = problems(&tree("client-proto", |member| _ = member.siblings.insert("host".to_owned())));
+        assert!(found.len() == 1 && found[0].contains("client-proto must not import host"), "{found:?}");
+        assert!(problems(&tree("host", |member| _ = member.siblings.insert("shard".to_owned()))).is_empty());
     }
 
     #[test]
     fn a_pure_crate_on_a_runtime_is_found_however_deep_the_runtime_sits() {
-        let found = problems(&tree("shard", |member| {
-            member.reaches.insert("tokio".to_owned());
-        }));
+        let found = problems(&tree("shard", |member| _ = member.reaches.insert("tokio".to_owned())));
         assert!(found.len() == 1 && found[0].contains("brings a runtime"), "{found:?}");
-        assert!(
-            problems(&tree("node", |member| {
-                member.reaches.insert("tokio".to_owned());
-            }))
-            .is_empty()
-        );
+        assert!(problems(&tree("node", |member| _ = member.reaches.insert("tokio".to_owned()))).is_empty());
     }
 
     #[test]
     fn a_pure_crate_on_an_unapproved_dependency_is_found() {
-        let found = problems(&tree("world", |member| {
-            member.externals.insert("rand".to_owned());
-        }));
+        let found = problems(&tree("world", |member| _ = member.externals.insert("rand".to_owned())));
         assert!(found.len() == 1 && found[0].contains("must not be built on rand"), "{found:?}");
+    }
+
+    #[test]
+    fn a_pure_crate_without_the_lint_file_is_found() {
+        for link in [None, Some("../other.toml".to_owned())] {
+            let found = problems(&tree("paxos", |member| member.lint_link = link));
+            assert!(found.len() == 1 && found[0].contains("clippy.toml"), "{found:?}");
+        }
     }
 
     #[test]
@@ -293,9 +291,7 @@ mod tests {
 
     #[test]
     fn a_simulator_with_threads_of_its_own_is_found() {
-        let found = problems(&tree("sim", |member| {
-            member.reaches.insert("rayon".to_owned());
-        }));
+        let found = problems(&tree("sim", |member| _ = member.reaches.insert("rayon".to_owned())));
         assert!(found.len() == 1 && found[0].contains("rayon"), "{found:?}");
     }
 

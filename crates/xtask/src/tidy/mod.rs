@@ -1,28 +1,24 @@
-//! The house rules as a program: matters of taste that do not depend on a reviewer's memory.
+//! `cargo xtask tidy`: the house rules that neither rustc nor clippy can check. The lints are in the root's `Cargo.toml`, and those that
+//! keep clocks, threads, files and sockets out of pure crates in `crates/pure-clippy.toml`.
 //!
 //! | module | rules |
 //! |---|---|
-//! | [`layers`] | which crates may import which, and what pure crates may build on |
-//! | [`purity`] | pure crates' sources name no clock, thread, environment, file, socket or random order |
-//! | [`scenarios`] | the tests in the table of scenarios exist |
-//! | [`owners`] | no file changes another file's fields |
+//! | [`layers`] | which crates may import which, and what pure crates may depend on |
+//! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
 //! | [`builds`] | the simulator has assertions; testing one crate does not change the features of its dependencies |
 //! | [`commits`] | the subjects of commits |
-//! | [`manners`] | headers, lengths, lints, leftovers, tests that sleep, paths that exist only on one machine |
-//! | `source`, [`tree`] | the input of the rules |
+//! | [`style`] | file lengths, manifests, to-do notes, ignored or sleeping tests, paths that exist only on one machine |
+//! | [`tree`] | the input of the rules |
 //!
 //! Every rule about files is a function from the [`Tree`] to [`Finding`]s, so that its tests can use small, broken trees.
 
 mod builds;
 mod commits;
+mod encapsulation;
 mod layers;
-mod manners;
 mod modules;
-mod owners;
-mod purity;
-mod scenarios;
-mod source;
+mod style;
 pub mod tree;
 
 use crate::{Failure, workspace::Workspace};
@@ -86,15 +82,7 @@ pub fn report(workspace: &Workspace, tree: &Tree, warns: impl Fn(&str) -> bool) 
 }
 
 fn check(tree: &Tree) -> Vec<Finding> {
-    let rules = [
-        layers::check,
-        purity::check,
-        owners::check,
-        modules::check,
-        manners::check,
-        scenarios::check,
-        builds::assertions,
-    ];
+    let rules = [layers::check, encapsulation::check, modules::check, style::check, builds::assertions];
     let mut findings: Vec<_> = rules.iter().flat_map(|rule| rule(tree)).collect();
     findings.sort();
     findings.dedup();

@@ -1,7 +1,7 @@
 //! Checks that a table of modules lists exactly the modules that exist, because readers who are looking for something start there.
 
 use super::{
-    Finding, source,
+    Finding,
     tree::{File, Tree},
 };
 use std::collections::BTreeSet;
@@ -18,12 +18,12 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
 
 fn differences(file: &File) -> Vec<Finding> {
     let listed: BTreeSet<&str> = rows(&file.text).flat_map(names).collect();
-    let code = source::split(&file.text).code;
-    let before = std::iter::once("").chain(code.lines());
-    let declared = code.lines().zip(before).filter(|(_, before)| *before != "#[cfg(test)]").filter_map(|(line, _)| {
-        let (before, name) = line.trim_end_matches(';').split_once("mod ")?;
-        (line.ends_with(';') && (before.is_empty() || before.starts_with("pub"))).then_some(name)
-    });
+    let before = std::iter::once("").chain(file.text.lines());
+    let declared =
+        file.text.lines().zip(before).filter(|(_, before)| *before != "#[cfg(test)]").filter_map(|(line, _)| {
+            let (before, name) = line.strip_suffix(';')?.split_once("mod ")?;
+            (before.is_empty() || before.starts_with("pub")).then_some(name)
+        });
     let declared: BTreeSet<&str> = declared.collect();
     let missing = declared.difference(&listed).map(|name| format!("the table of modules leaves out `{name}`"));
     let gone =
@@ -51,8 +51,10 @@ mod tests {
 
     fn problems(modules: &str) -> Vec<String> {
         let table = "//! A crate.\n//!\n//! | module | what it holds |\n//! |---|---|\n//! | [`one`] | this |\n//! | `two`, `three` | that |\n\n";
-        let file = File { path: "src/lib.rs".into(), text: format!("{table}{modules}") };
-        check(&Tree { files: vec![file], ..Tree::default() }).into_iter().map(|finding| finding.problem).collect()
+        check(&File::alone("src/lib.rs", &format!("{table}{modules}")))
+            .into_iter()
+            .map(|finding| finding.problem)
+            .collect()
     }
 
     #[test]

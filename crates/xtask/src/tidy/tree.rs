@@ -45,6 +45,40 @@ impl File {
     pub fn extension(&self) -> &str {
         self.path.rsplit_once('.').map_or("", |(_, extension)| extension)
     }
+
+    /// The lines of a Rust file. This relies on rustfmt's layout: it knows neither block comments nor strings over several lines.
+    pub fn lines(&self) -> impl Iterator<Item = Line<'_>> {
+        (1..).zip(self.text.lines()).map(|(number, text)| {
+            let (mut code, mut quoted, mut chars) = (String::new(), false, text.char_indices());
+            while let Some((at, next)) = chars.next() {
+                match next {
+                    '"' if !text[..at].ends_with('\'') || !text[at..].starts_with("\"'") => quoted = !quoted,
+                    '\\' if quoted => _ = chars.next(),
+                    _ if quoted => {}
+                    '/' if text[at..].starts_with("//") => return Line { number, code, comment: &text[at..] },
+                    _ => code.push(next),
+                }
+            }
+            Line { number, code, comment: "" }
+        })
+    }
+
+    /// A tree that holds only this file.
+    #[cfg(test)]
+    pub fn alone(path: &str, text: &str) -> Tree {
+        Tree { files: vec![Self { path: path.to_owned(), text: text.to_owned() }], ..Tree::default() }
+    }
+}
+
+/// A line of Rust.
+#[derive(Debug)]
+pub struct Line<'a> {
+    /// Counted from 1.
+    pub number: usize,
+    /// The code, without string literals.
+    pub code: String,
+    /// The comment at its end.
+    pub comment: &'a str,
 }
 
 /// The workspace.
@@ -224,6 +258,13 @@ mod tests {
         let nodes = [&nodes[..], &[json!({ "id": "c", "deps": [] })]].concat();
         let reached = Graph::of(&packages, &nodes).reached_from("a");
         assert_eq!(reached.into_iter().collect::<Vec<_>>(), ["b", "c"]);
+    }
+
+    #[test]
+    fn a_line_is_split_into_code_without_strings_and_a_comment() {
+        let tree = File::alone("a.rs", r#"f("x // y \" z", '"', "'") // c"#);
+        let line = tree.files[0].lines().next().unwrap();
+        assert_eq!((line.code.as_str(), line.comment), (r#"f(, '"', ) "#, "// c"));
     }
 
     #[test]

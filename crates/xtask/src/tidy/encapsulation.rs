@@ -3,7 +3,7 @@
 //! A type with methods that change it (`&mut self`) keeps its fields private. Plain data has no such methods, and its fields may be public.
 
 use super::{
-    Finding, source,
+    Finding,
     tree::{File, Tree},
 };
 use std::collections::BTreeSet;
@@ -15,8 +15,8 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
 
 /// Public fields of types that have methods that change them.
 fn shared_fields(file: &File) -> Vec<Finding> {
-    let code = source::split(&file.text).code;
-    let changing = changing(&code);
+    let code = file.lines().map(|line| line.code).collect::<Vec<_>>().join("\n");
+    let mutable_types = mutable_types(&code);
     let mut findings = Vec::new();
     let mut inside: Option<&str> = None;
     for (at, line) in code.lines().enumerate() {
@@ -24,7 +24,7 @@ fn shared_fields(file: &File) -> Vec<Finding> {
             inside = None;
         } else if let Some(name) = after(line, "struct ").filter(|_| !line.starts_with(' ') && line.ends_with('{')) {
             inside = Some(name);
-        } else if let Some(name) = inside.filter(|name| changing.contains(name))
+        } else if let Some(name) = inside.filter(|name| mutable_types.contains(name))
             && line.trim_start().starts_with("pub")
         {
             let problem =
@@ -36,9 +36,9 @@ fn shared_fields(file: &File) -> Vec<Finding> {
 }
 
 /// The types with a method that takes `&mut self`.
-fn changing(code: &str) -> BTreeSet<&str> {
+fn mutable_types(code: &str) -> BTreeSet<&str> {
     let mut of = None;
-    let mut changing = BTreeSet::new();
+    let mut mutable_types = BTreeSet::new();
     for line in code.lines() {
         if line.starts_with("impl") {
             // `impl<T> Trait for Name<T> {` also belongs to `Name`.
@@ -47,10 +47,10 @@ fn changing(code: &str) -> BTreeSet<&str> {
                 .map_or_else(|| line.split_once(' ').map_or("", |(_, rest)| rest), |(_, rest)| rest);
             of = name(rest);
         } else if line.contains("&mut self)") || line.contains("&mut self,") {
-            changing.extend(of);
+            mutable_types.extend(of);
         }
     }
-    changing
+    mutable_types
 }
 
 fn after<'a>(line: &'a str, word: &str) -> Option<&'a str> {
@@ -67,14 +67,13 @@ mod tests {
     use super::*;
 
     fn lines(path: &str, text: &str) -> Vec<usize> {
-        let file = File { path: path.into(), text: text.into() };
-        check(&Tree { files: vec![file], ..Tree::default() }).iter().map(|finding| finding.line).collect()
+        check(&File::alone(path, text)).iter().map(|finding| finding.line).collect()
     }
 
     const OPEN: &str = "pub(crate) struct Queue {\n    pub(crate) next: u64,\n    kept: u64,\n}\n";
 
     #[test]
-    fn a_type_that_changes_itself_is_changed_by_nobody_else() {
+    fn a_public_field_of_a_type_with_mutating_methods_is_found() {
         let changes = format!("{OPEN}impl Queue {{\n    fn grow(&mut self) {{}}\n}}\n");
         assert_eq!(lines("crates/host/src/queue.rs", &changes), [2]);
         let drops = format!("{OPEN}impl Drop for Queue {{\n    fn drop(&mut self) {{}}\n}}\n");
@@ -82,7 +81,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_data_may_be_taken_apart() {
+    fn plain_data_may_have_public_fields() {
         let reads = format!("{OPEN}impl Queue {{\n    fn len(&self) -> u64 {{ 0 }}\n}}\n");
         assert!(lines("crates/host/src/queue.rs", &reads).is_empty());
     }

@@ -1,5 +1,5 @@
-//! Tries the archive where nothing else is installed: follows its Containerfile in a bare Debian, without a container engine, then claims
-//! land, opens the page and starts the cluster again.
+//! The smoke test of `dist --try`: follows the Containerfile in a bare Debian, without a container engine, then claims land, fetches the
+//! page and restarts the cluster.
 
 use crate::{
     Failure,

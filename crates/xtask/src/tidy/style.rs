@@ -1,8 +1,7 @@
-//! Checks headers, lengths, lints, leftovers, tests that sleep, and paths that exist only on one machine.
+//! Checks file lengths, manifests, to-do notes, ignored or sleeping tests, and paths that exist only on one machine.
 
 use super::{
     Finding,
-    source::{self, Parts},
     tree::{File, Tree},
 };
 use crate::generate;
@@ -12,9 +11,7 @@ const LONG: usize = 500;
 /// A file with this many lines is refused: it is too long to be read to the end.
 const TOO_LONG: usize = 800;
 
-/// Macros and attributes that say "later".
-const LEFTOVERS: [&str; 4] = ["todo!", "unimplemented!", "dbg!", "#[ignore"];
-/// Words in comments that mean the same.
+/// Words in comments that mark unfinished work.
 const MARKS: [&str; 3] = ["TODO", "FIXME", "XXX"];
 /// Calls that make a test slow and still unreliable.
 const SLEEPS: [&str; 2] = ["sleep(", "sleep_until("];
@@ -32,11 +29,9 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
         match file.extension() {
             _ if RELEASED.iter().any(|folder| file.path.starts_with(folder)) => {}
             "rs" => {
-                let parts = source::split(&file.text);
                 length(file, &mut findings);
-                header(file, &mut findings);
-                leftovers(file, &parts, &mut findings);
-                sleeping(file, &parts, &mut findings);
+                leftovers(file, &mut findings);
+                sleeping(file, &mut findings);
             }
             // Generated files are not meant to be read.
             "ts" | "tsx" if file.path != generate::MESSAGES => length(file, &mut findings),
@@ -44,7 +39,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             _ => {}
         }
     }
-    on_the_map(tree, &mut findings);
+    listed_in_architecture(tree, &mut findings);
     findings
 }
 
@@ -59,40 +54,30 @@ fn length(file: &File, findings: &mut Vec<Finding>) {
     }
 }
 
-fn header(file: &File, findings: &mut Vec<Finding>) {
-    let opens_a_crate = ["/src/lib.rs", "/src/main.rs"].iter().any(|end| file.path.ends_with(end));
-    if opens_a_crate && !file.text.starts_with("//! ") {
-        findings.push(Finding::error(file.path.as_str(), 1, "a crate begins with its purpose: //! ..."));
+fn leftovers(file: &File, findings: &mut Vec<Finding>) {
+    for line in file.lines() {
+        let marks = MARKS.into_iter().filter(|mark| has_word(line.comment, mark));
+        for word in marks.chain(Some("#[ignore").filter(|ignore| has_word(&line.code, ignore))) {
+            findings.push(Finding::error(file.path.as_str(), line.number, format!("'{word}' is left over: finish it")));
+        }
     }
 }
 
-fn leftovers(file: &File, parts: &Parts, findings: &mut Vec<Finding>) {
-    let mut look = |text: &str, words: &[&str]| {
-        for (at, line) in text.lines().enumerate() {
-            for word in words.iter().filter(|word| has_word(line, word)) {
-                findings.push(Finding::error(file.path.as_str(), at + 1, format!("'{word}' is left over: finish it")));
-            }
-        }
-    };
-    look(&parts.code, &LEFTOVERS);
-    look(&parts.comments, &MARKS);
-}
-
-fn sleeping(file: &File, parts: &Parts, findings: &mut Vec<Finding>) {
+fn sleeping(file: &File, findings: &mut Vec<Finding>) {
     let folders = file.path.rsplit_once('/').map_or("", |(folders, _)| folders);
     let is_test = folders.split('/').any(|folder| folder == "tests") || file.path.ends_with("/tests.rs");
     if !is_test {
         return;
     }
-    let comments: Vec<_> = parts.comments.lines().collect();
-    let says_so = |at: usize| comments.get(at).is_some_and(|comment| has_word(comment, POLLS));
-    for (at, line) in parts.code.lines().enumerate() {
-        let sleeps = SLEEPS.iter().any(|sleep| has_word(line, sleep));
-        if sleeps && !says_so(at) && !(at > 0 && says_so(at - 1)) {
+    let mut comment_above = "";
+    for line in file.lines() {
+        let polls = has_word(line.comment, POLLS) || has_word(comment_above, POLLS);
+        if !polls && SLEEPS.iter().any(|sleep| has_word(&line.code, sleep)) {
             let problem =
                 "a test waits for a condition, never for time (a comment with the word 'polls' says that it does)";
-            findings.push(Finding::error(file.path.as_str(), at + 1, problem));
+            findings.push(Finding::error(file.path.as_str(), line.number, problem));
         }
+        comment_above = line.comment;
     }
 }
 
@@ -139,7 +124,7 @@ fn manifest(file: &File, findings: &mut Vec<Finding>) {
 }
 
 /// ARCHITECTURE.md must list every crate, so that newcomers find them all.
-fn on_the_map(tree: &Tree, findings: &mut Vec<Finding>) {
+fn listed_in_architecture(tree: &Tree, findings: &mut Vec<Finding>) {
     const MAP: &str = "ARCHITECTURE.md";
     let map = tree.text(MAP).unwrap_or_default();
     for member in &tree.members {
@@ -166,8 +151,7 @@ mod tests {
     use crate::tidy::tree::Member;
 
     fn found(path: &str, text: &str) -> Vec<Finding> {
-        let file = File { path: path.to_owned(), text: text.to_owned() };
-        check(&Tree { files: vec![file], ..Tree::default() })
+        check(&File::alone(path, text))
     }
 
     fn assert_found(path: &str, text: &str, line: usize, problem: &str) {
@@ -183,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_of_more_than_800_lines_is_refused_and_one_of_more_than_500_told_about() {
+    fn more_than_800_lines_are_an_error_and_more_than_500_a_warning() {
         for path in ["crates/a/src/b.rs", "game-client/src/b.ts"] {
             assert_fine(path, &"x\n".repeat(500));
             assert!(found(path, &"x\n".repeat(501))[0].warning);
@@ -193,21 +177,12 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_that_does_not_begin_with_its_purpose_is_found() {
-        for path in ["crates/a/src/lib.rs", "crates/a/src/main.rs"] {
-            assert_found(path, "use b;\n//! Purpose.\n", 1, "purpose");
-            assert_fine(path, "//! Purpose.\n");
-        }
-        assert_fine("crates/a/src/b.rs", "use c;\n");
-    }
-
-    #[test]
-    fn leftovers_are_found_in_code_and_not_in_literals() {
-        for leftover in ["todo!()", "unimplemented!(\"x\")", "dbg!(y)", "#[ignore] fn t() {}", "#[ignore = \"slow\"]"] {
+    fn an_ignored_test_is_found_in_code_and_not_in_literals() {
+        for leftover in ["#[ignore] fn t() {}", "#[ignore = \"slow\"]"] {
             assert_found("crates/a/src/b.rs", &format!("fn f() {{\n    {leftover}\n}}\n"), 2, "left over");
-            assert_fine("crates/a/src/b.rs", &format!("// {leftover}\nlet s = r#\"{leftover}\"#;\n"));
+            assert_fine("crates/a/src/b.rs", &format!("// {leftover}\nlet s = {leftover:?};\n"));
         }
-        assert_fine("crates/a/src/b.rs", "my_dbg!(x); #[ignored]");
+        assert_fine("crates/a/src/b.rs", "#[ignored]");
     }
 
     #[test]
