@@ -1,21 +1,21 @@
-//! `icefarm-load`: what the system does, measured from outside.
+//! `icefarm-load`: the load generator and the benchmarks.
 //!
-//! `run` lets the players of a profile loose on a cluster and reports the results; each `bench-...` command measures one thing. All of them
+//! `run` plays the players of a profile against a cluster and reports the results; each `bench-...` command measures one thing. All of them
 //! use the SDK like any other program, and check every answer.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | `cli` | the command line |
-//! | `profile` | what a run does, as users write it down |
-//! | `web` | players who come through gateways |
-//! | `crowd` | the players: where they live, what they do next, what they know (pure) |
-//! | `truth` | what answers are checked against (pure) |
-//! | `play` | `run`, from the profile to the report |
-//! | `run` | players, time and a cluster brought together |
-//! | `show`, `report` | what users see during a run, and afterwards |
-//! | `bench` | the benchmarks, each measuring one thing |
-//! | `out`, `signals` | stdout, and what ends the program early |
-//! | `cluster`, `process`, `bulk` | node processes, the kernel's figures for them, closed loops of any jobs |
+//! | `profile` | the TOML file that describes a run |
+//! | `population` | the simulated players: where they live, when they act, what they own (pure) |
+//! | `gateway_players` | players who connect over HTTP or a WebSocket |
+//! | `verify` | checks of receipts, linearizability and wallets |
+//! | `run_command` | `run`, from reading the profile to writing the report |
+//! | `run` | the event loop that drives the players against a cluster |
+//! | `progress`, `report` | the display during a run, and the reports after it |
+//! | `bench` | the benchmarks |
+//! | `cluster`, `closed_loop` | a local cluster, and a closed loop of arbitrary jobs |
+//! | `common` | code that is shared with `race` |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
 #![allow(clippy::cast_precision_loss, reason = "counts become rates and ratios for reports")]
@@ -24,17 +24,17 @@
 mod common;
 
 mod bench;
-mod bulk;
 mod cli;
+mod closed_loop;
 mod cluster;
-mod crowd;
-mod play;
+mod gateway_players;
+mod population;
 mod profile;
+mod progress;
 mod report;
 mod run;
-mod show;
-mod truth;
-mod web;
+mod run_command;
+mod verify;
 
 use clap::Parser;
 use cli::{Cli, Verb};
@@ -43,7 +43,7 @@ use common::signals::{Interrupted, Signals};
 use std::pin::{Pin, pin};
 use std::process::ExitCode;
 
-/// The cluster gave an answer that is not true: the worst that a run can find.
+/// The cluster gave an incorrect answer.
 #[derive(Debug, thiserror::Error)]
 #[error("wrong answer: {0}")]
 pub struct WrongAnswer(pub String);
@@ -53,12 +53,12 @@ pub struct WrongAnswer(pub String);
 #[error("{0}")]
 pub struct NoAnswer(pub String);
 
-/// The request makes no sense, whatever the state of the cluster.
+/// The command line or the profile is invalid.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Usage(pub String);
 
-/// All answers were true, but the results are worse than the profile demands.
+/// All answers were correct, but the results are worse than the profile demands.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub struct Missed(pub String);
@@ -81,7 +81,7 @@ fn main() -> ExitCode {
         Ok(runtime) => runtime,
         Err(error) => return failed(&error.into()),
     };
-    // The others are over soon, or stop by themselves.
+    // The other commands end soon, or handle signals themselves.
     let has_cluster =
         !matches!(cli.verb, Verb::Run(_) | Verb::Merge(_) | Verb::Compare(_) | Verb::Paths(_) | Verb::Partitions(_));
     // Behind a pointer, the code of all verbs is compiled once, and not for each way in which tokio can run it.
@@ -114,7 +114,7 @@ fn failed(failure: &Failure) -> ExitCode {
 
 async fn run(verb: Verb) -> Result<(), Failure> {
     match verb {
-        Verb::Run(args) => Box::pin(play::run(&args)).await,
+        Verb::Run(args) => Box::pin(run_command::run(&args)).await,
         Verb::Merge(args) => report::merge::run(&args),
         Verb::Compare(args) => report::compare::run(&args),
         Verb::BenchClaims(args) => bench::claims::bench(&args).await,

@@ -1,6 +1,6 @@
 //! The command line of `race`.
 
-use crate::cores::Library;
+use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::work::{Peer, Work};
 use clap::{Args, Parser, Subcommand};

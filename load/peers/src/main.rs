@@ -1,4 +1,4 @@
-//! `race`: Ice Age Farmland beside its peers, on one machine, in one run.
+//! `race`: compares Ice Age Farmland with its peers (etcd, ZooKeeper, Redis, PostgreSQL) on one machine, in one run.
 //!
 //! Each round starts every peer anew, alone on the machine, gives all of them the same work at the same depths, and stops them again; the
 //! order rotates from round to round. The results are medians over the rounds, and ratios within a round. The CPU of servers and client is
@@ -7,16 +7,16 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `cli` | the command line |
-//! | `work` | the peers, and the work they are given |
-//! | `serve` | a peer's server processes, with the settings that suit it best |
-//! | `drive` | a peer's client: it keeps a fixed number of operations in flight and checks every answer |
-//! | `meter`, `process` | what is counted, and the kernel's figures for processes |
-//! | `floors` | what no system can beat on this machine |
-//! | `cores` | consensus libraries alone, in one thread |
-//! | `rounds` | the whole race, round by round |
-//! | `profile` | where the time of a claim goes |
-//! | `report` | medians, ratios, goals: as a table, as JSON, as a page |
-//! | `out`, `signals` | stdout, and what ends the program early |
+//! | `work` | the peers, and the workloads that they are given |
+//! | `servers` | a peer's server processes, with the settings that suit it best |
+//! | `clients` | a peer's client: it keeps a fixed number of operations in flight and checks every answer |
+//! | `meter`, `subprocess` | the measurement of a closed loop, and the child process in which it runs |
+//! | `floors` | baselines that no system can beat on this machine |
+//! | `consensus` | consensus libraries alone, in one thread |
+//! | `rounds` | the command `run`, round by round |
+//! | `profile` | the CPU profile of a claim |
+//! | `report` | medians, ratios and goals, as text, JSON and HTML |
+//! | `common` | code that is shared with `icefarm-load` |
 
 #![deny(clippy::print_stdout, reason = "`say!` does not panic on a closed pipe")]
 #![allow(clippy::cast_precision_loss, reason = "counts become rates and ratios for reports")]
@@ -27,14 +27,14 @@
 mod common;
 
 mod cli;
-mod cores;
-mod drive;
+mod clients;
+mod consensus;
 mod floors;
 mod meter;
 mod profile;
 mod report;
 mod rounds;
-mod serve;
+mod servers;
 mod subprocess;
 mod work;
 
@@ -54,9 +54,9 @@ fn main() -> ExitCode {
         Verb::Show(args) => report::show(&args),
         Verb::Profile(args) => runtime.block_on(profile::run(&args)),
         Verb::Paths(args) => runtime.block_on(profile::paths::run(&args)),
-        Verb::Drive(task) => runtime.block_on(drive::run(&task)),
+        Verb::Drive(task) => runtime.block_on(clients::run(&task)),
         Verb::Floor(task) => runtime.block_on(floors::run(&task)),
-        Verb::Core(task) => cores::run(&task),
+        Verb::Core(task) => consensus::run(&task),
     };
     match ended {
         Ok(()) => ExitCode::SUCCESS,

@@ -3,11 +3,11 @@
 use crate::Failure;
 use crate::cli::RunArgs;
 use crate::common::signals::Signals;
-use crate::cores::Library;
+use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::meter::Measured;
-use crate::report::{self, Race, Runner, Sample, Subject};
-use crate::serve::Servers;
+use crate::report::{self, Race, Sample, Subject, System};
+use crate::servers::Servers;
 use crate::subprocess::Measurement;
 use crate::work::{Peer, Work, word};
 use std::path::{Path, PathBuf};
@@ -87,7 +87,7 @@ impl Rounds<'_> {
             let depths = self.depths(work.depths()).into_iter().filter(|depth| *depth <= peer.most_in_flight());
             for in_flight in depths {
                 match drive(&mut servers, work, in_flight, self.args.seconds).await {
-                    Ok(measured) => self.add(round, Runner::Peer(peer), Subject::Work(work), in_flight, measured),
+                    Ok(measured) => self.add(round, System::Peer(peer), Subject::Work(work), in_flight, measured),
                     // One missing figure is no reason to lose the others, so it is reported at the end.
                     Err(failure) => self.missing.push(format!("round {round}: {failure}")),
                 }
@@ -101,7 +101,7 @@ impl Rounds<'_> {
             for in_flight in self.depths(depths) {
                 let flags = [("floor", word(floor)), ("data", self.data.display().to_string())];
                 let measured = Measurement::start("floor", in_flight, self.args.seconds, &flags)?.finish().await?;
-                self.add(round, Runner::Floor(floor), Subject::Floor, in_flight, measured);
+                self.add(round, System::Floor(floor), Subject::Floor, in_flight, measured);
             }
         }
         Ok(())
@@ -111,7 +111,7 @@ impl Rounds<'_> {
         for in_flight in self.depths(&Library::DEPTHS) {
             for library in Library::ALL {
                 let core = Measurement::start("core", in_flight, self.args.seconds, &[("library", word(library))])?;
-                self.add(round, Runner::Core(library), Subject::Core, in_flight, core.finish().await?);
+                self.add(round, System::Core(library), Subject::Core, in_flight, core.finish().await?);
             }
         }
         Ok(())
@@ -123,7 +123,7 @@ impl Rounds<'_> {
         own.iter().copied().filter(|depth| asked.is_empty() || asked.contains(depth)).collect()
     }
 
-    fn add(&mut self, round: u32, runner: Runner, subject: Subject, in_flight: usize, measured: Measured) {
+    fn add(&mut self, round: u32, runner: System, subject: Subject, in_flight: usize, measured: Measured) {
         let (minutes, rounds) = (self.begun.elapsed().as_secs() / 60, self.args.rounds);
         let (who, what) = (runner.title(), subject.title());
         eprintln!(

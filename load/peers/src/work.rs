@@ -1,4 +1,4 @@
-//! The peers, and the work they are given.
+//! The systems that take part in the race, their settings, and the workloads.
 
 use clap::ValueEnum;
 use serde::{Deserialize, Serialize};

@@ -5,9 +5,9 @@ use crate::bench::floors;
 use crate::cli::BenchArgs;
 use crate::cluster::{Cluster, Resources, Shape};
 use crate::common::fresh_land::FreshLand;
-use crate::crowd::names::Names;
+use crate::population::names::Names;
 use crate::run::distribution::Distribution;
-use crate::{Failure, WrongAnswer, bulk};
+use crate::{Failure, WrongAnswer, closed_loop};
 use bytes::Bytes;
 use client::{Client, Job, Success};
 use harness::procfs;
@@ -101,7 +101,7 @@ pub fn check_claimed(player: PlayerName, field: FieldId, success: &Success) -> R
 }
 
 /// Claims fresh fields for all players in turn, with `depth` in flight. Any answer but a successful claim ends the run.
-pub async fn closed_loop(
+pub async fn claim_fresh_land(
     client: &Client,
     land: &mut FreshLand,
     claimants: &Claimants,
@@ -122,7 +122,7 @@ pub async fn closed_loop(
     });
     let open = |_: &_| end.is_none_or(|end| Instant::now() < end);
     let (mut latency, mut all) = (Distribution::of_times(), 0_u64);
-    bulk::run(client, depth, claims.take(count).take_while(open), |(field, player), success, took| {
+    closed_loop::run(client, depth, claims.take(count).take_while(open), |(field, player), success, took| {
         check_claimed(player, field, success)?;
         all += 1;
         if took.ended >= warm && end.is_none_or(|end| took.ended < end) {
@@ -167,7 +167,7 @@ pub async fn bench(args: &BenchArgs) -> Result<(), Failure> {
             eprintln!("claims: {players} players, {depth} in flight, {per_chunk} a chunk");
             let before = Resources::of(&client).await?;
             let time = Until::Time(Duration::from_secs(args.seconds));
-            let outcome = closed_loop(&client, &mut land, &claimants, per_chunk, depth.max(1), time).await?;
+            let outcome = claim_fresh_land(&client, &mut land, &claimants, per_chunk, depth.max(1), time).await?;
             let after = Resources::of(&client).await?;
             runs.push(Run::new(players, depth, per_chunk, &outcome, &before, &after));
         }

@@ -2,8 +2,8 @@
 
 use crate::Failure;
 use crate::bench::claims::{check_claimed, claim};
-use crate::bulk;
 use crate::cli::FailoverArgs;
+use crate::closed_loop;
 use crate::cluster::{Cluster, Shape};
 use client::Client;
 use hdrhistogram::Histogram;
@@ -32,7 +32,7 @@ pub async fn bench(args: &FailoverArgs) -> Result<(), Failure> {
     let killed = Instant::now();
     let mut latency = Histogram::<u64>::new(3)?;
     let jobs = fields.iter().map(|field| (claim(player, *field), *field));
-    bulk::run(&client, fields.len(), jobs, |field, success, _| {
+    closed_loop::run(&client, fields.len(), jobs, |field, success, _| {
         latency.record(u64::try_from(killed.elapsed().as_millis())?.max(1))?;
         check_claimed(player, field, success)
     })

@@ -137,9 +137,10 @@ async fn grow(args: &GrowthArgs) -> Result<(), Failure> {
     let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), shape).await?;
     let claimants = Claimants::new(PLAYERS);
     eprintln!("claiming {} fields", args.fields);
-    let mut owned =
-        claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields)).await?.all_claims;
-    let highest = claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Time(TIME)).await?;
+    let mut owned = claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields))
+        .await?
+        .all_claims;
+    let highest = claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Time(TIME)).await?;
     owned += highest.all_claims;
     let rate = args.rate.unwrap_or(highest.per_s() / 2.0);
     land.leave_chunk();

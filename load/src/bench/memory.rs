@@ -1,4 +1,4 @@
-//! Measures the memory and CPU of a cluster that is full, or idle.
+//! `fill` and `idle`: the memory and CPU of a cluster that is full, or idle.
 
 use crate::Failure;
 use crate::bench::claims;
@@ -10,7 +10,7 @@ use std::time::Duration;
 
 /// The number of claims in flight while land is being filled.
 const IN_FLIGHT: usize = 4_096;
-/// How long after its start a cluster has come to rest.
+/// How long a new cluster takes to finish the work of its start.
 const START_UP_TIME: Duration = Duration::from_secs(5);
 
 /// Fills a world and shows the memory it takes: of each node, and for each further field. Logs, caches and buffers grow to their full size
@@ -24,8 +24,9 @@ pub async fn fill(args: &FillArgs) -> Result<(), Failure> {
     let mut claimed = 0;
     for fields in [first, args.fields - first] {
         let until = claims::Until::Count(fields);
-        claimed +=
-            claims::closed_loop(&client, &mut land, &claimants, args.per_chunk, IN_FLIGHT, until).await?.all_claims;
+        claimed += claims::claim_fresh_land(&client, &mut land, &claimants, args.per_chunk, IN_FLIGHT, until)
+            .await?
+            .all_claims;
         claimants.skip(usize::try_from(fields)?);
         usages.push((claimed, Resources::of(&client).await?));
     }

@@ -1,5 +1,4 @@
-//! Each benchmark measures one thing and shows the best that is possible beside it: claims and reads beside an echo and a sync, and the
-//! cost of failures, rebuilds and years of use.
+//! The benchmarks. Each measures one thing, where possible beside a baseline such as an echo or a sync.
 //!
 //! | module | what it measures |
 //! |---|---|
@@ -14,7 +13,7 @@
 //! | `soak`, `memory` | whether disk and memory level off, and where |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
-//! | `floors` | what no system can beat on this machine |
+//! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
 //! | `stats`, `claims_report` | (medians and ratios; the report of `claims`) |
 

@@ -5,7 +5,7 @@
 
 use crate::bench::stats::{figure, median, percentile};
 use crate::cli::PartitionsArgs;
-use crate::crowd::home::Map;
+use crate::population::home::Map;
 use crate::profile::{Changes, Profile};
 use crate::report::plots::{Series, by_rank};
 use crate::{Failure, Usage};

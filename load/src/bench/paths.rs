@@ -90,9 +90,9 @@ fn counted(path: Path, times: u64) -> Result<u64, Failure> {
     valgrind.args(["paths", "--path", path.name(), "--times", &times.to_string()]);
     let output = valgrind.stdin(Stdio::null()).stdout(Stdio::null()).output();
     let output = output.map_err(|error| format!("valgrind, which counts instructions, cannot be started: {error}"))?;
-    let said = String::from_utf8_lossy(&output.stderr);
-    let count = said.lines().find_map(|line| line.split_once("Collected : ")?.1.trim().parse().ok());
-    count.ok_or_else(|| format!("valgrind did not count {}: {said}", path.name()).into())
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    let count = stderr.lines().find_map(|line| line.split_once("Collected : ")?.1.trim().parse().ok());
+    count.ok_or_else(|| format!("valgrind did not count {}: {stderr}", path.name()).into())
 }
 
 fn write(paths: &[Path], file: &FilePath) -> Result<(), Failure> {

@@ -4,8 +4,8 @@ use crate::bench::claims::{self, Claimants, PLAYERS, Until};
 use crate::bench::floors;
 use crate::bench::stats::median;
 use crate::bench::stats::{Summary, figure, ratio};
-use crate::bulk;
 use crate::cli::ReadsArgs;
+use crate::closed_loop;
 use crate::cluster::{Cluster, Shape, total};
 use crate::common::fresh_land::FreshLand;
 use crate::run::distribution::Distribution;
@@ -61,7 +61,7 @@ impl Fixture {
         let claimants = Claimants::new(PLAYERS);
         let fields = land.take(usize::try_from(FIELDS)?);
         let mut land = FreshLand::new(client.terrain(), 0);
-        claims::closed_loop(&client, &mut land, &claimants, 32, 256, Until::Count(FIELDS)).await?;
+        claims::claim_fresh_land(&client, &mut land, &claimants, 32, 256, Until::Count(FIELDS)).await?;
         Ok(Self { cluster, client, fields })
     }
 
@@ -75,7 +75,7 @@ impl Fixture {
         let mut latency = Distribution::of_times();
         let before = total(&self.client, |node| node.peer_frames).await?;
         let mut all = 0_u64;
-        bulk::run(&self.client, depth, jobs, |expected, success, took| {
+        closed_loop::run(&self.client, depth, jobs, |expected, success, took| {
             match success {
                 Success::Field { field, .. } if field.field == expected && field.owner.is_some() => {}
                 other => return Err(WrongAnswer(format!("{expected} is owned, and was read as {other:?}")).into()),

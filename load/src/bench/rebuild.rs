@@ -3,8 +3,8 @@
 use crate::bench::claims::{self, Claimants, PLAYERS, Until, check_claimed, claim};
 use crate::bench::open_loop::OpenLoop;
 use crate::bench::stats::figure;
-use crate::bulk;
 use crate::cli::RebuildArgs;
+use crate::closed_loop;
 use crate::cluster::{Cluster, Shape, total};
 use crate::common::fresh_land::FreshLand;
 use crate::{Failure, WrongAnswer};
@@ -38,7 +38,7 @@ pub async fn bench(args: &RebuildArgs) -> Result<(), Failure> {
     let (cluster, client, mut land) = Cluster::launch(args.common.data.clone(), shape).await?;
     fill(&client, &mut land, args.fields).await?;
     let claimants = Claimants::new(PLAYERS);
-    let highest = claims::closed_loop(&client, &mut land, &claimants, 64, 4_096, Until::Time(TIME)).await?;
+    let highest = claims::claim_fresh_land(&client, &mut land, &claimants, 64, 4_096, Until::Time(TIME)).await?;
     let highest = highest.per_s();
     let rate = highest / 2.0;
     eprintln!("at most {highest:.0} claims a second; half of that from now on");
@@ -101,7 +101,7 @@ async fn fill(client: &Client, land: &mut FreshLand, fields: u64) -> Result<(), 
     });
     let claims = claims.zip(0_u64..).map(|((job, tag), nth)| (job, (tag, nth))).take(usize::try_from(fields)?);
     let mut reported = Instant::now();
-    bulk::run(client, 4_096, claims, |((player, field), nth), success, taken| {
+    closed_loop::run(client, 4_096, claims, |((player, field), nth), success, taken| {
         if taken.ended - reported > PROGRESS_INTERVAL {
             reported = taken.ended;
             eprintln!("  {nth} of {fields}");

@@ -13,12 +13,12 @@ pub async fn bench(args: &RestartArgs) -> Result<(), Failure> {
     let (mut cluster, client, mut land) = Cluster::launch(args.common.data.clone(), Shape::default()).await?;
     let claimants = Claimants::new(PLAYERS);
     eprintln!("claiming {} fields", args.fields);
-    claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields)).await?;
+    claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Count(args.fields)).await?;
     client.close().await;
     cluster.shut_down()?;
     let clean = cluster.up()?;
     let client = cluster.connect().await?;
-    claims::closed_loop(&client, &mut land, &claimants, 32, 4_096, Until::Count(MORE)).await?;
+    claims::claim_fresh_land(&client, &mut land, &claimants, 32, 4_096, Until::Count(MORE)).await?;
     cluster.kill_all();
     client.close().await;
     let killed = cluster.up()?;

@@ -1,7 +1,7 @@
 //! Measures what a claim costs as the system grows: with more active shards, more voters, and more land that is already owned.
 
 use crate::Failure;
-use crate::bench::claims::{Claimants, Outcomes, PLAYERS, Until, closed_loop};
+use crate::bench::claims::{Claimants, Outcomes, PLAYERS, Until, claim_fresh_land};
 use crate::bench::stats::figure;
 use crate::cli::ScaleArgs;
 use crate::cluster::{Cluster, Resources, Shape};
@@ -75,11 +75,11 @@ async fn measure(
 ) -> Result<Row, Failure> {
     eprintln!("{size} {grows}");
     let (cluster, client, mut land) = Cluster::launch(data, shape).await?;
-    let filled = closed_loop(&client, &mut land, claimants, args.per_chunk, FILLING, Until::Count(owned)).await?;
+    let filled = claim_fresh_land(&client, &mut land, claimants, args.per_chunk, FILLING, Until::Count(owned)).await?;
     let before = Resources::of(&client).await?;
     let until = Until::Time(Duration::from_secs(args.seconds));
     let outcome: Outcomes =
-        closed_loop(&client, &mut land, claimants, args.per_chunk, args.in_flight as usize, until).await?;
+        claim_fresh_land(&client, &mut land, claimants, args.per_chunk, args.in_flight as usize, until).await?;
     let after = Resources::of(&client).await?;
     cluster.finish(client).await?;
     let thousands = figure(outcome.all_claims.max(1)) / 1e3;

@@ -84,7 +84,7 @@ async fn run(
     .await?;
     let time = Until::Time(Duration::from_secs(args.seconds));
     let claimants = Claimants::new(PLAYERS);
-    let outcome = claims::closed_loop(client, land, &claimants, 32, args.in_flight.max(1), time).await?;
+    let outcome = claims::claim_fresh_land(client, land, &claimants, 32, args.in_flight.max(1), time).await?;
     Ok((outcome.latency.ms(0.99), outcome.per_s()))
 }
 

@@ -1,8 +1,8 @@
 //! Claims, plants, harvests and abandons the same land over and over. Its use of disk and memory must level off.
 
 use crate::bench::stats::figure;
-use crate::bulk;
 use crate::cli::SoakArgs;
+use crate::closed_loop;
 use crate::cluster::{Cluster, Resources, Shape};
 use crate::{Failure, WrongAnswer};
 use client::{Client, Job, Success};
@@ -107,7 +107,7 @@ async fn run_pass(
 ) -> Result<Sample, Failure> {
     let begin = Instant::now();
     let jobs = fields.iter().map(|field| (job(*field), *field));
-    bulk::run(client, DEPTH, jobs, |field, success, _| match success {
+    closed_loop::run(client, DEPTH, jobs, |field, success, _| match success {
         Success::Command { outcome: Outcome::Done { deed: done, .. }, .. }
             if std::mem::discriminant(done) == std::mem::discriminant(&deed) =>
         {

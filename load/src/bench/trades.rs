@@ -6,9 +6,9 @@ use crate::bench::stats::{Summary, ratio};
 use crate::cli::TradesArgs;
 use crate::cluster::{Cluster, Shape};
 use crate::common::fresh_land::FreshLand;
-use crate::crowd::dice::Dice;
+use crate::population::rng::Rng;
 use crate::run::distribution::Distribution;
-use crate::truth::check_wallets;
+use crate::verify::check_wallets;
 use crate::{Failure, Usage, WrongAnswer};
 use client::{Client, Error, Player, ReadOptions};
 use serde::Serialize;
@@ -167,7 +167,7 @@ async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration)
 /// A player of the crowd: accepts whatever it is offered, and offers to others what it owns. Returns how often it traded.
 async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64, Error> {
     let player = client.player(&bidder(me))?;
-    let mut dice = Dice::new(0, me, 0);
+    let mut rng = Rng::new(0, me, 0);
     let mut owned: Option<FieldId> = None;
     let mut trades = 0;
     while Instant::now() < until {
@@ -190,7 +190,7 @@ async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64,
                     continue;
                 }
                 for _ in 0..BIDDERS {
-                    let other = client.player(&bidder(dice.below(crowd)))?.name();
+                    let other = client.player(&bidder(rng.below(crowd)))?.name();
                     let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
                     let offered = player.offer_trade(other, gives, Goods::default(), OFFER_LIFETIME).await;
                     if let Err(error @ (Error::Unavailable { .. } | Error::Closed)) = offered {

@@ -7,9 +7,9 @@ use crate::bench::claims::{check_claimed, claim};
 use crate::bench::stats::figure;
 use crate::cli::ViewersArgs;
 use crate::cluster::{Cluster, Resources, Shape};
-use crate::web::frames::{Frame, Land};
-use crate::web::socket::{Message as ToGateway, PING, encoded};
-use crate::{Failure, NoAnswer, bulk};
+use crate::gateway_players::frames::{Frame, Land};
+use crate::gateway_players::socket::{Message as ToGateway, PING, encoded};
+use crate::{Failure, NoAnswer, closed_loop};
 use client::Client;
 use futures_util::{SinkExt, StreamExt};
 use hdrhistogram::Histogram;
@@ -163,7 +163,7 @@ async fn claim_land(client: &Client) -> Result<(PlayerName, Vec<FieldId>), Failu
         fields.extend(here.filter(|field| client.terrain().at(*field).claimable()).step_by(13).take(OWNED));
     }
     let claims = fields.iter().map(|field| (claim(player, *field), *field));
-    bulk::run(client, 256, claims, |field, success, _| check_claimed(player, field, success)).await?;
+    closed_loop::run(client, 256, claims, |field, success, _| check_claimed(player, field, success)).await?;
     Ok((player, fields))
 }
 
@@ -366,7 +366,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_quantile_is_that_of_what_came_between_two_looks() {
+    fn a_quantile_covers_only_the_time_between_two_scrapes() {
         let before = [(0.01, 100), (0.03, 100), (f64::INFINITY, 100)];
         let after = [(0.01, 150), (0.03, 199), (f64::INFINITY, 200)];
         assert_eq!(quantile(&before, &after, 0.5), Some(0.01));

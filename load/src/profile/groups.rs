@@ -1,4 +1,4 @@
-//! Groups of players: who comes when, and does what.
+//! The `[[groups]]` of a profile: each group's size, arrival, mix of actions and phases.
 
 use super::arrival::{Arrival, Curve};
 use super::{MAX_PLAYERS, Period, Rate, Timing, Weight, within};
@@ -12,7 +12,7 @@ const MAX_THROUGH: u32 = 20_000;
 /// The longest name of a group, so that tables stay narrow.
 const MAX_NAME: usize = 16;
 
-/// Players who have their habits in common.
+/// Players with the same behaviour.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Group {
@@ -60,7 +60,7 @@ pub struct Join {
     pub over: Period,
 }
 
-/// What is different from a moment on, until the next phase begins.
+/// A change of rate or mix that lasts until the next phase.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Phase {
@@ -128,7 +128,7 @@ impl Group {
         self.arrival.curve(self.players, &self.phases)
     }
 
-    /// What is wrong with the group, if anything.
+    /// Validates the group; the error names it.
     pub(super) fn check(&self, run: Timing) -> Result<(), String> {
         let wrong = self.problem(run).err();
         match wrong {

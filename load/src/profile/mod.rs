@@ -1,21 +1,21 @@
-//! A profile: what a run does, as users write it down. `load/profiles` has examples with comments.
+//! The profile: the TOML file that describes a run. `load/profiles` has examples with comments.
 //!
-//! Everything that is recognizably wrong is refused when the profile is read, with the line and the values that are allowed there.
+//! Errors name the line and the values that are allowed there.
 //!
 //! | module | what it holds |
 //! |---|---|
 //! | `arrival` | when players act |
-//! | `doing` | the actions that are counted and measured |
-//! | `groups` | groups of players, with their habits |
-//! | `values` | values that can only be valid |
+//! | `action_kind` | the actions that are counted and measured |
+//! | `groups` | groups of players |
+//! | `values` | validated value types |
 
+mod action_kind;
 mod arrival;
-mod doing;
 mod groups;
 mod values;
 
+pub use action_kind::ActionKind;
 pub use arrival::{Arrival, Curve};
-pub use doing::Doing;
 pub use groups::{Group, Join, MAX_GROUPS, Mix, Through};
 pub use values::{Period, Rate, Share, Weight};
 
@@ -203,7 +203,7 @@ pub struct Fault {
     pub at: Period,
     /// What happens.
     #[serde(rename = "do")]
-    pub deed: FaultDeed,
+    pub kind: FaultKind,
     /// The node that it happens to.
     #[serde(deserialize_with = "values::node")]
     pub node: NodeId,
@@ -212,7 +212,7 @@ pub struct Fault {
 /// What can happen to a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum FaultDeed {
+pub enum FaultKind {
     /// The node is killed (SIGKILL).
     Kill,
     /// The node is started again after it was killed or stopped.
@@ -223,7 +223,7 @@ pub enum FaultDeed {
     Resume,
 }
 
-impl FaultDeed {
+impl FaultKind {
     /// The word that profiles and reports use.
     pub fn word(self) -> &'static str {
         match self {
@@ -313,7 +313,7 @@ impl Profile {
                 group.players = u32::try_from(scaled).unwrap_or(u32::MAX).max(1);
                 others += group.players;
             }
-            // What rounding left over is in the first group.
+            // The first group gets the remainder.
             self.groups[0].players = players.saturating_sub(others);
             self.players.count = players;
         }
@@ -402,10 +402,10 @@ impl Profile {
         if let Some(late) = faults.iter().find(|fault| fault.at.0 >= run.duration.0) {
             return Err(format!("faults: one is due at {}, when the run has ended ({})", late.at, run.duration));
         }
-        let known = |word: &String| word == "all" || Doing::ALL.iter().any(|doing| doing.word() == word);
+        let known = |word: &String| word == "all" || ActionKind::ALL.iter().any(|kind| kind.word() == word);
         match self.pass.p99_ms.keys().find(|word| !known(word)) {
             Some(word) => {
-                let words: Vec<&str> = Doing::ALL.iter().map(|doing| doing.word()).collect();
+                let words: Vec<&str> = ActionKind::ALL.iter().map(|kind| kind.word()).collect();
                 Err(format!("pass.p99_ms.{word}: there is no such thing to do; name all, {}", words.join(", ")))
             }
             None => Ok(()),

@@ -1,3 +1,5 @@
+//! Tests of profile parsing, validation and rate curves.
+
 use super::*;
 use std::time::Duration;
 
@@ -39,7 +41,7 @@ fn the_profiles_that_come_with_it_can_be_read() {
 
 #[test]
 fn a_mistake_is_named_with_its_line_and_what_is_allowed() {
-    for (wrong, said) in [
+    for (wrong, expected) in [
         (PLAIN.replace("claim = 1", "clam = 1"), "line 8"),
         (PLAIN.replace("claim = 1", "clam = 1"), "unknown field `clam`"),
         (PLAIN.replace("claim = 1", "claim = -1"), "it must be 0 to 1,000,000"),
@@ -68,7 +70,7 @@ fn a_mistake_is_named_with_its_line_and_what_is_allowed() {
         (format!("{PLAIN}[cluster]\nvoters = 4"), "cluster.voters = 4: it must be 1 to 3"),
     ] {
         let refusal = refused(&wrong);
-        assert!(refusal.starts_with("test.toml: ") && refusal.contains(said), "{said}:\n{refusal}");
+        assert!(refusal.starts_with("test.toml: ") && refusal.contains(expected), "{expected}:\n{refusal}");
     }
 }
 
@@ -94,7 +96,7 @@ mix = { claim = 1 }
 "#;
 
 #[test]
-fn groups_have_habits_of_their_own() {
+fn each_group_has_its_own_rate_and_mix() {
     let profile = Profile::parse("test.toml", GROUPS).unwrap();
     assert_eq!((profile.players.count, profile.rate()), (400, Some(80.0)));
     let curve = profile.groups[0].curve().unwrap();
@@ -105,7 +107,7 @@ fn groups_have_habits_of_their_own() {
 
 #[test]
 fn a_mistake_in_a_group_is_named_with_the_group() {
-    for (wrong, said) in [
+    for (wrong, expected) in [
         (GROUPS.replace("name = \"regulars\"", ""), "missing field `name`"),
         (GROUPS.replace("farm = 1", "fram = 1"), "unknown field `fram`"),
         (GROUPS.replace("times = 0.1", "times = 0"), "above 0"),
@@ -119,7 +121,7 @@ fn a_mistake_in_a_group_is_named_with_the_group() {
         (PLAIN.replace("[mix]\nclaim = 1", ""), "[mix] is missing"),
     ] {
         let refusal = refused(&wrong);
-        assert!(refusal.starts_with("test.toml: ") && refusal.contains(said), "{said}:\n{refusal}");
+        assert!(refusal.starts_with("test.toml: ") && refusal.contains(expected), "{expected}:\n{refusal}");
     }
 }
 

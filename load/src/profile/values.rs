@@ -1,4 +1,4 @@
-//! Value types that can only hold valid values.
+//! Validated value types of a profile: periods, rates, weights and shares.
 
 use paxos::NodeId;
 use serde::{Deserialize, Deserializer, de::Error};

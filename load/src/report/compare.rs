@@ -1,9 +1,9 @@
-//! Compares two runs.
+//! The command `compare`: two reports side by side, optionally as a regression check.
 
 use super::Report;
 use crate::cli::CompareArgs;
 use crate::profile::{Rate, Share};
-use crate::show::share;
+use crate::progress::share;
 use crate::{Failure, Missed, Usage};
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ const THROUGHPUT: &str = "answered a second";
 const CPU: &str = "servers CPU s per 1,000";
 const P99: &str = " p99 ms";
 const ALL_P99: &str = "all p99 ms";
-/// Scripts know this row by what it once was: syncs of all commands.
+/// The row counts the syncs of all commands; scripts rely on this name.
 const SYNCS: &str = "syncs per claim";
 const UNANSWERED: &str = "unanswered share";
 
@@ -63,7 +63,7 @@ fn is_check(args: &CompareArgs) -> bool {
     [min_throughput, max_p99, max_cpu].into_iter().any(Option::is_some) || max_unanswered.is_some()
 }
 
-/// Why a report's figures say nothing about its cluster, however good they look.
+/// The reasons why a report is not a valid measurement of its cluster.
 fn flaws(name: &str, report: &Report) -> impl Iterator<Item = String> {
     let Report { wrong_answers, saturated, interrupted, ref unchecked, .. } = *report;
     let flaws = [
@@ -117,7 +117,7 @@ fn rows(a: &Report, b: &Report) -> Vec<Row> {
     words.sort();
     words.dedup();
     for word in words {
-        // Where nothing was answered, nothing was fast.
+        // A latency without samples must not count as zero.
         let of = |report: &Report| report.latency_ms.get(word).copied().filter(|latency| latency.count > 0);
         row(format!("{word} p50 ms"), &|report| of(report).map(|latency| latency.p50));
         row(format!("{word}{P99}"), &|report| of(report).map(|latency| latency.p99));
@@ -170,7 +170,7 @@ mod tests {
     }
 
     #[test]
-    fn no_limit_is_met_by_figures_that_say_nothing() {
+    fn a_flawed_report_meets_no_limit() {
         let good = part(1, 9, 1);
         let flawed: [(Flaw, &str); 4] = [
             (|report| report.wrong_answers = 2, "has wrong answers: 2"),
@@ -178,12 +178,12 @@ mod tests {
             (|report| report.interrupted = true, "was ended early"),
             (|report| report.unchecked = Some("n1 is down".to_owned()), "could not be checked at its end: n1 is down"),
         ];
-        for (flaw, said) in flawed {
+        for (flaw, expected) in flawed {
             let mut bad = good.clone();
             flaw(&mut bad);
             let limit = |args: &mut CompareArgs| args.min_throughput = Some(Rate(0.5));
             for (name, ended) in [("A", compared(&bad, &good, limit)), ("B", compared(&good, &bad, limit))] {
-                assert!(misses(ended, &format!("{name} {said}")), "{name} {said}");
+                assert!(misses(ended, &format!("{name} {expected}")), "{name} {expected}");
             }
             assert!(compared(&good, &bad, |_| {}).is_ok(), "without a limit this only shows figures");
         }

@@ -36,7 +36,7 @@ pub fn page(report: &Report) -> Result<String, Failure> {
     verdict(&mut page, report)?;
     tiles(&mut page, report)?;
     latencies(&mut page, report)?;
-    pictures(&mut page, report)?;
+    charts(&mut page, report)?;
     counts(&mut page, report)?;
     origin(&mut page, report)?;
     Ok(page)
@@ -58,8 +58,8 @@ fn verdict(page: &mut String, report: &Report) -> Result<(), Failure> {
             "<p class=bad>{} WRONG ANSWERS. The figures below are worth nothing.</p><ul>",
             report.wrong_answers
         )?;
-        for sentence in &report.wrong {
-            write!(page, "<li><pre>{}</pre>", escaped(sentence))?;
+        for description in &report.wrong {
+            write!(page, "<li><pre>{}</pre>", escaped(description))?;
         }
         page.push_str("</ul>");
     }
@@ -143,25 +143,25 @@ fn latencies(page: &mut String, report: &Report) -> Result<(), Failure> {
     Ok(())
 }
 
-fn pictures(page: &mut String, report: &Report) -> Result<(), Failure> {
+fn charts(page: &mut String, report: &Report) -> Result<(), Failure> {
     let line = |of: &dyn Fn(&Second) -> f64| -> Vec<(f64, f64)> {
         let seconds = report.seconds.iter().enumerate();
         seconds.map(|(nth, second)| (nth as f64 + 1.0 - report.warm_up_s, of(second))).collect()
     };
-    let mut picture = |title: &str, svg: String| write!(page, "<h2>{title}</h2>{svg}");
+    let mut chart = |title: &str, svg: String| write!(page, "<h2>{title}</h2>{svg}");
     let done = vec![
         Series { name: "answered", points: line(&|second| second.done as f64) },
         Series { name: "unanswered", points: line(&|second| second.errors as f64) },
     ];
     let axes = Axes { x: "seconds", y: "a second", log: false };
-    picture("Throughput over time", over_time(report, &axes, &done)?)?;
+    chart("Throughput over time", over_time(report, &axes, &done)?)?;
     if !report.groups.is_empty() {
         let done = |nth: usize| line(&|second| second.groups.get(nth).map_or(0.0, |done| *done as f64));
         let groups = report.groups.iter().enumerate();
         let groups: Vec<_> = groups.map(|(nth, group)| Series { name: &group.name, points: done(nth) }).collect();
-        picture("Throughput of each group over time", over_time(report, &axes, &groups)?)?;
+        chart("Throughput of each group over time", over_time(report, &axes, &groups)?)?;
     }
-    // Where nobody was answered or gave up there is no latency, least of all a low one.
+    // A second without answers or errors has no latency, so the line has a gap there.
     let waits =
         |of: fn(&Second) -> f64| line(&|second| if second.done + second.errors > 0 { of(second) } else { plots::GAP });
     let times = [
@@ -170,13 +170,13 @@ fn pictures(page: &mut String, report: &Report) -> Result<(), Failure> {
         Series { name: "p99.9", points: waits(|second| second.p999_ms) },
     ];
     let axes = Axes { x: "seconds", y: "ms", log: true };
-    picture("Latency over time", over_time(report, &axes, &times)?)?;
-    picture("Latency distribution", at_quantiles("ms", "all", &report.quantiles)?)?;
+    chart("Latency over time", over_time(report, &axes, &times)?)?;
+    chart("Latency distribution", at_quantiles("ms", "all", &report.quantiles)?)?;
     if report.staleness_ms.is_some() {
         let stale = [Series { name: "stale", points: line(&|second| second.stale_share * 1e2) }];
         let axes = Axes { x: "seconds", y: "% of weaker reads", log: false };
-        picture("Stale share over time", over_time(report, &axes, &stale)?)?;
-        picture("Staleness distribution", at_quantiles("ms stale", "weaker reads", &report.staleness_quantiles)?)?;
+        chart("Stale share over time", over_time(report, &axes, &stale)?)?;
+        chart("Staleness distribution", at_quantiles("ms stale", "weaker reads", &report.staleness_quantiles)?)?;
     }
     Ok(())
 }

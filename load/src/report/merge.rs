@@ -1,4 +1,4 @@
-//! Puts the reports of generators that shared a run together.
+//! The command `merge`: combines the reports of generators that shared a run.
 //!
 //! Latencies and staleness come from the histograms, so their quantiles are those of all players. A second's quantiles are the highest of
 //! any generator, since no histogram of a single second is kept.
@@ -7,7 +7,7 @@ use super::{
     Cpu, HDR, Latency, MORE, NOT_BEGUN, PerPlayer, Report, histograms, latency, quantiles, stale_quantiles, staleness,
 };
 use crate::cli::MergeArgs;
-use crate::profile::Doing;
+use crate::profile::ActionKind;
 use crate::run::distribution::Distribution;
 use crate::{Failure, Missed, Usage};
 use std::collections::BTreeMap;
@@ -95,8 +95,8 @@ fn add(whole: &mut Report, mut part: Report, nth: f64) {
     // (Not all actions: those that never began have latencies too.)
     let answers = |report: &Report| report.throughput_per_s * report.duration_s;
     let writes = |report: &Report| {
-        let kinds = Doing::ALL.iter().filter(|doing| doing.is_write());
-        kinds.filter_map(|doing| report.latency_ms.get(doing.word())).map(|latency| latency.count).sum::<u64>() as f64
+        let kinds = ActionKind::ALL.iter().filter(|kind| kind.is_write());
+        kinds.filter_map(|kind| report.latency_ms.get(kind.word())).map(|latency| latency.count).sum::<u64>() as f64
     };
     // The mean of a figure that is per answer, or per command.
     let mean = |a: f64, b: f64, weigh: &dyn Fn(&Report) -> f64| {
@@ -218,18 +218,18 @@ mod tests {
     }
 
     #[test]
-    fn only_all_parts_together_are_the_whole() {
+    fn a_merge_needs_each_part_exactly_once() {
         let mut third = part(2, 1, 1);
         third.part = Some((2, 3));
         let mut again = part(1, 1, 1);
         "elsewhere".clone_into(&mut again.command);
-        for (other, said) in [(third, "not all parts"), (again, "the same part")] {
-            assert!(merged_of(vec![part(1, 1, 1), other]).is_err_and(|why| why.contains(said)), "{said}");
+        for (other, expected) in [(third, "not all parts"), (again, "the same part")] {
+            assert!(merged_of(vec![part(1, 1, 1), other]).is_err_and(|why| why.contains(expected)), "{expected}");
         }
     }
 
     #[test]
-    fn a_whole_with_a_part_that_could_not_be_checked_fails_as_that_part_did() {
+    fn a_merge_fails_like_its_unchecked_part() {
         let folder = harness::TempDir::new("merge").unwrap();
         let mut other = part(2, 1, 1);
         other.unchecked = Some("n1 is down".to_owned());

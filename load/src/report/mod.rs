@@ -1,4 +1,4 @@
-//! What a run leaves behind: `report.json` for scripts, `report.html` for people, and the histograms themselves.
+//! The report of a run: `report.json` for scripts, `report.html` for people, and the raw histograms.
 
 pub mod compare;
 #[cfg(test)]
@@ -9,12 +9,12 @@ pub mod merge;
 pub mod plots;
 
 use crate::common::{grouped, grouped_rate, hardware};
-use crate::profile::{Doing, Profile};
+use crate::profile::{ActionKind, Profile};
+use crate::progress::share;
 use crate::run::Plan;
 use crate::run::distribution::Distribution;
-use crate::run::results::{Results, Second, Shown};
+use crate::run::results::{Results, RunOutcome, Second};
 use crate::run::servers::Server;
-use crate::show::share;
 use crate::{Failure, Missed, NoAnswer, WrongAnswer};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -28,7 +28,7 @@ const HTML: &str = "report.html";
 const HDR: &str = "latency.hdr";
 /// Other histograms, which `merge` needs: adding up all histograms of the file above gives all actions that began.
 const MORE: &str = "more.hdr";
-/// The one of those that never began.
+/// The tag of the histogram of actions that never began.
 const NOT_BEGUN: &str = "not_begun";
 
 /// If 1 of 100 actions begins later than this because earlier answers are missing, the players did less than they were to do.
@@ -226,12 +226,12 @@ pub struct StormRow {
 
 impl Report {
     /// Builds the report.
-    pub fn new(name: &str, plan: &Plan, shown: &Shown, servers: &[Server], command: String) -> Self {
-        let (results, steps) = (&shown.results, shown.steps.histogram());
+    pub fn new(name: &str, plan: &Plan, outcome: &RunOutcome, servers: &[Server], command: String) -> Self {
+        let (results, steps) = (&outcome.results, outcome.steps.histogram());
         let done = results.done.max(1) as f64;
-        let per_s = |done: u64| done as f64 / shown.time.as_secs_f64().max(f64::MIN_POSITIVE);
+        let per_s = |done: u64| done as f64 / outcome.time.as_secs_f64().max(f64::MIN_POSITIVE);
         let mut latency_ms = BTreeMap::from([("all".to_owned(), latency(&results.all))]);
-        latency_ms.extend(kinds(shown).map(|(doing, kind)| (doing.word().to_owned(), latency(kind))));
+        latency_ms.extend(kinds(outcome).map(|(kind, times)| (kind.word().to_owned(), latency(times))));
         let counts =
             |map: &BTreeMap<&'static str, u64>| map.iter().map(|(word, count)| ((*word).to_owned(), *count)).collect();
         let mut versions: BTreeMap<String, String> =
@@ -242,29 +242,33 @@ impl Report {
             about: plan.profile.about.clone(),
             seed: plan.seed,
             part: Some((plan.part.nth + 1, plan.part.of)),
-            duration_s: shown.time.as_secs_f64(),
+            duration_s: outcome.time.as_secs_f64(),
             players: plan.profile.players.count,
             throughput_per_s: per_s(results.done),
             latency_ms,
             errors: counts(&results.errors),
             rejected: counts(&results.rejected),
-            retries: shown.retries,
+            retries: outcome.retries,
             wrong_answers: results.wrong,
-            wrong: results.sentences.clone(),
+            wrong: results.violations.clone(),
             staleness_ms: (results.weak_reads > 0).then(|| {
                 let stale_share = share(results.stale_reads, results.weak_reads);
                 staleness(&results.staleness, &results.bounds, stale_share, results.weak_reads)
             }),
             cpu_s_per_1000: Cpu {
-                servers: shown.servers.map(|spent| spent.cpu_s * 1e3 / done),
-                client: shown.client_cpu_s * 1e3 / done,
+                servers: outcome.servers.map(|usage| usage.cpu_s * 1e3 / done),
+                client: outcome.client_cpu_s * 1e3 / done,
             },
-            syncs_per_claim: shown
+            syncs_per_claim: outcome
                 .servers
                 .filter(|_| results.writes > 0)
-                .map(|spent| spent.syncs / results.writes as f64),
-            checked: Checked { fields: shown.verified, contested_operations: shown.ordered, wallets: shown.wallets },
-            unchecked: shown.unchecked.clone(),
+                .map(|usage| usage.syncs / results.writes as f64),
+            checked: Checked {
+                fields: outcome.verified,
+                contested_operations: outcome.ordered,
+                wallets: outcome.wallets,
+            },
+            unchecked: outcome.unchecked.clone(),
             generator_late_p99_ms: results.late.ms(0.99),
             held_up_p99_ms: results.held_up.ms(0.99),
             per_player: Some(PerPlayer {
@@ -273,16 +277,16 @@ impl Report {
                 p50: steps.value_at_quantile(0.5),
                 max: steps.max(),
             }),
-            saturated: shown.saturated,
-            interrupted: shown.interrupted.is_some(),
-            began_ms: shown
+            saturated: outcome.saturated,
+            interrupted: outcome.interrupted.is_some(),
+            began_ms: outcome
                 .began
                 .duration_since(UNIX_EPOCH)
                 .ok()
                 .and_then(|since| u64::try_from(since.as_millis()).ok()),
-            bytes_per_player: shown.bytes_per_player,
-            faults: (shown.faults.iter())
-                .map(|(at, deed, node)| FaultMark { at_s: at.as_secs_f64(), what: format!("{} {node}", deed.word()) })
+            bytes_per_player: outcome.bytes_per_player,
+            faults: (outcome.faults.iter())
+                .map(|(at, kind, node)| FaultMark { at_s: at.as_secs_f64(), what: format!("{} {node}", kind.word()) })
                 .collect(),
             seconds: results.seconds.clone(),
             groups: (results.groups.iter())
@@ -303,7 +307,7 @@ impl Report {
                 .collect(),
             warm_up_s: plan.profile.run.warm_up.0.as_secs_f64(),
             hardware: hardware::hardware(),
-            servers_beside: Some(servers.iter().all(|server| server.beside)),
+            servers_beside: Some(servers.iter().all(|server| server.is_local)),
             versions,
             command,
             missed: Vec::new(),
@@ -381,18 +385,18 @@ impl Report {
     }
 
     /// Writes all files into an existing folder.
-    pub fn write(&self, folder: &Path, shown: &Shown) -> Result<(), Failure> {
+    pub fn write(&self, folder: &Path, outcome: &RunOutcome) -> Result<(), Failure> {
         let put = |name: &str, bytes: &[u8]| put(&folder.join(name), bytes);
         self.write_pages(folder)?;
-        let latencies = kinds(shown).map(|(doing, kind)| (doing.word().to_owned(), kind));
-        put(HDR, &histograms::write(latencies, shown.time)?)?;
+        let latencies = kinds(outcome).map(|(kind, times)| (kind.word().to_owned(), times));
+        put(HDR, &histograms::write(latencies, outcome.time)?)?;
         let groups =
-            shown.results.groups.iter().enumerate().map(|(nth, group)| (format!("group{nth}"), &group.latency));
-        let storms = shown.results.storms.iter().enumerate().map(|(nth, storm)| (format!("storm{nth}"), &storm.back));
-        let Results { staleness, bounds, not_begun, .. } = &shown.results;
+            outcome.results.groups.iter().enumerate().map(|(nth, group)| (format!("group{nth}"), &group.latency));
+        let storms = outcome.results.storms.iter().enumerate().map(|(nth, storm)| (format!("storm{nth}"), &storm.back));
+        let Results { staleness, bounds, not_begun, .. } = &outcome.results;
         let others = [("staleness", staleness), ("bounds", bounds), (NOT_BEGUN, not_begun)];
         let others = others.map(|(word, times)| (word.to_owned(), times));
-        put(MORE, &histograms::write(groups.chain(storms).chain(others), shown.time)?)
+        put(MORE, &histograms::write(groups.chain(storms).chain(others), outcome.time)?)
     }
 
     /// Writes the report for scripts and for people, without the histograms.
@@ -467,7 +471,7 @@ impl Report {
             "wrong answers: {} (looked again at {fields} fields, ordered {contested_operations} contested operations{counted})",
             self.wrong_answers
         ));
-        lines.extend(self.wrong.iter().map(|sentence| format!("WRONG: {sentence}")));
+        lines.extend(self.wrong.iter().map(|description| format!("WRONG: {description}")));
         if self.saturated {
             let late = self.generator_late_p99_ms;
             lines.push(format!(
@@ -490,8 +494,8 @@ fn put(path: &Path, bytes: &[u8]) -> Result<(), Failure> {
 }
 
 /// The latencies of each kind of action that took place.
-fn kinds(shown: &Shown) -> impl Iterator<Item = (Doing, &Distribution)> {
-    let kinds = Doing::ALL.into_iter().zip(&shown.results.kinds);
+fn kinds(outcome: &RunOutcome) -> impl Iterator<Item = (ActionKind, &Distribution)> {
+    let kinds = ActionKind::ALL.into_iter().zip(&outcome.results.kinds);
     kinds.filter(|(_, kind)| !kind.histogram().is_empty())
 }
 
@@ -522,16 +526,16 @@ fn quantiles(times: &Distribution) -> Vec<(f64, f64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::crowd::Part;
+    use crate::population::Part;
     use std::time::Duration;
 
     #[test]
-    fn servers_that_have_ended_by_now_ran_where_they_ran() {
+    fn the_report_uses_the_location_recorded_while_the_servers_ran() {
         let text = "about = ''\n[players]\ncount = 1\n[mix]\nclaim = 1\n[arrival]\nrate = 1";
         let profile = Profile::parse("test", text).unwrap();
         let part = Part { nth: 0, of: 1 };
         let plan = Plan { profile, seed: 7, part, times: 1.0, token: String::new(), start_at: None };
-        let shown = Shown {
+        let outcome = RunOutcome {
             results: Results::default(),
             time: Duration::from_secs(1),
             servers: None,
@@ -548,12 +552,13 @@ mod tests {
             steps: Distribution::counting([1].into_iter()),
             bytes_per_player: 0,
         };
-        for beside in [true, false] {
+        for is_local in [true, false] {
             // This process is not a node, as if another had taken the id of one that has ended.
             let (node, pid) = (paxos::NodeId(1), std::process::id());
-            let server = Server { node, http: String::new(), pid, beside, data: String::new(), version: String::new() };
-            let report = Report::new("test", &plan, &shown, &[server], String::new());
-            assert_eq!(report.servers_beside, Some(beside));
+            let server =
+                Server { node, http: String::new(), pid, is_local, data: String::new(), version: String::new() };
+            let report = Report::new("test", &plan, &outcome, &[server], String::new());
+            assert_eq!(report.servers_beside, Some(is_local));
         }
     }
 }

@@ -67,13 +67,13 @@ fn plot(axes: &Axes<'_>, series: &[Series<'_>], xs: Range<f64>, marks: &[FaultMa
     let mut svg = String::new();
     {
         let area = SVGBackend::with_string(&mut svg, SIZE).into_drawing_area();
-        area.fill(&WHITE).map_err(said)?;
+        area.fill(&WHITE).map_err(plot_error)?;
         if axes.log && high > 0.0 {
             draw(&area, axes, series, (xs, (low.min(high) / 1.5..high * 1.5).log_scale()), marks, low / 1.5)?;
         } else {
             draw(&area, axes, series, (xs, 0.0..high.max(1.0)), marks, 0.0)?;
         }
-        area.present().map_err(said)?;
+        area.present().map_err(plot_error)?;
     }
     Ok(svg)
 }
@@ -93,7 +93,7 @@ where
     let begin = xs.start;
     let mut chart = ChartBuilder::on(area);
     chart.margin(10).x_label_area_size(36).y_label_area_size(70);
-    let mut chart = chart.build_cartesian_2d(xs, ys).map_err(said)?;
+    let mut chart = chart.build_cartesian_2d(xs, ys).map_err(plot_error)?;
     let range = chart.y_range();
     let mut mesh = chart.configure_mesh();
     mesh.x_desc(axes.x).y_desc(axes.y).light_line_style(WHITE.mix(0.0)).axis_style(GREY);
@@ -101,30 +101,30 @@ where
         .y_label_formatter(&|y| figure(*y))
         .label_style(("sans-serif", 13))
         .draw()
-        .map_err(said)?;
+        .map_err(plot_error)?;
     if begin < 0.0 {
         let warm_up = Rectangle::new([(begin, range.start), (0.0, range.end)], GREY.mix(0.12).filled());
-        chart.draw_series([warm_up]).map_err(said)?;
+        chart.draw_series([warm_up]).map_err(plot_error)?;
     }
     for (series, color) in series.iter().zip(COLORS) {
         let above = |part: &[(f64, f64)]| part.iter().map(|(x, y)| (*x, y.max(floor))).collect::<Vec<_>>();
         // A point between two gaps is no line, and would not be seen.
         let alone = parts(&series.points).filter(|part| part.len() == 1).flat_map(above);
-        chart.draw_series(alone.map(|point| Circle::new(point, 2, color.filled()))).map_err(said)?;
+        chart.draw_series(alone.map(|point| Circle::new(point, 2, color.filled()))).map_err(plot_error)?;
         let lines = parts(&series.points).map(|part| PathElement::new(above(part), color.stroke_width(2)));
-        let legend = chart.draw_series(lines).map_err(said)?;
+        let legend = chart.draw_series(lines).map_err(plot_error)?;
         legend.label(series.name).legend(move |(x, y)| PathElement::new([(x, y), (x + 18, y)], color.stroke_width(2)));
     }
     for mark in marks {
         let line = PathElement::new([(mark.at_s, range.start), (mark.at_s, range.end)], RED.mix(0.7));
-        chart.draw_series([line]).map_err(said)?;
+        chart.draw_series([line]).map_err(plot_error)?;
         let style = ("sans-serif", 13).into_font().color(&RED);
-        chart.draw_series([Text::new(mark.what.clone(), (mark.at_s, range.end), style)]).map_err(said)?;
+        chart.draw_series([Text::new(mark.what.clone(), (mark.at_s, range.end), style)]).map_err(plot_error)?;
     }
     if series.len() > 1 {
         let mut labels = chart.configure_series_labels();
         labels.position(SeriesLabelPosition::MiddleRight).background_style(WHITE.mix(0.8)).border_style(GREY);
-        labels.label_font(("sans-serif", 13)).draw().map_err(said)?;
+        labels.label_font(("sans-serif", 13)).draw().map_err(plot_error)?;
     }
     Ok(())
 }
@@ -152,7 +152,7 @@ fn trimmed(value: f64) -> String {
 }
 
 #[allow(clippy::needless_pass_by_value, reason = "for map_err")]
-fn said(error: impl std::fmt::Display) -> Failure {
+fn plot_error(error: impl std::fmt::Display) -> Failure {
     format!("a plot cannot be drawn: {error}").into()
 }
 

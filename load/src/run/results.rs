@@ -1,9 +1,9 @@
 //! The results of a run, as plain data.
 
 use super::distribution::Distribution;
-use super::spent::Spent;
+use super::server_usage::ServerUsage;
 use crate::Interrupted;
-use crate::profile::{Doing, FaultDeed};
+use crate::profile::{ActionKind, FaultKind};
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -14,20 +14,20 @@ pub type Counts = BTreeMap<&'static str, u64>;
 
 /// The results of a run, and what it took.
 #[derive(Debug)]
-pub struct Shown {
-    /// What the players found.
+pub struct RunOutcome {
+    /// The counts and latencies of the players' actions.
     pub results: Results,
     /// The measured time, without the warm-up.
     pub time: Duration,
     /// The resources that all servers used during the measured time, divided by the number of generators; `None` if a server did not
     /// report.
-    pub servers: Option<Spent>,
+    pub servers: Option<ServerUsage>,
     /// The CPU seconds that the generator used during the measured time.
     pub client_cpu_s: f64,
     /// Attempts that were repeated in the measured time because the cluster was overloaded.
     pub retries: u64,
     /// The faults that were injected, and when, from the end of the warm-up.
-    pub faults: Vec<(Duration, FaultDeed, NodeId)>,
+    pub faults: Vec<(Duration, FaultKind, NodeId)>,
     /// The number of fields that were read again at the end.
     pub verified: usize,
     /// Why they could not be read, if the cluster did not answer any more.
@@ -48,13 +48,13 @@ pub struct Shown {
     pub bytes_per_player: u64,
 }
 
-/// What the players found.
+/// The counts and latencies of the players' actions.
 #[derive(Debug, Default)]
 pub struct Results {
     /// The latencies of all actions. One that was never answered counts as at least as late as the time-out.
     pub all: Distribution,
-    /// The latencies of each kind of action, by its index in [`Doing::ALL`].
-    pub kinds: [Distribution; Doing::ALL.len()],
+    /// The latencies of each kind of action, by its index in [`ActionKind::ALL`].
+    pub kinds: [Distribution; ActionKind::ALL.len()],
     /// How long players have waited for turns that never began. They are among all actions, and of no kind.
     pub not_begun: Distribution,
     /// The delay from when a player could act to when its action was sent: the generator's own part of the latency.
@@ -73,10 +73,10 @@ pub struct Results {
     pub rejected: Counts,
     /// Actions that were never answered, by reason.
     pub errors: Counts,
-    /// Answers that cannot be true, including those during the warm-up.
+    /// Incorrect answers, including those during the warm-up.
     pub wrong: u64,
     /// Descriptions of the first of them.
-    pub sentences: Vec<String>,
+    pub violations: Vec<String>,
     /// Turns that were due in the measured time, whether or not an answer ever came.
     pub due: u64,
     /// Actions answered in the measured time, which count for the throughput.
@@ -85,7 +85,7 @@ pub struct Results {
     pub writes: u64,
     /// The results second by second.
     pub seconds: Vec<Second>,
-    /// What the players of each group found; none if the profile has no groups.
+    /// The results of each group; none if the profile has no groups.
     pub groups: Vec<GroupResults>,
     /// The storms of reconnects.
     pub storms: Vec<Storm>,
@@ -102,7 +102,7 @@ pub struct Storm {
     pub back: Distribution,
 }
 
-/// What the players of a group found.
+/// The counts and latencies of one group.
 #[derive(Debug)]
 pub struct GroupResults {
     /// The group's name.
@@ -148,7 +148,7 @@ pub struct Second {
 }
 
 impl GroupResults {
-    /// Nothing yet, of so many players.
+    /// Empty results of a group.
     pub fn new(name: &str, players: u32) -> Self {
         Self { name: name.to_owned(), players, latency: Distribution::of_times(), done: 0, errors: 0 }
     }

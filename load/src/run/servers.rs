@@ -1,4 +1,4 @@
-//! What nodes report at `/metrics`, and which processes they are.
+//! Lists a cluster's nodes and their processes, and fetches and parses their `/metrics`.
 
 use crate::{Failure, NoAnswer};
 use client::{Client, NodeState};
@@ -12,16 +12,16 @@ use tokio::net::TcpStream;
 use tokio::time::{sleep, timeout};
 
 /// A node that has not answered by then is treated as silent.
-const PATIENCE: Duration = Duration::from_secs(2);
-/// How long a node that was started again may take to answer, and the time between two looks.
-const RETURN: Duration = Duration::from_secs(30);
-const LOOK: Duration = Duration::from_millis(100);
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(2);
+/// How long a node that was started again may take to answer, and the time between two polls.
+const RESTART_TIMEOUT: Duration = Duration::from_secs(30);
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// The most bytes of a page of metrics that are read.
-const LONGEST: usize = 16 << 20;
+const MAX_PAGE_BYTES: usize = 16 << 20;
 
 /// What a node has counted and measured since it was started.
 #[derive(Clone, Copy, Debug)]
-pub struct Figures {
+pub struct Metrics {
     /// When the node was asked.
     pub at: Instant,
     /// When its process started, in seconds since the Unix epoch. After a restart it is another process, which counts from zero.
@@ -38,8 +38,8 @@ pub struct Figures {
     pub refusals: f64,
 }
 
-impl Figures {
-    /// Those of a node that has said nothing.
+impl Metrics {
+    /// All metrics at zero.
     pub fn nothing(at: Instant) -> Self {
         Self { at, began: 0.0, cpu_s: 0.0, memory: 0.0, syncs: 0.0, leads: 0.0, refusals: 0.0 }
     }
@@ -54,8 +54,8 @@ pub struct Server {
     pub http: String,
     /// Its process id, on its own machine.
     pub pid: u32,
-    /// Whether that is this machine. It was looked up while the node ran: a process that has ended does not tell.
-    pub beside: bool,
+    /// Whether the node runs on this machine. This is looked up early, because the process may end later.
+    pub is_local: bool,
     /// Its data directory, on its own machine.
     pub data: String,
     /// The version of its program.
@@ -71,7 +71,7 @@ pub async fn servers(client: &Client) -> Result<Vec<Server>, Failure> {
                 node: report.node,
                 http: report.http,
                 pid: report.pid,
-                beside: is_a_node(report.pid),
+                is_local: is_a_node(report.pid),
                 data: report.data,
                 version: report.version,
             })
@@ -86,7 +86,7 @@ pub async fn after_faults(client: &Client) -> Result<Vec<Server>, Failure> {
     let begin = Instant::now();
     loop {
         match servers(client).await {
-            Err(failure) if failure.is::<NoAnswer>() && begin.elapsed() < RETURN => sleep(LOOK).await,
+            Err(failure) if failure.is::<NoAnswer>() && begin.elapsed() < RESTART_TIMEOUT => sleep(POLL_INTERVAL).await,
             listed => return listed,
         }
     }
@@ -98,8 +98,8 @@ fn is_a_node(pid: u32) -> bool {
 }
 
 /// Scrapes all nodes concurrently; `None` for a node that does not answer in time.
-pub async fn all(servers: &[Server]) -> Vec<Option<Figures>> {
-    let scrape = async |server: &Server| Some(read(&timeout(PATIENCE, page(&server.http)).await.ok()?.ok()?));
+pub async fn all(servers: &[Server]) -> Vec<Option<Metrics>> {
+    let scrape = async |server: &Server| Some(read(&timeout(SCRAPE_TIMEOUT, page(&server.http)).await.ok()?.ok()?));
     futures_util::future::join_all(servers.iter().map(scrape)).await
 }
 
@@ -111,30 +111,30 @@ pub async fn page(http: &str) -> Result<String, Failure> {
     let connection = tokio::spawn(connection);
     let request = Request::get("/metrics").header(header::HOST, http).body(Empty::<Bytes>::new())?;
     let answer = sender.send_request(request).await?;
-    let body = Limited::new(answer.into_body(), LONGEST).collect().await;
+    let body = Limited::new(answer.into_body(), MAX_PAGE_BYTES).collect().await;
     connection.abort();
     let body = body.map_err(|error| format!("/metrics of {http}: {error}"))?.to_bytes();
     Ok(String::from_utf8(body.to_vec())?)
 }
 
 /// Reads the figures, and sums those that have labels.
-fn read(page: &str) -> Figures {
-    let mut figures = Figures::nothing(Instant::now());
+fn read(page: &str) -> Metrics {
+    let mut metrics = Metrics::nothing(Instant::now());
     for line in page.lines().filter(|line| !line.starts_with('#')) {
         let Some((name, value)) = line.rsplit_once(' ') else { continue };
         let name = name.split_once('{').map_or(name, |(name, _)| name);
         let figure = match name {
-            "process_start_time_seconds" => &mut figures.began,
-            "process_cpu_seconds_total" => &mut figures.cpu_s,
-            "process_resident_memory_bytes" => &mut figures.memory,
-            "icefarm_log_syncs_total" => &mut figures.syncs,
-            "icefarm_shards_led" => &mut figures.leads,
-            "icefarm_refusals_total" => &mut figures.refusals,
+            "process_start_time_seconds" => &mut metrics.began,
+            "process_cpu_seconds_total" => &mut metrics.cpu_s,
+            "process_resident_memory_bytes" => &mut metrics.memory,
+            "icefarm_log_syncs_total" => &mut metrics.syncs,
+            "icefarm_shards_led" => &mut metrics.leads,
+            "icefarm_refusals_total" => &mut metrics.refusals,
             _ => continue,
         };
         *figure += value.parse().unwrap_or(0.0);
     }
-    figures
+    metrics
 }
 
 #[cfg(test)]
@@ -146,7 +146,7 @@ mod tests {
         let page = "# HELP icefarm_log_syncs_total Syncs of the log\n# TYPE icefarm_log_syncs_total counter\n\
             icefarm_log_syncs_total 12\nicefarm_refusals_total{reason=\"moved\"} 3\n\
             icefarm_refusals_total{reason=\"overloaded\"} 4\nprocess_cpu_seconds_total 1.25\nother{a=\"b c\"} 9\n";
-        let figures = read(page);
-        assert_eq!((figures.syncs, figures.refusals, figures.cpu_s, figures.leads), (12.0, 7.0, 1.25, 0.0));
+        let metrics = read(page);
+        assert_eq!((metrics.syncs, metrics.refusals, metrics.cpu_s, metrics.leads), (12.0, 7.0, 1.25, 0.0));
     }
 }

@@ -1,8 +1,8 @@
 //! Shows where the time of a claim goes: in a cluster of three nodes, one of which leads every shard so that leader and follower can be
 //! told apart, under the closed loop of the race.
 
-mod paper;
-mod parts;
+mod breakdown;
+mod document;
 pub mod paths;
 mod perf;
 
@@ -11,21 +11,21 @@ use crate::cli::ProfileArgs;
 use crate::common::signals::Signals;
 use crate::meter::Measured;
 use crate::report::Race;
-use crate::serve::Servers;
+use crate::servers::Servers;
 use crate::work::{Peer, Work};
+use breakdown::Costs;
 use harness::procfs::tree_cpu_seconds as cpu_seconds;
-use parts::Costs;
 use paxos::NodeId;
 use std::time::Duration;
 
 /// How long a client runs before the servers are measured: its own warm-up, and a little more.
-const LEAD: Duration = Duration::from_secs(2);
+const WARM_UP: Duration = Duration::from_secs(2);
 /// By how many seconds the load outlasts what is measured under it.
 const MARGIN: u64 = 4;
 
 /// The results of a profiling run.
 #[derive(Debug)]
-pub struct Found {
+pub struct Profiled {
     /// Claims in flight.
     in_flight: usize,
     /// The closed loop alone, with no profiler attached.
@@ -49,20 +49,20 @@ pub async fn run(args: &ProfileArgs) -> Result<(), Failure> {
     perf::check()?;
     let icefarm = std::path::absolute(&args.icefarm)?;
     let race = args.race.as_deref().map(Race::read).transpose()?;
-    let paper = paper::Paper::open(&args.out.join("PERFORMANCE.md"))?;
+    let document = document::Document::open(&args.out.join("PERFORMANCE.md"))?;
     let data = args.data.clone().unwrap_or_else(std::env::temp_dir);
     let mut signals = Signals::listen()?;
     let mut servers = Servers::start(Peer::Ours, &data, &icefarm)?;
-    let found = signals.interruptible(measure(args, &mut servers)).await;
-    let found = found.inspect_err(|_| eprintln!("race: ended early: nothing was written"))?;
-    for (role, stacks) in &found.graphs {
+    let profiled = signals.interruptible(measure(args, &mut servers)).await;
+    let profiled = profiled.inspect_err(|_| eprintln!("race: ended early: nothing was written"))?;
+    for (role, stacks) in &profiled.graphs {
         let title = format!("{role}, claims, {} in flight", args.in_flight);
         perf::draw(stacks, &title, &args.out.join(format!("flame-{role}.svg")))?;
     }
-    paper.write(&found, race.as_ref(), args.scale.as_deref())
+    document.write(&profiled, race.as_ref(), args.scale.as_deref())
 }
 
-async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Found, Failure> {
+async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Profiled, Failure> {
     let cluster = servers.cluster().ok_or("only our own cluster is profiled")?;
     for shard in 1..=harness::Size::default().shards {
         cluster.run(&["admin", "transfer-leader", &shard.to_string(), "n1"])?;
@@ -73,7 +73,7 @@ async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Found, Fai
 
     eprintln!("CPU of each process");
     let load = servers.drive(Work::Claims, args.in_flight, args.seconds + MARGIN)?;
-    tokio::time::sleep(LEAD).await;
+    tokio::time::sleep(WARM_UP).await;
     let before = (cpu_seconds(&[leader])?, cpu_seconds(&followers)?);
     tokio::time::sleep(Duration::from_secs(args.seconds)).await;
     let after = (cpu_seconds(&[leader])?, cpu_seconds(&followers)?);
@@ -83,7 +83,7 @@ async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Found, Fai
 
     eprintln!("system calls");
     let load = servers.drive(Work::Claims, args.in_flight, args.seconds + MARGIN)?;
-    tokio::time::sleep(LEAD).await;
+    tokio::time::sleep(WARM_UP).await;
     let (of_leader, of_follower) =
         tokio::try_join!(perf::calls(leader, args.seconds), perf::calls(followers[0], args.seconds))?;
     let under_calls = load.finish().await?;
@@ -94,7 +94,7 @@ async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Found, Fai
     for (role, pid) in [("leader", leader), ("follower", followers[0])] {
         eprintln!("stacks of the {role}");
         let load = servers.drive(Work::Claims, args.in_flight, args.seconds + MARGIN)?;
-        tokio::time::sleep(LEAD).await;
+        tokio::time::sleep(WARM_UP).await;
         let stacks = perf::stacks(pid, args.seconds, servers.folder()).await?;
         load.finish().await?;
         costs.push(Costs::of(&stacks));
@@ -102,7 +102,7 @@ async fn measure(args: &ProfileArgs, servers: &mut Servers) -> Result<Found, Fai
     }
     servers.check()?;
     let [leader_costs, follower_costs] = <[Costs; 2]>::try_from(costs).map_err(|_| "two were measured")?;
-    Ok(Found {
+    Ok(Profiled {
         in_flight: args.in_flight,
         client: loaded.client_cpu * 1e3,
         leader: micros(after.0 - before.0),

@@ -11,7 +11,7 @@ use tokio::process::Command;
 const PATHS: [&str; 9] = ["paxos-slot", "claim", "plant", "request", "answer", "pack", "unpack", "terrain", "bucket"];
 
 /// The function that runs a path; the rest of the process is preparation.
-const GOING: &str = "paths::Scene::run;";
+const PATH_FUNCTION: &str = "paths::Scene::run;";
 
 /// Draws the flame graphs of all paths.
 pub async fn run(args: &PathsArgs) -> Result<(), Failure> {
@@ -22,16 +22,16 @@ pub async fn run(args: &PathsArgs) -> Result<(), Failure> {
         let mut command = Command::new(&args.load);
         // It is killed once it has been sampled for long enough.
         command.args(["paths", "--path", path, "--seconds", &(2 * args.seconds + 10).to_string()]);
-        let mut going = command.stdin(Stdio::null()).kill_on_drop(true).spawn().map_err(|error| {
+        let mut running = command.stdin(Stdio::null()).kill_on_drop(true).spawn().map_err(|error| {
             format!("{}: {error}: `cargo build --release -p icefarm-load` makes it", args.load.display())
         })?;
-        let pid = going.id().ok_or_else(|| format!("{path} ended at once"))?;
+        let pid = running.id().ok_or_else(|| format!("{path} ended at once"))?;
         let stacks = signals.interruptible(perf::stacks(pid, args.seconds, &args.out)).await.inspect_err(|_| {
             let _ = std::fs::remove_file(args.out.join(format!("{pid}.perf")));
         })?;
-        going.kill().await?;
-        let going = |stack: &String| Some(stack.split_once(GOING)?.1.to_owned());
-        let stacks: Vec<String> = stacks.iter().filter_map(going).collect();
+        running.kill().await?;
+        let running = |stack: &String| Some(stack.split_once(PATH_FUNCTION)?.1.to_owned());
+        let stacks: Vec<String> = stacks.iter().filter_map(running).collect();
         if stacks.is_empty() {
             return Err(format!("perf saw nothing of {path}").into());
         }

@@ -58,8 +58,8 @@ pub async fn stacks(pid: u32, seconds: u64, folder: &Path) -> Result<Vec<String>
     let recorded =
         record.kill_on_drop(true).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::piped()).output().await?;
     if !recorded.status.success() {
-        let said = String::from_utf8_lossy(&recorded.stderr);
-        return Err(format!("perf cannot look at process {pid}: {}", said.trim()).into());
+        let stderr = String::from_utf8_lossy(&recorded.stderr);
+        return Err(format!("perf cannot look at process {pid}: {}", stderr.trim()).into());
     }
     let mut script = Command::new("perf");
     script.args(["script", "--no-inline", "-i"]).arg(&file);

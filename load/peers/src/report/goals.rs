@@ -1,8 +1,8 @@
-//! Our goals, as ratios within a round.
+//! Our performance goals, each a ratio to a peer or a floor within one round.
 
-use super::statistics::Middle;
-use super::{Race, Runner, Subject};
-use crate::cores::Library;
+use super::statistics::Estimate;
+use super::{Race, Subject, System};
+use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::work::{Peer, Work};
 
@@ -12,7 +12,7 @@ pub struct Goal {
     /// The goal in words.
     pub what: String,
     /// The measured ratio.
-    pub ratio: Middle,
+    pub ratio: Estimate,
     /// The ratio to reach: a minimum, or a maximum if `at_most` is set.
     pub target: f64,
     /// Whether lower is better.
@@ -32,7 +32,7 @@ const DEEP: [usize; 2] = [1_024, 8_192];
 /// The goals for which everything was measured.
 pub fn goals(race: &Race) -> Vec<Goal> {
     let mut goals = Vec::new();
-    let ours = Runner::Peer(Peer::Ours);
+    let ours = System::Peer(Peer::Ours);
     for depth in DEEP {
         for (peer, work, least) in [
             (Peer::Etcd, Work::Puts, 20.0),
@@ -42,29 +42,29 @@ pub fn goals(race: &Race) -> Vec<Goal> {
         ] {
             let ratio = |round| {
                 let own = race.sample(round, ours, Subject::Work(Work::Claims), depth)?.per_s;
-                Some(own / race.best(round, Runner::Peer(peer), Subject::Work(work))?)
+                Some(own / race.best(round, System::Peer(peer), Subject::Work(work))?)
             };
             let what = format!("claims/s at {depth}, to {} at the depth that is best for it", peer.title());
             race.goal(&mut goals, what, least, false, ratio);
         }
         let cpu = |round| {
             let of = |runner| Some(race.sample(round, runner, Subject::Work(Work::Claims), depth)?.servers_cpu);
-            Some(of(ours)? / of(Runner::Peer(Peer::Redis))?)
+            Some(of(ours)? / of(System::Peer(Peer::Redis))?)
         };
         race.goal(&mut goals, format!("servers' CPU for each claim at {depth}, to Redis x1"), 1.1, true, cpu);
     }
     let p50 = |round, runner, subject| Some(race.sample(round, runner, subject, 1)?.p50_ms);
     let claims = Subject::Work(Work::Claims);
     race.goal(&mut goals, "p50 of one claim at a time, to ZooKeeper".to_owned(), 0.5, true, |round| {
-        Some(p50(round, ours, claims)? / p50(round, Runner::Peer(Peer::Zookeeper), claims)?)
+        Some(p50(round, ours, claims)? / p50(round, System::Peer(Peer::Zookeeper), claims)?)
     });
     race.goal(&mut goals, "p50 of one claim at a time, to two QUIC echoes and a sync".to_owned(), 1.3, true, |round| {
-        let echo = p50(round, Runner::Floor(Floor::QuicEcho), Subject::Floor)?;
-        let sync = p50(round, Runner::Floor(Floor::AppendSync), Subject::Floor)?;
+        let echo = p50(round, System::Floor(Floor::QuicEcho), Subject::Floor)?;
+        let sync = p50(round, System::Floor(Floor::AppendSync), Subject::Floor)?;
         Some(p50(round, ours, claims)? / (2.0 * echo + sync))
     });
     for depth in [64, 1_024] {
-        let rate = |round, floor| Some(race.sample(round, Runner::Floor(floor), Subject::Floor, depth)?.per_s);
+        let rate = |round, floor| Some(race.sample(round, System::Floor(floor), Subject::Floor, depth)?.per_s);
         race.goal(&mut goals, format!("our log in writes of {depth}, to the bytes alone"), 0.8, false, |round| {
             Some(rate(round, Floor::Log)? / rate(round, Floor::AppendSyncOne)?)
         });
@@ -73,14 +73,14 @@ pub fn goals(race: &Race) -> Vec<Goal> {
     for depth in [64, 1_024] {
         let rate = |round, runner, subject| Some(race.sample(round, runner, subject, depth)?.per_s);
         race.goal(&mut goals, format!("strong reads at {depth}, to the QUIC echo"), 0.5, false, |round| {
-            Some(rate(round, ours, strong)? / rate(round, Runner::Floor(Floor::QuicEcho), Subject::Floor)?)
+            Some(rate(round, ours, strong)? / rate(round, System::Floor(Floor::QuicEcho), Subject::Floor)?)
         });
         race.goal(
             &mut goals,
             format!("strong reads at {depth}, to etcd's linearizable ones at their best"),
             25.0,
             false,
-            |round| Some(rate(round, ours, strong)? / race.best(round, Runner::Peer(Peer::Etcd), strong)?),
+            |round| Some(rate(round, ours, strong)? / race.best(round, System::Peer(Peer::Etcd), strong)?),
         );
         race.goal(&mut goals, format!("eventual reads at {depth}, to strong ones"), 1.0, false, |round| {
             Some(rate(round, ours, Subject::Work(Work::EventualReads))? / rate(round, ours, strong)?)
@@ -88,7 +88,7 @@ pub fn goals(race: &Race) -> Vec<Goal> {
         for (library, least) in [(Library::Omnipaxos, 1.0), (Library::Raft, 5.0)] {
             let what = format!("consensus alone at {depth}, a slot for each command, to {}", library.title());
             race.goal(&mut goals, what, least, false, |round| {
-                let of = |library| rate(round, Runner::Core(library), Subject::Core);
+                let of = |library| rate(round, System::Core(library), Subject::Core);
                 Some(of(Library::OursSlotEach)? / of(library)?)
             });
         }
@@ -97,11 +97,11 @@ pub fn goals(race: &Race) -> Vec<Goal> {
     let rate = |round, runner, subject| Some(race.sample(round, runner, subject, 8)?.per_s);
     for (peer, least) in [(Peer::Redis, 3.0), (Peer::Postgres, 8.0)] {
         race.goal(&mut goals, format!("views at 8, to {}", peer.title()), least, false, |round| {
-            Some(rate(round, ours, views)? / rate(round, Runner::Peer(peer), views)?)
+            Some(rate(round, ours, views)? / rate(round, System::Peer(peer), views)?)
         });
     }
     race.goal(&mut goals, "views at 8, to 12 kB that are ready over QUIC".to_owned(), 0.5, false, |round| {
-        Some(rate(round, ours, views)? / rate(round, Runner::Floor(Floor::QuicView), Subject::Floor)?)
+        Some(rate(round, ours, views)? / rate(round, System::Floor(Floor::QuicView), Subject::Floor)?)
     });
     race.goal(&mut goals, "kilobytes of a view".to_owned(), 12.0, true, |round| {
         Some(race.sample(round, ours, views, 8)?.answer_bytes? as f64 / 1e3)
@@ -111,7 +111,7 @@ pub fn goals(race: &Race) -> Vec<Goal> {
 
 impl Race {
     /// The highest rate at any depth in one round.
-    fn best(&self, round: u32, runner: Runner, subject: Subject) -> Option<f64> {
+    fn best(&self, round: u32, runner: System, subject: Subject) -> Option<f64> {
         let own = self
             .samples
             .iter()
@@ -129,7 +129,7 @@ impl Race {
     ) {
         let ratios: Vec<f64> = (1..=self.rounds).filter_map(ratio).filter(|ratio| ratio.is_finite()).collect();
         if !ratios.is_empty() {
-            goals.push(Goal { what, ratio: Middle::of(ratios), target, at_most });
+            goals.push(Goal { what, ratio: Estimate::of(ratios), target, at_most });
         }
     }
 }
@@ -143,7 +143,7 @@ mod tests {
 
     fn sample(round: u32, peer: Peer, in_flight: usize, per_s: f64) -> Sample {
         let measured = Measured::rate(per_s);
-        Sample { round, runner: Runner::Peer(peer), subject: Subject::Work(Work::Claims), in_flight, measured }
+        Sample { round, runner: System::Peer(peer), subject: Subject::Work(Work::Claims), in_flight, measured }
     }
 
     #[test]

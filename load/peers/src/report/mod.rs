@@ -1,20 +1,20 @@
-//! The results: the samples as they were measured, and the reports made from them.
+//! The race's samples, `race.json`, and the reports that are made from them.
 
 mod goals;
-mod page;
+mod html;
 mod statistics;
 mod table;
 
 use crate::Failure;
 use crate::cli::{RunArgs, ShowArgs};
 use crate::common::hardware::{Hardware, hardware};
-use crate::cores::Library;
+use crate::consensus::Library;
 use crate::floors::Floor;
 use crate::meter::Measured;
 use crate::rounds::version;
 use crate::work::{Peer, Work};
 use serde::{Deserialize, Serialize};
-use statistics::Middle;
+use statistics::Estimate;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::fs;
@@ -23,7 +23,7 @@ use std::path::{Path, PathBuf};
 /// The system that was measured.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Runner {
+pub enum System {
     /// A database, or ours.
     Peer(Peer),
     /// A floor that no system can beat.
@@ -32,7 +32,7 @@ pub enum Runner {
     Core(Library),
 }
 
-impl Runner {
+impl System {
     /// The title shown in reports.
     pub fn title(self) -> &'static str {
         match self {
@@ -72,7 +72,7 @@ pub struct Sample {
     /// The round, counted from 1.
     pub round: u32,
     /// The system that was measured.
-    pub runner: Runner,
+    pub runner: System,
     /// What it did.
     pub subject: Subject,
     /// Operations in flight.
@@ -161,7 +161,7 @@ impl Race {
             self.machine
         );
         for goal in goals::goals(self) {
-            let (Middle { median, low, high }, sign) = (goal.ratio, if goal.at_most { "<=" } else { ">=" });
+            let (Estimate { median, low, high }, sign) = (goal.ratio, if goal.at_most { "<=" } else { ">=" });
             let met = if goal.is_met() { "met" } else { "**missed**" };
             let _ = writeln!(
                 table,
@@ -173,29 +173,29 @@ impl Race {
     }
 
     /// Every runner's figure for a subject at a depth, in the order in which they are reported.
-    fn of(&self, subject: Subject, in_flight: usize, figure: fn(&Measured) -> f64) -> Vec<(Runner, Middle)> {
-        let mut by_runner: BTreeMap<Runner, Vec<f64>> = BTreeMap::new();
+    fn of(&self, subject: Subject, in_flight: usize, figure: fn(&Measured) -> f64) -> Vec<(System, Estimate)> {
+        let mut by_runner: BTreeMap<System, Vec<f64>> = BTreeMap::new();
         for sample in self.samples.iter().filter(|sample| (sample.subject, sample.in_flight) == (subject, in_flight)) {
             by_runner.entry(sample.runner).or_default().push(figure(&sample.measured));
         }
-        by_runner.into_iter().map(|(runner, figures)| (runner, Middle::of(figures))).collect()
+        by_runner.into_iter().map(|(runner, figures)| (runner, Estimate::of(figures))).collect()
     }
 
     /// The subjects and depths that have samples.
-    fn chapters(&self) -> Vec<(Subject, Vec<usize>)> {
-        let mut chapters: BTreeMap<Subject, Vec<usize>> = BTreeMap::new();
+    fn sections(&self) -> Vec<(Subject, Vec<usize>)> {
+        let mut sections: BTreeMap<Subject, Vec<usize>> = BTreeMap::new();
         for sample in &self.samples {
-            let depths = chapters.entry(sample.subject).or_default();
+            let depths = sections.entry(sample.subject).or_default();
             if !depths.contains(&sample.in_flight) {
                 depths.push(sample.in_flight);
             }
         }
-        chapters.values_mut().for_each(|depths| depths.sort_unstable());
-        chapters.into_iter().collect()
+        sections.values_mut().for_each(|depths| depths.sort_unstable());
+        sections.into_iter().collect()
     }
 
     /// One runner's sample from one round.
-    fn sample(&self, round: u32, runner: Runner, subject: Subject, in_flight: usize) -> Option<&Measured> {
+    fn sample(&self, round: u32, runner: System, subject: Subject, in_flight: usize) -> Option<&Measured> {
         let found = self.samples.iter().find(|sample| {
             (sample.round, sample.runner, sample.subject, sample.in_flight) == (round, runner, subject, in_flight)
         });
@@ -216,7 +216,7 @@ pub fn write(race: &Race, folder: &Path) -> Result<(), Failure> {
 /// Prints the table, and writes the page.
 fn present(race: &Race, folder: &Path) -> Result<(), Failure> {
     let page = race.file(folder, "html");
-    put(&page, &page::page(race))?;
+    put(&page, &html::page(race))?;
     say!("{}", table::table(race));
     say!("the same as a page: {}", page.display());
     Ok(())
@@ -242,7 +242,7 @@ mod tests {
             let (machine, versions) = (String::new(), BTreeMap::new());
             Race { rounds: 2, finished: Some(finished), seconds: 1, machine, versions, samples }
         };
-        let (runner, measured) = (Runner::Peer(Peer::Ours), Measured::rate(1.0));
+        let (runner, measured) = (System::Peer(Peer::Ours), Measured::rate(1.0));
         let sample = Sample { round: 1, runner, subject: Subject::Work(Work::Claims), in_flight: 1, measured };
         for race in [race(2, vec![sample]), race(1, vec![sample]), race(0, Vec::new()), race(2, Vec::new())] {
             write(&race, folder.path()).unwrap();

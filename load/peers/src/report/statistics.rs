@@ -2,7 +2,7 @@
 
 /// The median of a few figures, with its confidence interval.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Middle {
+pub struct Estimate {
     /// The median.
     pub median: f64,
     /// The true median lies between these with at least 93 % confidence (from five figures on; less with fewer figures).
@@ -11,9 +11,9 @@ pub struct Middle {
 }
 
 /// The confidence level of the interval.
-const SURE: f64 = 0.93;
+const CONFIDENCE: f64 = 0.93;
 
-impl Middle {
+impl Estimate {
     /// Computes the median of these figures. The interval assumes nothing about their distribution: the true median lies below all of n
     /// figures in 1 of 2^n cases, and so on (the sign test).
     pub fn of(mut figures: Vec<f64>) -> Self {
@@ -27,7 +27,7 @@ impl Middle {
         let (mut low, mut high) = (first, last);
         while left < count / 2 {
             outside += way;
-            if 1.0 - 2.0 * outside < SURE {
+            if 1.0 - 2.0 * outside < CONFIDENCE {
                 break;
             }
             (low, high) = (figures[left], figures[count - 1 - left]);
@@ -40,15 +40,15 @@ impl Middle {
 
 #[cfg(test)]
 mod tests {
-    use super::Middle;
+    use super::Estimate;
 
     #[test]
-    fn five_figures_are_sure_of_no_less_than_all_of_them_and_twenty_of_fewer() {
-        let of = |count: u32| Middle::of((1..=count).rev().map(f64::from).collect());
-        assert_eq!(of(5), Middle { median: 3.0, low: 1.0, high: 5.0 });
-        assert_eq!(of(4), Middle { median: 2.5, low: 1.0, high: 4.0 });
+    fn the_interval_spans_all_of_five_figures_and_half_of_twenty() {
+        let of = |count: u32| Estimate::of((1..=count).rev().map(f64::from).collect());
+        assert_eq!(of(5), Estimate { median: 3.0, low: 1.0, high: 5.0 });
+        assert_eq!(of(4), Estimate { median: 2.5, low: 1.0, high: 4.0 });
         // Of 20 figures, the 6th and the 15th: 95.9 %.
-        assert_eq!(of(20), Middle { median: 10.5, low: 6.0, high: 15.0 });
-        assert_eq!(of(0), Middle::default());
+        assert_eq!(of(20), Estimate { median: 10.5, low: 6.0, high: 15.0 });
+        assert_eq!(of(0), Estimate::default());
     }
 }

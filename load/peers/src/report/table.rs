@@ -1,7 +1,7 @@
 //! The report as text.
 
 use super::goals::goals;
-use super::{Race, Runner, Subject};
+use super::{Race, Subject, System};
 use crate::work::Peer;
 use std::fmt::Write;
 
@@ -10,7 +10,7 @@ pub fn table(race: &Race) -> String {
     let mut text = String::new();
     let _ = writeln!(text, "{}; {}", race.rounds_in_words(), race.machine);
     let _ = writeln!(text, "medians; in brackets what they lie between in 93 of 100 cases (with five rounds)");
-    for (subject, depths) in race.chapters() {
+    for (subject, depths) in race.sections() {
         let _ = writeln!(text, "\n{}", subject.title());
         if subject == Subject::Core {
             let _ = writeln!(text, "  {:>9} {:<46} {:>12}", "in flight", "", "a second");
@@ -66,7 +66,7 @@ pub fn table(race: &Race) -> String {
 
 /// The peers that took part.
 pub fn peers(race: &Race) -> Vec<Peer> {
-    let took_part = |peer: &Peer| race.samples.iter().any(|sample| sample.runner == Runner::Peer(*peer));
+    let took_part = |peer: &Peer| race.samples.iter().any(|sample| sample.runner == System::Peer(*peer));
     Peer::ALL.into_iter().filter(took_part).collect()
 }
 

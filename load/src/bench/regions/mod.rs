@@ -6,8 +6,8 @@
 //! | `day` | players wake up region by region |
 //! | `loss` | a region is cut off and comes back |
 //!
-//! A claim cannot be faster than the way to the shard's leader and back, and from there to the nearest majority of the voters. A read that
-//! any replica may answer cannot be faster than the way to the nearest one.
+//! A claim cannot be faster than a round trip to the shard's leader plus one from there to the nearest majority of the voters. A read that
+//! any replica may answer cannot be faster than a round trip to the nearest one.
 
 mod day;
 mod loss;
@@ -37,10 +37,10 @@ const READS: [(&str, Level); 4] = [
     ("eventual", Level::Eventual),
 ];
 
-/// How long something took, and how long it had to take at least.
+/// A measured latency, and its lower bound.
 type Took = (Duration, Duration);
 
-/// One region's times for one thing.
+/// One region's latencies of one operation.
 #[derive(Debug, Serialize)]
 struct Row {
     region: String,
@@ -155,7 +155,7 @@ async fn measure(args: &RegionsArgs, file: PathBuf) -> Result<(), Failure> {
     for nth in 0..=args.rounds {
         let map = Topology::of(&near, &regions).await?;
         let round = try_join_all(visitors.iter_mut().map(|visitor| visitor.round(&map))).await?;
-        // The first round only makes everybody known to each other.
+        // The first round is a warm-up.
         for (visitor, took) in visitors.iter().zip(round).filter(|_| nth > 0) {
             for (what, took) in took {
                 times.entry((what, visitor.region.clone())).or_default().push(took);

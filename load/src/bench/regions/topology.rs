@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::{DirectoryAnswer, DirectoryAsk, Level, Receipt};
 
-/// Where everything is at the moment.
+/// A snapshot of the placement.
 pub struct Topology {
     regions: Regions,
     /// The region of each node.
@@ -17,7 +17,7 @@ pub struct Topology {
 }
 
 impl Topology {
-    /// As the cluster reports it now.
+    /// Asks the cluster for its current placement.
     pub async fn of(client: &Client, regions: &Regions) -> Result<Self, Failure> {
         let DirectoryAnswer::Regions(reports) = client.directory(DirectoryAsk::Regions).await? else {
             return Err("the directory lists no regions".into());
@@ -49,14 +49,14 @@ impl Topology {
         Ok(self.voters.get(&shard).ok_or_else(|| format!("shard {shard} has no voters"))?)
     }
 
-    /// The least that a claim can take which this leader has answered.
+    /// The lower bound for the claim with this receipt: a round trip to its leader, and one to the nearest majority.
     pub fn claim(&self, from: &RegionName, receipt: &Receipt) -> Result<Duration, Failure> {
         let leader = self.region_of.get(&receipt.node).ok_or("the leader is in no region")?;
         let voters = self.voters(receipt.shard)?;
         let others = voters.iter().filter(|voter| **voter != receipt.node);
         let mut votes = others.map(|voter| self.rtt(leader, *voter)).collect::<Result<Vec<_>, _>>()?;
         votes.sort_unstable();
-        // The leader's own vote takes no way.
+        // The leader's own vote needs no round trip.
         let majority = (voters.len() / 2).checked_sub(1).and_then(|last| votes.get(last)).copied();
         Ok(self.rtt(from, receipt.node)? + majority.unwrap_or_default())
     }
