@@ -1,9 +1,9 @@
 //! The monotonic clock and the wall clock, as values.
 
 use paxos::NodeId;
+use primitives::Millis;
 pub use shard::Mono;
 use std::collections::BTreeSet;
-use world::Millis;
 
 /// One moment, as both clocks show it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

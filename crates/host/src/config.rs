@@ -1,14 +1,13 @@
-//! What a node starts from, and the reasons why it may be refused.
+//! What a node starts from: its settings, and what its disk remembers.
 
-use crate::starts::Memories;
-use crate::upgrade::UpgradeConfig;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
-use placement::{Founding, KeyId, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
-use shard::{RestoreError, Stored};
+use placement::{Founding, KeyId, Lives, Past, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
+use primitives::FeatureLevel;
+use shard::StoredCheckpoint;
+use shard::game::RuleBook;
 use std::collections::BTreeMap;
-use wire::{NodeReport, Roster};
-use world::{FeatureLevel, RuleBook};
+use wire::{Hold, NodeReport, Roster};
 
 /// What a node is told about itself and its cluster.
 #[derive(Clone, Debug)]
@@ -36,7 +35,7 @@ pub struct HostConfig {
     /// For each other node, the incarnation of its disk that this node met first.
     pub met: BTreeMap<NodeId, Incarnation>,
     /// What this node's disk remembers of its own starts and of the others'.
-    pub memories: Memories,
+    pub boots: BootRecords,
     /// The shards that this node has left, and the configuration in which it left each.
     pub left: BTreeMap<ShardId, u64>,
     /// How the cluster was founded, as far as this node knows.
@@ -90,54 +89,36 @@ pub struct RecoveredShard {
     /// What the log holds of it.
     pub recovered: Recovered,
     /// What the checkpoint holds of it.
-    pub stored: Option<Stored>,
+    pub stored: Option<StoredCheckpoint>,
     /// How much of another node's checkpoint has been fetched: its slot, and the last key.
     pub staged: Option<(Slot, Bytes)>,
 }
 
-/// Why a node cannot start.
-#[derive(Debug, thiserror::Error)]
-pub enum HostError {
-    /// A checkpoint cannot be used.
-    #[error("shard {shard}: {source}")]
-    Restore {
-        /// The shard.
-        shard: ShardId,
-        /// The reason.
-        source: RestoreError,
-    },
-    /// This version of the program cannot read a chosen batch.
-    #[error(
-        "shard {shard}: what was decided at slot {slot} cannot be read: {why}. Another version of the program wrote it: run that version here too"
-    )]
-    Unreadable {
-        /// The shard.
-        shard: ShardId,
-        /// The slot of the batch.
-        slot: Slot,
-        /// The reason.
-        why: String,
-    },
-    /// The cluster is at a feature level that this program does not read.
-    #[error(
-        "the cluster is at feature level {cluster}, this program reads up to {reads}: {node} runs version {program}, so run that version here too"
-    )]
-    LeftBehind {
-        /// The cluster's level.
-        cluster: FeatureLevel,
-        /// The highest level that this program reads.
-        reads: FeatureLevel,
-        /// The node that reported the cluster's level.
-        node: NodeId,
-        /// The version of that node's program.
-        program: String,
-    },
-    /// The voters do not form a quorum system.
-    #[error("shard {shard}: {source}")]
-    Quorum {
-        /// The shard.
-        shard: ShardId,
-        /// The reason.
-        source: paxos::quorum::QuorumError,
-    },
+/// What a node's disk remembers of its own starts and of the others'.
+#[derive(Clone, Debug, Default)]
+pub struct BootRecords {
+    /// This node's own starts, including the present one.
+    pub past: Past,
+    /// The files are copies, and no operator or node has confirmed that they are the newest.
+    pub copied: bool,
+    /// The other nodes' starts.
+    pub lives: BTreeMap<NodeId, Lives>,
+}
+
+/// What a node starts with.
+#[derive(Clone, Debug)]
+pub struct UpgradeConfig {
+    /// The program's version, for people.
+    pub program: String,
+    /// The highest feature level that the program reads.
+    pub reads: FeatureLevel,
+    /// The level of the data directory.
+    pub data: FeatureLevel,
+    /// The lowest level that a program which ran in the cluster read, as far as this disk remembers: to begin with, what the program read
+    /// that created the data directory.
+    pub born: FeatureLevel,
+    /// Whether an operator holds the cluster at its level, as far as this node has heard.
+    pub hold: Hold,
+    /// The cluster raises its level by itself once every node was heard and able for this long, in microseconds.
+    pub finalize_after: u64,
 }

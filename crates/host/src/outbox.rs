@@ -1,24 +1,217 @@
-//! Messages to other nodes, sent at the end of the turn.
+//! Collects the effects and the peer messages of the current turn, and packs the messages into frames.
 
-use paxos::NodeId;
+use crate::effect::Effect;
+use paxos::{Incarnation, Message, NodeId, Value};
 use std::collections::BTreeMap;
-use wire::peer::PeerMessage;
+use wire::peer::{Epoch, Frame, PeerMessage};
 
-/// The messages for each node, in order.
+/// A frame is closed when it holds about this many bytes.
+const FRAME_BYTES: usize = 1 << 20;
+
+/// The output of the current turn.
 #[derive(Debug, Default)]
-pub(crate) struct Outbox(BTreeMap<NodeId, Vec<PeerMessage>>);
+pub(crate) struct Outbox {
+    messages: BTreeMap<NodeId, Vec<PeerMessage>>,
+    effects: Vec<Effect>,
+}
 
 impl Outbox {
     pub fn send(&mut self, to: NodeId, message: PeerMessage) {
-        self.0.entry(to).or_default().push(message);
+        self.messages.entry(to).or_default().push(message);
     }
 
-    /// Gives `to` a frame even if there is no message for it: the frame tells it the incarnation of this node's disk.
+    /// Sends `to` a frame even without a message, because the frame carries this node's incarnation.
     pub fn greet(&mut self, to: NodeId, message: Option<PeerMessage>) {
-        self.0.entry(to).or_default().extend(message);
+        self.messages.entry(to).or_default().extend(message);
     }
 
-    pub fn take(&mut self) -> BTreeMap<NodeId, Vec<PeerMessage>> {
-        std::mem::take(&mut self.0)
+    pub fn emit(&mut self, effect: Effect) {
+        self.effects.push(effect);
+    }
+
+    pub fn emit_all(&mut self, effects: impl IntoIterator<Item = Effect>) {
+        self.effects.extend(effects);
+    }
+
+    pub fn take_messages(&mut self) -> BTreeMap<NodeId, Vec<PeerMessage>> {
+        std::mem::take(&mut self.messages)
+    }
+
+    /// Takes the effects, in the order in which they must be carried out.
+    pub fn take_effects(&mut self) -> Vec<Effect> {
+        self.effects.sort_by_key(Effect::phase);
+        std::mem::take(&mut self.effects)
+    }
+}
+
+/// How a node treats a peer message before it looks at the content.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Class {
+    /// May pass over a connection that is not accepted. Travels first.
+    Handshake,
+    /// Decides whether a node counts as alive. Travels first, so that it is not lost with a large frame.
+    Liveness,
+    /// Needs no disk space.
+    ReadOnly,
+    /// May cause a write, and is dropped while the disk is full.
+    Writing,
+}
+
+impl Class {
+    pub fn of(message: &PeerMessage) -> Self {
+        match message {
+            PeerMessage::Introduction(_) | PeerMessage::Refused(_) => Self::Handshake,
+            PeerMessage::Probe(_)
+            | PeerMessage::Heard(_)
+            | PeerMessage::Standing(_)
+            | PeerMessage::Started(_)
+            | PeerMessage::Remembered { .. }
+            | PeerMessage::Origin { .. } => Self::Liveness,
+            PeerMessage::Pull { .. } | PeerMessage::Checksums(_) | PeerMessage::Health(_) => Self::ReadOnly,
+            PeerMessage::Paxos { .. }
+            | PeerMessage::Members { .. }
+            | PeerMessage::MembersHeard { .. }
+            | PeerMessage::Part(_)
+            | PeerMessage::NoPart { .. }
+            | PeerMessage::Pay { .. }
+            | PeerMessage::Paid { .. }
+            | PeerMessage::Errand { .. }
+            | PeerMessage::Report { .. }
+            | PeerMessage::Survey
+            | PeerMessage::Surveyed(_)
+            | PeerMessage::Roster(_)
+            | PeerMessage::Change { .. } => Self::Writing,
+        }
+    }
+}
+
+/// Packs the messages for one peer into frames of about [`FRAME_BYTES`].
+pub(crate) fn frames(epoch: Epoch, incarnation: Incarnation, messages: Vec<PeerMessage>) -> Vec<Frame> {
+    let (mut open, rest): (Vec<_>, Vec<_>) =
+        messages.into_iter().partition(|message| Class::of(message) <= Class::Liveness);
+    let mut frames = Vec::with_capacity(1);
+    let mut bytes = 0;
+    for message in rest {
+        bytes += weight(&message);
+        if bytes > FRAME_BYTES && !open.is_empty() {
+            frames.push(Frame { epoch, incarnation, messages: std::mem::take(&mut open) });
+            bytes = weight(&message);
+        }
+        open.push(message);
+    }
+    frames.push(Frame { epoch, incarnation, messages: open });
+    frames
+}
+
+/// An estimate of a message's encoded size.
+fn weight(message: &PeerMessage) -> usize {
+    const BASE: usize = 64;
+    /// A field with two players' names.
+    const FIELD: usize = 80;
+    BASE + match message {
+        PeerMessage::Paxos { message, .. } => paxos_weight(message),
+        PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD,
+        // A part travels in a frame of its own. The others are small, or sent at most once per turn.
+        PeerMessage::Part(_)
+        | PeerMessage::Probe(_)
+        | PeerMessage::Heard(_)
+        | PeerMessage::Members { .. }
+        | PeerMessage::MembersHeard { .. }
+        | PeerMessage::Pull { .. }
+        | PeerMessage::NoPart { .. }
+        | PeerMessage::Pay { .. }
+        | PeerMessage::Paid { .. }
+        | PeerMessage::Standing(_)
+        | PeerMessage::Started(_)
+        | PeerMessage::Checksums(_)
+        | PeerMessage::Origin { .. }
+        | PeerMessage::Remembered { .. }
+        | PeerMessage::Survey
+        | PeerMessage::Surveyed(_)
+        | PeerMessage::Roster(_)
+        | PeerMessage::Change { .. }
+        | PeerMessage::Report { .. }
+        | PeerMessage::Introduction(_)
+        | PeerMessage::Refused(_)
+        | PeerMessage::Health(_) => 0,
+    }
+}
+
+fn paxos_weight(message: &Message) -> usize {
+    let of = |values: &[Value]| values.iter().map(|value| value.len() + 8).sum();
+    match message {
+        Message::Accept { values, .. } => of(values),
+        Message::Learn { values, .. } => of(values),
+        Message::Promise { accepted, .. } => accepted.iter().map(|accepted| accepted.value.len() + 32).sum(),
+        Message::PreVote { .. }
+        | Message::PreVoted { .. }
+        | Message::Prepare { .. }
+        | Message::TakeOver { .. }
+        | Message::Ack { .. }
+        | Message::Refuse { .. }
+        | Message::Watermark { .. }
+        | Message::Fetch { .. }
+        | Message::Ahead { .. }
+        | Message::Trimmed { .. }
+        | Message::Confirm { .. }
+        | Message::Confirmed { .. } => 0,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use bytes::Bytes;
+    use paxos::{Ballot, Slot};
+    use placement::ShardId;
+    use wire::peer::{Probe, Word};
+    use world::Millis;
+
+    #[test]
+    fn large_messages_are_divided_over_frames_and_the_probe_travels_in_the_first() {
+        let learn = |bytes: usize| PeerMessage::Paxos {
+            shard: ShardId(1),
+            configuration: 0,
+            message: Message::Learn {
+                at: Slot(1),
+                values: vec![Value::Command(Bytes::from(vec![0; bytes]))],
+                chosen: Slot(1),
+            },
+        };
+        let small = PeerMessage::Paxos {
+            shard: ShardId(2),
+            configuration: 0,
+            message: Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO },
+        };
+        let word = Word { number: 1, wall: Millis(0), boot: 1, hears: vec![] };
+        let probe = PeerMessage::Probe(Probe { seq: 1, word, known: 0, released: vec![], you: None });
+        let large = FRAME_BYTES / 2;
+        let messages = vec![learn(large), learn(large), small.clone(), learn(3 * FRAME_BYTES), probe.clone()];
+        let frames = frames(Epoch(7), Incarnation(8), messages);
+        assert!(frames.iter().all(|frame| (frame.epoch, frame.incarnation) == (Epoch(7), Incarnation(8))));
+        let frames: Vec<Vec<PeerMessage>> = frames.into_iter().map(|frame| frame.messages).collect();
+        assert_eq!(frames.len(), 3, "one that fits, one that fits, one that is too large by itself");
+        assert_eq!(frames[0], [probe, learn(large)]);
+        assert_eq!(frames[1], [learn(large), small]);
+        assert_eq!(frames[2], [learn(3 * FRAME_BYTES)]);
+    }
+
+    #[test]
+    fn a_message_weighs_what_it_carries_and_a_frame_holds_what_fits() {
+        let paxos = |message| PeerMessage::Paxos { shard: ShardId(1), configuration: 0, message };
+        let value = |bytes: usize| Value::Command(Bytes::from(vec![0; bytes]));
+        let (ballot, slot) = (Ballot::ZERO, Slot(1));
+        let learn = |values| paxos(Message::Learn { at: slot, values, chosen: slot });
+        let accept =
+            |values| paxos(Message::Accept { ballot, start: slot, at: slot, values, chosen: slot, kept: slot });
+        let accepted = [5, 6].map(|bytes| paxos::Accepted { slot, ballot, value: value(bytes) });
+        let promise = paxos(Message::Promise { ballot, chosen: slot, first: slot, accepted: accepted.into() });
+        let weights =
+            [learn(vec![value(5), value(6)]), accept(vec![value(5)].into()), promise].map(|message| weight(&message));
+        assert_eq!(weights, [64 + 13 + 14, 64 + 13, 64 + 37 + 38]);
+        let half = || learn(vec![value(FRAME_BYTES / 2 - 72)]);
+        let frames_of = |messages| frames(Epoch(7), Incarnation(8), messages).len();
+        assert_eq!(frames_of(vec![half(), half()]), 1, "they just fit");
+        assert_eq!(frames_of(vec![half(), half(), learn(Vec::new())]), 2);
     }
 }

@@ -8,9 +8,9 @@
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
 use crate::clock::Mono;
+use crate::effect::{Effect, PartRead};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
-use crate::turn::PartRead;
 use bytes::Bytes;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
@@ -114,19 +114,6 @@ impl Pull {
     }
 }
 
-/// What a turn asks the driver to do about checkpoints on their way.
-#[derive(Debug, Default)]
-pub(crate) struct Orders {
-    /// Parts to read for other nodes.
-    pub reads: Vec<PartRead>,
-    /// Parts to send to other nodes.
-    pub parts: Vec<(NodeId, PartOf)>,
-    /// Shards whose checkpoints need no longer be held for other nodes.
-    pub let_go: Vec<ShardId>,
-    /// Parts that have arrived and are to be stored.
-    pub stagings: Vec<PartOf>,
-}
-
 /// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
@@ -144,7 +131,9 @@ pub(crate) struct Snapshots {
     rate: u64,
     /// When the next part may be asked for.
     free_at: Mono,
-    orders: Orders,
+    /// The parts to send in this turn, and its other effects.
+    parts: Vec<(NodeId, PartOf)>,
+    effects: Vec<Effect>,
 }
 
 impl Snapshots {
@@ -196,9 +185,9 @@ impl Snapshots {
         self.pulls.len() + self.waiting.len()
     }
 
-    /// Takes what the turn asks the driver to do.
-    pub fn take_orders(&mut self) -> Orders {
-        std::mem::take(&mut self.orders)
+    /// Takes the parts to send, and the other effects.
+    pub fn take_output(&mut self) -> (Vec<(NodeId, PartOf)>, Vec<Effect>) {
+        (std::mem::take(&mut self.parts), std::mem::take(&mut self.effects))
     }
 
     /// The replica of `shard` lacks more than the log of `from` goes back to.
@@ -223,7 +212,7 @@ impl Snapshots {
     /// Asks for the parts that are due, and lets go of checkpoints that no node asks for any more.
     pub fn tick(&mut self, now: Mono, hears: &dyn Fn(NodeId) -> bool, replicas: &mut Replicas, outbox: &mut Outbox) {
         let ended = self.end_serving(now);
-        self.orders.let_go.extend(ended);
+        self.effects.extend(ended.into_iter().map(Effect::ReleaseSnapshot));
         self.begin(hears);
         let shards: Vec<ShardId> = self.pulls.keys().copied().collect();
         for shard in shards {
@@ -286,7 +275,7 @@ impl Snapshots {
         self.served.insert((shard, to), Served { last: now, slot, done: false });
         if self.reading < MAX_READS {
             self.reading += 1;
-            self.orders.reads.push(read);
+            self.effects.push(Effect::ReadPart(read));
         }
     }
 
@@ -299,7 +288,7 @@ impl Snapshots {
                 if let Some(served) = self.served.get_mut(&(shard, to)) {
                     (served.slot, served.done) = (Some(part.slot), part.last);
                 }
-                self.orders.parts.push((to, part));
+                self.parts.push((to, part));
             }
             None => outbox.send(to, PeerMessage::NoPart { shard, slot }),
         }
@@ -347,7 +336,7 @@ impl Snapshots {
         if !part.last {
             (pull.step, pull.at) = (Step::Due, free_at);
         }
-        self.orders.stagings.push(part);
+        self.effects.push(Effect::StagePart(part));
     }
 
     /// The sender no longer holds that checkpoint, or has none.

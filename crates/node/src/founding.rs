@@ -4,7 +4,7 @@
 use crate::config::{Layout, NodeConfig};
 use paxos::{NodeId, Recovered};
 use placement::{Contradiction, Founding, ShardInfo};
-use shard::{Genesis, Stored};
+use shard::{Genesis, StoredCheckpoint};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 use storage::DataDir;
@@ -69,10 +69,10 @@ pub fn founding(config: &NodeConfig, data: &DataDir, seed: WorldSeed) -> Result<
 pub fn check(
     config: &NodeConfig,
     info: &ShardInfo,
-    stored: Option<&Stored>,
+    stored: Option<&StoredCheckpoint>,
     recovered: &Recovered,
 ) -> Result<Option<Genesis>, FoundingError> {
-    let Some((genesis, split)) = shard::born_with(stored, recovered)? else { return Ok(None) };
+    let Some((genesis, split)) = shard::stored_genesis(stored, recovered)? else { return Ok(None) };
     let (first, last) = genesis.buckets;
     if !split && (first, last) != (info.first, info.last) {
         let founded = Bucket::COUNT / (u32::from(last.0 - first.0) + 1);

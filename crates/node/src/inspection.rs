@@ -19,7 +19,7 @@ pub fn inspect(path: &Path, progress: impl FnMut(Progress)) -> Result<Inspection
             if let PageKey::Chunk(chunk) = PageKey::from_bytes(key)?
                 && let Some(page) = found.store.page(shard, key)?
             {
-                state.load_chunk(chunk, &page)?;
+                state.load_chunk(chunk, Some(&page))?;
             }
         }
     }

@@ -2,7 +2,7 @@
 //! replaces a file and syncs several times, which can take seconds, while the driver must keep sending heartbeats.
 
 use crate::founding_marker::FoundingMarker;
-use host::Kept;
+use host::StoredLevels;
 use paxos::{Incarnation, NodeId};
 use placement::{Founding, Lives};
 use std::collections::BTreeMap;
@@ -22,7 +22,7 @@ pub struct MetadataBatch {
     /// Peers met for the first time, with their incarnations. Each peer appears at most once.
     pub meetings: Vec<(NodeId, Incarnation)>,
     /// The data's feature level, and whether upgrades are on hold.
-    pub levels: Option<Kept>,
+    pub levels: Option<StoredLevels>,
     /// Which nodes belong to the cluster.
     pub roster: Option<Roster>,
     /// The peers' boots.
@@ -51,7 +51,7 @@ impl MetadataBatch {
         for &(node, incarnation) in &self.meetings {
             data.meet(node, incarnation)?;
         }
-        if let Some(Kept { data: level, born, hold }) = self.levels {
+        if let Some(StoredLevels { data: level, born, hold }) = self.levels {
             data.raise_level(level)?;
             data.keep_upgrade(Upgrade { born, hold: (hold.number, hold.on) })?;
         }

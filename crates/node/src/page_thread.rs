@@ -6,7 +6,7 @@ use host::PartRead;
 use paxos::Slot;
 use placement::Membership;
 use placement::ShardId;
-use shard::{Cut, Half, Replica, Reshaped, RestoreError, Restored, Stored};
+use shard::{CheckpointDelta, ChildCheckpoint, RangeChange, Replica, RestoreError, Restored, StoredCheckpoint};
 use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -34,7 +34,7 @@ const _: () = assert!(2 * PART_BYTES <= codec::MAX_PEER_FRAME, "a part fits its 
 #[derive(Debug)]
 pub enum PageJob {
     /// Commit a checkpoint delta.
-    Commit(ShardId, Cut),
+    Commit(ShardId, CheckpointDelta),
     /// Read a chunk.
     Load(ShardId, ChunkId),
     /// Read the next part of a checkpoint for another node.
@@ -117,8 +117,8 @@ impl PageThread {
 }
 
 /// Loads a shard's checkpoint.
-pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<Stored>, PagesError> {
-    Ok(pages.load(shard, PageKey::needed)?.map(|found| Stored {
+pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<StoredCheckpoint>, PagesError> {
+    Ok(pages.load(shard, PageKey::needed)?.map(|found| StoredCheckpoint {
         slot: found.slot,
         head: found.head,
         pages: found.pages,
@@ -131,7 +131,7 @@ enum Task {
     /// Deltas that share one commit, which writes their common pages once and syncs once.
     Deltas(Vec<storage::Cut>),
     /// The deltas of a shard that was split and of its child.
-    Split(Box<(storage::Cut, storage::Cut, Half)>),
+    Split(Box<(storage::Cut, storage::Cut, ChildCheckpoint)>),
     /// The deltas of a shard and of the child that merges into it.
     Merge(Box<(storage::Cut, storage::Cut)>),
     Stage(PartOf),
@@ -142,19 +142,19 @@ enum Task {
     ReadPart(PartRead),
 }
 
-fn to_storage(shard: ShardId, Cut { slot, head, pages, .. }: Cut) -> storage::Cut {
+fn to_storage(shard: ShardId, CheckpointDelta { slot, head, pages, .. }: CheckpointDelta) -> storage::Cut {
     storage::Cut { shard, slot, head, pages }
 }
 
 impl Task {
     /// The task for a delta that is committed on its own.
-    fn from_delta(shard: ShardId, mut delta: Cut) -> Self {
-        match delta.reshaped.take() {
+    fn from_delta(shard: ShardId, mut delta: CheckpointDelta) -> Self {
+        match delta.range_change.take() {
             None => Self::Deltas(vec![to_storage(shard, delta)]),
-            Some(Reshaped::Merged(child, last)) => {
+            Some(RangeChange::Merged(child, last)) => {
                 Self::Merge(Box::new((to_storage(shard, delta), to_storage(child, *last))))
             }
-            Some(Reshaped::Split(mut child)) => {
+            Some(RangeChange::Split(mut child)) => {
                 let (head, pages) = (std::mem::take(&mut child.head), std::mem::take(&mut child.pages));
                 let child_delta = storage::Cut { shard: child.shard, slot: delta.slot, head, pages };
                 Self::Split(Box::new((to_storage(shard, delta), child_delta, *child)))
@@ -186,7 +186,7 @@ impl<P: Pages> Worker<P> {
                 self.run_waiting()?;
             }
             match job {
-                Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_some() => {
+                Ok(PageJob::Commit(shard, delta)) if delta.range_change.is_some() => {
                     self.write(Task::from_delta(shard, delta))?;
                 }
                 Ok(PageJob::Commit(shard, delta)) => {
@@ -194,7 +194,7 @@ impl<P: Pages> Worker<P> {
                     // The loop ends because the host bounds the deltas in flight.
                     next = loop {
                         match queue.try_recv() {
-                            Ok(PageJob::Commit(shard, delta)) if delta.reshaped.is_none() => {
+                            Ok(PageJob::Commit(shard, delta)) if delta.range_change.is_none() => {
                                 deltas.push(to_storage(shard, delta));
                             }
                             other => break other.ok(),
@@ -267,7 +267,7 @@ impl<P: Pages> Worker<P> {
             }
             Task::Merge(merge) => {
                 let (delta, child) = &**merge;
-                self.pages.merge(delta, child, &shard::state::goes_along)?;
+                self.pages.merge(delta, child, &shard::checkpoint::moves_in_merge)?;
                 return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Merged(child.shard)]);
             }
             Task::Stage(PartOf { shard, slot, after, head, pages, last }) => {
@@ -375,7 +375,8 @@ mod tests {
     fn consecutive_deltas_share_a_commit_and_keep_their_order_among_the_jobs() {
         let (jobs, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
-        let delta = |slot| Cut { slot: Slot(slot), head: Bytes::new(), pages: Vec::new(), reshaped: None };
+        let delta =
+            |slot| CheckpointDelta { slot: Slot(slot), head: Bytes::new(), pages: Vec::new(), range_change: None };
         let chunk = ChunkId::new(0, 0).expect("in the world");
         for job in [
             PageJob::Commit(ShardId(1), delta(7)),

@@ -1,12 +1,14 @@
-//! What a replica wants done: effects, and the requests that its answers are for.
+//! What a replica asks of its host, and the addresses of those who wait for its answers.
 
-use crate::vantage::Mono;
+use crate::clock::Mono;
 use paxos::{Message, NodeId, Record, Slot, Token};
 use placement::{JobId, ShardId};
+use primitives::ChunkId;
 use std::collections::VecDeque;
-use wire::{Answer, AnswerBody, Order, Receipt, Refusal};
-use world::land::Payment;
-use world::{ChunkId, Errand, Report};
+use wire::{Answer, AnswerBody, Order, Refusal};
+
+/// The replica of a shard on a node.
+pub type ReplicaAddress = (NodeId, ShardId);
 
 /// A client's connection, by the number that the node has given it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -80,10 +82,10 @@ pub enum Effect {
     },
     /// A read waits for fresher news from the leader than there is.
     WantFresh,
-    /// Nothing to do: the directory has taken or refused an order of this node's own.
-    Ordered,
+    /// The directory has carried out or refused an order of this node's controller.
+    OrderFinished,
     /// This leader has applied an order to the directory.
-    Applied {
+    OrderApplied {
         /// The order.
         order: Box<Order>,
         /// The job that it began or was about.
@@ -93,34 +95,6 @@ pub enum Effect {
     LoadChunk {
         /// The chunk.
         chunk: ChunkId,
-    },
-    /// Take this payment to the leader of its player's shard.
-    Pay {
-        /// The payment.
-        payment: Payment,
-    },
-    /// Tell `node`, for its shard `shard`, that this payment has arrived.
-    Paid {
-        /// The node that brought the payment.
-        node: NodeId,
-        /// The shard that it came from.
-        shard: ShardId,
-        /// The payment.
-        payment: Payment,
-    },
-    /// Take this errand to the leader of its field's shard.
-    Errand {
-        /// The errand.
-        errand: Errand,
-    },
-    /// Tell `home` what became of its errand.
-    Report {
-        /// The node and the shard that sent the errand.
-        home: (NodeId, ShardId),
-        /// What became of it.
-        report: Box<Report>,
-        /// Where it was decided.
-        receipt: Receipt,
     },
 }
 

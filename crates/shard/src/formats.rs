@@ -6,9 +6,9 @@
 //! level (the test prints it), and its `since` must name that level, so that no node writes it too early. The list of a
 //! released level never changes.
 
-use crate::batch::{Batch, Item};
-use crate::requests::Answers;
-use crate::state::Head;
+use crate::checkpoint::Head;
+use crate::exactly_once::Answers;
+use crate::log::{Batch, Item};
 use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;

@@ -1,69 +1,54 @@
-//! One replica of one shard: Paxos decides the order, the world's rules decide the outcome, and a command that is sent
-//! again gets its first answer.
+//! One replica of one shard: Paxos decides the order, the game decides the outcome, and a retried command gets its first answer.
 //!
-//! Pure: messages, finished writes, loaded chunks and the wall clock come in as values, [`Effect`]s go out. The host
-//! steps a replica once per turn with [`Replica::step`], which makes one batch of everything that has arrived, and
-//! applies what is chosen.
+//! The crate is pure. Messages, finished writes, loaded chunks and the time come in as values, and [`Effect`]s go out. The host calls
+//! [`Replica::step`] once per turn, which proposes one batch of everything that has arrived and applies what is chosen.
 //!
-//! | module | what it holds |
+//! A module imports only modules above it in this table.
+//!
+//! | module | content |
 //! |---|---|
-//! | [`batch`] | what a slot of the log carries |
-//! | [`requests`] | exactly-once: which requests were answered, and how |
-//! | `answers` | what one client was answered |
-//! | `shares` | how much of the request table a player may take |
-//! | [`state`] | everything that apply reads or writes, and how it becomes a checkpoint |
-//! | [`replica`] | the parts put together |
-//! | [`effect`] | what a replica wants done |
-//! | `machine` | the state machine: what is applied, and what waits for chunks |
-//! | `delayed` | commands that wait for the outcome of a trade |
-//! | `proposals` | what waits for a batch, the batches under way, and who waits for them |
-//! | [`changing`] | changing who takes part |
-//! | `reads` | when a question may be answered, and with what |
-//! | `refusals` | refusals that several parts give |
-//! | `sealed` | what the state came to after some of the last slots |
-//! | `views` | land that many clients look at, packed |
-//! | `sight` | what this node's gateway looks at, and what it is told |
-//! | `watching` | recent changes, and the watchers that wait for more |
-//! | [`vantage`] | what a replica may claim about itself at one moment |
-//! | `pace` | the clock of the shard's log |
-//! | `paying` | payments between shards |
-//! | `errands` | what players pay for, between shards |
+//! | [`game`] | the engine's only interface to the game: inputs, events, queries and pages |
+//! | `clock`, `context` | monotonic time; what the host knows when it steps a replica |
+//! | `effect`, `refusals` | what a replica asks of its host; common refusals |
+//! | `log` | batches, and the leader's proposals |
+//! | `exactly_once` | the table of answered requests |
+//! | [`checkpoint`] | the format of checkpoints |
+//! | [`state`] | the replicated state and `apply`, split and merge, checksums |
+//! | `reads` | consistency levels, watches and subscriptions |
+//! | `cross_shard` | payments, errands and transactions |
+//! | `replica` | the parts put together |
 //!
 //! # Invariants
 //!
-//! * Only a chosen slot changes [`state::State`], and it changes the same way on every replica.
-//! * A command's answer leaves only when its outcome follows from slots that are chosen, and applied where they belong.
-//! * A checkpoint is a cut at one slot of *everything* that apply uses.
+//! * Only a chosen slot changes [`state::State`], and it changes the state alike on every replica.
+//! * A command is answered only when its outcome follows from slots that are chosen, and applied in the shards that decide it.
+//! * A checkpoint holds *everything* that `apply` uses, as of one slot.
 
-mod answers;
-pub mod batch;
-pub mod changing;
-mod delayed;
-pub mod effect;
-mod errands;
+#![cfg_attr(not(test), warn(clippy::wildcard_enum_match_arm))]
+
+pub mod checkpoint;
+mod clock;
+mod context;
+mod cross_shard;
+mod effect;
+mod exactly_once;
 #[cfg(test)]
 mod formats;
-mod machine;
-mod pace;
-mod paying;
-mod proposals;
+pub mod game;
+mod log;
 mod reads;
 mod refusals;
-pub mod replica;
-pub mod requests;
-mod sealed;
-mod shares;
-mod sight;
+mod replica;
 pub mod state;
 #[cfg(test)]
 mod tests;
-pub mod vantage;
-mod views;
-mod watching;
 
-pub use batch::{Batch, Genesis, Item};
-pub use effect::{ConnId, Effect, Origin};
+pub use checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RestoreError, StoredCheckpoint, stored_genesis};
+pub use clock::Mono;
+pub use context::StepContext;
+pub use cross_shard::{Destination, Outgoing, ShardMessage};
+pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
+pub use log::{Batch, Genesis, Item};
+pub use reads::SubscribedBlocks;
 pub use replica::Replica;
-pub use sight::Sight;
-pub use state::{Born, Cut, Frozen, Half, Reshaped, RestoreError, Restored, Stored, born_with};
-pub use vantage::{Mono, Vantage};
+pub use state::{ChildShard, FrozenShard, Restored};

@@ -1,8 +1,8 @@
 //! What the modules' tests share: a replica that is its shard's only voter, and two that vote together.
 
 use crate::effect::{ConnId, Effect, Origin};
-use crate::proposals::PATIENCE;
-use crate::{Genesis, Mono, Replica, Vantage};
+use crate::log::proposals::MAX_DEFERRAL;
+use crate::{Genesis, Mono, Replica, ShardMessage, StepContext};
 use paxos::{Message, NodeId, QuorumSystem, Recovered, Slot};
 use placement::{ShardId, ShardInfo};
 use std::collections::VecDeque;
@@ -39,6 +39,10 @@ pub(crate) fn free(_: NodeId, _: &QuorumSystem) -> bool {
     false
 }
 
+pub(crate) fn ack(payment: world::Payment) -> ShardMessage {
+    ShardMessage::PaymentAck { bucket: payment.from, player: payment.player, seq: payment.seq }
+}
+
 pub(crate) fn origin(id: u64) -> Origin {
     Origin { conn: ConnId(1), id }
 }
@@ -62,6 +66,8 @@ pub(crate) fn answers(wanted: &[Effect]) -> Vec<(u64, &AnswerBody)> {
 pub(crate) struct Alone {
     pub(crate) replica: Replica,
     pub(crate) wanted: Vec<Effect>,
+    /// Its messages to other shards.
+    pub(crate) sent: Vec<ShardMessage>,
     requests: u64,
     now: Mono,
     /// The feature level of its cluster.
@@ -73,6 +79,7 @@ impl Alone {
         Self {
             replica: replica(ME, &[ME], ALL, recovered),
             wanted: Vec::new(),
+            sent: Vec::new(),
             requests: 0,
             now: Mono(0),
             cluster: FeatureLevel::FIRST,
@@ -87,7 +94,14 @@ impl Alone {
     /// A replica that leads a shard of these buckets.
     pub(crate) fn leading_of(buckets: (Bucket, Bucket)) -> Self {
         let replica = replica(ME, &[ME], buckets, Recovered::fresh());
-        let mut alone = Self { replica, wanted: Vec::new(), requests: 0, now: Mono(0), cluster: FeatureLevel::FIRST };
+        let mut alone = Self {
+            replica,
+            wanted: Vec::new(),
+            sent: Vec::new(),
+            requests: 0,
+            now: Mono(0),
+            cluster: FeatureLevel::FIRST,
+        };
         alone.replica.campaign(&mut free);
         alone.settle();
         assert!(alone.replica.is_serving());
@@ -96,8 +110,9 @@ impl Alone {
 
     fn step(&mut self) -> bool {
         let mut room = usize::MAX;
-        let vantage = Vantage { cluster: self.cluster, ..Vantage::blind(self.now) };
-        self.replica.step(Millis(1_000), true, &vantage, &mut room);
+        let context = StepContext { cluster: self.cluster, ..StepContext::at(self.now) };
+        self.replica.step(Millis(1_000), true, &context, &mut room);
+        self.sent.extend(std::iter::from_fn(|| self.replica.poll_shard_message()).map(|(_, message)| message));
         let mut wrote = false;
         while let Some(effect) = self.replica.poll_effect() {
             match effect {
@@ -119,7 +134,7 @@ impl Alone {
     /// The same, and then again when nothing is put off any longer.
     pub(crate) fn settle(&mut self) {
         self.settle_now();
-        self.now = self.now.plus(PATIENCE);
+        self.now = self.now.plus(MAX_DEFERRAL);
         self.settle_now();
     }
 
@@ -166,12 +181,12 @@ impl Pair {
 
     /// Steps one of them at the moment `now`. Its messages are on their way then.
     pub(crate) fn step(&mut self, nth: usize, now: Mono) -> bool {
-        self.step_with(nth, &Vantage::blind(now))
+        self.step_with(nth, &StepContext::at(now))
     }
 
-    pub(crate) fn step_with(&mut self, nth: usize, vantage: &Vantage<'_>) -> bool {
+    pub(crate) fn step_with(&mut self, nth: usize, context: &StepContext<'_>) -> bool {
         let (replica, mut room, mut busy) = (&mut self.replicas[nth], usize::MAX, false);
-        replica.step(Millis(1_000), true, vantage, &mut room);
+        replica.step(Millis(1_000), true, context, &mut room);
         while let Some(effect) = replica.poll_effect() {
             match effect {
                 Effect::Persist { token, .. } => {

@@ -6,6 +6,7 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `driver` | delivers events to nodes and carries out their turns |
+//! | `effects` | the effects of a node's turn |
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
 //! | `injection` | applies faults and admin requests |
 //! | `lifecycle` | boots, crashes, pauses and disk faults |
@@ -21,6 +22,7 @@ mod clients;
 mod config_edits;
 mod connections;
 mod driver;
+mod effects;
 mod health_check;
 mod injection;
 mod lifecycle;

@@ -16,7 +16,7 @@ pub use model::DiskModel;
 use pages::PageJob;
 use paxos::{Record, Slot, Value};
 use placement::{Membership, ShardId};
-use shard::{Cut, Stored};
+use shard::{CheckpointDelta, StoredCheckpoint};
 use std::collections::VecDeque;
 use storage::{Log, LogError, LogRecord, MemoryLog, MemoryPages, PagesError};
 use wire::peer::PartOf;
@@ -66,7 +66,7 @@ pub enum Completion {
     /// A received snapshot part was staged, or did not continue the staged ones.
     Staged(ShardId, bool),
     /// A received snapshot was installed, or was too old.
-    Installed(ShardId, Option<Stored>),
+    Installed(ShardId, Option<StoredCheckpoint>),
     /// These shards were joined or left. What was stored of a shard that was left is gone.
     Moved(Vec<(ShardId, Membership)>),
 }
@@ -187,7 +187,7 @@ impl Disk {
     }
 
     /// Queues a checkpoint.
-    pub fn checkpoint(&mut self, now: Time, random: &mut Random, shard: ShardId, cut: Cut) -> Time {
+    pub fn checkpoint(&mut self, now: Time, random: &mut Random, shard: ShardId, cut: CheckpointDelta) -> Time {
         self.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         self.page_time(now, random)
     }

@@ -12,7 +12,7 @@ use crate::disk::{Disk, DiskCopy};
 use crate::plan::Tuning;
 use crate::releases::LevelState;
 pub use boot::BootState;
-use host::{Host, Memories, Mono, Now};
+use host::{BootRecords, Host, Mono, Now};
 use paxos::{Ballot, Incarnation, NodeId, Slot};
 use placement::{Founding, KeyId, ShardId, WorldId};
 pub use process::ReplicaChanges;
@@ -80,7 +80,8 @@ struct Metadata {
     /// The latest roster that the node has stored.
     roster: Roster,
     /// The recorded boots of this node and its peers.
-    memories: Memories,
+    boots: BootRecords,
+    /// The node's release, and the feature level of its data.
     levels: LevelState,
     /// The slot of the last snapshot installed in each shard.
     installed: BTreeMap<ShardId, Slot>,

@@ -5,7 +5,7 @@
 
 use crate::clock::{Micros, SECOND};
 use crate::random::Random;
-use host::{Kept, UpgradeConfig};
+use host::{StoredLevels, UpgradeConfig};
 use wire::Hold;
 use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
@@ -77,7 +77,7 @@ impl LevelState {
     }
 
     /// Stores the node's feature-level state. Returns whether the data's level was raised.
-    pub fn keep(&mut self, kept: Kept) -> bool {
+    pub fn keep(&mut self, kept: StoredLevels) -> bool {
         let raised = kept.data > self.data;
         (self.data, self.founded_at, self.hold) = (kept.data, Some(kept.born), kept.hold);
         raised

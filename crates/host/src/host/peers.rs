@@ -1,177 +1,158 @@
-//! Messages from other nodes.
+//! Dispatches connections and frames from other nodes.
 
+use super::Host;
 use crate::clock::Now;
-use crate::host::Host;
-use crate::liveness::Others;
-use crate::turn::PartRead;
-use crate::writes::is_free_of_writes;
-use paxos::{Incarnation, Message, NodeId};
-use placement::ShardId;
-use wire::peer::{Epoch, Frame, PeerMessage, Surveyed};
-
-/// The sender of a frame, the incarnation of its disk, and the epoch of its support for this node.
-#[derive(Clone, Copy)]
-struct Speaker {
-    node: NodeId,
-    life: Incarnation,
-    epoch: Epoch,
-}
+use crate::effect::PartRead;
+use crate::leadership::Sender;
+use crate::outbox::Class;
+use paxos::{NodeId, Slot};
+use placement::{Founding, KeyId};
+use primitives::FeatureLevel;
+use shard::{Replica, ShardMessage};
+use wire::peer::{Frame, PeerMessage};
 
 impl Host {
+    /// There is a new connection to `node`, which has proven to hold `key` and speaks at least the protocol of level `speaks`.
+    pub fn handle_connected(&mut self, now: Now, node: NodeId, key: KeyId, speaks: FeatureLevel) {
+        self.cluster.handle_connected(now.mono, node, key, speaks, &mut self.outbox);
+    }
+
+    /// Repeats the exchange that follows the acceptance of `node`, so that the node reports its current boot again.
+    pub fn resynchronize(&mut self, node: NodeId) {
+        self.cluster.resynchronize(node, &mut self.outbox);
+    }
+
     /// A frame from a peer.
-    pub fn handle_frame(&mut self, now: Now, from: NodeId, mut frame: Frame) {
-        for message in frame.messages.extract_if(.., |message| is_handshake(message)) {
-            match message {
-                PeerMessage::Introduction(said) => self.hear_introduction(now.mono, (from, frame.incarnation), *said),
-                PeerMessage::Refused(why) => return self.hear_refusal(from, why),
-                _ => {}
+    pub fn handle_frame(&mut self, now: Now, from: NodeId, Frame { epoch, incarnation, mut messages }: Frame) {
+        let sender = Sender { node: from, incarnation, epoch };
+        for message in messages.extract_if(.., |message| Class::of(message) == Class::Handshake) {
+            let is_refusal = matches!(message, PeerMessage::Refused(_));
+            self.handle_message(now, sender, message);
+            if is_refusal {
+                return;
             }
         }
-        if !self.vetting.accepts(from) || !self.admit(from) {
+        if !self.cluster.admit_frame(from, !messages.is_empty()) {
             return;
         }
-        if !frame.messages.is_empty() {
-            self.vetting.note_accepted_by(from);
+        let changes = self.cluster.meet(from, incarnation);
+        if !changes.restarted.is_empty() {
+            self.leadership.forget_grants_of(from);
         }
-        let speaker = Speaker { node: from, life: frame.incarnation, epoch: frame.epoch };
-        self.meet(now, speaker);
-        for message in frame.messages {
-            if self.writes.is_full() && !is_free_of_writes(&message) {
-                continue;
-            }
-            match message {
-                PeerMessage::Paxos { shard, configuration, message } => {
-                    self.hear_paxos(now, speaker, shard, (configuration, message));
-                }
-                PeerMessage::Probe(probe) => self.hear_probe(now, from, &probe),
-                PeerMessage::Heard(heard) => self.hear_answer(now, from, &heard),
-                PeerMessage::Members { shard, configuration } => self.hear_members(from, shard, &configuration),
-                PeerMessage::MembersHeard { shard, number, boot } => {
-                    // The node may have forgotten what it heard before a restart.
-                    if self.detector.boot(from) == Some(boot) {
-                        self.members.was_heard(from, shard, number);
-                    }
-                }
-                PeerMessage::Pull { shard, slot, after } => {
-                    let has_replica = self.replicas.get(shard).is_some();
-                    let read = PartRead { shard, to: from, slot, after };
-                    self.snapshots.asked(now.mono, read, has_replica, &mut self.outbox);
-                }
-                PeerMessage::Part(part) => self.snapshots.hear_part(now.mono, from, *part, &mut self.replicas),
-                PeerMessage::NoPart { shard, slot } => {
-                    self.snapshots.hear_no_part(now.mono, from, (shard, slot), &mut self.replicas);
-                }
-                PeerMessage::Pay { from: payer, to, payment } => {
-                    if let Some(replica) = self.replicas.touch(to) {
-                        replica.handle_payment(from, payer, payment);
-                    }
-                }
-                PeerMessage::Paid { to, bucket, player, seq } => {
-                    if let Some(replica) = self.replicas.touch(to) {
-                        replica.handle_paid(bucket, player, seq);
-                    }
-                }
-                PeerMessage::Errand { home, to, errand } => self.hear_errand(from, home, to, errand),
-                PeerMessage::Report { to, report, receipt } => {
-                    if let Some(replica) = self.replicas.touch(to) {
-                        replica.handle_report(*report, receipt);
-                    }
-                }
-                PeerMessage::Standing(standing) => {
-                    if let Err(error) = self.upgrade.hear(from, *standing) {
-                        self.turn.unreadable = Some(error);
-                    }
-                    self.raise_logs();
-                }
-                PeerMessage::Checksums(checksums) => self.comparing.hear(from, &checksums, &self.replicas),
-                PeerMessage::Started(start) => {
-                    if self.starts.hear_start(from, speaker.life, start) {
-                        // If its disk was set back, it may number its epochs as the start before did.
-                        self.support.forget(from);
-                        self.leadership.forget_voter(from);
-                    }
-                }
-                PeerMessage::Remembered { lives, sure } => {
-                    self.starts.hear_lives(from, self.incarnations.own(), (&lives, sure));
-                    self.look_at_starts(now);
-                    self.starts.tell_start(from, &mut self.outbox);
-                }
-                // The handshake was handled above.
-                PeerMessage::Introduction(_) | PeerMessage::Refused(_) => {}
-                PeerMessage::Health(report) => self.health.hear(from, *report),
-                PeerMessage::Survey if !self.starts.is_sure() => {
-                    self.vetting.note_survey(now.mono);
-                    let roster = self.roster.version;
-                    let surveyed = Box::new(Surveyed { roster, in_doubt: true, ..Surveyed::default() });
-                    self.outbox.send(from, PeerMessage::Surveyed(surveyed));
-                }
-                PeerMessage::Survey => {
-                    self.vetting.note_survey(now.mono);
-                    let surveyed = Box::new(self.surveyed(now.mono));
-                    self.outbox.send(from, PeerMessage::Surveyed(surveyed));
-                }
-                PeerMessage::Surveyed(report) => self.hear_surveyed(now, from, *report),
-                PeerMessage::Roster(roster) => self.hear_roster(now, *roster),
-                PeerMessage::Change { shard, configuration, change } => {
-                    self.follow_plan(now, shard, configuration, change);
-                }
-                PeerMessage::Origin { founding, certain, asks } => {
-                    if certain {
-                        self.join_founded(&founding);
-                    }
-                    if self.foundation.hear(from, founding, certain) {
-                        self.consider_founding();
-                    }
-                    if asks {
-                        self.foundation.tell(from, false, &mut self.outbox);
-                    }
-                }
+        self.handle_liveness(now.mono, &changes);
+        for message in messages {
+            if !self.is_disk_full() || Class::of(&message) != Class::Writing {
+                self.handle_message(now, sender, message);
             }
         }
     }
 
-    /// Remembers the first incarnation of a node's disk that this node meets.
-    fn meet(&mut self, now: Now, Speaker { node, life, .. }: Speaker) {
-        let changes = self.detector.note_incarnation(node, life);
-        for &node in &changes.restarted {
-            self.support.forget(node);
-            self.leadership.forget_voter(node);
+    fn handle_message(&mut self, now: Now, sender: Sender, message: PeerMessage) {
+        let from = sender.node;
+        let Self { cluster, leadership, replicas, snapshots, outbox, .. } = self;
+        match message {
+            PeerMessage::Paxos { shard, configuration, message } if replicas.get(shard).is_some() => {
+                self.elector(now.mono).deliver(sender, shard, configuration, message);
+            }
+            PeerMessage::Paxos { shard, configuration, message } => {
+                let (membership, mut cx) = self.membership();
+                membership.consider_joining(from, shard, (configuration, &message), &mut cx);
+            }
+
+            PeerMessage::Pay { from: payer, to, payment } => {
+                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment })
+            }
+            PeerMessage::Paid { to, bucket, player, seq } => {
+                self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq })
+            }
+            PeerMessage::Errand { home, to, errand } => {
+                self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand });
+            }
+            PeerMessage::Report { to, report, receipt } => self.deliver(to, ShardMessage::Report { report, receipt }),
+
+            PeerMessage::Probe(probe) => {
+                let changes = cluster.handle_probe(now.mono, from, &probe);
+                leadership.handle_probe(from, &probe, replicas);
+                self.handle_liveness(now.mono, &changes);
+            }
+            PeerMessage::Heard(answer) => {
+                let (sent, changes) = cluster.handle_probe_answer(now.mono, from, &answer);
+                if let Some(sent) = sent {
+                    leadership.handle_probe_answer(from, sent, &answer, replicas);
+                    replicas.wake(self.schedule.awaiting());
+                }
+                self.handle_liveness(now.mono, &changes);
+            }
+
+            PeerMessage::Members { shard, configuration } => {
+                let (membership, mut cx) = self.membership();
+                membership.handle_members(from, shard, &configuration, &mut cx);
+            }
+            PeerMessage::MembersHeard { shard, number, boot } => {
+                // A node forgets the members when it restarts.
+                if cluster.detector().boot(from) == Some(boot) {
+                    self.routing.was_heard(from, shard, number);
+                }
+            }
+
+            PeerMessage::Pull { shard, slot, after } => {
+                snapshots.asked(
+                    now.mono,
+                    PartRead { shard, to: from, slot, after },
+                    replicas.get(shard).is_some(),
+                    outbox,
+                );
+            }
+            PeerMessage::Part(part) => snapshots.hear_part(now.mono, from, *part, replicas),
+            PeerMessage::NoPart { shard, slot } => snapshots.hear_no_part(now.mono, from, (shard, slot), replicas),
+
+            PeerMessage::Introduction(introduction) => {
+                if cluster.handle_introduction(now.mono, (from, sender.incarnation), *introduction, outbox) {
+                    self.follow_read_levels();
+                }
+            }
+            PeerMessage::Refused(why) => cluster.handle_refusal(from, why),
+            PeerMessage::Origin { founding, certain, asks } => {
+                if certain {
+                    self.join_founded(&founding);
+                }
+                self.cluster.handle_founding(from, founding, (certain, asks), &mut self.outbox);
+            }
+            PeerMessage::Standing(standing) => {
+                cluster.handle_standing(from, *standing, outbox);
+                self.wake_outdated_leaders();
+            }
+            PeerMessage::Started(boot) => {
+                if cluster.handle_boot(from, sender.incarnation, boot) {
+                    leadership.forget_grants_of(from);
+                }
+            }
+            PeerMessage::Remembered { lives, sure } => {
+                cluster.handle_remembered_boots(from, &lives, sure);
+                self.check_rollback(now);
+                self.cluster.rollback().tell_start(from, &mut self.outbox);
+            }
+            PeerMessage::Health(report) => cluster.handle_health(from, *report),
+            PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),
+
+            PeerMessage::Survey => self.answer_status_poll(now.mono, from),
+            PeerMessage::Surveyed(report) => self.handle_status_report(now, from, *report),
+            PeerMessage::Roster(roster) => self.handle_roster(now.mono, *roster),
+            PeerMessage::Change { shard, configuration, change } => {
+                let (membership, mut cx) = self.membership();
+                membership.follow_plan(now, shard, configuration, change, &mut cx);
+            }
         }
-        self.notice(now, &changes);
-        self.incarnations.meet(node, life);
     }
 
-    /// A message about `shard` in the configuration with this number. Votes and promises count only within one configuration. What is
-    /// chosen is the same whichever node tells it, and a node in another configuration is only told, or asked for, what was missed.
-    fn hear_paxos(&mut self, now: Now, speaker: Speaker, shard: ShardId, (number, message): (u64, Message)) {
-        let Some(replica) = self.replicas.get(shard) else {
-            return self.consider_joining(speaker.node, shard, (number, &message));
-        };
-        let configuration = replica.paxos().configuration();
-        let is_word = number == configuration.number && !is_history(&message);
-        let is_heeded = || {
-            self.incarnations.is_genuine(configuration, speaker.node, speaker.life)
-                && self.takes_part(shard)
-                && self.starts.is_sure()
-                && self.starts.is_noted(speaker.node)
-        };
-        if is_word && !is_heeded() {
-            return;
-        }
-        self.leadership.pledge(shard, speaker.node, speaker.epoch, &message);
-        let mut others = Others::at(now.mono, &self.detector, &mut self.support);
-        if let Some(replica) = self.replicas.touch(shard) {
-            replica.handle_peer(speaker.node, number, message, &mut others);
+    /// Adopts a peer's certain founding, if this node turns out to be no founder and its replicas are still empty.
+    fn join_founded(&mut self, theirs: &Founding) {
+        let is_empty = |replica: &Replica| replica.paxos().floor() == 0 && replica.paxos().chosen() == Slot::ZERO;
+        if self.replicas.iter().all(|(_, replica)| is_empty(replica))
+            && let Some(first_map) = self.cluster.join_founded(theirs)
+        {
+            let (membership, mut cx) = self.membership();
+            membership.adopt_first_map(first_map, &mut cx);
         }
     }
-}
-
-/// Whether a message is about chosen values, which are the same whichever node sends or gets them.
-fn is_history(message: &Message) -> bool {
-    matches!(message, Message::Fetch { .. } | Message::Learn { .. } | Message::Ahead { .. } | Message::Trimmed { .. })
-}
-
-/// Whether a message may pass over a connection that is not accepted.
-pub(super) fn is_handshake(message: &PeerMessage) -> bool {
-    matches!(message, PeerMessage::Introduction(_) | PeerMessage::Refused(_))
 }

@@ -14,9 +14,22 @@ mod subscription;
 
 use super::*;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at};
+use paxos::{NodeId, Slot};
 use wire::{AnswerBody, Level, Query, RequestBody};
 
 const SHARD: ShardId = ShardId(1);
+
+impl Host {
+    pub(crate) fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    /// Calls the membership part with what it borrows.
+    fn with_membership(&mut self, call: impl FnOnce(&mut Membership, &mut crate::membership::Context<'_>)) {
+        let (membership, mut cx) = self.membership();
+        call(membership, &mut cx);
+    }
+}
 
 #[test]
 fn three_nodes_elect_a_leader_serve_and_come_to_rest() {
@@ -182,14 +195,14 @@ fn a_node_is_ready_when_all_it_holds_is_led_and_all_it_leads_serves() {
 fn a_node_serves_what_it_can_when_others_have_taken_the_quorum_of_some_shards_with_them() {
     let mut nodes = Nodes::serving_by((5, 16, 3));
     let now = nodes.now();
-    assert_eq!(nodes.host(N1).survey(now).short, 0);
+    assert_eq!(nodes.host(N1).status(now).short, 0);
     // Each shard is held by three of the five nodes: some have lost their quorum, and others have not.
     nodes.cut_off = [NodeId(4), NodeId(5)].into();
     nodes.pass(5 * SECOND);
     let now = nodes.now();
     let mut lost = 0;
     for node in [N1, N2, N3] {
-        let survey = nodes.host(node).survey(now);
+        let survey = nodes.host(node).status(now);
         let (all, possible) = (nodes.host(node).is_ready(), nodes.host(node).serves_what_it_can());
         assert!(possible && survey.leaderless == survey.without_quorum, "{node}: {survey:?}");
         assert!(all == (survey.without_quorum == 0) && survey.short > survey.without_quorum, "{node}: {survey:?}");

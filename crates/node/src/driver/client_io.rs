@@ -29,7 +29,7 @@ impl Node {
                     self.telemetry.answered(now.mono, conn, answer);
                 }
                 if requests.iter().any(|request| matches!(request.body, RequestBody::Node)) {
-                    let status = self.host.survey(now);
+                    let status = self.host.status(now);
                     self.host.note_figures(self.telemetry.figures(&status, self.clients.len()));
                 }
                 let near = self.clients.near(conn).unwrap_or(self.data.node);

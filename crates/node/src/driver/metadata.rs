@@ -11,7 +11,7 @@ use super::Node;
 use crate::error::NodeError;
 use crate::founding_marker::FoundingMarker;
 use crate::metadata_thread::{MetadataBatch, MetadataResults, MetadataThread};
-use host::{Host, Kept, Now};
+use host::{Host, Now, StoredLevels};
 use paxos::NodeId;
 use placement::{KeyId, Lives};
 use std::collections::{BTreeMap, BTreeSet};
@@ -70,7 +70,7 @@ impl BootReports {
         self.writing = false;
         if durable {
             self.awaited = false;
-            host.handle_lives_kept();
+            host.handle_boots_stored();
             // The host now takes these peers' current boots for durable, so it must ask them again.
             for node in std::mem::take(&mut self.connected) {
                 host.resynchronize(node);
@@ -104,7 +104,7 @@ impl MetadataWriter {
     }
 
     /// Queues the data's feature level and the upgrade hold.
-    pub fn store_levels(&mut self, levels: Kept) {
+    pub fn store_levels(&mut self, levels: StoredLevels) {
         self.pending.levels = Some(levels);
         self.level.1 = levels.data;
     }
@@ -154,7 +154,7 @@ impl Node {
                 );
             }
             level.0 = levels.data;
-            self.host.handle_kept(levels);
+            self.host.handle_levels_stored(levels);
         }
         if boots.writing && pending.boots.is_none() {
             boots.written(now, durable.boots.is_some(), &mut self.host);

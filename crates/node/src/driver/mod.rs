@@ -5,6 +5,7 @@
 //! | `open` | start-up and recovery |
 //! | `client_io` | requests from clients, and their answers |
 //! | `disk_io` | jobs and results of the log and checkpoint threads |
+//! | `effects` | carrying out a turn's effects |
 //! | `metadata` | metadata updates, and the work that waits for them |
 //! | `roster`, `peer_admission` | which nodes are peers, and which are refused |
 //! | `audit_log` | log lines for operators' changes |
@@ -14,13 +15,12 @@ use crate::clock::{self, micros};
 use crate::embedded_gateway;
 use crate::error::NodeError;
 use crate::legacy_clients::LegacyClients;
-use crate::log_thread::{LogDone, LogJob, LogThread};
-use crate::page_thread::{PageDone, PageJob, PageThread};
+use crate::log_thread::{LogDone, LogThread};
+use crate::page_thread::{PageDone, PageThread};
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::telemetry::{Disk, Scrape, Telemetry};
 use gateway::NodeTap;
-use host::{Doubt, Host, Mono, Turn};
-use paxos::NodeId;
+use host::{Host, Mono};
 use shard::ConnId;
 use std::future::Future;
 use std::net::SocketAddr;
@@ -31,11 +31,11 @@ use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, sleep_until};
 use transport::{Event, EventReceiver, Transport};
 use wire::peer::Frame;
-use world::FeatureLevel;
 
 mod audit_log;
 mod client_io;
 mod disk_io;
+mod effects;
 mod metadata;
 mod open;
 mod peer_admission;
@@ -160,7 +160,7 @@ impl Node {
             _ = self.events.recv_many(events, MAX_EVENTS_PER_TURN), if accepts_events => {}
             Some(scrape) = self.scrapes.recv() => {
                 let disk = Disk { reserve: self.reserve.bytes(), free: storage::free_bytes(&self.data.path) };
-                let (status, mut network) = (self.host.survey(clock::now()), self.transport.stats());
+                let (status, mut network) = (self.host.status(clock::now()), self.transport.stats());
                 network.bad_frames += self.bad_frames + self.clients.bad_frames();
                 self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
@@ -188,10 +188,10 @@ impl Node {
         if now.mono >= self.host.next_tick() {
             self.host.handle_tick(now);
         }
-        let turn = self.host.finish_turn(now);
+        let effects = self.host.finish_turn(now);
         let took = clock::now().mono.since(now.mono);
-        self.telemetry.turn(&turn, Duration::from_micros(took));
-        self.carry_out(turn)?;
+        self.telemetry.turn(Duration::from_micros(took));
+        self.carry_out(effects)?;
         if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
             for conn in std::mem::take(&mut self.pending_welcomes) {
                 self.received(now, conn, Received::Greet);
@@ -256,120 +256,6 @@ impl Node {
         }
     }
 
-    /// Carries out a turn. Frames go first, since Accepts go out before the leader's own write. Releases go before the write, since the
-    /// write may be for a shard that was left and is now joined again. The rest comes last.
-    fn carry_out(&mut self, turn: Turn) -> Result<(), NodeError> {
-        if let Some(error) = turn.unreadable {
-            return Err(error.into());
-        }
-        for (node, frame) in &turn.frames {
-            frame.encode_into(&mut self.buffer);
-            self.send_to_peer(*node);
-        }
-        for (node, why) in turn.refused {
-            self.refuse_peer(node, why);
-        }
-        for (shard, slot) in turn.releases {
-            self.submit_log(LogJob::Release(shard, slot))?;
-        }
-        if let Some(write) = turn.write {
-            self.submit_log(LogJob::Write(write))?;
-        }
-        // Answers that rest on a lease are checked as late as possible.
-        let leaving = clock::now().mono;
-        for (conn, mut answers) in self.host.take_answers(leaving) {
-            self.legacy_clients.tag_answers(conn, &mut answers);
-            for answer in &answers {
-                self.telemetry.answered(leaving, conn, answer);
-            }
-            self.answer_all(conn, &answers);
-            self.host.reuse_answers(answers);
-        }
-        if turn.map_changed {
-            self.legacy_clients.mark_outdated(self.clients.below_level(FeatureLevel::LEVELLED));
-        }
-        self.tap.publish(turn.news);
-        for read in turn.log_reads {
-            self.submit_log(LogJob::Read(read))?;
-        }
-        for (shard, chunk) in turn.chunk_loads {
-            self.submit_page(PageJob::Load(shard, chunk))?;
-        }
-        for (node, frame) in &turn.bulk {
-            let frame = frame.encode();
-            self.telemetry.frame_sent(*node, frame.len());
-            if let Err(error) = self.transport.send_bulk(*node, frame) {
-                // The node that needs the part asks again.
-                tracing::debug!(peer = %node, %error, "part of a checkpoint dropped");
-            }
-        }
-        if let Some(founding) = turn.founding {
-            let differs = founding != *self.host.founding();
-            self.metadata.pending().founding = Some(founding);
-            if differs {
-                return Err(NodeError::FoundingMismatch { data: self.data.path.clone() });
-            }
-        }
-        self.metadata.pending().meetings.extend(turn.meetings);
-        if let Some(levels) = turn.keep {
-            self.metadata.store_levels(levels);
-        }
-        for (shard, slot, node) in turn.differing {
-            tracing::error!(%shard, %slot, %node, "this replica's data differs from that node's: `icefarm admin verify --cluster` shows where");
-        }
-        for (order, job) in &turn.orders {
-            audit_log::applied(order, *job);
-        }
-        if let Some(roster) = turn.roster {
-            self.follow_roster(roster)?;
-        }
-        if let Some(lives) = turn.lives {
-            self.metadata.store_boots(lives);
-        }
-        if turn.trusted {
-            tracing::info!(data = %self.data.path.display(), "this data was copied, and is the newest: no other node knows of more");
-            self.data.copied = false;
-            self.metadata.pending().trusted = true;
-        }
-        if let Some(Doubt::SetBack { by, .. }) = turn.set_back {
-            self.metadata.pending().reset_to = Some(open::random_incarnation()?);
-            return Err(NodeError::RolledBack { data: self.data.path.clone(), node: self.data.node, by });
-        }
-        self.metadata.flush();
-        for read in turn.part_reads {
-            self.submit_page(PageJob::ReadPart(read))?;
-        }
-        for shard in turn.let_go {
-            self.submit_page(PageJob::Unpin(shard))?;
-        }
-        for staging in turn.stagings {
-            self.submit_page(PageJob::Stage(staging))?;
-        }
-        if !turn.memberships.is_empty() {
-            self.submit_page(PageJob::Memberships(turn.memberships))?;
-        }
-        if !turn.gone.is_empty() {
-            self.submit_page(PageJob::Drop(turn.gone))?;
-        }
-        for (shard, cut) in turn.cuts {
-            self.submit_page(PageJob::Commit(shard, cut))?;
-        }
-        Ok(())
-    }
-
-    fn send_to_peer(&mut self, node: NodeId) {
-        let frame = bytes::Bytes::copy_from_slice(&self.buffer);
-        self.telemetry.frame_sent(node, frame.len());
-        match self.transport.send(node, frame) {
-            Err(error @ transport::SendError::TooLarge { .. }) => {
-                tracing::error!(peer = %node, %error, "frame dropped: this is a bug");
-            }
-            // A peer that is gone, or does not keep up, asks again when it is back.
-            Err(error) => tracing::trace!(peer = %node, %error, "frame dropped"),
-            Ok(()) => {}
-        }
-    }
-
     fn until_tick(&self) -> Instant {
         let tick = self.host.next_tick();
         let wait = self.legacy_clients.next_due().map_or(tick, |due| due.min(tick)).since(clock::now().mono);
@@ -382,8 +268,8 @@ impl Node {
         self.host.step_down(clock::now());
         self.host.checkpoint_all();
         self.metadata.pending().final_boots = Some(self.host.lives().clone());
-        let turn = self.host.finish_turn(clock::now());
-        self.carry_out(turn)?;
+        let effects = self.host.finish_turn(clock::now());
+        self.carry_out(effects)?;
         // Close client connections, so that clients fail over immediately.
         for conn in self.clients.all() {
             self.close_client(conn, "the node is stopping");
@@ -391,8 +277,8 @@ impl Node {
         self.tap.close();
         let deadline = Instant::now() + CHECKPOINT_GRACE;
         loop {
-            let turn = self.host.finish_turn(clock::now());
-            self.carry_out(turn)?;
+            let effects = self.host.finish_turn(clock::now());
+            self.carry_out(effects)?;
             if !self.host.is_checkpointing() {
                 return Ok(());
             }

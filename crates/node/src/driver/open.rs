@@ -16,7 +16,7 @@ use crate::readiness::{DataInfo, NodeReadiness};
 use crate::telemetry::{self, Telemetry};
 use gateway::Listeners;
 use gateway::LocalNode;
-use host::{Host, HostConfig, Memories, Mono, RecoveredShard, UpgradeConfig};
+use host::{BootRecords, Host, HostConfig, Mono, RecoveredShard, UpgradeConfig};
 use paxos::{NodeId, Recovered};
 use placement::Membership;
 use shard::Genesis;
@@ -177,7 +177,7 @@ impl Node {
             former_world,
             incarnation: data.identity().incarnation,
             met: data.met().clone(),
-            memories: Memories { past: data.past().clone(), copied: data.is_copied(), lives: data.lives().clone() },
+            boots: BootRecords { past: data.past().clone(), copied: data.is_copied(), lives: data.lives().clone() },
             left: left.collect(),
             snapshot_rate: config.snapshot_rate,
             snapshot_kept: micros(SNAPSHOT_RETENTION),

@@ -8,6 +8,7 @@ use crate::metadata_thread::{MetadataBatch, MetadataThread};
 use auth::TokenKey;
 use host::Now;
 use paxos::Incarnation;
+use paxos::NodeId;
 use placement::{KeyId, Start};
 use std::fs;
 use std::future::pending;
@@ -19,6 +20,7 @@ use storage::DataDir;
 use transport::{ClusterCa, ClusterId, draw_cluster_id};
 use wire::peer::{Epoch, Frame, PeerMessage};
 use wire::{Hold, Roster, Standing};
+use world::FeatureLevel;
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);
@@ -107,7 +109,10 @@ fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
     now.mono = now.mono.plus(250_000);
     node.host.handle_tick(*now);
     let turn = node.host.finish_turn(*now);
-    let sent = turn.frames.iter().filter(|(to, _)| *to == N2).flat_map(|(_, frame)| frame.messages.clone()).collect();
+    let to_n2 = |effect: &host::Effect| {
+        if let host::Effect::Send(N2, frame) = effect { frame.messages.clone() } else { Vec::new() }
+    };
+    let sent = turn.iter().flat_map(to_n2).collect();
     node.carry_out(turn).expect("sound");
     sent
 }

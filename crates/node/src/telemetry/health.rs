@@ -1,7 +1,7 @@
 //! The metrics that say whether the shards are served, whether the policy is met, and whether nodes are refused.
 
 use super::float;
-use host::Survey;
+use host::NodeStatus;
 use metrics::{Counter, Gauge, counter, describe_counter, describe_gauge, gauge};
 use wire::{PeerRefusal, Unmet};
 
@@ -39,7 +39,7 @@ impl Health {
         }
     }
 
-    pub fn set(&self, status: &Survey) {
+    pub fn set(&self, status: &NodeStatus) {
         self.unserved.set(float(status.unserved as u64));
         for (gauge, shards) in self.unmet.iter().zip(status.unmet) {
             gauge.set(float(shards as u64));

@@ -26,7 +26,7 @@ use commands::Commands;
 use descriptions::{REFUSALS, reason};
 use gateway::{Meters, MetricsSource, Rendering};
 use health::Health;
-use host::{Mono, Survey, Turn};
+use host::{Mono, NodeStatus};
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram, with_local_recorder};
 use metrics_exporter_prometheus::{Matcher, PrometheusBuilder, PrometheusHandle, PrometheusRecorder};
 use paxos::NodeId;
@@ -182,14 +182,23 @@ impl Telemetry {
     }
 
     /// A turn took this long.
-    pub fn turn(&mut self, turn: &Turn, took: Duration) {
+    pub fn turn(&mut self, took: Duration) {
         self.turns.record(took);
-        for items in &turn.batches {
-            self.batch_items.record(float(*items as u64));
-        }
-        self.log_reads.increment(turn.log_reads.len() as u64);
-        let bytes = turn.stagings.iter().flat_map(|staging| &staging.pages).map(|(key, page)| key.len() + page.len());
-        let bytes = bytes.sum::<usize>() as u64;
+    }
+
+    /// A batch of this many items was proposed.
+    pub fn proposed(&mut self, items: usize) {
+        self.batch_items.record(float(items as u64));
+    }
+
+    /// The log is read for a lagging peer.
+    pub fn log_read(&mut self) {
+        self.log_reads.increment(1);
+    }
+
+    /// A part of a snapshot has arrived.
+    pub fn snapshot_received(&mut self, bytes: usize) {
+        let bytes = bytes as u64;
         self.figures.snapshot_bytes += bytes;
         self.snapshot_bytes.increment(bytes);
     }
@@ -285,7 +294,7 @@ impl Telemetry {
     }
 
     /// The figures for a status report.
-    pub fn figures(&self, status: &Survey, clients: usize) -> NodeFigures {
+    pub fn figures(&self, status: &NodeStatus, clients: usize) -> NodeFigures {
         let usage = process::usage();
         NodeFigures {
             clients: clients as u64,
@@ -300,7 +309,7 @@ impl Telemetry {
     }
 
     /// Samples the gauges, and renders all metrics.
-    pub fn scrape(&self, scrape: Scrape, status: &Survey, network: transport::Stats, clients: usize, disk: Disk) {
+    pub fn scrape(&self, scrape: Scrape, status: &NodeStatus, network: transport::Stats, clients: usize, disk: Disk) {
         let usage = process::usage();
         with_local_recorder(&*self.recorder, || {
             sampled::set_host(status, clients);

@@ -1,11 +1,11 @@
 //! The metrics of each replica, made only on request, since a node may hold thousands.
 
 use super::{float, recorder};
-use host::Survey;
+use host::NodeStatus;
 use metrics::{Gauge, describe_gauge, gauge, with_local_recorder};
 
 /// Renders the metrics of each replica. They have a recorder of their own, so they take no memory between requests.
-pub fn render(status: &Survey) -> String {
+pub fn render(status: &NodeStatus) -> String {
     let recorder = recorder();
     with_local_recorder(&recorder, || {
         describe_gauge!("icefarm_shard_leader_node", "Number of the node it follows (n2 is 2); 0: none");

@@ -1,7 +1,7 @@
 //! Node-wide metrics that are sampled at each scrape. The functions write to the current recorder.
 
 use super::float;
-use host::{ShardSurvey, Survey};
+use host::{NodeStatus, ReplicaStatus};
 use metrics::{counter, gauge};
 
 /// Disk space, in bytes.
@@ -13,9 +13,9 @@ pub struct Disk {
     pub free: u64,
 }
 
-pub(super) fn set_host(status: &Survey, clients: usize) {
+pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let set = |name: &'static str, value: usize| gauge!(name).set(float(value as u64));
-    let sum = |of: fn(&ShardSurvey) -> usize| status.shards.iter().map(of).sum::<usize>();
+    let sum = |of: fn(&ReplicaStatus) -> usize| status.shards.iter().map(of).sum::<usize>();
     set("icefarm_replicas", status.replicas);
     set("icefarm_shards_led", status.leads);
     set("icefarm_shards_leaderless", status.leaderless);

@@ -3,7 +3,7 @@
 use super::*;
 use crate::tests::{Alone, Pair, SEED, answers, claimable, origin, register};
 use std::collections::BTreeMap;
-use world::{Banner, Block, Census, CharacterId, Command, Millis, PlayerName, Rect, Zoom};
+use world::{Banner, Block, Census, CharacterId, Command, FieldId, Millis, PlayerName, Rect, Zoom};
 
 fn one() -> Query {
     Query::Field(claimable().next().unwrap())
@@ -12,7 +12,7 @@ fn one() -> Query {
 /// What n2 of `pair`, a follower, answers in a turn at `now`, when its state is proven to be as fresh as `proven`.
 fn turn(pair: &mut Pair, now: Mono, proven: Option<Mono>) -> Vec<(u64, AnswerBody)> {
     pair.wanted[1].clear();
-    pair.step_with(1, &Vantage { proven: &|_| proven, ..Vantage::blind(now) });
+    pair.step_with(1, &StepContext { proven: &|_| proven, ..StepContext::at(now) });
     answers(&pair.wanted[1]).into_iter().map(|(id, body)| (id, body.clone())).collect()
 }
 
@@ -36,8 +36,8 @@ fn a_bounded_read_is_answered_by_what_is_proven_and_refused_when_its_patience_is
     assert_eq!(turn(&mut pair, came, Some(Mono(899_999))), []);
     assert!(matches!(pair.wanted[1][..], [Effect::WantFresh]), "{:?}", pair.wanted[1]);
     assert!(pair.replicas[1].awaits_proof());
-    assert_eq!(turn(&mut pair, came.plus(PATIENCE - 1), None), []);
-    let refused = turn(&mut pair, came.plus(PATIENCE), Some(came.plus(PATIENCE - 100_001)));
+    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - 1), None), []);
+    let refused = turn(&mut pair, came.plus(MAX_WAIT), Some(came.plus(MAX_WAIT - 100_001)));
     assert_eq!(refused, [(1, AnswerBody::Refused(Refusal::TooStale { bound_ms: Some(101) }))]);
     assert!(!pair.replicas[1].awaits_proof());
 }
@@ -53,8 +53,8 @@ fn a_session_waits_for_what_it_has_seen_and_not_for_ever() {
     pair.replicas[1].handle_read(came, origin(2), one(), Level::Session, seen.next());
     assert_eq!(turn(&mut pair, came, None), []);
     assert!(pair.replicas[1].awaits_proof(), "only time or another node can answer it");
-    assert_eq!(turn(&mut pair, came.plus(PATIENCE - 1), None), []);
-    let refused = turn(&mut pair, came.plus(PATIENCE), None);
+    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - 1), None), []);
+    let refused = turn(&mut pair, came.plus(MAX_WAIT), None);
     assert_eq!(refused, [(2, AnswerBody::Refused(Refusal::Behind { applied: seen }))]);
 }
 
@@ -64,7 +64,7 @@ fn a_strong_read_waits_for_its_quorum_and_is_nobodys_proof() {
     pair.replicas[0].handle_read(Mono(0), origin(1), one(), Level::Strong, Slot::ZERO);
     pair.step(0, Mono(0));
     assert_eq!((pair.replicas[0].waiting_reads(), pair.replicas[0].awaits_proof()), (1, false));
-    pair.settle_at(Mono(PATIENCE * 2));
+    pair.settle_at(Mono(MAX_WAIT * 2));
     assert!(matches!(pair.answers()[..], [(1, AnswerBody::Read { .. })]), "{:?}", pair.answers());
 }
 
@@ -98,7 +98,7 @@ fn a_watcher_waits_only_if_it_has_seen_everything_and_is_willing_to_wait() {
     assert_eq!(alone.replica.waiting_reads(), 0);
     assert_eq!(ask(&mut alone, Some(all), 60_000), None);
     assert_eq!(ask(&mut alone, Some(all), 1_000_000), None);
-    alone.replica.step(Millis(1_000), true, &Vantage::blind(Mono(14_999_999)), &mut usize::MAX.clone());
+    alone.replica.step(Millis(1_000), true, &StepContext::at(Mono(14_999_999)), &mut usize::MAX.clone());
     assert_eq!(alone.replica.watchers(), 2, "nobody waits for longer than ten seconds");
     alone.wanted.clear();
     alone.command(scrat, Command::Claim { field: fields[1], character: CharacterId(0) });
@@ -132,7 +132,7 @@ fn the_cost_of_a_query_is_its_fields_and_the_chunks_looked_at() {
     }
     let corner = FieldId::new(0, 0).unwrap();
     let owned = fields.len();
-    assert_eq!(alone.replica.state().land().unwrap().owned_fields(), owned as u64);
+    assert_eq!(alone.replica.state().game().unwrap().land().owned_fields(), owned as u64);
     assert!(owned > 3);
     let rect = |w| Rect::new(corner, w, 1).unwrap();
     let empty = Rect::new(FieldId::new(0, 640).unwrap(), 130, 1).unwrap();
@@ -147,7 +147,7 @@ fn the_cost_of_a_query_is_its_fields_and_the_chunks_looked_at() {
     for (query, cost) in questions {
         let mut room = 1_000;
         alone.replica.handle_read(Mono(0), origin(1), query.clone(), Level::Eventual, Slot::ZERO);
-        alone.replica.step(Millis(1_000), true, &Vantage::blind(Mono(0)), &mut room);
+        alone.replica.step(Millis(1_000), true, &StepContext::at(Mono(0)), &mut room);
         assert_eq!(1_000 - room, cost, "{query:?}");
     }
 }
@@ -232,15 +232,15 @@ fn an_answer_that_a_lease_proves_is_valid_until_the_lease_ends() {
     for (id, level) in [(1, Level::Strong), (2, Level::Bounded(50))] {
         alone.replica.handle_read(Mono(1_000_000), origin(id), one(), level, Slot::ZERO);
         let lease = Some(Mono(1_900_000));
-        let vantage = Vantage { lease, ..Vantage::blind(Mono(1_000_000)) };
-        alone.replica.step(Millis(1_000), true, &vantage, &mut usize::MAX.clone());
+        let context = StepContext { lease, ..StepContext::at(Mono(1_000_000)) };
+        alone.replica.step(Millis(1_000), true, &context, &mut usize::MAX.clone());
         let answers: Vec<Effect> = std::iter::from_fn(|| alone.replica.poll_effect()).collect();
         assert_eq!(until(&answers), lease, "{level:?}");
     }
     // A lease that has ended proves nothing; a voter that is alone confirms itself.
     alone.replica.handle_read(Mono(1_900_000), origin(3), one(), Level::Strong, Slot::ZERO);
-    let vantage = Vantage { lease: Some(Mono(1_900_000)), ..Vantage::blind(Mono(1_900_000)) };
-    alone.replica.step(Millis(1_000), true, &vantage, &mut usize::MAX.clone());
+    let context = StepContext { lease: Some(Mono(1_900_000)), ..StepContext::at(Mono(1_900_000)) };
+    alone.replica.step(Millis(1_000), true, &context, &mut usize::MAX.clone());
     let answers: Vec<Effect> = std::iter::from_fn(|| alone.replica.poll_effect()).collect();
     assert_eq!(until(&answers), None);
 }

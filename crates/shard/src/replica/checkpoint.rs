@@ -1,26 +1,29 @@
-//! How far the state is durable: cuts on their way to the pages, another node's checkpoint in place of this one's, and
-//! what the log need not hold any more.
+//! A replica's checkpoint progress: deltas on their way to disk, installing another node's snapshot, truncating the log, and evicting and
+//! loading chunks.
 
-use crate::replica::Replica;
-use crate::state::{Cut, Restored};
+use super::Replica;
+use crate::checkpoint::CheckpointDelta;
+use crate::game::PageError;
+use crate::state::Restored;
 use paxos::{Configuration, NodeId, Slot};
+use primitives::ChunkId;
 
 /// What a replica knows of its checkpoint.
 #[derive(Debug)]
-pub(super) struct Checkpoint {
+pub(super) struct CheckpointProgress {
     /// The checkpoint holds everything up to here, durably.
     durable: Slot,
     /// The log need not hold anything up to here any more.
     released: Slot,
     /// The slot of a cut that is being written.
-    cutting: Option<Slot>,
+    writing: Option<Slot>,
     /// Whether another node's checkpoint is replacing this one's: nothing is applied or cut meanwhile.
     installing: bool,
 }
 
-impl Checkpoint {
+impl CheckpointProgress {
     pub fn at(durable: Slot) -> Self {
-        Self { durable, released: Slot::ZERO, cutting: None, installing: false }
+        Self { durable, released: Slot::ZERO, writing: None, installing: false }
     }
 
     pub fn is_installing(&self) -> bool {
@@ -28,8 +31,8 @@ impl Checkpoint {
     }
 
     /// Whether the pages are being changed.
-    fn is_changing(&self) -> bool {
-        self.cutting.is_some() || self.installing
+    pub fn is_writing(&self) -> bool {
+        self.writing.is_some() || self.installing
     }
 }
 
@@ -40,24 +43,24 @@ impl Replica {
     }
 
     /// Bytes of log applied since the last cut.
-    pub fn uncut_bytes(&self) -> usize {
-        self.machine.uncut_bytes()
+    pub fn bytes_since_delta(&self) -> usize {
+        self.machine.bytes_since_delta()
     }
 
     /// Takes a cut of what is applied, if anything has changed since the last one and none is being written.
-    pub fn take_cut(&mut self) -> Option<Cut> {
-        if self.checkpoint.is_changing() {
+    pub fn take_delta(&mut self) -> Option<CheckpointDelta> {
+        if self.checkpoint.is_writing() {
             return None;
         }
-        let next = self.machine.take_split();
-        let cut = next.or_else(|| (self.applied() > self.checkpoint.durable).then(|| self.machine.cut()))?;
-        self.checkpoint.cutting = Some(cut.slot);
-        Some(cut)
+        let next = self.machine.take_range_change();
+        let delta = next.or_else(|| (self.applied() > self.checkpoint.durable).then(|| self.machine.take_delta()))?;
+        self.checkpoint.writing = Some(delta.slot);
+        Some(delta)
     }
 
     /// Whether the shard was split, and the halves have yet to be stored: nothing else of it can be.
-    pub fn wants_cut(&self) -> bool {
-        self.machine.has_splits()
+    pub fn has_unstored_range_change(&self) -> bool {
+        self.machine.has_range_changes()
     }
 
     /// Notes that a cut up to `slot` is durable.
@@ -65,19 +68,19 @@ impl Replica {
         assert!(slot <= self.applied(), "checkpointed {slot} but applied {}", self.applied());
         let checkpoint = &mut self.checkpoint;
         checkpoint.durable = checkpoint.durable.max(slot);
-        checkpoint.cutting = checkpoint.cutting.filter(|&cutting| cutting > slot);
+        checkpoint.writing = checkpoint.writing.filter(|&writing| writing > slot);
         self.paxos.handle_checkpointed(slot);
     }
 
-    /// Whether a checkpoint is being written, or about to be replaced.
-    pub(super) fn is_storing(&self) -> bool {
-        self.checkpoint.is_changing()
+    /// Whether another node's snapshot is about to replace this replica's state.
+    pub fn is_installing(&self) -> bool {
+        self.checkpoint.is_installing()
     }
 
     /// Another node's checkpoint is complete and about to replace this one's. `false` means not now, since a cut of
     /// this one's is being written.
     pub fn begin_install(&mut self) -> bool {
-        self.checkpoint.installing = self.checkpoint.cutting.is_none() && !self.wants_cut();
+        self.checkpoint.installing = self.checkpoint.writing.is_none() && !self.has_unstored_range_change();
         self.checkpoint.installing
     }
 
@@ -117,6 +120,16 @@ impl Replica {
         self.paxos.trim(self.checkpoint.released);
     }
 
+    /// Takes the page that [`Effect::LoadChunk`](crate::Effect::LoadChunk) asked for; `None` if the store has none.
+    pub fn handle_chunk(&mut self, chunk: ChunkId, page: Option<&[u8]>) -> Result<(), PageError> {
+        if page.is_none() && (self.has_unstored_range_change() || self.checkpoint.is_writing()) {
+            // The page may still be stored under the shard that it was merged from. Whatever needs it asks again.
+            self.machine.forget_load(chunk);
+            return Ok(());
+        }
+        self.machine.load_chunk(chunk, page)
+    }
+
     /// The size of the chunks in memory and of the views that are ready, in bytes.
     pub fn chunk_bytes(&self) -> usize {
         self.machine.chunk_bytes() + self.reads.view_bytes()
@@ -128,6 +141,10 @@ impl Replica {
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         let bytes = bytes.saturating_sub(self.reads.view_bytes());
         self.reads.drop_views();
-        if self.checkpoint.is_changing() || self.wants_cut() { 0 } else { self.machine.evict_cold(bytes) }
+        if self.checkpoint.is_writing() || self.has_unstored_range_change() {
+            0
+        } else {
+            self.machine.evict_cold(bytes)
+        }
     }
 }

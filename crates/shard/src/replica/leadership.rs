@@ -1,18 +1,19 @@
-//! Leadership: standing for election, leading, handing over, being deposed.
+//! A replica's leadership: campaigning, handing over, being deposed, and proposing batches while it leads.
 
-use crate::batch::{Batch, Item};
+use super::Replica;
+use crate::clock::Mono;
 use crate::effect::Effect;
-use crate::proposals::Waiting;
+use crate::game::RuleBook;
+use crate::log::proposals::Waiter;
+use crate::log::{Batch, Item};
 use crate::refusals::not_leader;
-use crate::replica::Replica;
-use crate::vantage::Mono;
 use paxos::replica::TransferError;
 use paxos::{Ballot, Liveness, NodeId, Value};
+use primitives::{FeatureLevel, Millis};
 use wire::Refusal;
-use world::{FeatureLevel, Millis, RuleBook};
 
 /// A successor that has not caught up in time is not waited for again for this long, in microseconds: nothing is proposed meanwhile.
-const REST: u64 = 10_000_000;
+const HANDOVER_BACKOFF: u64 = 10_000_000;
 
 /// The leadership of this replica, or what it remembers of it.
 #[derive(Debug, Default)]
@@ -92,7 +93,7 @@ impl Replica {
             result => {
                 self.leadership.handing = None;
                 if result.is_err() && !is_slow {
-                    self.leadership.slow = Some((to, now.plus(REST)));
+                    self.leadership.slow = Some((to, now.plus(HANDOVER_BACKOFF)));
                 }
                 if result.is_ok() {
                     self.leadership.yields = true;
@@ -138,9 +139,9 @@ impl Replica {
         let Leadership { yields, promised, .. } = self.leadership;
         self.leadership = Leadership { leads, yields, promised, ..Leadership::default() };
         self.absorbing = None;
-        self.restart_dealings(leads.is_some());
-        Waiting::refuse_all(self.proposals.give_up().flatten(), &Refusal::Deposed, &mut self.effects);
-        if let Some(origin) = self.changing.give_up() {
+        self.cross_shard.reset(leads.is_some(), &mut self.effects);
+        Waiter::refuse_all(self.proposals.abandon().flatten(), &Refusal::Deposed, &mut self.effects);
+        if let Some(origin) = self.reconfiguration.abandon() {
             self.effects.refuse(origin, Refusal::Deposed);
         }
         if leads.is_none() && !stands_anew {
@@ -153,8 +154,9 @@ impl Replica {
     }
 
     fn refuse_queue(&mut self) {
-        let waiting = self.proposals.drop_queue().chain(self.delayed.drop_all());
-        Waiting::refuse_all(waiting, &not_leader(&self.paxos), &mut self.effects);
+        let refusal = not_leader(&self.paxos);
+        Waiter::refuse_all(self.proposals.clear_queue(), &refusal, &mut self.effects);
+        self.cross_shard.refuse_blocked(&refusal, &mut self.effects);
     }
 
     /// Queues the item that raises the log's feature level, ahead of all others, when the cluster has gone on to a higher one.
@@ -167,8 +169,8 @@ impl Replica {
 
     /// Queues the item that puts the world's rules into force here, when an operator has changed them.
     pub(super) fn adopt(&mut self, rules: Option<&RuleBook>) {
-        let Some(land) = self.state().land().filter(|_| self.is_serving()) else { return };
-        let known = land.rules().version.max(self.leadership.adopting);
+        let Some(game) = self.machine.game().filter(|_| self.is_serving()) else { return };
+        let known = game.rules().version.max(self.leadership.adopting);
         if let Some(rules) =
             rules.filter(|rules| rules.version > known && self.state().level() >= FeatureLevel::LEVELLED)
         {
@@ -182,7 +184,7 @@ impl Replica {
         while let Some((items, waiting)) = self.proposals.next_batch(now, &self.paxos) {
             let newest = items.iter().map(Item::since).max().unwrap_or_default();
             assert!(newest <= readable, "an item of level {newest} while some program reads only level {readable}");
-            let (time, count) = (self.pace.date(now, wall.max(self.machine.state().log_time())), items.len());
+            let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());
             let bytes = Batch { time, items }.encode();
             let slot = self.paxos.propose(Value::Command(bytes.clone())).expect("leads, as it accepts proposals");
             self.proposals.note(slot, bytes, waiting);

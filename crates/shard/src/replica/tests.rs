@@ -1,18 +1,24 @@
 //! A replica that is its shard's only voter.
 
+use super::reconfiguration::Incarnations;
 use super::*;
-use crate::batch::Batch;
-use crate::machine::LOADS;
-use crate::proposals::QUEUE;
-use crate::state::Restored;
-use crate::tests::{Alone, ME, N2, Pair, SEED, answers, claimable, envelope, free, origin, register};
+use crate::game::PageError;
+use crate::log::proposals::QUEUE;
+use crate::log::{Batch, Item};
+use crate::refusals::OVERLOADED;
+use crate::state::machine::LOADS;
+use crate::state::{ChildShard, FrozenShard, Restored};
+use crate::tests::{Alone, ME, N2, Pair, SEED, ack, answers, claimable, envelope, free, origin, register};
 use bytes::Bytes;
 use paxos::Ballot;
 use std::collections::BTreeSet;
-use wire::{ClientId, RequestNo};
+use wire::{AnswerBody, ClientId, Envelope, Level, Query, Receipt, Refusal, RequestNo, Ticket};
 use world::errand::Chore;
 use world::land::PageKey;
-use world::{Acorns, CharacterId, Command, CropId, Errand, FeatureLevel, FieldId, Goods, Rect, Report, TradeId};
+use world::{
+    Acorns, Bargain, Bucket, CharacterId, ChunkId, Command, CropId, Errand, FeatureLevel, FieldId, Goods, PlayerName,
+    Rect, Report, TradeId,
+};
 
 #[test]
 fn a_batch_that_this_version_cannot_read_is_reported_once_and_nothing_behind_it_is_applied() {
@@ -40,42 +46,42 @@ fn a_payment_that_is_confirmed_twice_is_settled_once() {
     ] {
         alone.command(scrat, command);
     }
-    let pay = alone.wanted.iter().find_map(|wanted| match wanted {
-        Effect::Pay { payment } => Some(*payment),
+    let pay = alone.sent.iter().find_map(|sent| match sent {
+        ShardMessage::Payment { payment, .. } => Some(*payment),
         _ => None,
     });
     let pay = pay.expect("a harvest is paid");
     let before = alone.chosen();
-    alone.replica.handle_paid(pay.from, pay.player, pay.seq);
-    alone.replica.handle_paid(pay.from, pay.player, pay.seq);
+    alone.replica.handle_shard_message(ack(pay));
+    alone.replica.handle_shard_message(ack(pay));
     assert_eq!(alone.replica.queued(), 1);
     alone.settle();
     assert_eq!(alone.chosen(), before.next());
-    assert_eq!(alone.replica.state().land().unwrap().payments().next(), None);
+    assert_eq!(alone.replica.state().game().unwrap().land().payments().next(), None);
 }
 
 #[test]
 fn a_cut_has_what_is_new_and_there_is_one_at_a_time() {
     let mut alone = Alone::leading();
     let born = alone.replica.applied();
-    assert!(alone.replica.uncut_bytes() > 0);
-    let cut = alone.replica.take_cut().unwrap();
-    assert_eq!((cut.slot, alone.replica.uncut_bytes(), alone.replica.checkpointed()), (born, 0, Slot::ZERO));
+    assert!(alone.replica.bytes_since_delta() > 0);
+    let cut = alone.replica.take_delta().unwrap();
+    assert_eq!((cut.slot, alone.replica.bytes_since_delta(), alone.replica.checkpointed()), (born, 0, Slot::ZERO));
     let (scrat, command) = register("scrat");
     alone.command(scrat, command);
-    assert!(alone.replica.take_cut().is_none(), "one is being written");
+    assert!(alone.replica.take_delta().is_none(), "one is being written");
     assert!(!alone.replica.begin_install(), "nor is another put in its place meanwhile");
     alone.replica.handle_checkpointed(born);
     assert_eq!(alone.replica.checkpointed(), born);
     assert!(alone.replica.begin_install());
-    assert!(alone.replica.take_cut().is_none(), "one is being put in its place");
+    assert!(alone.replica.take_delta().is_none(), "one is being put in its place");
     alone.replica.end_install();
-    let next = alone.replica.take_cut().unwrap();
+    let next = alone.replica.take_delta().unwrap();
     assert_eq!((next.slot, next.pages.is_empty()), (born.next(), false));
     alone.replica.handle_checkpointed(born);
     assert!(!alone.replica.begin_install(), "an earlier one is");
     alone.replica.handle_checkpointed(next.slot);
-    assert!(alone.replica.take_cut().is_none(), "nothing is new");
+    assert!(alone.replica.take_delta().is_none(), "nothing is new");
 }
 
 #[test]
@@ -88,7 +94,7 @@ fn chunks_leave_when_they_are_durable_and_nobody_uses_them() {
         let field = claimable().find(|field| field.chunk() == *chunk).unwrap();
         alone.command(scrat, Command::Claim { field, character: CharacterId(0) });
     }
-    let cut = alone.replica.take_cut().unwrap();
+    let cut = alone.replica.take_delta().unwrap();
     assert_eq!(alone.replica.evict_cold(usize::MAX), 0, "what has changed is being written");
     alone.replica.handle_checkpointed(cut.slot);
     let left = alone.replica.evict_cold(usize::MAX) + alone.replica.evict_cold(usize::MAX);
@@ -104,7 +110,7 @@ fn nothing_is_proposed_while_the_disk_is_behind() {
     let mut alone = Alone::leading();
     let (player, command) = register("scrat");
     alone.replica.handle_command(origin(1), envelope(1, player, command));
-    alone.replica.step(Millis(1_000), false, &Vantage::blind(Mono(0)), &mut usize::MAX.clone());
+    alone.replica.step(Millis(1_000), false, &StepContext::at(Mono(0)), &mut usize::MAX.clone());
     assert!(alone.replica.has_queued() && alone.replica.paxos().in_flight() == 0);
     alone.settle();
     assert!(!alone.replica.has_queued());
@@ -119,7 +125,7 @@ fn the_log_keeps_what_is_not_checkpointed_and_what_somebody_needs() {
     }
     alone.replica.release(false, None);
     assert_eq!(alone.replica.released(), Slot::ZERO);
-    let cut = alone.replica.take_cut().unwrap();
+    let cut = alone.replica.take_delta().unwrap();
     alone.replica.handle_checkpointed(cut.slot);
     alone.replica.release(true, Some(Slot(2)));
     assert_eq!(alone.replica.released(), Slot(2));
@@ -156,7 +162,7 @@ fn beyond_what_may_wait_commands_and_reads_are_refused_and_those_before_are_answ
     }
     assert_eq!((alone.replica.waiting_reads(), alone.replica.waiting()), (all, all));
     let mut room = 100;
-    alone.replica.step(Millis(1_000), true, &Vantage::blind(Mono(0)), &mut room);
+    alone.replica.step(Millis(1_000), true, &StepContext::at(Mono(0)), &mut room);
     assert_eq!((room, alone.replica.waiting_reads()), (0, all - 100));
     assert!(alone.replica.is_cut_short());
     alone.settle();
@@ -172,7 +178,7 @@ fn a_report_tells_what_the_replica_has() {
     for field in claimable().take(3) {
         alone.command(scrat, Command::Claim { field, character: CharacterId(0) });
     }
-    let cut = alone.replica.take_cut().unwrap();
+    let cut = alone.replica.take_delta().unwrap();
     alone.replica.handle_checkpointed(cut.slot);
     alone.command(scrat, Command::Register);
     let report = alone.replica.report();
@@ -182,7 +188,7 @@ fn a_report_tells_what_the_replica_has() {
     assert_eq!((report.chosen, report.applied, report.checkpointed), (applied, applied, cut.slot));
     assert_eq!((report.fields, report.configuration, report.voters, report.standbys), (3, 0, vec![ME], vec![]));
     assert_eq!((alone.replica.me(), report.ballot), (ME, alone.replica.paxos().promised()));
-    assert_eq!(alone.replica.chunk_bytes(), alone.replica.state().land().unwrap().chunk_bytes());
+    assert_eq!(alone.replica.chunk_bytes(), alone.replica.state().game().unwrap().land().chunk_bytes());
 }
 
 #[test]
@@ -203,7 +209,7 @@ fn so_many_batches_are_on_their_way_and_what_comes_meanwhile_makes_the_next_one_
 /// A pair that has the world from this bucket on, with its log at the latest level.
 fn levelled(first: Bucket) -> Pair {
     let mut pair = Pair::led_of((first, Bucket(u16::MAX)));
-    pair.step_with(0, &Vantage { cluster: FeatureLevel::LEVELLED, ..Vantage::blind(Mono(0)) });
+    pair.step_with(0, &StepContext { cluster: FeatureLevel::LEVELLED, ..StepContext::at(Mono(0)) });
     pair.settle();
     pair
 }
@@ -218,7 +224,7 @@ fn what_a_new_leader_would_have_to_be_told_fits_into_a_message() {
     for id in 1..=16 * 1_024 {
         let (client, number, deadline) = (ClientId(5), RequestNo(id), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        pair.replicas[0].handle_bargain(origin(id), ticket, Box::new(offer.clone()));
+        pair.replicas[0].handle_command(origin(id), Item::Bargain(ticket, Box::new(offer.clone())));
     }
     for _ in 0..16 {
         pair.step(0, Mono(0));
@@ -233,7 +239,7 @@ fn what_a_new_leader_would_have_to_be_told_fits_into_a_message() {
 fn whoever_waits_behind_the_end_of_a_shard_is_sent_on_at_once() {
     let mut pair = levelled(Bucket(1));
     let freeze = wire::peer::ShardChange::Freeze;
-    pair.replicas[0].handle_change(None, freeze, &Lives::new(), &|_| true, Mono(0));
+    pair.replicas[0].handle_change(None, freeze, &Incarnations::new(), &|_| true, Mono(0));
     pair.step(0, Mono(0));
     assert!(pair.deliver());
     pair.step(1, Mono(0));
@@ -301,12 +307,12 @@ fn chunks_are_asked_for_so_many_at_a_time() {
         let row = (nth * 64..nth * 64 + 64).map(|x| FieldId::new(x, 0).unwrap());
         for field in row {
             alone.command(scrat, Command::Claim { field, character: CharacterId(0) });
-            if alone.replica.state().land().unwrap().field(field).owner.is_some() {
+            if alone.replica.state().game().unwrap().land().field(field).owner.is_some() {
                 break;
             }
         }
     }
-    let cut = alone.replica.take_cut().unwrap();
+    let cut = alone.replica.take_delta().unwrap();
     alone.replica.handle_checkpointed(cut.slot);
     while alone.replica.evict_cold(usize::MAX) > 0 || alone.replica.chunk_bytes() > 0 {}
     alone.wanted.clear();
@@ -324,7 +330,7 @@ fn a_page_that_comes_late_does_not_undo_what_has_happened_since() {
     let [first, second]: [FieldId; 2] = claimable().take(2).collect::<Vec<_>>().try_into().unwrap();
     alone.command(scrat, Command::Claim { field: first, character: CharacterId(0) });
     let chunk = first.chunk();
-    let cut = alone.replica.take_cut().unwrap();
+    let cut = alone.replica.take_delta().unwrap();
     let key = PageKey::Chunk(chunk).to_bytes();
     let page = cut.pages.iter().find(|(found, _)| *found == key).and_then(|(_, page)| page.clone());
     alone.command(scrat, Command::Claim { field: second, character: CharacterId(0) });
@@ -332,16 +338,16 @@ fn a_page_that_comes_late_does_not_undo_what_has_happened_since() {
     alone.replica.handle_chunk(chunk, Some(&page)).unwrap();
     // Nor does a page that was asked for by an earlier state, which another has replaced.
     alone.replica.handle_chunk(ChunkId::new(99, 99).unwrap(), Some(&page)).unwrap();
-    let owner = |field| alone.replica.state().land().unwrap().field(field).owner;
+    let owner = |field| alone.replica.state().game().unwrap().land().field(field).owner;
     assert_eq!((owner(first), owner(second)), (Some(scrat), Some(scrat)));
 }
 
 #[test]
 fn a_replica_that_has_not_heard_of_the_end_of_a_shard_shows_nothing_to_those_who_have_seen_it() {
     let alone = Alone::leading();
-    assert_eq!(alone.replica.reach(Slot(5), &[]), Slot(5));
+    assert_eq!(alone.replica.session_floor(Slot(5), &[]), Slot(5));
     let half = ShardId::split_off(Bucket(9), 0);
-    assert!(alone.replica.reach(Slot(5), &[half]) > alone.replica.applied());
+    assert!(alone.replica.session_floor(Slot(5), &[half]) > alone.replica.applied());
 }
 
 #[test]
@@ -364,11 +370,11 @@ fn a_shard_that_has_ended_is_not_waited_for_again_once_another_begins_there() {
     alone.settle();
     let split = |alone: &mut Alone| {
         let change = wire::peer::ShardChange::Split(Bucket(u16::MAX));
-        alone.replica.handle_change(None, change, &Lives::new(), &|_| true, Mono(0));
+        alone.replica.handle_change(None, change, &Incarnations::new(), &|_| true, Mono(0));
         alone.settle();
-        alone.replica.take_born().pop().expect("it was split")
+        alone.replica.take_children().pop().expect("it was split")
     };
-    let Born { shard, state: Restored { slot, mut state }, .. } = split(&mut alone);
+    let ChildShard { shard, restored: Restored { slot, mut state }, .. } = split(&mut alone);
     assert!(alone.replica.may_absorb(shard));
     let (player, command) = register("scrat");
     for id in 1..=QUEUE as u64 {
@@ -376,18 +382,18 @@ fn a_shard_that_has_ended_is_not_waited_for_again_once_another_begins_there() {
     }
     assert!(!alone.replica.may_absorb(shard), "it could not be proposed");
     alone.settle();
-    alone.replica.handle_frozen(shard, slot);
+    alone.replica.propose_merge(shard, slot);
     alone.settle();
-    assert_eq!(alone.replica.wanted(), Some(shard));
-    let cut = state.cut(slot);
-    alone.replica.bring(Frozen { shard, state, cut });
+    assert_eq!(alone.replica.awaited_merge(), Some(shard));
+    let delta = state.take_delta(slot);
+    alone.replica.supply_frozen(FrozenShard { shard, state, delta });
     alone.settle();
-    assert_eq!((alone.replica.wanted(), alone.replica.buckets().1), (None, Bucket(u16::MAX)));
+    assert_eq!((alone.replica.awaited_merge(), alone.replica.buckets().1), (None, Bucket(u16::MAX)));
     assert_ne!(split(&mut alone).shard, shard);
     // A leader that has yet to apply all that would order it once more.
-    alone.replica.handle_frozen(shard, slot);
+    alone.replica.propose_merge(shard, slot);
     alone.settle();
-    assert_eq!((alone.replica.wanted(), alone.replica.applied()), (None, alone.chosen()));
+    assert_eq!((alone.replica.awaited_merge(), alone.replica.applied()), (None, alone.chosen()));
 }
 
 #[test]
@@ -399,7 +405,7 @@ fn an_offer_of_too_many_things_takes_no_room_in_the_log() {
     let (number, deadline, player) = (RequestNo(1), Millis(9_000), "scrat".parse().unwrap());
     let ticket = Ticket { client: ClientId(5), number, floor: number, deadline, player };
     alone.wanted.clear();
-    alone.replica.handle_bargain(origin(1), ticket, Box::new(offer));
+    alone.replica.handle_command(origin(1), Item::Bargain(ticket, Box::new(offer)));
     assert!(!alone.replica.has_queued());
     alone.settle();
     assert!(matches!(alone.answers()[..], [(1, AnswerBody::Refused(Refusal::Invalid { .. }))]));
@@ -441,17 +447,19 @@ impl Fair {
     fn bargain(&mut self, number: u64, player: PlayerName, bargain: Bargain) {
         let (client, number, deadline) = (ClientId(5), RequestNo(number), Millis(9_000));
         let ticket = Ticket { client, number, floor: number, deadline, player };
-        self.alone.replica.handle_bargain(origin(90 + number.0), ticket, Box::new(bargain));
+        self.alone.replica.handle_command(origin(90 + number.0), Item::Bargain(ticket, Box::new(bargain)));
         self.alone.settle();
         self.collect();
     }
 
     fn collect(&mut self) {
-        self.alone.wanted.extend(std::iter::from_fn(|| self.alone.replica.poll_effect()));
-        for wanted in std::mem::take(&mut self.alone.wanted) {
-            match wanted {
-                Effect::Errand { errand } => self.errands.push(errand),
-                Effect::Report { report, receipt, .. } => self.reports.push((*report, receipt)),
+        self.alone
+            .sent
+            .extend(std::iter::from_fn(|| self.alone.replica.poll_shard_message()).map(|(_, message)| message));
+        for sent in std::mem::take(&mut self.alone.sent) {
+            match sent {
+                ShardMessage::Errand { errand, .. } => self.errands.push(*errand),
+                ShardMessage::Report { report, receipt } => self.reports.push((*report, receipt)),
                 _ => {}
             }
         }
@@ -460,7 +468,9 @@ impl Fair {
     /// Has the errands run that were sent.
     fn run(&mut self) {
         for errand in std::mem::take(&mut self.errands) {
-            self.alone.replica.handle_errand((ME, ShardId(1)), errand);
+            self.alone
+                .replica
+                .handle_shard_message(ShardMessage::Errand { sender: (ME, ShardId(1)), errand: Box::new(errand) });
         }
         self.alone.settle();
         self.collect();
@@ -469,7 +479,7 @@ impl Fair {
     /// Delivers the reports. Nothing of them is in the log yet.
     fn report(&mut self) {
         for (report, receipt) in std::mem::take(&mut self.reports) {
-            self.alone.replica.handle_report(report, receipt);
+            self.alone.replica.handle_shard_message(ShardMessage::Report { report: Box::new(report), receipt });
         }
         self.collect();
     }

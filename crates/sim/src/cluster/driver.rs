@@ -7,13 +7,11 @@ use crate::disk::{Completion, DiskError};
 use crate::machine::{Machine, ReplicaChanges};
 use crate::network::index;
 use crate::releases;
-use crate::sabotage::Sabotage;
 use crate::trace;
-use host::{Host, Turn};
+use host::Host;
 use paxos::{Message, NodeId};
 use placement::Membership;
 use wire::peer::{Frame, PeerMessage};
-use wire::{AnswerBody, Refusal};
 
 /// How long a log job waits before it retries a full disk.
 const LOG_RETRY_INTERVAL: Micros = Micros::from_ms(200);
@@ -232,135 +230,6 @@ impl Cluster {
         }
     }
 
-    fn carry_out(&mut self, node: NodeId, turn: Turn) {
-        if turn.set_back.is_some() {
-            return self.discard_disk(node);
-        }
-        if let Some(founding) = turn.founding.clone()
-            && self.keep_founding(node, founding)
-        {
-            return;
-        }
-        let Turn { frames, write, log_reads, chunk_loads, cuts, releases, batches, .. } = turn;
-        if let Some(error) = turn.unreadable {
-            return self.oracle.report(self.now, "storage", error.to_string());
-        }
-        let (part_reads, let_go, stagings, bulk) = (turn.part_reads, turn.let_go, turn.stagings, turn.bulk);
-        self.stats.batches += batches.len() as u64;
-        for (to, frame) in frames.into_iter().chain(bulk) {
-            self.send(node, to, frame);
-        }
-        let (time, sabotage) = (self.now, self.plan.sabotage);
-        let machine = &mut self.machines[index(node)];
-        let generation = machine.generation();
-        for (shard, slot) in releases {
-            self.stats.releases += 1;
-            if let Err(error) = machine.disk_mut().release(shard, slot) {
-                self.oracle.report(time, "storage", error);
-            }
-        }
-        if let Some(write) = write {
-            self.stats.writes += 1;
-            let id = write.id;
-            self.trace.note(time, || format!("{node}         writes {} records (write {id})", write.records.len()));
-            let at = machine.disk_mut().write(time, &mut self.random, write);
-            self.queue.schedule(at, Event::LogDone(node, generation));
-            if sabotage == Sabotage::EarlyDurability
-                && let Some(host) = machine.host_mut()
-            {
-                host.handle_written(id);
-                self.queue.schedule(time, Event::Turn(node, generation));
-            }
-        }
-        for read in log_reads {
-            let at = machine.disk_mut().read(time, &mut self.random, read);
-            self.queue.schedule(at, Event::LogDone(node, generation));
-        }
-        for (shard, chunk) in chunk_loads {
-            let at = machine.disk_mut().load(time, &mut self.random, shard, chunk);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        for read in part_reads {
-            let at = machine.disk_mut().read_part(time, &mut self.random, read);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        for shard in let_go {
-            self.stats.unpinned += 1;
-            let at = machine.disk_mut().unpin(time, &mut self.random, shard);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        for staging in stagings {
-            let at = machine.disk_mut().stage(time, &mut self.random, staging);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        if !turn.memberships.is_empty() {
-            let at = machine.disk_mut().note_memberships(time, &mut self.random, turn.memberships);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        for (other, incarnation) in turn.meetings {
-            machine.meet(other, incarnation);
-        }
-        if let Some((shard, slot, other)) = turn.differing.first() {
-            self.oracle.report(
-                time,
-                "same state",
-                format!("{node} differs from {other} after slot {slot} of shard {shard}"),
-            );
-        }
-        if let Some(lives) = turn.lives {
-            machine.keep_lives(lives);
-        }
-        if turn.trusted {
-            machine.trust_disk();
-            self.stats.trusted += 1;
-        }
-        if let Some(kept) = turn.keep {
-            self.keep_levels(node, kept);
-        }
-        let machine = &mut self.machines[index(node)];
-        for (shard, cut) in cuts {
-            let at = machine.disk_mut().checkpoint(time, &mut self.random, shard, cut);
-            self.queue.schedule(at, Event::PageDone(node, generation));
-        }
-        // The oracle must see the applied slots before the answers that depend on them.
-        self.observe(node);
-        let machine = &mut self.machines[index(node)];
-        let now = machine.now(self.now);
-        let answers = machine.host_mut().map(|host| host.take_answers(now.mono)).unwrap_or_default();
-        for (conn, answers) in answers {
-            for answer in &answers {
-                self.oracle.on_answer_sent(time, &self.machines[index(node)], answer);
-                if let AnswerBody::Refused(refusal) = &answer.body {
-                    match refusal {
-                        Refusal::Overloaded { .. } => self.stats.overloaded += 1,
-                        Refusal::TooFarAhead { .. } => self.stats.too_far_ahead += 1,
-                        Refusal::TooStale { .. } => self.stats.too_stale += 1,
-                        Refusal::Behind { .. } => self.stats.behind += 1,
-                        Refusal::BeingTraded => self.stats.being_traded += 1,
-                        Refusal::CannotChange { .. } => self.stats.cannot_change += 1,
-                        Refusal::CatchingUp { .. } => self.stats.catching_up += 1,
-                        Refusal::ChangeUnderWay => self.stats.change_under_way += 1,
-                        Refusal::Deposed => self.stats.deposed += 1,
-                        Refusal::NoQuorum { .. } => self.stats.no_quorum += 1,
-                        Refusal::NotLeader { .. } | Refusal::LeaseExpired => self.stats.not_leader += 1,
-                        Refusal::DiskFull => self.stats.disk_full += 1,
-                        Refusal::Expired { .. } => self.stats.expired += 1,
-                        Refusal::Forgotten => self.stats.forgotten += 1,
-                        // Not counted.
-                        Refusal::Moved { .. } | Refusal::NotAllowed { .. } | Refusal::Invalid { .. } => {}
-                    }
-                }
-            }
-            self.send_answers(node, conn, answers);
-        }
-        if let Some(roster) = turn.roster
-            && self.machines[index(node)].keep_roster(roster)
-        {
-            self.trace.note(time, || format!("{node}         ends: it was removed from the cluster"));
-            self.kill(node);
-        }
-    }
-
     /// Retires the machines that the directory on `node` lists as removed.
     fn notice_removals(&mut self, node: NodeId) {
         let home = self.directory_shard();
@@ -377,7 +246,7 @@ impl Cluster {
     }
 
     /// Reports a node's leases, applied slots and elections to the oracle and the counters.
-    fn observe(&mut self, node: NodeId) {
+    pub(super) fn observe(&mut self, node: NodeId) {
         let at = index(node);
         self.oracle.check_leases(self.now, &self.machines, at);
         let ReplicaChanges { applied, elected } = self.machines[at].take_changes();
@@ -405,7 +274,7 @@ impl Cluster {
         self.machines[index(one)].generation() + self.machines[index(other)].generation()
     }
 
-    fn send(&mut self, from: NodeId, to: NodeId, mut frame: Frame) {
+    pub(super) fn send(&mut self, from: NodeId, to: NodeId, mut frame: Frame) {
         // The receiver is an intruder, which has no machine.
         if index(to) >= self.machines.len() {
             return;

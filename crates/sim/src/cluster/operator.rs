@@ -259,5 +259,5 @@ impl Cluster {
 /// Whether the node has detected that its disk was rolled back.
 fn reports_rollback(machine: &Machine) -> bool {
     let doubt = machine.host().and_then(host::Host::doubt);
-    machine.is_awake() && matches!(doubt, Some(host::Doubt::SetBack { .. }))
+    machine.is_awake() && matches!(doubt, Some(host::DiskDoubt::RolledBack { .. }))
 }

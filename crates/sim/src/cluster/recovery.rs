@@ -150,7 +150,7 @@ impl Cluster {
                 if applied != Some(target) {
                     return Some(format!("{node} has applied {applied:?} of shard {}, others {target}", info.shard));
                 }
-                let land = replica.and_then(|replica| replica.state().land());
+                let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
                 let in_force = land.map(|land| land.rules().version);
                 if self.rules().is_some_and(|rules| in_force < Some(rules)) {
                     return Some(format!("{node} has version {in_force:?} of the rules in shard {}", info.shard));
@@ -208,7 +208,7 @@ impl Cluster {
     fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
         let machine = &self.machines[index(node)];
         let replica = machine.replica(shard);
-        let land = replica.and_then(|replica| replica.state().land());
+        let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
         let mut land = land.ok_or_else(|| format!("{node} has no land of shard {shard}"))?.clone();
         for &chunk in chunks {
             if land.readiness(chunk) != Readiness::Stored {

@@ -4,7 +4,7 @@ use super::Cluster;
 use crate::machine::{Machine, key_of};
 use crate::network::index;
 use crate::releases::Releases;
-use host::Kept;
+use host::StoredLevels;
 use paxos::NodeId;
 use shard::ConnId;
 use wire::{Request, RequestBody, UpgradeOrder};
@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     /// Stores the feature-level state of `node`.
-    pub(super) fn keep_levels(&mut self, node: NodeId, kept: Kept) {
+    pub(super) fn keep_levels(&mut self, node: NodeId, kept: StoredLevels) {
         self.stats.raised += u64::from(self.machines[index(node)].keep_levels(kept));
         self.trace.note(self.now, || format!("{node}         has data of level {}", kept.data));
         self.wake_machine(node);

@@ -5,7 +5,7 @@ use bytes::Bytes;
 use host::PartRead;
 use paxos::Slot;
 use placement::{Membership, ShardId};
-use shard::{Cut, Reshaped, Stored};
+use shard::{CheckpointDelta, RangeChange, StoredCheckpoint};
 use storage::{Pages, PagesError};
 use wire::peer::PartOf;
 use world::ChunkId;
@@ -16,7 +16,7 @@ const PART_BYTES: usize = 700;
 
 #[derive(Clone, Debug)]
 pub(super) enum PageJob {
-    Checkpoint(ShardId, Cut),
+    Checkpoint(ShardId, CheckpointDelta),
     Load(ShardId, ChunkId),
     ReadPart(PartRead),
     Unpin(ShardId),
@@ -89,15 +89,21 @@ impl Disk {
 
     fn perform(&mut self, job: PageJob) -> Result<Completion, DiskError> {
         Ok(match job {
-            PageJob::Checkpoint(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Merged(child, last)) }) => {
+            PageJob::Checkpoint(
+                shard,
+                CheckpointDelta { slot, head, pages, range_change: Some(RangeChange::Merged(child, last)) },
+            ) => {
                 self.model.checkpoint(shard, slot);
                 self.model.forget(child);
                 let cut = storage::Cut { shard, slot, head, pages };
                 let last = storage::Cut { shard: child, slot: last.slot, head: last.head, pages: last.pages };
-                self.pages.merge(&cut, &last, &shard::state::goes_along)?;
+                self.pages.merge(&cut, &last, &shard::checkpoint::moves_in_merge)?;
                 Completion::Merged(shard, slot, child)
             }
-            PageJob::Checkpoint(shard, Cut { slot, head, pages, reshaped: Some(Reshaped::Split(child)) }) => {
+            PageJob::Checkpoint(
+                shard,
+                CheckpointDelta { slot, head, pages, range_change: Some(RangeChange::Split(child)) },
+            ) => {
                 self.model.checkpoint(shard, slot);
                 let cut = storage::Cut { shard, slot, head, pages };
                 let other =
@@ -108,7 +114,7 @@ impl Disk {
                 }
                 Completion::Split(shard, slot, child.shard, begins)
             }
-            PageJob::Checkpoint(shard, Cut { slot, head, pages, reshaped: None }) => {
+            PageJob::Checkpoint(shard, CheckpointDelta { slot, head, pages, range_change: None }) => {
                 self.model.checkpoint(shard, slot);
                 self.pages.commit(&[storage::Cut { shard, slot, head, pages }])?;
                 Completion::Checkpointed(shard, slot)
@@ -148,7 +154,7 @@ impl Disk {
         })
     }
 
-    fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<Option<Stored>, DiskError> {
+    fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<Option<StoredCheckpoint>, DiskError> {
         match self.pages.install(shard, slot, head) {
             Err(PagesError::Backwards { .. }) => return Ok(None),
             other => other?,
@@ -157,8 +163,8 @@ impl Disk {
         Ok(self.stored(shard)?)
     }
 
-    pub(super) fn stored(&self, shard: ShardId) -> Result<Option<Stored>, PagesError> {
-        Ok(self.pages.load(shard, PageKey::needed)?.map(|pages| Stored {
+    pub(super) fn stored(&self, shard: ShardId) -> Result<Option<StoredCheckpoint>, PagesError> {
+        Ok(self.pages.load(shard, PageKey::needed)?.map(|pages| StoredCheckpoint {
             slot: pages.slot,
             head: pages.head,
             pages: pages.pages,
@@ -182,7 +188,7 @@ mod tests {
     fn a_write_that_finds_the_disk_full_may_be_durable_and_is_reported_once_after_its_retry() {
         let mut disk = Disk::new(DiskSpeed { sync: Micros(1), jitter: Micros(1), pages: 1 });
         let (shard, slot) = (ShardId(1), Slot(7));
-        let cut = Cut { slot, head: Bytes::new(), pages: Vec::new(), reshaped: None };
+        let cut = CheckpointDelta { slot, head: Bytes::new(), pages: Vec::new(), range_change: None };
         disk.page_jobs.push_back(PageJob::Checkpoint(shard, cut));
         (disk.full, disk.reserve) = (true, 0);
         assert!(matches!(disk.finish_page(), Ok(Completion::Full)));

@@ -7,7 +7,7 @@ use crate::plan::{Plan, Tuning};
 use crate::random::Random;
 use crate::sabotage::Sabotage;
 use crate::test_world;
-use host::{Host, HostConfig, HostError, Memories, RecoveredShard};
+use host::{BootRecords, Host, HostConfig, HostError, RecoveredShard};
 use paxos::NodeId;
 use placement::{Founding, ShardId, ShardMap, Start};
 use std::collections::BTreeMap;
@@ -98,7 +98,7 @@ impl Machine {
             former_world: mark.and_then(|(_, world)| world),
             incarnation: self.incarnation,
             met: self.metadata.met.clone(),
-            memories: self.metadata.remember(start, reads),
+            boots: self.metadata.remember(start, reads),
             left,
             founding,
             certain: self.founding.is_some(),
@@ -130,13 +130,13 @@ impl Machine {
 
 impl Metadata {
     /// Records a boot, and returns the recorded boots. The first release records none.
-    fn remember(&mut self, start: Start, reads: FeatureLevel) -> Memories {
+    fn remember(&mut self, start: Start, reads: FeatureLevel) -> BootRecords {
         if reads < FeatureLevel::LEVELLED {
-            return Memories::default();
+            return BootRecords::default();
         }
-        self.memories.copied |= self.memories.past.exceeds(start.reached);
-        self.memories.past.begin(start);
-        self.memories.clone()
+        self.boots.copied |= self.boots.past.exceeds(start.reached);
+        self.boots.past.begin(start);
+        self.boots.clone()
     }
 }
 

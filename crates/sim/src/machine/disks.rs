@@ -100,13 +100,13 @@ impl Machine {
         let Some(DiskImage { disk, metadata }) = self.copy.take() else { return false };
         self.before_rollback = Some(self.disk.restore(disk));
         self.metadata = metadata;
-        self.metadata.memories.copied = detectable;
+        self.metadata.boots.copied = detectable;
         true
     }
 
     /// Accepts a restored disk as current, because no peer knows of a later boot.
     pub fn trust_disk(&mut self) {
-        (self.metadata.memories.copied, self.before_rollback) = (false, None);
+        (self.metadata.boots.copied, self.before_rollback) = (false, None);
     }
 
     /// The model of the disk incarnation that `configuration` names for this node, current or former.

@@ -1,10 +1,10 @@
 //! Stores a node's metadata (roster, founding, feature level, peers' boots) and confirms each write to the node, as the real driver does.
 
 use super::Machine;
-use host::{Host, Kept};
+use host::{Host, StoredLevels};
 use paxos::{Incarnation, NodeId, Slot};
 use placement::{Founding, Lives, Membership, ShardId, WorldId};
-use shard::{RestoreError, Restored, Stored};
+use shard::{RestoreError, Restored, StoredCheckpoint};
 use std::collections::BTreeMap;
 use wire::Roster;
 use world::FeatureLevel;
@@ -20,17 +20,17 @@ impl Machine {
 
     /// Stores the recorded boots of the peers.
     pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
-        self.metadata.memories.lives = lives;
+        self.metadata.boots.lives = lives;
         if let Some(host) = self.host_mut() {
-            host.handle_lives_kept();
+            host.handle_boots_stored();
         }
     }
 
     /// Stores the feature-level state. Returns whether the data's level was raised.
-    pub fn keep_levels(&mut self, kept: Kept) -> bool {
+    pub fn keep_levels(&mut self, kept: StoredLevels) -> bool {
         let raised = self.metadata.levels.keep(kept);
         if let Some(host) = self.host_mut() {
-            host.handle_kept(kept);
+            host.handle_levels_stored(kept);
         }
         raised
     }
@@ -62,7 +62,7 @@ impl Machine {
     }
 
     /// Tells the node that a snapshot was installed, or refused as too old.
-    pub fn installed(&mut self, shard: ShardId, stored: Option<&Stored>) -> Result<(), RestoreError> {
+    pub fn installed(&mut self, shard: ShardId, stored: Option<&StoredCheckpoint>) -> Result<(), RestoreError> {
         if let Some(stored) = stored {
             self.metadata.installed.insert(shard, stored.slot);
         }

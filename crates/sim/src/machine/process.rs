@@ -6,7 +6,7 @@ use crate::cluster::Event;
 use crate::disk::{CrashLoss, DiskError};
 use crate::random::Random;
 use crate::sabotage::Sabotage;
-use host::{Host, Turn};
+use host::{Effect, Host};
 use paxos::{Ballot, Slot};
 use placement::ShardId;
 use wire::Welcome;
@@ -81,7 +81,7 @@ impl Machine {
     }
 
     /// Finishes the node's turn.
-    pub fn finish_turn(&mut self, time: Time) -> Option<Turn> {
+    pub fn finish_turn(&mut self, time: Time) -> Option<Vec<Effect>> {
         let now = self.now(time);
         let process = self.process.as_mut()?;
         process.turn_scheduled = false;

@@ -1,9 +1,11 @@
 //! Checks that fields change hands only at the version at which they were offered or purchased.
 
 use checker::{ChangedGoods, Offers, goods};
-use shard::state::{Effected, State};
+use shard::game::{Game, Input, Output};
+use shard::state::{ItemResult, State};
 use std::collections::BTreeMap;
-use world::{FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
+use world::errand::Chore;
+use world::{Bargain, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
 
 /// A log item's role in an offer or purchase.
 pub(super) enum OfferEvent {
@@ -13,6 +15,23 @@ pub(super) enum OfferEvent {
     Delivered(Box<Offer>),
     /// A purchase reaches its field.
     Purchased(Purchase),
+}
+
+impl OfferEvent {
+    pub fn of(input: Input<'_>) -> Option<Self> {
+        match input {
+            Input::Bargain(ticket, Bargain::Offer { .. }) => Some(Self::Made(ticket.player)),
+            Input::Errand(Errand { chore: Chore::Buy(purchase, _), .. }) => Some(Self::Purchased(*purchase)),
+            Input::Errand(errand) => errand.chore.offer().map(|offer| Self::Delivered(Box::new(offer.clone()))),
+            Input::Command(_)
+            | Input::Bargain(..)
+            | Input::Purchase(..)
+            | Input::Payment(_)
+            | Input::PaymentAck(..)
+            | Input::Report(..)
+            | Input::Abort(_) => None,
+        }
+    }
 }
 
 /// The offers and purchases of a run.
@@ -29,22 +48,24 @@ impl OfferLog {
         &mut self,
         (level, state): (FeatureLevel, &State),
         events: Vec<Option<OfferEvent>>,
-        effects: &[Effected],
+        results: &[ItemResult],
     ) -> Result<(), ChangedGoods> {
-        let Some(land) = state.land() else { return Ok(()) };
-        for (event, effected) in events.into_iter().zip(effects) {
-            let outcome = match effected {
-                Effected::Outcome(outcome, _) => Some(outcome),
-                Effected::Ran(Some(run)) => Some(&run.report.outcome),
-                Effected::Ran(None)
-                | Effected::Concluded(_)
-                | Effected::Repeated(..)
-                | Effected::Refused(_)
-                | Effected::Ordered(_)
-                | Effected::Internal => None,
+        let Some(land) = state.game().map(Game::land) else { return Ok(()) };
+        for (event, result) in events.into_iter().zip(results) {
+            let (outcome, changes) = match result {
+                ItemResult::Output(Output::Outcome(outcome)) => (Some(outcome), None),
+                ItemResult::Output(Output::Ran(run)) => (Some(&run.report.outcome), Some(&run.changes)),
+                ItemResult::Output(Output::Received(_) | Output::Nothing)
+                | ItemResult::Repeated(..)
+                | ItemResult::Refused(_)
+                | ItemResult::Ordered(_)
+                | ItemResult::Internal => (None, None),
             };
             let done = if let Some(Outcome::Done { field, .. }) = outcome { Some(field) } else { None };
-            for (field, _) in effected.changes() {
+            for field in changes.map_or_else(
+                || Vec::from_iter(done.map(|view| view.field)),
+                |changes| changes.iter().map(|(field, _)| *field).collect(),
+            ) {
                 // A transfer's outcome has no field view, so the land at the end of the batch stands in.
                 self.offers.changed(done.cloned().unwrap_or_else(|| land.field(field)));
             }

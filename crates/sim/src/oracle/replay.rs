@@ -8,11 +8,11 @@ use crate::network::index;
 use crate::test_world::bucket_of;
 use paxos::{Configuration, NodeId, Slot, Value};
 use placement::ShardId;
-use shard::state::{Due, Effected, State};
-use shard::{Batch, Born, Frozen, Item};
+use shard::game::{Event, Game, Input, Output};
+use shard::state::{Applied, ItemResult, RangeOperation, State};
+use shard::{Batch, ChildShard, FrozenShard, Item};
 use wire::{ClientId, RequestNo};
-use world::errand::Chore;
-use world::{Acorns, Asker, Bargain, FieldId, Outcome, PlayerName, TradeState};
+use world::{FieldId, Outcome, TradeState};
 
 impl Oracle {
     /// Checks the slots of `shard` after `before` up to `now_applied`, which `machines[at]` has applied. Returns how many of them no
@@ -54,7 +54,7 @@ impl Oracle {
         }
         self.check_views(time);
         let Some(replica) = machine.replica(shard) else { return new };
-        if let Some(land) = replica.state().land() {
+        if let Some(land) = replica.state().game().map(shard::game::Game::land) {
             let print = Fingerprint {
                 log_time: replica.state().log_time(),
                 totals: land.totals(),
@@ -89,59 +89,55 @@ impl Oracle {
         };
         self.check_levels(time, machines, shard, &batch);
         self.stats.raised_logs += batch.items.iter().filter(|item| matches!(item, Item::Raise(_))).count() as u64;
-        let (commands, offer_events): (Vec<_>, Vec<_>) = batch.items.iter().map(classify).unzip();
         if let Some(&Item::Absorb(child, at)) = batch.items.iter().find(|item| matches!(item, Item::Absorb(..))) {
             // The first replica to apply the child's freeze may have merged it away in the same turn, unobserved.
             self.catch_up(time, machines, child, at);
         }
         let prepared = batch.items.iter().flat_map(trades::prepared_fields).collect();
+        let offer_events = batch.items.iter().map(|item| OfferEvent::of(item.input()?)).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
-        let effects = shadow.apply(slot, batch);
-        let mut goods = self.offers.applied((level, shadow), offer_events, &effects);
-        if let Some(land) = shadow.land() {
-            for (field, _) in effects.iter().flat_map(Effected::changes) {
-                self.watches.changed(shard, slot, land.field(field));
-            }
-            self.trades.record_prepared((shard, slot), prepared, land);
-        }
-        let grant = shadow.land().map_or(Acorns::ZERO, |land| land.rules().starting_acorns);
-        let due = shadow.take_due();
-        for (command, effected) in commands.into_iter().zip(effects) {
-            match (command, effected) {
-                // The errand's report will carry the outcome.
-                (_, Effected::Outcome(Outcome::UnderWay(_), _)) => {}
-                (Some((client, number, player)), Effected::Outcome(outcome, _)) => {
-                    self.balances.decided(player, &outcome, grant);
-                    self.record_outcome(time, (client, number), outcome);
+        let Applied { results, events } = shadow.apply(slot, &batch);
+        let mut goods = self.offers.applied((level, shadow), offer_events, &results);
+        let Some(land) = shadow.game().map(Game::land) else { return };
+        self.trades.record_prepared((shard, slot), prepared, land);
+        let (grant, mut outcomes) = (land.rules().starting_acorns, Vec::new());
+        for (item, result) in batch.items.iter().zip(results) {
+            let ItemResult::Output(output) = result else { continue };
+            match (output, item.input().and_then(Input::ticket)) {
+                // An event will carry the outcome.
+                (Output::Outcome(Outcome::UnderWay(_)), _)
+                | (Output::Outcome(_), None)
+                | (Output::Received(_) | Output::Nothing, _) => {}
+                (Output::Outcome(outcome), Some(ticket)) => {
+                    self.balances.decided(ticket.player, &outcome, grant);
+                    outcomes.push(((ticket.client, ticket.number), outcome));
                 }
-                (None, Effected::Ran(Some(run))) => self.balances.ran(&run),
-                (None, Effected::Concluded(Some(concluded))) => {
-                    if let Some((asker @ Asker(client, number), _, outcome, marks)) = concluded.ended {
-                        if let Outcome::Trade(trade) = &outcome
-                            && trade.state == TradeState::Done
-                        {
-                            let fields = self.trades.record_commit(trade, &marks);
-                            goods = goods.and(self.offers.traded(trade.offer.id, &fields));
-                            self.balances.traded(trade);
-                        }
-                        // A follow-up errand has no waiting client.
-                        if asker != Asker::default() {
-                            self.record_outcome(time, (ClientId(client), RequestNo(number)), outcome);
-                        }
+                (Output::Ran(run), _) => self.balances.ran(&run),
+            }
+        }
+        for event in events {
+            match event {
+                Event::FieldChanged(change) => self.watches.changed(shard, slot, land.field(change.field)),
+                Event::CommandEnded(ended) => {
+                    if let Outcome::Trade(trade) = &ended.outcome
+                        && trade.state == TradeState::Done
+                    {
+                        let fields = self.trades.record_commit(trade, &ended.decided_at);
+                        goods = goods.and(self.offers.traded(trade.offer.id, &fields));
+                        self.balances.traded(trade);
+                    }
+                    // A follow-up errand has no waiting client.
+                    if ended.request != (ClientId(0), RequestNo(0)) {
+                        outcomes.push((ended.request, ended.outcome));
                     }
                 }
-                (None, Effected::Outcome(..))
-                | (
-                    _,
-                    Effected::Ran(_)
-                    | Effected::Concluded(_)
-                    | Effected::Repeated(..)
-                    | Effected::Refused(_)
-                    | Effected::Ordered(_)
-                    | Effected::Internal,
-                ) => {}
+                Event::PaymentDue(_) | Event::ErrandsBegun(_) => {}
             }
+        }
+        let due = shadow.take_due();
+        for (command, outcome) in outcomes {
+            self.record_outcome(time, command, outcome);
         }
         if let Err(changed) = goods {
             self.report(time, "goods as offered", changed);
@@ -152,26 +148,27 @@ impl Oracle {
     }
 
     /// Splits, freezes or merges the oracle's copy of `shard`.
-    fn split_or_merge(&mut self, shard: ShardId, slot: Slot, due: Due) {
+    fn split_or_merge(&mut self, shard: ShardId, slot: Slot, due: RangeOperation) {
         match due {
-            Due::Freeze => self.shadow(shard).freeze(slot),
-            Due::Split(first, configuration) => {
-                let Some((Born { shard: child, state, .. }, _)) = self.shadow(shard).split(slot, first, *configuration)
+            RangeOperation::Freeze => self.shadow(shard).freeze(slot),
+            RangeOperation::Split(first, configuration) => {
+                let Some((ChildShard { shard: child, restored, .. }, _)) =
+                    self.shadow(shard).split(slot, first, *configuration)
                 else {
                     return;
                 };
                 self.map.learn(child);
                 self.applied.insert(child, slot);
                 self.configured.insert(child, slot);
-                self.shadows.insert(child, state.into_state());
+                self.shadows.insert(child, restored.state);
                 let moves_to_child = |field: FieldId| bucket_of(field) >= first;
                 self.watches.split(shard, child, slot, moves_to_child);
                 self.record_bucket_range(child, slot);
             }
-            Due::Absorb(child) => {
+            RangeOperation::Absorb(child) => {
                 let Some(mut state) = self.shadows.remove(&child) else { return };
-                let cut = state.cut(slot);
-                self.shadow(shard).absorb(slot, Frozen { shard: child, state, cut });
+                let delta = state.take_delta(slot);
+                self.shadow(shard).absorb(slot, FrozenShard { shard: child, state, delta });
                 self.map.end(child);
                 self.watches.merge(shard, child, slot);
             }
@@ -247,32 +244,5 @@ impl Oracle {
                 format!("an item of level {newest} is chosen in s{shard}, while the data of {node} is at level {data}");
             self.report(time, "feature levels", what);
         }
-    }
-}
-
-/// The client command that an item carries, and its role in an offer or purchase.
-fn classify(item: &Item) -> (Option<(ClientId, RequestNo, PlayerName)>, Option<OfferEvent>) {
-    match item {
-        Item::Client(envelope) => (Some((envelope.client, envelope.number, envelope.player)), None),
-        Item::Purchase(ticket, _) => (Some((ticket.client, ticket.number, ticket.player)), None),
-        Item::Bargain(ticket, bargain) => {
-            let made = matches!(**bargain, Bargain::Offer { .. }).then_some(OfferEvent::Made(ticket.player));
-            (Some((ticket.client, ticket.number, ticket.player)), made)
-        }
-        Item::Errand(errand) => match &errand.chore {
-            Chore::Buy(purchase, _) => (None, Some(OfferEvent::Purchased(*purchase))),
-            chore => (None, chore.offer().map(|offer| OfferEvent::Delivered(Box::new(offer.clone())))),
-        },
-        Item::Genesis(_)
-        | Item::Receive(_)
-        | Item::Settle { .. }
-        | Item::Raise(_)
-        | Item::Order(_)
-        | Item::Report(..)
-        | Item::Rules(_)
-        | Item::Split(..)
-        | Item::Freeze
-        | Item::Absorb(..)
-        | Item::GiveUp(_) => (None, None),
     }
 }

@@ -8,7 +8,7 @@ use placement::ShardId;
 use shard::Item;
 use std::collections::BTreeMap;
 use world::errand::Chore;
-use world::{FieldId, FieldView, Land, Mark, Trade};
+use world::{FieldId, FieldView, Land, Trade};
 
 /// The fields that an item prepares for a trade, if their shard agrees.
 pub(super) fn prepared_fields(item: &Item) -> impl Iterator<Item = FieldId> + '_ {
@@ -37,12 +37,13 @@ impl TradeLog {
         }
     }
 
-    /// Records a committed trade, whose participants prepared at `marks`. Returns its fields with their new versions.
-    pub fn record_commit(&mut self, trade: &Trade, marks: &[Mark]) -> Vec<(FieldId, u32)> {
+    /// Records a committed trade, whose participants prepared in the slots `votes`. Returns its fields with their new versions.
+    pub fn record_commit(&mut self, trade: &Trade, votes: &[(ShardId, Slot)]) -> Vec<(FieldId, u32)> {
         let fields = || trade.offer.gives.fields.iter().chain(&trade.offer.wants.fields).copied();
-        let version = |mark: &Mark, field| Some((field, *self.prepared.get(&(ShardId(mark.0), Slot(mark.1), field))?));
+        let version =
+            |&(shard, slot): &(ShardId, Slot), field| Some((field, *self.prepared.get(&(shard, slot, field))?));
         let changed: Vec<_> =
-            marks.iter().flat_map(|mark| fields().filter_map(move |field| version(mark, field))).collect();
+            votes.iter().flat_map(|vote| fields().filter_map(move |field| version(vote, field))).collect();
         self.checker.took_place(changed.clone());
         changed
     }

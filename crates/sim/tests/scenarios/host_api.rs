@@ -9,9 +9,9 @@ fn now(cluster: &Cluster, node: NodeId) -> Now {
     cluster.machine(node).now(cluster.now())
 }
 
-fn survey(cluster: &Cluster, node: NodeId) -> host::Survey {
+fn survey(cluster: &Cluster, node: NodeId) -> host::NodeStatus {
     let host = cluster.machine(node).host().expect("it runs");
-    host.survey(now(cluster, node))
+    host.status(now(cluster, node))
 }
 
 /// The answer of `node` to a read, if the answer is sent `delay` after the turn.

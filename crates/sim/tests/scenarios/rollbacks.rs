@@ -1,7 +1,7 @@
 //! Disks rolled back to an older copy must be detected before their nodes vote.
 
 use crate::harness::*;
-use host::Doubt;
+use host::DiskDoubt;
 use placement::directory::Task;
 use wire::{Change, DirectoryAsk};
 use world::FieldId;
@@ -27,7 +27,7 @@ fn rolled_back_without_witness(sabotage: Sabotage) -> (Cluster, FieldId) {
 fn a_rolled_back_node_grants_no_field_twice_and_discards_its_disk() {
     let (mut cluster, field) = rolled_back_without_witness(Sabotage::None);
     let doubt = cluster.machine(N3).host().and_then(host::Host::doubt);
-    assert!(matches!(doubt, Some(Doubt::SetBack { by: N1, .. })), "{doubt:?}");
+    assert!(matches!(doubt, Some(DiskDoubt::RolledBack { by: N1, .. })), "{doubt:?}");
     let late = claim(&mut cluster, 0, field);
     cluster.run_for(3 * SECOND);
     assert!(cluster.result(0, late).is_none_or(Result::is_err), "n1 is alone");

@@ -18,8 +18,8 @@ fn nodes() -> Nodes {
 }
 
 fn report(nodes: &mut Nodes, node: NodeId) -> Vec<ReplicaChecksums> {
-    let Host { comparing, replicas, .. } = nodes.host(node);
-    comparing.report(replicas)
+    let Host { cluster, replicas, .. } = nodes.host(node);
+    cluster.checksums().report(replicas)
 }
 
 #[test]
@@ -38,12 +38,17 @@ fn a_replica_that_holds_something_else_is_told_once_and_until_it_does_not() {
     let follower = [N1, N2, N3].into_iter().find(|node| *node != leader).unwrap();
     let right = *report(&mut nodes, leader)[0].checksums.last().unwrap();
     let wrong = Checksum { sum: right.sum ^ 1, ..right };
-    let Host { comparing, replicas, .. } = nodes.host(follower);
+    let differs = |nodes: &mut Nodes, checksums: &[Checksum]| {
+        let Host { cluster, replicas, .. } = nodes.host(follower);
+        cluster.handle_checksums(leader, &checksums.iter().map(|sum| (SHARD, *sum)).collect::<Vec<_>>(), replicas);
+        (cluster.checksums().differing(), cluster.checksums().report(replicas)[0].differs)
+    };
     for _ in 0..2 {
-        comparing.hear(leader, &[(SHARD, wrong), (SHARD, Checksum { slot: right.slot.next(), ..wrong })], replicas);
+        let found = differs(&mut nodes, &[wrong, Checksum { slot: right.slot.next(), ..wrong }]);
+        assert_eq!(found, (1, Some((leader, right.slot))));
     }
-    assert_eq!(comparing.take_news(), [(SHARD, right.slot, leader)]);
-    assert_eq!(comparing.report(replicas)[0].differs, Some((leader, right.slot)));
-    comparing.hear(leader, &[(SHARD, right)], replicas);
-    assert_eq!((comparing.differing(), comparing.report(replicas)[0].differs), (0, None));
+    nodes.settle();
+    let reported: Vec<_> = nodes.told.iter().flat_map(|(_, turn)| turn.differing.clone()).collect();
+    assert_eq!(reported, [(SHARD, right.slot, leader)]);
+    assert_eq!(differs(&mut nodes, &[right]), (0, None));
 }

@@ -3,9 +3,9 @@
 use crate::tests::{N1, Nodes, SECOND};
 use paxos::{Incarnation, NodeId};
 use placement::{KeyId, Lives};
+use primitives::FeatureLevel;
 use wire::peer::{Frame, PeerMessage};
 use wire::{Introduction, PeerRefusal};
-use world::FeatureLevel;
 
 const N4: NodeId = NodeId(4);
 
@@ -13,7 +13,7 @@ const N4: NodeId = NodeId(4);
 fn call(nodes: &mut Nodes, listed: bool) {
     let now = nodes.now();
     let host = nodes.host(N1);
-    let (world, files) = (host.world(), host.policy_files.digests());
+    let (world, files) = (host.world(), host.cluster.policy_files().digests());
     let said =
         Introduction { world, founded: false, emptied: false, listed, lives: Lives::default(), files, asks: false };
     host.handle_connected(now, N4, KeyId(4), FeatureLevel::NEWEST);
@@ -36,7 +36,7 @@ fn a_node_that_claims_a_membership_of_which_the_steward_knows_nothing_is_a_stray
     nodes.pass(6 * SECOND);
     let refused: Vec<_> = nodes.told.iter().flat_map(|(_, turn)| &turn.refused).collect();
     assert_eq!(refused, [&(N4, PeerRefusal::Stray)]);
-    // It stays one while the cluster has no steward.
+    // It stays one while the cluster has no controller.
     nodes.cut_off.insert(N1);
     nodes.pass(6 * SECOND);
     call(&mut nodes, true);

@@ -1,11 +1,11 @@
 //! Nodes that agree on how the cluster was founded, and nodes that do not.
 
+use crate::cluster::founding::FoundingAgreement;
 use crate::config::HostConfig;
-use crate::foundation::Foundation;
 use crate::tests::{N1, N2, N3, Nodes, SECOND};
 use paxos::NodeId;
 use placement::Founding;
-use world::FeatureLevel;
+use primitives::FeatureLevel;
 
 const ALL: [NodeId; 3] = [N1, N2, N3];
 
@@ -44,7 +44,7 @@ fn a_new_node_takes_over_how_the_others_began() {
     assert!(ALL.into_iter().all(|node| nodes.host(node).is_founded()));
     // The founding as a node with a new disk has it.
     let right = nodes.host(N3).founding().clone();
-    let mut foundation = Foundation::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
+    let mut foundation = FoundingAgreement::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
     assert!(!foundation.hear(N1, right.clone(), true) && foundation.contradicted().is_none());
     assert_eq!(foundation.take_kept(), Some(right));
 }

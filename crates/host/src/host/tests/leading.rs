@@ -1,11 +1,10 @@
 //! Which node leads next, how soon, and which nodes are told.
 
 use crate::clock::Mono;
-use crate::detector::Changes;
+use crate::cluster::failure_detector::Changes;
 use crate::host::Host;
-use crate::liveness::Others;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at};
-use paxos::{Liveness, NodeId, QuorumSystem};
+use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn, at};
+use paxos::{NodeId, QuorumSystem};
 use placement::ShardId;
 use wire::peer::{Epoch, Frame, PeerMessage, Probe, Word};
 use wire::{AnswerBody, Level};
@@ -14,7 +13,7 @@ const SHARD: ShardId = ShardId(1);
 
 /// The voters of `shard`, in the order in which placement prefers them as leaders.
 fn placed(nodes: &mut Nodes, shard: ShardId) -> Vec<NodeId> {
-    nodes.host(N1).members.voters(shard).to_vec()
+    nodes.host(N1).routing.voters(shard).to_vec()
 }
 
 #[test]
@@ -81,7 +80,8 @@ fn a_leader_that_steps_down_and_is_gone_lets_the_next_lead_at_once_also_right_af
     nodes.pass(100 * MS);
     let now = nodes.now();
     for peer in [N2, N3] {
-        nodes.host(N1).probe_now(now, peer);
+        let Host { leadership, cluster, outbox, .. } = nodes.host(N1);
+        leadership.probe_now(now, peer, false, cluster, outbox);
     }
     nodes.settle();
     nodes.host(N1).step_down(now);
@@ -148,7 +148,7 @@ fn a_leader_that_hears_no_quorum_leaves_and_comes_back_to_nothing() {
     let mut nodes = Nodes::serving(3, 1);
     let leader = nodes.leader(SHARD).unwrap();
     let follower = if leader == N3 { N2 } else { N3 };
-    let epoch = nodes.host(follower).support.epoch(leader);
+    let epoch = nodes.host(follower).leadership.grants().epoch(leader);
     nodes.cut_off = [leader].into();
     nodes.pass(SECOND);
     assert_eq!(nodes.host(leader).leads(), 1, "somebody may still answer");
@@ -158,7 +158,10 @@ fn a_leader_that_hears_no_quorum_leaves_and_comes_back_to_nothing() {
     nodes.pass(SECOND);
     let next = nodes.leader(SHARD).unwrap();
     assert!(next != leader && nodes.host(leader).is_ready());
-    assert!(nodes.host(follower).support.epoch(leader) > epoch, "what was acknowledged to it counts no more");
+    assert!(
+        nodes.host(follower).leadership.grants().epoch(leader) > epoch,
+        "what was acknowledged to it counts no more"
+    );
 }
 
 #[test]
@@ -211,10 +214,10 @@ fn elections_that_failed_while_nobody_was_heard_delay_nobody_afterwards() {
     nodes.pass(30 * SECOND);
     assert!(nodes.hosts.iter().all(|host| host.leads() == 0));
     let now = nodes.now();
-    let due = nodes.host(N1).elections.next_tick().unwrap();
+    let due = nodes.host(N1).leadership.timers().next_tick().unwrap();
     let news = Changes { view: true, ..Changes::default() };
-    nodes.host(N1).notice(now, &news);
-    assert_eq!(nodes.host(N1).elections.next_tick(), Some(due), "nobody is back");
+    nodes.host(N1).handle_liveness(now.mono, &news);
+    assert_eq!(nodes.host(N1).leadership.timers().next_tick(), Some(due), "nobody is back");
     nodes.cut_off.clear();
     // The next probes make them hear each other.
     nodes.pass(250 * MS + SECOND / 16);
@@ -243,7 +246,7 @@ fn covers(nodes: &mut Nodes, leader: NodeId, follower: NodeId, (nth, asked): (u6
     let (incarnation, epoch) = (nodes.config(follower).incarnation, Epoch(0));
     let host = nodes.host(leader);
     host.handle_frame(asked, follower, Frame { epoch, incarnation, messages });
-    let turn = host.finish_turn(asked);
+    let turn = Turn::of(host, asked);
     let heard = turn.frames.iter().flat_map(|(_, frame)| &frame.messages).find_map(|message| match message {
         PeerMessage::Heard(heard) => Some(heard),
         _ => None,
@@ -271,17 +274,6 @@ fn a_shard_is_covered_as_long_as_its_lease_holds() {
 }
 
 #[test]
-fn paxos_hears_of_other_nodes_what_the_failure_detector_knows() {
-    let mut nodes = Nodes::serving(3, 1);
-    let (now, quorum) = (nodes.now, QuorumSystem::majority([N1, N2, N3]).unwrap());
-    let healthy = |nodes: &mut Nodes, now| {
-        let Host { detector, support, .. } = nodes.host(N1);
-        Others::at(now, detector, support).healthy(N2, &quorum)
-    };
-    assert!(healthy(&mut nodes, now) && !healthy(&mut nodes, now.plus(2 * SECOND)));
-}
-
-#[test]
 fn an_acknowledgement_that_waited_for_the_disk_does_not_travel_once_its_leader_was_left() {
     let mut nodes = Nodes::serving(3, 1);
     nodes.pass(100 * MS);
@@ -296,10 +288,10 @@ fn an_acknowledgement_that_waited_for_the_disk_does_not_travel_once_its_leader_w
     nodes.pass(3 * SECOND);
     let replica = |nodes: &mut Nodes, node: NodeId| nodes.host(node).replica(SHARD).unwrap().paxos().promised().node;
     assert_ne!(replica(&mut nodes, slow), leader, "{next} has asked it");
-    let last = nodes.host(slow).writes.last().unwrap();
+    let last = nodes.host(slow).disk.writes().last().unwrap();
     let now = nodes.now();
     nodes.host(slow).handle_written(last);
-    let turn = nodes.host(slow).finish_turn(now);
+    let turn = Turn::of(nodes.host(slow), now);
     let acks = turn.frames.iter().flat_map(|(_, frame)| &frame.messages).filter(|message| match message {
         PeerMessage::Paxos { message: paxos::Message::Ack { ballot, .. }, .. } => ballot.node == leader,
         _ => false,

@@ -1,8 +1,9 @@
 //! Joining, leaving, coming back with another disk, being founded.
 
-use crate::host::Host;
-use crate::moves::Moves;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
+use crate::cluster::failure_detector::Changes;
+use crate::membership::transitions::Transitions;
+use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn};
+use crate::{Host, Now};
 use paxos::{Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::{Membership, ShardId};
 use wire::peer::ShardChange;
@@ -20,8 +21,12 @@ fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
 }
 
 /// The shards whose members `node` has yet to tell another node.
+fn unheeded(host: &Host) -> Vec<NodeId> {
+    host.cluster.unheeded(host.replica(SHARD).unwrap().paxos().configuration())
+}
+
 fn untold(nodes: &mut Nodes, node: NodeId) -> Vec<ShardId> {
-    nodes.host(node).members.untold().collect()
+    nodes.host(node).routing.untold().collect()
 }
 
 fn memberships(nodes: &Nodes, node: NodeId) -> Vec<(ShardId, Membership)> {
@@ -36,7 +41,7 @@ fn number(nodes: &mut Nodes, node: NodeId) -> Option<u64> {
 /// Four nodes, three of which vote in the only shard, and the id of the fourth.
 fn with_an_outsider() -> (Nodes, NodeId) {
     let mut nodes = Nodes::serving_by((4, 1, 3));
-    let voters = nodes.host(N1).members.map().get(SHARD).unwrap().voters.clone();
+    let voters = nodes.host(N1).routing.map().get(SHARD).unwrap().voters.clone();
     let outsider = [N1, N2, N3, N4].into_iter().find(|node| !voters.contains(node)).unwrap();
     (nodes, outsider)
 }
@@ -56,9 +61,8 @@ fn a_node_joins_when_it_is_added_and_leaves_when_it_is_removed_and_may_come_agai
     assert_eq!(number(&mut nodes, outsider), None);
     let told = memberships(&nodes, outsider);
     assert_eq!(told[1..], [(SHARD, Membership::Left(2))]);
-    let gone = |(node, turn): &(NodeId, crate::Turn)| {
-        *node == outsider && turn.releases.contains(&(SHARD, Slot(u64::MAX - 1)))
-    };
+    let gone =
+        |(node, turn): &(NodeId, Turn)| *node == outsider && turn.releases.contains(&(SHARD, Slot(u64::MAX - 1)));
     assert_eq!(nodes.told.iter().filter(|told| gone(told)).count(), 1, "nothing of it stays in the log");
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
     assert_eq!(memberships(&nodes, outsider)[2..], [(SHARD, Membership::Joined(3))]);
@@ -81,7 +85,7 @@ fn a_voter_that_is_replaced_leaves_once_the_others_have_gone_on() {
     assert!(nodes.hosts.iter().all(Host::is_ready));
     // Every node's map shows it.
     for host in &nodes.hosts {
-        let info = host.members.map().get(SHARD).unwrap();
+        let info = host.routing.map().get(SHARD).unwrap();
         assert!(info.voters.contains(&outsider) && !info.voters.contains(&old) && info.configuration == 2);
     }
 }
@@ -105,12 +109,12 @@ fn a_node_that_was_away_while_it_was_removed_hears_of_it_when_it_is_back() {
 fn a_node_that_is_added_again_before_it_could_leave_stays() {
     let mut nodes = Nodes::levelled();
     let (now, leader, at) = (nodes.now(), nodes.leader(SHARD).unwrap(), Bucket(0x8000));
-    nodes.host(leader).change(now, None, SHARD, ShardChange::Split(at));
+    nodes.host(leader).with_membership(|part, cx| part.change(now, None, SHARD, ShardChange::Split(at), cx));
     nodes.pass(SECOND);
     // The other half is not durable anywhere yet, and until then nobody leaves.
     let other = [N1, N2, N3].into_iter().find(|node| *node != leader).unwrap();
     assert_eq!(change(&mut nodes, Change::Remove(other)), AnswerBody::Changed);
-    assert!(nodes.host(other).departures.contains_key(&SHARD));
+    assert!(nodes.host(other).membership.is_departing(SHARD));
     assert_eq!(change(&mut nodes, Change::Add(other)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(other)), AnswerBody::Changed);
     nodes.host(other).handle_split(ShardId::split_off(at, 0), true);
@@ -141,7 +145,7 @@ fn a_node_with_another_disk_counts_for_nothing_until_it_is_added_again() {
     nodes.wipe(N3);
     nodes.pass(2 * SECOND);
     for other in [N1, N2] {
-        assert_eq!(nodes.host(other).unheeded(SHARD), [N3]);
+        assert_eq!(unheeded(nodes.host(other)), [N3]);
         assert!(nodes.host(other).disowned().is_none());
     }
     let reports = nodes.ask(N1, RequestBody::Shards);
@@ -169,7 +173,7 @@ fn a_node_with_another_disk_counts_for_nothing_until_it_is_added_again() {
     assert_eq!(change(&mut nodes, Change::Add(N3)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(N3)), AnswerBody::Changed);
     for other in [N1, N2] {
-        assert_eq!(nodes.host(other).unheeded(SHARD), []);
+        assert_eq!(unheeded(nodes.host(other)), []);
     }
     assert_eq!(nodes.host(N3).disowned().map(|(shards, _)| shards), Some(1), "in the other shard nobody has added it");
 }
@@ -197,7 +201,7 @@ fn an_operator_who_repairs_a_node_has_placed_nothing() {
     nodes.pass(2 * SECOND);
     let placed = |nodes: &mut Nodes| {
         let now = nodes.now().mono;
-        nodes.host(leader).surveyed(now).by_hand
+        nodes.host(leader).status_report(now).by_hand
     };
     assert_eq!(change(&mut nodes, Change::Add(back)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(back)), AnswerBody::Changed);
@@ -259,9 +263,9 @@ fn only_a_leader_that_proposes_makes_a_node_join() {
     let now = nodes.now();
     let mut joins = |shard, message: &Message| {
         let host = nodes.host(outsider);
-        host.moves = Moves::default();
-        host.consider_joining(N1, shard, (5, message));
-        host.finish_turn(now).write.is_some()
+        *host.membership.transitions() = Transitions::default();
+        host.with_membership(|part, cx| part.consider_joining(N1, shard, (5, message), cx));
+        Turn::of(host, now).write.is_some()
     };
     let ballot = paxos::Ballot { round: 9, node: N1 };
     let zero = Slot::ZERO;
@@ -281,36 +285,37 @@ fn a_change_of_members_is_told_to_nodes_that_are_not_members() {
     let hush = |nodes: &mut Nodes, of| {
         let (told, number) = (!untold(nodes, of).is_empty(), number(nodes, of));
         for node in [N1, N2, N3, N4] {
-            nodes.host(of).members.was_heard(node, SHARD, number);
+            nodes.host(of).routing.was_heard(node, SHARD, number);
         }
         told
     };
     let again = |nodes: &mut Nodes, node| {
-        nodes.host(leader).tell_members_again(node);
+        let now = nodes.now;
+        nodes.host(leader).handle_liveness(now, &Changes { back: vec![node], ..Changes::default() });
         hush(nodes, leader)
     };
     // As if the members had just changed.
     let noticed = |nodes: &mut Nodes, node| {
         let now = nodes.now();
         let host = nodes.host(node);
-        host.members.forget(SHARD);
-        host.note_members(now, SHARD);
+        host.routing.forget(SHARD);
+        host.with_membership(|part, cx| part.check_members(now.mono, SHARD, cx));
         hush(nodes, node)
     };
     assert!(!noticed(&mut nodes, leader) && !again(&mut nodes, outsider), "everybody knows how it began");
     change(&mut nodes, Change::Add(outsider));
     change(&mut nodes, Change::Remove(outsider));
     assert!(noticed(&mut nodes, leader) && !noticed(&mut nodes, member), "who leads tells");
-    let version = |nodes: &mut Nodes| nodes.host(leader).covers.since(member, 0, |_| true).version;
+    let version = |nodes: &mut Nodes| nodes.host(leader).leadership.watermarks().since(member, 0, |_| true).version;
     let (before, now) = (version(&mut nodes), nodes.now());
-    nodes.host(leader).note_members(now, SHARD);
+    nodes.host(leader).with_membership(|part, cx| part.check_members(now.mono, SHARD, cx));
     assert_eq!(version(&mut nodes), before, "that is known");
     assert!(again(&mut nodes, outsider) && !again(&mut nodes, member));
     // A node that has forgotten it asks the voters it was founded with, and is told better.
     nodes.wipe(outsider);
-    assert_eq!(nodes.host(outsider).members.map().get(SHARD).unwrap().configuration, 0);
+    assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 0);
     nodes.pass(2 * SECOND);
-    assert_eq!(nodes.host(outsider).members.map().get(SHARD).unwrap().configuration, 2);
+    assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 2);
     // A node that does not lead tells no other.
     assert_eq!(untold(&mut nodes, member), []);
 }
@@ -320,8 +325,10 @@ fn news_of_a_shard_that_a_node_has_no_part_in_are_remembered_as_having_left() {
     let (mut nodes, outsider) = with_an_outsider();
     let leader = nodes.leader(SHARD).unwrap();
     let left = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
-        nodes.host(node).hear_members(leader, SHARD, &configuration(number, voters));
-        nodes.host(node).moves.clone().joined(SHARD, 0).err()
+        nodes
+            .host(node)
+            .with_membership(|part, cx| part.handle_members(leader, SHARD, &configuration(number, voters), cx));
+        nodes.host(node).membership.transitions().clone().joined(SHARD, 0).err()
     };
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
     assert_eq!(left(&mut nodes, outsider, 5, &others), Some(5));
@@ -341,23 +348,23 @@ fn a_replica_that_leaves_takes_its_unwritten_checkpoints_along() {
     nodes.host(leader).checkpoint_all();
     nodes.settle();
     let host = nodes.host(leader);
-    assert_eq!(host.checkpoints.len(), 2);
-    host.leave(SHARD, 3);
-    host.checkpoints.note_written(u64::MAX);
-    let cuts: Vec<ShardId> = host.checkpoints.take_ready().iter().map(|(shard, _)| *shard).collect();
-    assert_eq!((cuts, host.checkpoints.len()), (vec![ShardId(2)], 1));
+    assert_eq!(host.disk.checkpoints().len(), 2);
+    host.with_membership(|part, cx| part.leave(SHARD, 3, cx));
+    host.handle_written(host.disk.writes().last().unwrap());
+    let cuts: Vec<ShardId> = Turn::of(host, Now::default()).cuts.iter().map(|(shard, _)| *shard).collect();
+    assert_eq!((cuts, host.disk.checkpoints().len()), (vec![ShardId(2)], 1));
 }
 
 #[test]
 fn a_node_that_hears_it_is_no_member_leaves_if_it_never_took_part_and_asks_if_it_did() {
     let tell = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
-        nodes.host(node).hear_members(N1, SHARD, &configuration(number, voters));
+        nodes.host(node).with_membership(|part, cx| part.handle_members(N1, SHARD, &configuration(number, voters), cx));
         nodes.host(node).replica(SHARD).is_some()
     };
     // The outsider was to join in configuration 3.
     let (mut nodes, outsider) = with_an_outsider();
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
-    nodes.host(outsider).joined(SHARD, 3, None);
+    nodes.host(outsider).with_membership(|part, cx| part.finish_join(SHARD, 3, None, cx));
     assert!(tell(&mut nodes, outsider, 2, &others), "that was before");
     assert!(tell(&mut nodes, outsider, 3, &[outsider, N1]), "it is to take part");
     assert!(!tell(&mut nodes, outsider, 3, &others));
@@ -375,7 +382,7 @@ fn a_node_that_restarts_is_told_the_rules_again_which_its_disk_does_not_keep() {
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.roster = roster(None));
     let now = nodes.now();
     let host = nodes.host(N1);
-    let rules = RuleBook { version: 9, ..host.rules.clone() };
-    host.hear_roster(now, roster(Some(Box::new(rules))));
-    assert_eq!(host.roster.rules.as_ref().map(|rules| rules.version), Some(9));
+    let rules = RuleBook { version: 9, ..host.membership.first_rules().clone() };
+    host.handle_roster(now.mono, roster(Some(Box::new(rules))));
+    assert_eq!(host.cluster.roster().rules.as_ref().map(|rules| rules.version), Some(9));
 }

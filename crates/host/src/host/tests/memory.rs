@@ -1,7 +1,7 @@
 //! Chunks are evicted when they take too much memory.
 
+use crate::disk::memory::Memory;
 use crate::host::Host;
-use crate::memory::Memory;
 use crate::tests::{N1, Nodes, SECOND};
 use placement::ShardId;
 
@@ -27,24 +27,24 @@ fn written(nodes: &mut Nodes) {
 #[test]
 fn chunks_over_the_budget_are_evicted_once_they_are_durable_and_no_more_than_that() {
     let (mut nodes, _) = four_chunks(usize::MAX);
-    let all = nodes.host(N1).memory.total();
-    assert!(all > 4 && nodes.host(N1).memory.evicted() == 0);
+    let all = nodes.host(N1).disk.memory().total();
+    assert!(all > 4 && nodes.host(N1).disk.memory().evicted() == 0);
     // Room for two and a half of the four chunks.
     let (mut nodes, _) = four_chunks(all * 5 / 8);
     for _ in 0..8 {
         nodes.register(N1, SHARD);
         nodes.settle();
     }
-    let memory = &mut nodes.host(N1).memory;
-    assert_eq!((memory.evicted(), memory.total()), (2, all / 2));
-    memory.forget(SHARD);
-    assert_eq!(memory.total(), 0);
+    let disk = &mut nodes.host(N1).disk;
+    assert_eq!((disk.memory().evicted(), disk.memory().total()), (2, all / 2));
+    disk.forget(SHARD);
+    assert_eq!(disk.memory().total(), 0);
 }
 
 #[test]
 fn only_who_is_asked_drops_anything_and_only_what_is_too_much_and_undurable_is_written() {
     let (mut nodes, fields) = four_chunks(usize::MAX);
-    let all = nodes.host(N1).memory.total();
+    let all = nodes.host(N1).disk.memory().total();
     // How many chunks are evicted, and whether a checkpoint is wanted, with this budget.
     let evicts = |nodes: &mut Nodes, budget, asked| {
         let Host { replicas, .. } = nodes.host(N1);

@@ -4,9 +4,9 @@ use crate::clock::Mono;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at, of_many};
 use paxos::NodeId;
 use placement::ShardId;
+use primitives::FeatureLevel;
 use wire::codec::encode_named;
 use wire::{AnswerBody, Change, Greeting, Level, Refusal, RequestBody};
-use world::FeatureLevel;
 
 const SHARD: ShardId = ShardId(1);
 
@@ -64,7 +64,7 @@ fn while_an_election_is_due_nobody_is_named() {
 #[test]
 fn a_node_without_a_replica_names_a_voter() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
-    let voters = |nodes: &mut Nodes, shard| nodes.host(N1).members.voters(shard).to_vec();
+    let voters = |nodes: &mut Nodes, shard| nodes.host(N1).routing.voters(shard).to_vec();
     let elsewhere = (1..=4).map(ShardId).find(|shard| !voters(&mut nodes, *shard).contains(&N1)).unwrap();
     let first = voters(&mut nodes, elsewhere)[0];
     for level in [Level::Strong, Level::Eventual] {
@@ -80,7 +80,7 @@ fn a_node_without_a_replica_names_a_voter() {
 #[test]
 fn a_node_that_is_cut_off_refuses_what_needs_a_leader_also_where_it_has_no_replica() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
-    let map = nodes.host(N1).members.map().clone();
+    let map = nodes.host(N1).routing.map().clone();
     let elsewhere = map.shards().iter().find(|info| !info.voters.contains(&N1)).unwrap();
     nodes.cut_off = [N1].into();
     nodes.pass(SECOND + 250_000);
@@ -94,7 +94,7 @@ fn a_node_that_is_cut_off_refuses_what_needs_a_leader_also_where_it_has_no_repli
 #[test]
 fn a_node_tells_where_a_shard_is_that_it_does_not_hold() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
-    for info in nodes.host(N1).members.map().shards().to_vec() {
+    for info in nodes.host(N1).routing.map().shards().to_vec() {
         let id = nodes.ask(N1, RequestBody::Locate(info.last));
         nodes.settle();
         let Some(AnswerBody::Located(located)) = nodes.answer(id) else { panic!("{:?}", nodes.answers) };

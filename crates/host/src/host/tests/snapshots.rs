@@ -1,10 +1,11 @@
 //! A checkpoint on its way from a giver to a taker, part by part.
 
 use crate::clock::Mono;
+use crate::effect::PartRead;
 use crate::host::Host;
 use crate::snapshots::{ATTEMPTS, BUSY, MAX_PULLS, MAX_READS, MAX_SERVED, PATIENCE};
+use crate::tests::Turn;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
-use crate::turn::{PartRead, Turn};
 use bytes::Bytes;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
@@ -47,7 +48,7 @@ impl Taker {
 
     fn turn(&mut self) -> Turn {
         let now = crate::tests::at(self.now);
-        self.host().finish_turn(now)
+        Turn::of(self.host(), now)
     }
 
     fn next_tick(&mut self) -> Option<Mono> {
@@ -275,14 +276,14 @@ fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> T
     let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
     let read = PartRead { shard, to: from, slot, after: None };
     snapshots.asked(now.mono, read, replicas.get(shard).is_some(), outbox);
-    nodes.host(N1).finish_turn(now)
+    Turn::of(nodes.host(N1), now)
 }
 
 fn give(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
     let part = PartOf { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
     let now = nodes.now();
     nodes.host(N1).handle_part_read(read, Some(part));
-    nodes.host(N1).finish_turn(now)
+    Turn::of(nodes.host(N1), now)
 }
 
 /// n1 gives the first part.
@@ -312,7 +313,7 @@ fn a_part_is_read_and_sent_beside_everything_else_and_kept_for_whoever_takes_it(
         let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
         snapshots.tick(at, &|_| true, replicas, outbox);
         let now = crate::tests::at(at);
-        nodes.host(N1).finish_turn(now).let_go
+        Turn::of(nodes.host(N1), now).let_go
     };
     assert_eq!(let_go(&mut nodes, began.plus(kept)), [], "one of two is gone");
     assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND - 1)), []);
@@ -334,7 +335,7 @@ fn a_node_that_cannot_be_given_a_part_is_told() {
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
     let now = nodes.now();
     nodes.host(N1).handle_part_read(&read, None);
-    assert_eq!(refusals(&nodes.host(N1).finish_turn(now)), [(N2, SHARD, None)]);
+    assert_eq!(refusals(&Turn::of(nodes.host(N1), now)), [(N2, SHARD, None)]);
 }
 
 #[test]

@@ -1,12 +1,12 @@
 //! Disks that were set back, and disks that only look so.
 
+use crate::cluster::DiskDoubt;
 use crate::config::HostConfig;
 use crate::host::Host;
-use crate::starts::Doubt;
 use crate::tests::{N1, N2, N3, Nodes, SECOND};
 use paxos::{Incarnation, NodeId};
 use placement::{Lives, ShardId, Start};
-use world::FeatureLevel;
+use primitives::FeatureLevel;
 
 const SHARD: ShardId = ShardId(1);
 /// The incarnation of n3's disk.
@@ -21,11 +21,11 @@ fn nodes(copied: bool, known: Start) -> Nodes {
     let mut nodes = Nodes::tuned((3, 1, 3), |config: &mut HostConfig| match config.me {
         N3 => {
             config.boot = 2;
-            config.memories.copied = copied;
-            config.memories.past.begin(start(1, 11));
-            config.memories.past.begin(start(2, 12));
+            config.boots.copied = copied;
+            config.boots.past.begin(start(1, 11));
+            config.boots.past.begin(start(2, 12));
         }
-        N1 => config.memories.lives = [(N3, Lives::from_iter([(LIFE, known)]))].into(),
+        N1 => config.boots.lives = [(N3, Lives::from_iter([(LIFE, known)]))].into(),
         _ => {}
     });
     for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
@@ -40,9 +40,9 @@ fn meet(nodes: &mut Nodes, one: NodeId, other: NodeId) {
 }
 
 /// What n3 was told to do about its disk.
-fn told(nodes: &Nodes) -> (usize, Vec<Doubt>) {
+fn told(nodes: &Nodes) -> (usize, Vec<paxos::NodeId>) {
     let own = || nodes.told.iter().filter(|(node, _)| *node == N3).map(|(_, turn)| turn);
-    (own().filter(|turn| turn.trusted).count(), own().filter_map(|turn| turn.set_back.clone()).collect())
+    (own().filter(|turn| turn.trusted).count(), own().filter_map(|turn| turn.rolled_back_by).collect())
 }
 
 /// Whether `host` remembers this start of n3.
@@ -55,7 +55,7 @@ fn a_copy_votes_once_every_other_node_has_said_that_it_knows_of_nothing_later() 
     let mut nodes = nodes(true, start(1, 11));
     nodes.cut_off = [N2].into();
     nodes.pass(5 * SECOND);
-    assert_eq!(nodes.host(N3).doubt(), Some(Doubt::Unheard(vec![N2])));
+    assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::Unheard(vec![N2])));
     assert_eq!((nodes.leader(SHARD), nodes.host(N3).is_ready()), (None, false), "n1 is alone");
     nodes.cut_off.clear();
     nodes.pass(5 * SECOND);
@@ -71,12 +71,13 @@ fn a_disk_that_was_set_back_votes_for_nothing_and_is_given_up_where_the_others_a
         let mut nodes = nodes(copied, forgotten);
         nodes.cut_off = [N2].into();
         nodes.pass(5 * SECOND);
-        assert_eq!(nodes.host(N3).doubt(), Some(Doubt::SetBack { by: N1, start: forgotten }));
+        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, start: forgotten }));
         assert_eq!((nodes.leader(SHARD), told(&nodes)), (None, (0, vec![])), "n2 may be gone for good");
         nodes.cut_off.clear();
         nodes.pass(5 * SECOND);
         assert!(nodes.leader(SHARD).is_some_and(|leader| leader != N3));
-        assert_eq!(told(&nodes), (0, vec![Doubt::SetBack { by: N1, start: forgotten }]), "once");
+        assert_eq!(told(&nodes), (0, vec![N1]), "once");
+        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, start: forgotten }));
         assert!(remembers(nodes.host(N1), &forgotten), "the evidence stays");
     }
 }
@@ -90,7 +91,7 @@ fn a_disk_without_a_sign_of_a_copy_waits_for_nobody_longer_than_a_time_out_and_i
     assert!(nodes.leader(SHARD).is_some());
     nodes.cut_off.clear();
     nodes.pass(5 * SECOND);
-    assert!(matches!(nodes.host(N3).doubt(), Some(Doubt::SetBack { by: N1, .. })));
+    assert!(matches!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, .. })));
     assert_eq!(told(&nodes).1, [], "something may rest on its votes");
     assert!(nodes.leader(SHARD).is_some_and(|leader| leader != N3), "the others go on");
 }
@@ -101,22 +102,22 @@ fn a_disk_is_not_given_up_for_the_sake_of_one_that_others_may_know_to_be_older()
     let forgotten = start(2, 99);
     let lives = |life| Lives::from_iter([(Incarnation(life), forgotten)]);
     let mut nodes = Nodes::tuned((3, 1, 3), |config: &mut HostConfig| match config.me {
-        N1 => config.memories.lives = [(N2, lives(200)), (N3, lives(300))].into(),
+        N1 => config.boots.lives = [(N2, lives(200)), (N3, lives(300))].into(),
         me => {
             config.boot = 2;
-            config.memories.copied = me == N3;
-            config.memories.past.begin(start(1, 11));
-            config.memories.past.begin(start(2, 12));
+            config.boots.copied = me == N3;
+            config.boots.past.begin(start(1, 11));
+            config.boots.past.begin(start(2, 12));
         }
     });
     meet(&mut nodes, N2, N3);
     nodes.pass(5 * SECOND);
-    assert_eq!((nodes.host(N2).doubt(), nodes.host(N3).doubt()), (None, Some(Doubt::Unheard(vec![N1]))));
+    assert_eq!((nodes.host(N2).doubt(), nodes.host(N3).doubt()), (None, Some(DiskDoubt::Unheard(vec![N1]))));
     meet(&mut nodes, N1, N3);
     nodes.pass(SECOND);
     meet(&mut nodes, N1, N2);
     nodes.pass(5 * SECOND);
-    assert!(matches!(nodes.host(N2).doubt(), Some(Doubt::SetBack { by: N1, .. })));
+    assert!(matches!(nodes.host(N2).doubt(), Some(DiskDoubt::RolledBack { by: N1, .. })));
     assert_eq!(told(&nodes), (0, vec![]), "n1 alone would know what was decided");
 }
 

@@ -1,8 +1,8 @@
 //! What leaves at the end of a turn, and what waits.
 
-use crate::checkpoints::Checkpoints;
 use crate::clock::{Mono, Now};
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
+use crate::disk::checkpoints::Checkpoints;
+use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn};
 use paxos::Slot;
 use placement::ShardId;
 use wire::Level;
@@ -12,7 +12,7 @@ const SHARD: ShardId = ShardId(1);
 /// Ends a turn of n1 whose checkpoints are not written yet; returns their shards.
 fn cuts(nodes: &mut Nodes) -> Vec<u32> {
     let now = nodes.now();
-    nodes.host(N1).finish_turn(now).cuts.iter().map(|(shard, _)| shard.0).collect()
+    Turn::of(nodes.host(N1), now).cuts.iter().map(|(shard, _)| shard.0).collect()
 }
 
 #[test]
@@ -33,7 +33,7 @@ fn small_checkpoints_are_written_many_at_a_time_and_in_turn() {
     let leader = nodes.leader(ShardId(2)).unwrap();
     nodes.register(leader, ShardId(2));
     nodes.pass(10 * MS);
-    nodes.host(N1).checkpoints.want([ShardId(2)]);
+    nodes.host(N1).disk.want_checkpoints([ShardId(2)]);
     for shard in [1, 3, 4, 5] {
         done(&mut nodes, shard);
     }
@@ -57,7 +57,7 @@ fn a_machine_that_was_paused_as_a_whole_has_no_lease_any_more() {
     assert!(nodes.host(leader).lease_until(SHARD).is_some());
     // The clock that only counts has stood still meanwhile.
     let now = nodes.now();
-    nodes.host(leader).finish_turn(Now { wall: now.wall.plus(10_000), ..now });
+    Turn::of(nodes.host(leader), Now { wall: now.wall.plus(10_000), ..now });
     assert_eq!(nodes.host(leader).lease_until(SHARD), None);
 }
 
@@ -69,7 +69,7 @@ fn a_shard_is_checkpointed_after_so_much_log_once_a_second_or_after_much_more() 
         nodes.settle();
         nodes.register(N1, SHARD);
         nodes.settle();
-        nodes.host(N1).replica(SHARD).unwrap().uncut_bytes()
+        nodes.host(N1).replica(SHARD).unwrap().bytes_since_delta()
     };
     // The threshold is such that two requests reach it.
     let two = (1..4 * one).find(|bytes| Checkpoints::new(N1, *bytes).enough(SHARD) > one).unwrap();
@@ -109,7 +109,7 @@ fn a_checkpoint_waits_for_the_log_that_it_is_of() {
     nodes.settle();
     let cut = |nodes: &Nodes| nodes.told.iter().any(|(node, turn)| *node == leader && !turn.cuts.is_empty());
     assert!(!cut(&nodes), "its log is not durable yet");
-    let write = nodes.host(leader).writes.last().unwrap();
+    let write = nodes.host(leader).disk.writes().last().unwrap();
     nodes.host(leader).handle_written(write);
     nodes.settle();
     assert!(cut(&nodes));
@@ -136,7 +136,7 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
         nodes.host(N1).schedule.stall(shard);
     }
     assert!(late.iter().all(|id| nodes.answer(*id).is_none()));
-    let first = nodes.host(N1).writes.last().unwrap() - 63;
+    let first = nodes.host(N1).disk.writes().last().unwrap() - 63;
     nodes.host(N1).handle_written(first);
     nodes.settle();
     assert!(late.iter().all(|id| nodes.answer(*id).is_some()));
@@ -144,8 +144,8 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
 
 #[test]
 fn reads_that_a_turn_has_no_room_for_come_first_in_the_next() {
-    let mut nodes = Nodes::serving(1, 4);
-    nodes.host(N1).turn_fields = 2;
+    let mut nodes = Nodes::tuned((1, 4, 1), |config| config.turn_fields = 2);
+    nodes.pass(3 * SECOND);
     let asked: Vec<u64> = [1, 1, 1, 2, 2, 3].map(|shard| nodes.look(N1, ShardId(shard), Level::Eventual)).into();
     let answered = |nodes: &mut Nodes| {
         nodes.answers.clear();

@@ -1,7 +1,7 @@
 //! What a node's gateway is told of the land that it has subscribed to.
 
 use crate::replicas::Replicas;
-use crate::tests::{N1, N2, N3, Nodes, SECOND};
+use crate::tests::{N1, N2, N3, Nodes, SECOND, Turn};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::BTreeMap;
@@ -14,7 +14,7 @@ const SHARD: ShardId = ShardId(1);
 fn news(nodes: &mut Nodes, node: NodeId) -> Vec<News> {
     let (of_it, others) = std::mem::take(&mut nodes.told).into_iter().partition(|(of, _)| *of == node);
     nodes.told = others;
-    let of_it: Vec<(NodeId, crate::Turn)> = of_it;
+    let of_it: Vec<(NodeId, Turn)> = of_it;
     of_it.into_iter().flat_map(|(_, turn)| turn.news).collect()
 }
 
@@ -66,7 +66,7 @@ fn from_afar_it_is_told_who_comes_and_goes_and_the_sum_is_the_census() {
     }
     nodes.told.clear();
     let census = |nodes: &mut Nodes, block: &Block| {
-        let land = nodes.host(N2).replica(SHARD).unwrap().state().land().unwrap();
+        let land = nodes.host(N2).replica(SHARD).unwrap().state().game().unwrap().land();
         land.census(*block).into_iter().collect::<BTreeMap<_, _>>()
     };
     let mut counted: Vec<_> = blocks.iter().map(|block| census(&mut nodes, block)).collect();
@@ -100,7 +100,7 @@ fn a_gateway_that_missed_more_changes_than_are_remembered_must_look_again() {
     }
     nodes.pass(SECOND);
     // As if the node had joined the shard since then, and got all of that within one turn.
-    nodes.host(N2).subscription.add(Block::of(Zoom::FIELDS, field), &Replicas::new(BTreeMap::new()));
+    nodes.host(N2).clients.subscribe(Block::of(Zoom::FIELDS, field), &Replicas::new(BTreeMap::new()));
     nodes.told.clear();
     nodes.command(leader, Command::Offer { field, price: None });
     nodes.pass(SECOND);

@@ -1,0 +1,181 @@
+//! How many requests may wait at a node. Each replica has its own bounds, but there may be thousands of replicas.
+
+use crate::replicas::tally::Tally;
+use placement::ShardId;
+use shard::Replica;
+use wire::{Query, Refusal, RequestBody};
+
+/// Client requests waiting at all replicas together.
+const WAITING: usize = 262_144;
+/// Clients watching for a change. They wait all the time, and must not take room from other requests.
+const WATCHING: usize = 262_144;
+/// Operators' requests in one turn. They have room of their own, so that an overloaded node can still be inspected and drained.
+const OPERATING: usize = 16_384;
+/// How long an overloaded node asks clients to wait before they retry.
+const RETRY_AFTER_MS: u64 = 100;
+
+/// See the module.
+#[derive(Debug, Default)]
+pub(crate) struct Admission {
+    waiting: Tally,
+    watching: Tally,
+    /// Requests that arrived since the last turn: no replica has counted them yet.
+    arrived: usize,
+    /// Likewise, of operators.
+    operating: usize,
+}
+
+/// The bound that a request counts against.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Room {
+    Waiting,
+    Watching,
+    Operating,
+}
+
+impl Room {
+    /// The match names every kind of request, so that a new one does not compile until it has a bound.
+    fn of(body: &RequestBody) -> Self {
+        match body {
+            RequestBody::Read { query, .. } | RequestBody::Gather { query, .. } => match query {
+                Query::Changes { seen: Some(_), wait_ms: 1.., .. } => Self::Watching,
+                _ => Self::Waiting,
+            },
+            RequestBody::Command { .. }
+            | RequestBody::Bargain { .. }
+            | RequestBody::Purchase { .. }
+            | RequestBody::Holdings(_)
+            | RequestBody::Locate(_) => Self::Waiting,
+            RequestBody::Change { .. }
+            | RequestBody::Directory(_)
+            | RequestBody::Node
+            | RequestBody::Shards
+            | RequestBody::Checksums
+            | RequestBody::Upgrade(_) => Self::Operating,
+        }
+    }
+}
+
+impl Admission {
+    /// Lets a request in, or says why not.
+    pub fn admit(&mut self, body: &RequestBody) -> Result<(), Refusal> {
+        let (counted, arrived, most) = match Room::of(body) {
+            Room::Waiting => (self.waiting.total(), &mut self.arrived, WAITING),
+            Room::Watching => (self.watching.total(), &mut self.arrived, WATCHING),
+            Room::Operating => (0, &mut self.operating, OPERATING),
+        };
+        if counted + *arrived >= most {
+            return Err(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
+        }
+        *arrived += 1;
+        Ok(())
+    }
+
+    /// Everything that arrived is being handed to the replicas, which count it themselves.
+    pub fn begin_turn(&mut self) {
+        (self.arrived, self.operating) = (0, 0);
+    }
+
+    /// `replica` has been stepped.
+    pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
+        self.waiting.note(shard, replica.waiting());
+        self.watching.note(shard, replica.watchers());
+    }
+
+    /// The node has left `shard`.
+    pub fn forget(&mut self, shard: ShardId) {
+        self.waiting.note(shard, 0);
+        self.watching.note(shard, 0);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::tests::{CONN, N1, Nodes, SECOND, at};
+    use paxos::Slot;
+    use wire::{AnswerBody, ClientId, DirectoryAsk, Level, Request, RequestNo, Ticket};
+    use world::{Acorns, Bargain, Bucket, FieldId, Millis, Purchase, Rect};
+
+    const SHARD: ShardId = ShardId(1);
+
+    fn read(query: Query) -> RequestBody {
+        RequestBody::Read { shard: SHARD, query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() }
+    }
+
+    fn rect() -> Rect {
+        Rect::new(FieldId::new(0, 0).unwrap(), 2, 2).unwrap()
+    }
+
+    /// Whether there is no room for this request, with so many requests waiting and so many clients watching.
+    fn is_too_much(body: &RequestBody, waiting: usize, watching: usize) -> bool {
+        let mut admission = Admission::default();
+        admission.waiting.note(SHARD, waiting);
+        admission.watching.note(SHARD, watching);
+        admission.admit(body).is_err()
+    }
+
+    #[test]
+    fn every_request_of_a_player_counts_against_the_bound_of_the_node() {
+        let (shard, player, number) = (SHARD, "sid".parse().unwrap(), RequestNo(1));
+        let ticket = Ticket { client: ClientId(1), number, floor: number, deadline: Millis(0), player };
+        let purchase = Purchase::new(FieldId::new(0, 0).unwrap(), Acorns(1), 1);
+        for body in [
+            RequestBody::Bargain { shard, ticket, bargain: Box::new(Bargain::Accept("scrat-1".parse().unwrap())) },
+            RequestBody::Purchase { shard, ticket, purchase },
+            RequestBody::Holdings(player),
+            RequestBody::Locate(Bucket(0)),
+        ] {
+            let mut admission = Admission::default();
+            admission.waiting.note(SHARD, WAITING - 1);
+            assert!(admission.admit(&body).is_ok() && admission.admit(&body).is_err(), "{body:?}");
+        }
+    }
+
+    #[test]
+    fn operators_have_a_bound_of_their_own() {
+        for body in [RequestBody::Node, RequestBody::Directory(DirectoryAsk::Jobs)] {
+            assert!(!is_too_much(&body, WAITING, WATCHING));
+            let mut admission = Admission::default();
+            assert_eq!((0..=OPERATING).filter(|_| admission.admit(&body).is_ok()).count(), OPERATING);
+            admission.begin_turn();
+            assert!(admission.admit(&body).is_ok());
+        }
+    }
+
+    #[test]
+    fn watchers_keep_nobody_from_anything_else() {
+        let watch = |wait_ms| read(Query::Changes { rect: rect(), seen: Some(Slot(1)), wait_ms });
+        assert!(!is_too_much(&watch(1), WAITING, WATCHING - 1));
+        assert!(is_too_much(&watch(1), 0, WATCHING));
+        let at_once = read(Query::Changes { rect: rect(), seen: None, wait_ms: 1 });
+        for other in [watch(0), read(Query::View(rect())), at_once] {
+            assert!(!is_too_much(&other, WAITING - 1, WATCHING));
+            assert!(is_too_much(&other, WAITING, 0));
+        }
+    }
+
+    #[test]
+    fn so_many_requests_may_wait_at_a_node_all_shards_together() {
+        let mut nodes = Nodes::serving(1, 1);
+        let host = nodes.host(N1);
+        let watch = Query::Changes { rect: rect(), seen: Some(Slot(u64::MAX)), wait_ms: 1_000 };
+        let now = at(crate::clock::Mono(3 * SECOND));
+        for id in 1..=WAITING as u64 {
+            let query = if id == 2 { watch.clone() } else { Query::View(rect()) };
+            host.handle_request(now, CONN, Request { id, body: read(query) });
+        }
+        host.handle_request(now, CONN, Request { id: WAITING as u64 + 1, body: read(Query::View(rect())) });
+        host.handle_request(now, CONN, Request { id: WAITING as u64 + 2, body: read(watch) });
+        nodes.settle();
+        let by_node = AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
+        let refused = nodes.answers.iter().filter(|(_, answer)| answer.body == by_node);
+        // What the one replica refused by its own bounds.
+        let refused: Vec<u64> = refused.map(|(_, answer)| answer.id).collect();
+        assert_eq!(refused, [WAITING as u64 + 1, WAITING as u64 + 2]);
+        nodes.answers.clear();
+        let id = nodes.look(N1, SHARD, Level::Strong);
+        nodes.settle();
+        assert!(matches!(nodes.answer(id), Some(AnswerBody::Read { .. })), "the next turn counts anew");
+    }
+}

@@ -1,0 +1,98 @@
+//! Refuses the requests that this node cannot serve, with a hint at the node that can.
+
+use crate::cluster::Service;
+use paxos::NodeId;
+use placement::directory::HOME;
+use placement::{ShardId, ShardMap};
+use primitives::FeatureLevel;
+use wire::{Level, Refusal, RequestBody};
+
+/// What this node knows at one moment about where shards are served.
+pub(crate) struct Router<'a> {
+    pub service: Service<'a>,
+    pub map: &'a ShardMap,
+    pub is_disk_full: bool,
+}
+
+impl Router<'_> {
+    /// Why this node cannot serve the request; `None` if it can.
+    pub fn refusal(&self, body: &RequestBody) -> Option<Refusal> {
+        match body {
+            RequestBody::Command { shard, .. }
+            | RequestBody::Bargain { shard, .. }
+            | RequestBody::Purchase { shard, .. } => {
+                self.not_leading(*shard).or_else(|| self.level_pending(*shard, body.since()))
+            }
+            RequestBody::Change { shard, .. }
+            | RequestBody::Read { shard, level: Level::Strong, .. }
+            | RequestBody::Gather { shard, level: Level::Strong, .. } => self.not_leading(*shard),
+            RequestBody::Read { shard, .. } | RequestBody::Gather { shard, .. } => self.no_replica(*shard),
+            RequestBody::Directory(_) => self.not_leading(self.map.shard_of(HOME).shard),
+            RequestBody::Node
+            | RequestBody::Shards
+            | RequestBody::Checksums
+            | RequestBody::Holdings(_)
+            | RequestBody::Locate(_)
+            | RequestBody::Upgrade(_) => None,
+        }
+    }
+
+    /// Refuses unless this node leads `shard` and can write.
+    fn not_leading(&self, shard: ShardId) -> Option<Refusal> {
+        let Service { now, cluster, replicas, .. } = self.service;
+        let Some(replica) = replicas.get(shard) else { return self.isolated(shard).or_else(|| self.no_replica(shard)) };
+        if replica.paxos().is_leader() && !self.is_disk_full {
+            return None;
+        }
+        let quorum = replica.paxos().quorum();
+        let leader = replica.leader().filter(|&node| node != cluster.me());
+        // This replica may have missed an election, for instance while its disk was full.
+        let leader = leader.map(|node| self.service.server_instead_of(shard, node).unwrap_or(node));
+        if leader.is_some_and(|node| cluster.detector().healthy(now, node, quorum)) {
+            return Some(Refusal::NotLeader { leader });
+        }
+        if self.is_disk_full {
+            return Some(Refusal::DiskFull);
+        }
+        let is_unheeded = |node: NodeId| cluster.is_unheeded(replica.paxos().configuration(), node);
+        let may_answer = |node: NodeId| !cluster.detector().suspects(now, node) && !is_unheeded(node);
+        if quorum.accept_quorum_where(may_answer) && quorum.prepare_quorum_where(may_answer) {
+            // An election is due, or this node has only just started and has not heard its peers yet.
+            return Some(Refusal::NotLeader { leader: None });
+        }
+        // In a partial partition, the leader may reach a quorum that this node cannot.
+        if let Some(server) = self.service.reported_server(shard) {
+            return Some(Refusal::NotLeader { leader: Some(server) });
+        }
+        let is_missing = |node: &NodeId| !cluster.hears(now, *node) || is_unheeded(*node);
+        Some(Refusal::NoQuorum { missing: quorum.voters().iter().copied().filter(is_missing).collect() })
+    }
+
+    /// Asks the client to retry if the shard is about to reach the feature level `needs`, as it does just after the founding.
+    fn level_pending(&self, shard: ShardId, needs: FeatureLevel) -> Option<Refusal> {
+        let level = self.service.replicas.get(shard)?.state().level();
+        (level < needs && self.service.cluster.upgrade().is_near(needs))
+            .then_some(Refusal::Overloaded { retry_after_ms: 100 })
+    }
+
+    /// Refuses if this node reaches neither most of the cluster nor most voters of `shard`, of which it has no replica. A node that
+    /// reached most of the cluster would know of voters that have replaced lost ones.
+    fn isolated(&self, shard: ShardId) -> Option<Refusal> {
+        let Service { now, cluster, .. } = self.service;
+        let voters = &self.map.get(shard)?.voters;
+        let is_silent = |node: &NodeId| cluster.detector().suspects(now, *node);
+        let missing: Vec<NodeId> = voters.iter().copied().filter(is_silent).collect();
+        let silent = cluster.peers().iter().filter(|peer| is_silent(peer)).count();
+        let is_isolated = 2 * silent > cluster.peers().len() && 2 * missing.len() > voters.len();
+        (is_isolated && self.service.reported_server(shard).is_none()).then_some(Refusal::NoQuorum { missing })
+    }
+
+    fn no_replica(&self, shard: ShardId) -> Option<Refusal> {
+        let hint = || self.map.get(shard).and_then(|info| info.voters.first().copied());
+        self.service
+            .replicas
+            .get(shard)
+            .is_none()
+            .then(|| Refusal::Moved { hint: hint(), map_version: self.map.version() })
+    }
+}

@@ -1,0 +1,344 @@
+//! What the nodes know of each other, whatever shards they hold.
+//!
+//! | module | content |
+//! |---|---|
+//! | `failure_detector` | which peers are reachable, and which have restarted |
+//! | `handshake`, `vetting` | introductions on a new connection; the verdict on a peer |
+//! | `incarnations` | which incarnation of a node's disk may vote |
+//! | `rollback` | detection of disks that were rolled back to an older copy |
+//! | `founding`, `bootstrap` | agreement on how the cluster was founded; when this node may vote in first configurations |
+//! | `upgrade` | the nodes' programs, and the cluster's feature level |
+//! | `policy_files` | whether the nodes' files agree on the policy |
+//! | `health`, `service` | the health reports of peers; which shards would choose a write now |
+//! | `checksum_audit` | whether replicas hold the same state |
+
+mod bootstrap;
+mod checksum_audit;
+pub(crate) mod failure_detector;
+pub(crate) mod founding;
+mod handshake;
+mod health;
+mod incarnations;
+mod policy_files;
+mod rollback;
+mod service;
+mod upgrade;
+mod vetting;
+
+pub use rollback::DiskDoubt;
+pub(crate) use service::Service;
+
+use crate::clock::{Mono, Now};
+use crate::config::HostConfig;
+use crate::effect::{Effect, StoredLevels};
+use crate::outbox::Outbox;
+use crate::replicas::Replicas;
+use checksum_audit::ChecksumAudit;
+use failure_detector::{Changes, FailureDetector};
+use founding::FoundingAgreement;
+use health::Health;
+use incarnations::Incarnations;
+use paxos::{Configuration, Incarnation, NodeId};
+use placement::{Founding, KeyId, Lives, Location, ShardId, Start, WorldId};
+use policy_files::PolicyFiles;
+use primitives::FeatureLevel;
+use rollback::RollbackDetector;
+use std::collections::BTreeSet;
+use upgrade::Upgrade;
+use vetting::Vetting;
+use wire::peer::{Heard, PeerMessage, Probe, Word};
+use wire::{Checksum, Roster, Standing, UpgradeOrder};
+
+/// This node's identity, and its knowledge of the other nodes.
+#[derive(Debug)]
+pub(crate) struct Cluster {
+    me: NodeId,
+    boot: u64,
+    key: KeyId,
+    location: Location,
+    /// The id that this node proposes for a world that has none.
+    new_world: WorldId,
+    peers: Vec<NodeId>,
+    /// The latest roster from the directory, and whether the driver has yet to store it.
+    roster: Roster,
+    is_roster_new: bool,
+    detector: FailureDetector,
+    vetting: Vetting,
+    incarnations: Incarnations,
+    rollback: RollbackDetector,
+    agreement: FoundingAgreement,
+    upgrade: Upgrade,
+    policy_files: PolicyFiles,
+    health: Health,
+    checksums: ChecksumAudit,
+}
+
+impl Cluster {
+    pub fn new(now: Mono, config: &HostConfig, replicas: &Replicas) -> Self {
+        let &HostConfig { me, boot, election_timeout, random_seed, .. } = config;
+        let peers: Vec<NodeId> = config.nodes.iter().copied().filter(|&node| node != me).collect();
+        let mut upgrade = Upgrade::new(me, config.nodes.iter().copied(), &config.upgrade);
+        for (_, replica) in replicas.iter() {
+            upgrade.saw_log(replica.state().level());
+        }
+        // Random for each boot, and in the lower half of the range, to leave room for the numbers after it.
+        let first_probe = random_seed >> 1;
+        let remembers_boots = config.upgrade.reads >= FeatureLevel::LEVELLED;
+        let witnesses = peers.iter().copied().filter(|_| remembers_boots).collect();
+        let this_boot = Start { boot, name: random_seed, reached: 0 };
+        // The data takes precedence over the mark, since the data may be a copy from before the world had an id.
+        let world = config.roster.record.world.or(config.former_world.filter(|_| !config.certain));
+        let about = &config.about;
+        let mut cluster = Self {
+            me,
+            boot,
+            key: config.key,
+            location: Location { quic: about.quic.clone(), http: about.http.clone(), region: about.region.clone() },
+            new_world: config.former_world.unwrap_or(WorldId(random_seed)),
+            // The disk does not store the roster's rules. A lower version makes the controller send the roster again.
+            roster: Roster { version: config.roster.version.saturating_sub(1), ..config.roster.clone() },
+            is_roster_new: false,
+            detector: FailureDetector::new(
+                me,
+                boot,
+                peers.clone(),
+                (config.probe_every, election_timeout),
+                first_probe,
+                now,
+            ),
+            peers,
+            vetting: Vetting::new(world, now),
+            incarnations: Incarnations::new((me, config.incarnation), config.met.clone(), config.may_found),
+            rollback: RollbackDetector::new(witnesses, config.boots.clone(), (now, election_timeout), this_boot),
+            agreement: FoundingAgreement::new(config.founding.clone(), config.certain),
+            upgrade,
+            policy_files: PolicyFiles::new(me, &config.rules, config.policies.clone(), config.replace_after_s),
+            health: Health::new(election_timeout, first_probe),
+            checksums: ChecksumAudit::default(),
+        };
+        if cluster.is_founded() {
+            cluster.agreement.make_certain();
+            // A single node founds the cluster alone, and must store that before others join.
+            cluster.incarnations.found();
+        }
+        cluster
+    }
+
+    pub fn me(&self) -> NodeId {
+        self.me
+    }
+
+    pub fn boot(&self) -> u64 {
+        self.boot
+    }
+
+    pub fn location(&self) -> &Location {
+        &self.location
+    }
+
+    /// All other nodes.
+    pub fn peers(&self) -> &[NodeId] {
+        &self.peers
+    }
+
+    pub fn roster(&self) -> &Roster {
+        &self.roster
+    }
+
+    pub fn founding(&self) -> &Founding {
+        self.agreement.founding()
+    }
+
+    pub fn detector(&self) -> &FailureDetector {
+        &self.detector
+    }
+
+    pub fn vetting(&self) -> &Vetting {
+        &self.vetting
+    }
+
+    pub fn incarnations(&self) -> &Incarnations {
+        &self.incarnations
+    }
+
+    pub fn rollback(&self) -> &RollbackDetector {
+        &self.rollback
+    }
+
+    pub fn agreement(&self) -> &FoundingAgreement {
+        &self.agreement
+    }
+
+    pub fn upgrade(&self) -> &Upgrade {
+        &self.upgrade
+    }
+
+    pub fn policy_files(&self) -> &PolicyFiles {
+        &self.policy_files
+    }
+
+    pub fn checksums(&self) -> &ChecksumAudit {
+        &self.checksums
+    }
+
+    /// The world's id, or the one that this node proposes if the world has none.
+    pub fn world_or_new(&self) -> WorldId {
+        self.vetting.world().unwrap_or(self.new_world)
+    }
+
+    /// The key of this node, or of an accepted peer.
+    pub fn key_of(&self, node: NodeId) -> Option<KeyId> {
+        if node == self.me { Some(self.key) } else { Some(self.vetting.accepted(node)?.0) }
+    }
+
+    pub fn hears(&self, now: Mono, node: NodeId) -> bool {
+        self.detector.hears(now, node)
+    }
+
+    /// Whether `member` is heard with an incarnation that may not vote in `configuration`.
+    pub fn is_unheeded(&self, configuration: &Configuration, member: NodeId) -> bool {
+        let incarnation = self.detector.incarnation(member);
+        incarnation.is_some_and(|incarnation| !self.incarnations.is_genuine(configuration, member, incarnation))
+    }
+
+    /// The members of which that is true.
+    pub fn unheeded(&self, configuration: &Configuration) -> Vec<NodeId> {
+        configuration.members().filter(|member| self.is_unheeded(configuration, *member)).collect()
+    }
+
+    /// Whether this node hears enough voters, in the right incarnations, to be elected in `configuration` and to decide.
+    pub fn reaches_quorum(&self, now: Mono, configuration: &Configuration) -> bool {
+        let counts = |voter| self.hears(now, voter) && !self.is_unheeded(configuration, voter);
+        configuration.quorum.accept_quorum_where(counts) && configuration.quorum.prepare_quorum_where(counts)
+    }
+
+    pub fn next_tick(&self) -> Mono {
+        self.rollback.next_tick().into_iter().fold(self.detector.next_tick(), Mono::min)
+    }
+
+    /// Emits what must be stored or reported.
+    pub fn finish_turn(&mut self, outbox: &mut Outbox) {
+        outbox.emit_all(self.agreement.take_kept().map(Effect::StoreFounding));
+        outbox.emit_all(
+            self.incarnations.take_meetings().into_iter().map(|(node, met)| Effect::StoreIncarnation(node, met)),
+        );
+        outbox.emit_all(
+            self.checksums.take_news().into_iter().map(|(shard, slot, node)| Effect::Diverged(shard, slot, node)),
+        );
+        outbox.emit_all(self.rollback.take_lives().map(Effect::StoreBoots));
+        outbox.emit_all(self.rollback.take_trusted().then_some(Effect::TrustDisk));
+        outbox.emit_all(self.upgrade.poll_keep().map(Effect::StoreLevels));
+        if std::mem::take(&mut self.is_roster_new) {
+            outbox.emit(Effect::StoreRoster(Box::new(self.roster.clone())));
+        }
+    }
+}
+
+/// Probes, and the gossip that travels with them.
+impl Cluster {
+    /// Checks which peers have fallen silent.
+    pub fn check_liveness(&mut self, now: Mono) -> Changes {
+        self.detector.look(now)
+    }
+
+    /// A frame has arrived from `node` in this incarnation.
+    pub fn meet(&mut self, node: NodeId, incarnation: Incarnation) -> Changes {
+        self.incarnations.meet(node, incarnation);
+        self.detector.note_incarnation(node, incarnation)
+    }
+
+    pub fn handle_probe(&mut self, now: Mono, from: NodeId, probe: &Probe) -> Changes {
+        let changes = self.detector.on_probe(now, from, &probe.word);
+        if self.incarnations.note_known_as(from, probe.you) {
+            self.consider_founding();
+        }
+        changes
+    }
+
+    /// Also returns when the answered probe was sent, unless the answer is too late to count.
+    pub fn handle_probe_answer(&mut self, now: Mono, from: NodeId, answer: &Heard) -> (Option<Mono>, Changes) {
+        self.detector.on_heard(now, from, answer.seq, &answer.word)
+    }
+
+    /// The number of the next round of probes, if one is due.
+    pub fn begin_probe_round(&mut self, now: Mono, outbox: &mut Outbox) -> Option<u64> {
+        let seq = self.detector.poll_probe(now)?;
+        self.vet_pending(now, outbox);
+        self.upgrade.look(now, self.detector.heard());
+        Some(seq)
+    }
+
+    /// The number of an extra probe of `node`. Unless it `is_urgent`, there is none right after another probe.
+    pub fn extra_probe(&mut self, now: Mono, node: NodeId, is_urgent: bool) -> Option<u64> {
+        if is_urgent { self.detector.insist(now, node) } else { self.detector.ask(now, node) }
+    }
+
+    /// The header of the next probe or answer.
+    pub fn heartbeat_header(&mut self, now: Now) -> Word {
+        self.detector.word(now)
+    }
+
+    /// Sends the peers this node's levels, its boot and its founding, and the checksums of the shards that it `leads`.
+    pub fn gossip(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
+        for (&peer, standing) in self.peers.iter().filter_map(|peer| Some((peer, self.upgrade.standing()?))) {
+            outbox.send(peer, PeerMessage::Standing(Box::new(standing.clone())));
+        }
+        self.rollback.tell_all(&self.peers, outbox);
+        for &peer in &self.peers {
+            self.ask_founding(peer, outbox);
+        }
+        self.checksums.tell(now, leads, replicas, outbox);
+    }
+
+    pub fn handle_checksums(&mut self, from: NodeId, checksums: &[(ShardId, Checksum)], replicas: &Replicas) {
+        self.checksums.hear(from, checksums, replicas);
+    }
+}
+
+/// Feature levels.
+impl Cluster {
+    pub fn handle_standing(&mut self, from: NodeId, standing: Standing, outbox: &mut Outbox) {
+        outbox.emit_all(self.upgrade.hear(from, standing).err().map(Effect::Fail));
+    }
+
+    pub fn handle_upgrade_order(&mut self, order: UpgradeOrder) -> Result<(), String> {
+        self.upgrade.order(order, self.detector.heard())
+    }
+
+    pub fn handle_levels_stored(&mut self, levels: StoredLevels) {
+        self.upgrade.kept(levels);
+    }
+
+    /// A log of this node is at `level`, so the cluster is too.
+    pub fn note_log_level(&mut self, level: FeatureLevel) {
+        self.upgrade.saw_log(level);
+    }
+}
+
+/// Boots, and disks that were rolled back.
+impl Cluster {
+    /// `from` reports its current boot. Returns whether that boot is new to this node.
+    pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Start) -> bool {
+        self.rollback.hear_start(from, incarnation, boot)
+    }
+
+    /// `from` reports the boots of this node that it remembers, and whether its own disk is beyond doubt.
+    pub fn handle_remembered_boots(&mut self, from: NodeId, boots: &Lives, is_sound: bool) {
+        self.rollback.hear_lives(from, self.incarnations.own(), (boots, is_sound));
+    }
+
+    pub fn handle_boots_stored(&mut self) {
+        self.rollback.note_kept();
+    }
+
+    pub fn handle_log_reached(&mut self, reached: u64) {
+        self.rollback.note_reached(reached);
+    }
+
+    /// Re-evaluates whether this node may vote, and whether its disk must be discarded. Returns whether the former has changed.
+    pub fn check_rollback(&mut self, now: Mono, replicas: &Replicas, outbox: &mut Outbox) -> bool {
+        let has_changed = self.rollback.look(now);
+        outbox.emit_all(self.rollback.give_up(replicas).map(Effect::DiscardDisk));
+        has_changed
+    }
+}

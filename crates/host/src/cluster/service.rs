@@ -1,0 +1,130 @@
+//! Decides which shards are *served*: a write to them would be chosen now. It combines this node's measurements with the peers' reports.
+
+use super::Cluster;
+use crate::clock::Mono;
+use crate::outbox::Outbox;
+use crate::replicas::Replicas;
+use paxos::{NodeId, Slot};
+use placement::{ShardId, ShardInfo, ShardMap};
+use primitives::FeatureLevel;
+use shard::Replica;
+use std::collections::BTreeSet;
+use wire::peer::{self, PeerMessage};
+
+/// What this node knows at one moment about the service of shards.
+#[derive(Clone, Copy)]
+pub(crate) struct Service<'a> {
+    pub now: Mono,
+    pub cluster: &'a Cluster,
+    pub replicas: &'a Replicas,
+    /// Whether this node's disk takes writes.
+    pub is_writable: bool,
+}
+
+impl Service<'_> {
+    /// The shards of `map` that are not served.
+    pub fn unserved(self, map: &ShardMap) -> Vec<ShardId> {
+        let reported: BTreeSet<ShardId> = self.reports().flat_map(|(_, served)| served).copied().collect();
+        let is_unserved = |row: &&ShardInfo| !reported.contains(&row.shard) && !self.knows_served(row);
+        map.shards().iter().filter(is_unserved).map(|row| row.shard).collect()
+    }
+
+    /// Whether no shard of `map` is served. This is fast while most are.
+    pub fn is_nothing_served(self, map: &ShardMap) -> bool {
+        self.reports().all(|(_, served)| served.is_empty()) && !map.shards().iter().any(|row| self.knows_served(row))
+    }
+
+    /// The leader of the replica's shard, if that leader serves it.
+    pub fn serving_leader(self, shard: ShardId, replica: &Replica) -> Option<NodeId> {
+        let Cluster { me, detector, health, .. } = self.cluster;
+        replica.leader().filter(|&leader| {
+            if leader == *me {
+                self.serves(shard, replica)
+            } else {
+                detector.healthy(self.now, leader, replica.paxos().quorum())
+                    && !health.is_denied(self.now, shard, leader)
+            }
+        })
+    }
+
+    /// The peer that reports serving `shard`, if `leader` has stopped doing so.
+    pub fn server_instead_of(self, shard: ShardId, leader: NodeId) -> Option<NodeId> {
+        self.cluster.health.is_denied(self.now, shard, leader).then(|| self.reported_server(shard)).flatten()
+    }
+
+    /// A reachable peer that reports serving `shard`.
+    pub fn reported_server(self, shard: ShardId) -> Option<NodeId> {
+        self.reports().find(|(_, served)| served.binary_search(&shard).is_ok()).map(|(node, _)| node)
+    }
+
+    /// The shards that each reachable peer reports serving.
+    fn reports(&self) -> impl Iterator<Item = (NodeId, &[ShardId])> {
+        self.cluster.detector.heard().iter().filter_map(|node| Some((*node, self.cluster.health.served_by(*node)?)))
+    }
+
+    fn knows_served(self, row: &ShardInfo) -> bool {
+        if let Some(replica) = self.replicas.get(row.shard) {
+            return self.serving_leader(row.shard, replica).is_some();
+        }
+        // Programs below feature level 3 send no reports.
+        let Cluster { detector, upgrade, .. } = self.cluster;
+        row.voters.iter().any(|voter| detector.heard().contains(voter) && upgrade.reads(*voter) < FeatureLevel::THIRD)
+    }
+
+    /// Whether the replica leads, and a write to it would be chosen now.
+    fn serves(self, shard: ShardId, replica: &Replica) -> bool {
+        let (cluster, configuration) = (self.cluster, replica.paxos().configuration());
+        let votes = |voter| {
+            cluster.hears(self.now, voter)
+                && cluster.rollback.is_noted(voter)
+                && !cluster.is_unheeded(configuration, voter)
+                && cluster.health.would_vote(voter, configuration.number)
+        };
+        replica.paxos().is_leader()
+            && self.is_writable
+            && configuration.quorum.accept_quorum_where(votes)
+            && !cluster.health.is_stuck(self.now, shard, replica.applied())
+    }
+}
+
+impl Cluster {
+    pub fn handle_health(&mut self, from: NodeId, report: peer::Health) {
+        self.health.hear(from, report);
+    }
+
+    /// Measures the shards that this node `leads`, and reports to the peers.
+    pub fn report_health(
+        &mut self,
+        now: Mono,
+        leads: &BTreeSet<ShardId>,
+        replicas: &Replicas,
+        is_writable: bool,
+        outbox: &mut Outbox,
+    ) {
+        if self.health.is_due(now, replicas.len()) {
+            let led = || replicas.among(leads);
+            self.health.note_leaders(now, led().map(|(shard, replica)| (shard, replica.applied(), last_due(replica))));
+            self.health
+                .note_followers(now, replicas.iter().filter_map(|(shard, replica)| Some((shard, replica.leader()?))));
+            let service = Service { now, cluster: self, replicas, is_writable };
+            let served =
+                led().filter(|(shard, replica)| service.serves(*shard, replica)).map(|(shard, _)| shard).collect();
+            self.health.publish(served);
+        }
+        if self.upgrade.own_reads() >= FeatureLevel::THIRD {
+            for &peer in &self.peers {
+                outbox.send(
+                    peer,
+                    PeerMessage::Health(Box::new(self.health.report(peer, is_writable, self.is_founded()))),
+                );
+            }
+        }
+    }
+}
+
+/// The last slot that a leader has to apply. A frozen shard takes no write until it is merged, so it always has one more.
+fn last_due(replica: &Replica) -> Slot {
+    let paxos = replica.paxos();
+    let has_more = replica.has_queued() || replica.state().frozen().is_some();
+    Slot(paxos.chosen().0 + paxos.in_flight() + u64::from(has_more))
+}

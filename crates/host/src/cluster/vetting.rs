@@ -1,0 +1,204 @@
+//! Decides which nodes this one accepts as peers.
+//!
+//! A certificate proves only that the cluster's authority made a node. The node may still belong to another world that was founded
+//! from the same files, have the number of another node, or come from a history that a restore has discarded. So a connection begins
+//! with an [`Introduction`] from each side. Programs below feature level 3 send none, and only their key is checked.
+//!
+//! Invariant: only introductions and refusals pass over a connection that is not accepted.
+
+use crate::clock::Mono;
+use paxos::{Incarnation, NodeId};
+use placement::{KeyId, Past, WorldId};
+use primitives::FeatureLevel;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::{Introduction, PeerRefusal, Roster};
+
+/// A working controller surveys every node within this time, in microseconds, and sends it the latest roster.
+const SURVEYED_WITHIN: u64 = 3_000_000;
+
+/// What this node knows, against which a peer is judged.
+pub(crate) struct Evidence<'a> {
+    pub me: NodeId,
+    /// The incarnation of this node's disk, and its starts.
+    pub disk: (Incarnation, &'a Past),
+    pub founded: bool,
+    pub founders: &'a [NodeId],
+    /// The incarnation in which each node was met first.
+    pub met: &'a BTreeMap<NodeId, Incarnation>,
+    pub roster: &'a Roster,
+}
+
+/// The decision on a connection.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Verdict {
+    /// The introduction, or a later roster, is still to come.
+    Pending,
+    /// The peer's program reads at least this feature level.
+    Accepted(FeatureLevel),
+    Refused(PeerRefusal),
+}
+
+/// The latest connection from a node.
+#[derive(Debug)]
+struct Link {
+    key: KeyId,
+    speaks: FeatureLevel,
+    /// When the first introduction arrived, the disk that it came from, and the latest introduction.
+    introduced: Option<(Mono, Incarnation, Introduction)>,
+    verdict: Verdict,
+}
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Vetting {
+    world: Option<WorldId>,
+    links: BTreeMap<NodeId, Link>,
+    /// Nodes that were found to be strays. They stay refused while the cluster has no controller.
+    strays: BTreeSet<NodeId>,
+    /// Peers that have refused this node and have not accepted it since.
+    refused_by: BTreeMap<NodeId, PeerRefusal>,
+    /// When a controller last surveyed this node, or else when the node started.
+    surveyed_at: Mono,
+}
+
+impl Vetting {
+    /// For a node that starts `now`, and knows its world's id or not.
+    pub fn new(world: Option<WorldId>, now: Mono) -> Self {
+        Self { world, links: BTreeMap::new(), strays: BTreeSet::new(), refused_by: BTreeMap::new(), surveyed_at: now }
+    }
+
+    /// The id of this node's world, if it is known.
+    pub fn world(&self) -> Option<WorldId> {
+        self.world
+    }
+
+    /// Takes the world's id, unless one is known. Returns whether it was taken.
+    pub fn learn_world(&mut self, world: Option<WorldId>) -> bool {
+        let is_new = self.world.is_none() && world.is_some();
+        self.world = self.world.or(world);
+        is_new
+    }
+
+    /// There is a new connection from the holder of `key`. An introduction is awaited if it `speaks` level 3.
+    pub fn connected(&mut self, node: NodeId, key: KeyId, speaks: FeatureLevel) {
+        self.links.insert(node, Link { key, speaks, introduced: None, verdict: Verdict::Pending });
+    }
+
+    /// `node` has introduced itself, from the disk with this incarnation.
+    pub fn introduced(&mut self, now: Mono, (node, life): (NodeId, Incarnation), introduction: Introduction) {
+        if let Some(link) = self.links.get_mut(&node) {
+            let since = link.introduced.as_ref().map_or(now, |(since, ..)| *since);
+            link.introduced = Some((since, life, introduction));
+        }
+    }
+
+    /// A controller has surveyed this node.
+    pub fn note_survey(&mut self, now: Mono) {
+        self.surveyed_at = now;
+    }
+
+    /// Whether messages may pass to and from `node`.
+    pub fn accepts(&self, node: NodeId) -> bool {
+        self.links.get(&node).is_none_or(|link| matches!(link.verdict, Verdict::Accepted(_)))
+    }
+
+    /// The key of `node`, the level that it speaks and its introduction, if it is accepted.
+    pub fn accepted(&self, node: NodeId) -> Option<(KeyId, FeatureLevel, Option<&Introduction>)> {
+        let link = self.links.get(&node).filter(|link| matches!(link.verdict, Verdict::Accepted(_)))?;
+        Some((link.key, link.speaks, link.introduced.as_ref().map(|(.., introduction)| introduction)))
+    }
+
+    /// The level that `node` has shown to read when it connected.
+    pub fn speaks(&self, node: NodeId) -> FeatureLevel {
+        self.links.get(&node).map(|link| link.speaks).unwrap_or_default()
+    }
+
+    /// Whether the introduction of `node` is still to come.
+    pub fn awaits(&self, node: NodeId) -> bool {
+        self.links.get(&node).is_some_and(|link| link.verdict == Verdict::Pending && link.introduced.is_none())
+    }
+
+    /// The nodes that are not refused, each with whether it is still pending.
+    pub fn open(&self) -> Vec<(NodeId, bool)> {
+        let open = self.links.iter().filter(|(_, link)| !matches!(link.verdict, Verdict::Refused(_)));
+        open.map(|(node, link)| (*node, link.verdict == Verdict::Pending)).collect()
+    }
+
+    /// Judges the connection from `node`. Returns the verdict if it has changed. A refusal is final for its connection.
+    pub fn judge(&mut self, now: Mono, node: NodeId, evidence: &Evidence<'_>) -> Option<Verdict> {
+        let link = self.links.get(&node).filter(|link| !matches!(link.verdict, Verdict::Refused(_)))?;
+        let verdict = self.verdict(now, node, link, evidence);
+        if verdict == Verdict::Refused(PeerRefusal::Stray) {
+            self.strays.insert(node);
+        }
+        let before = std::mem::replace(&mut self.links.get_mut(&node)?.verdict, verdict);
+        (verdict != before).then_some(verdict)
+    }
+
+    fn verdict(&self, now: Mono, node: NodeId, link: &Link, evidence: &Evidence<'_>) -> Verdict {
+        let Evidence { me, disk: (disk, past), founded, founders, met, roster } = *evidence;
+        let accepted = Verdict::Accepted(link.speaks);
+        let said = link.introduced.as_ref();
+        if said.is_none() && link.speaks >= FeatureLevel::THIRD {
+            return Verdict::Pending;
+        }
+        if let Some((_, life, said)) = said {
+            let are_same = self.world.zip(said.world).map(|(ours, theirs)| ours == theirs);
+            // A founder can be founded only with the disk that all others met first. This also tells apart worlds that have no id yet, or
+            // of which one has picked up the other's.
+            let is_refounded =
+                said.founded && founders.contains(&node) && met.get(&node).is_some_and(|first| first != life);
+            let is_witness = founded || self.world.is_some() && are_same.is_none();
+            if are_same == Some(false) || is_refounded && is_witness {
+                return Verdict::Refused(PeerRefusal::OtherWorld);
+            }
+        }
+        if roster.record.keys.get(&node).is_some_and(|key| *key != link.key) {
+            return Verdict::Refused(PeerRefusal::NumberTaken);
+        }
+        let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || met.contains_key(&node);
+        let Some((since, _, said)) = said.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
+        // `admin adopt` overrules what members remember. It does not make a stray a member.
+        let remembers_more = said.lives.contradicts(disk, &Past::new(past.starts().to_vec(), 0)).is_some();
+        if remembers_more || said.listed && self.strays.contains(&node) {
+            return Verdict::Refused(PeerRefusal::Stray);
+        }
+        // A node that joined while this one was down is in the controller's roster. Without a controller it gets the benefit of the
+        // doubt: all the nodes that this one knows may have been replaced.
+        let has_steward = now.since(self.surveyed_at) <= SURVEYED_WITHIN;
+        if !said.listed || !roster.nodes.contains_key(&me) || !has_steward {
+            return accepted;
+        }
+        if self.surveyed_at.since(*since) > SURVEYED_WITHIN {
+            Verdict::Refused(PeerRefusal::Stray)
+        } else {
+            Verdict::Pending
+        }
+    }
+
+    /// `node` refuses this one.
+    pub fn note_refused_by(&mut self, node: NodeId, why: PeerRefusal) {
+        self.refused_by.insert(node, why);
+    }
+
+    /// `node` has sent what it sends only to nodes that it accepts.
+    pub fn note_accepted_by(&mut self, node: NodeId) {
+        self.refused_by.remove(&node);
+    }
+
+    /// A peer that refuses this node, and why.
+    pub fn refused_by(&self) -> Option<(NodeId, PeerRefusal)> {
+        self.refused_by.first_key_value().map(|(node, why)| (*node, *why))
+    }
+
+    /// How many peers refuse this node as a stray.
+    pub fn stray_votes(&self) -> usize {
+        self.refused_by.values().filter(|why| **why == PeerRefusal::Stray).count()
+    }
+
+    /// `node` has left the cluster.
+    pub fn forget(&mut self, node: NodeId) {
+        self.links.remove(&node);
+        self.refused_by.remove(&node);
+    }
+}

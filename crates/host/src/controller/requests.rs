@@ -1,0 +1,171 @@
+//! Answers operators' requests about jobs, placement and the policy, or turns them into orders for the directory.
+
+use super::{Controller, record, split_merge};
+use crate::clock::Mono;
+use crate::cluster::Cluster;
+use placement::directory::{Ending, Job, Task};
+use placement::planner::{Limits, Plan};
+use placement::{ShardId, ShardMap};
+use primitives::FeatureLevel;
+use shard::game::check_rules_version;
+use shard::state::State;
+use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet, Why};
+
+/// A new controller has heard of every leader after this, in microseconds, if there is one in each shard.
+const GATHERING: u64 = 5_000_000;
+/// The refusal of a request that will be possible in a moment.
+const RETRY_SOON: Refusal = Refusal::Overloaded { retry_after_ms: 100 };
+
+/// What becomes of an operator's request.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) enum Reply {
+    /// The controller knows the answer.
+    Answer(DirectoryAnswer),
+    /// The directory has to take this order first.
+    Propose(Order),
+}
+
+impl Controller {
+    /// Handles an operator's request. `state` is that of the directory's shard, if this node leads it and it has a directory.
+    pub fn handle_request(
+        &mut self,
+        now: Mono,
+        cluster: &Cluster,
+        map: &ShardMap,
+        state: Option<&State>,
+        ask: DirectoryAsk,
+    ) -> Result<Reply, Refusal> {
+        // A new cluster reaches every feature level in a moment.
+        let too_early =
+            |level, reason: &str| if cluster.upgrade().is_near(level) { RETRY_SOON } else { cannot(reason.to_owned()) };
+        let Some(state) = state else {
+            let reason = "the cluster has no directory yet: `icefarm admin upgrade finalize` makes one once all nodes answer \
+                          (if one is lost, see \"A machine is lost\" in docs/runbook.md)";
+            return Err(too_early(FeatureLevel::LEVELLED, reason));
+        };
+        self.follow(record::policy_in_force(now, cluster, state));
+        if matches!(ask, DirectoryAsk::ApplyPolicy { .. }) && state.level() < ask.since() {
+            let reason =
+                "the cluster stores its policy from feature level 3 on: run `icefarm admin upgrade finalize` first";
+            return Err(too_early(ask.since(), reason));
+        }
+        let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
+        if self.is_early(now, directory, &ask) {
+            return Err(RETRY_SOON);
+        }
+        let policy_report = |unmet| record::policy_report(now, cluster, state, unmet);
+        Ok(match self.ask(now, directory, map.shards().len(), ask, policy_report).map_err(cannot)? {
+            // New rules are validated when they are applied, at every level.
+            Reply::Propose(order) if state.level() >= FeatureLevel::THIRD && !matches!(order, Order::Rules(_)) => {
+                Reply::Propose(Order::AtRevision(directory.revision(), Box::new(order)))
+            }
+            reply @ (Reply::Propose(_) | Reply::Answer(_)) => reply,
+        })
+    }
+
+    /// Whether what is asked has to wait for a moment: this controller is new, and some leaders have yet to report or be listed.
+    pub(super) fn is_early(&self, now: Mono, directory: &Directory, ask: &DirectoryAsk) -> bool {
+        let concerns_shards = matches!(
+            ask,
+            DirectoryAsk::Begin(_) | DirectoryAsk::Move(..) | DirectoryAsk::Home(..) | DirectoryAsk::ApplyPolicy { .. }
+        );
+        let is_new = self.since.is_none_or(|since| now.since(since) < GATHERING);
+        let is_listed =
+            self.reports.keys().all(|node| directory.nodes().contains_key(node) || directory.was_removed(*node));
+        concerns_shards
+            && is_new
+            && !(is_listed && split_merge::is_whole(self.shards.values().map(|(_, view)| view.buckets)))
+    }
+
+    /// Answers an operator. An error says why something cannot be done. `shards` is the number of shards of the world.
+    pub(super) fn ask(
+        &self,
+        now: Mono,
+        directory: &Directory,
+        shards: usize,
+        ask: DirectoryAsk,
+        policy_report: impl FnOnce(Unmet) -> PolicyReport,
+    ) -> Result<Reply, String> {
+        let cluster = self.view(now, directory);
+        let answer = match ask {
+            // (Whoever was interrupted asks again.)
+            DirectoryAsk::Begin(Task::Remove(node)) if directory.was_removed(node) => {
+                let is_that = |job: &Job| job.task == Task::Remove(node) && job.ending == Some(Ending::Done);
+                let done = directory.jobs().iter().find(|(_, job)| is_that(job)).map(|(id, _)| *id);
+                DirectoryAnswer::Done(Some(done.ok_or_else(|| format!("{node} has left the cluster already"))?))
+            }
+            DirectoryAsk::Begin(task) => {
+                self.players.allow(task, &cluster)?;
+                return Ok(Reply::Propose(Order::Begin { task, of: cluster.size(task)? }));
+            }
+            DirectoryAsk::Undrain(node) => return Ok(Reply::Propose(Order::Undrain(node))),
+            DirectoryAsk::Pause(job, paused) => return Ok(Reply::Propose(Order::Pause(job, paused))),
+            DirectoryAsk::Move(shard, from, to) => {
+                return Ok(Reply::Propose(Order::Moves(cluster.by_hand(shard, from, to)?)));
+            }
+            DirectoryAsk::Home(shard, node) => {
+                return Ok(Reply::Propose(Order::Homes(vec![cluster.home_by_hand(shard, node)?])));
+            }
+            DirectoryAsk::Adopt(rules) => {
+                let checked = check_rules_version(Some(cluster.rules_version()), rules.version);
+                return checked.map(|()| Reply::Propose(Order::Rules(rules))).map_err(|error| error.to_string());
+            }
+            DirectoryAsk::Split(shard) | DirectoryAsk::Merge(shard, _) => {
+                return Err(format!("there is no shard {shard}"));
+            }
+            DirectoryAsk::Why(shard)
+                if cluster.whole && !cluster.shards.contains_key(&shard) && !directory.has_ended(shard) =>
+            {
+                return Err(format!("there is no shard {shard}"));
+            }
+            DirectoryAsk::Why(shard) => DirectoryAnswer::Why(Why {
+                survives: cluster.shards.get(&shard).and_then(|view| cluster.survival(view)),
+                view: cluster.shards.get(&shard).map(|view| (*view).clone()),
+                home: directory.homes().get(&shard).cloned(),
+                moving: directory.moves().get(&shard).copied(),
+                past: directory.past_of(shard).copied().collect(),
+            }),
+            DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(|region| self.players.ages(region))),
+            DirectoryAsk::Rules => cluster.rules(shards),
+            DirectoryAsk::ApplyPolicy { policy, dry_run } => {
+                cluster.admit(&policy, self.founded)?;
+                if !dry_run {
+                    return Ok(Reply::Propose(Order::Policy(policy)));
+                }
+                DirectoryAnswer::Done(None)
+            }
+            DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.judge(now, directory)))),
+            DirectoryAsk::Jobs => DirectoryAnswer::Jobs(cluster.jobs()),
+            DirectoryAsk::Plan => {
+                let on_hold = directory.is_left_alone();
+                DirectoryAnswer::Plan(Plan { on_hold, ..cluster.plan(Limits::NONE) })
+            }
+        };
+        Ok(Reply::Answer(answer))
+    }
+}
+
+fn cannot(reason: String) -> Refusal {
+    Refusal::CannotChange { reason }
+}
+
+/// Turns a request to split or merge into a task, by finding the bucket to split at or the shard that ends.
+fn resolve_range_task(map: &ShardMap, ask: DirectoryAsk) -> Result<DirectoryAsk, String> {
+    if let DirectoryAsk::Split(shard) | DirectoryAsk::Begin(Task::Split { shard, .. }) = ask {
+        let at = map.middle(shard).ok_or_else(|| format!("there is no shard {shard}, or it has a single bucket"))?;
+        return Ok(DirectoryAsk::Begin(Task::Split { shard, at }));
+    }
+    let DirectoryAsk::Merge(one, other) = ask else { return Ok(ask) };
+    if let Some((child, _)) =
+        [(one, other), (other, one)].into_iter().find(|(child, left)| map.whole(*child) == Some(*left))
+    {
+        return Ok(DirectoryAsk::Begin(Task::Merge(child)));
+    }
+    Err(match [one, other].into_iter().find(|shard: &ShardId| map.ended().has(*shard)) {
+        Some(ended) => format!("shard {ended} has ended: it was merged into its left neighbour"),
+        None => format!(
+            "cannot merge shards {one} and {other}: only a split-off shard can merge into its left neighbour \
+             (`icefarm admin shards` shows their buckets)"
+        ),
+    })
+}

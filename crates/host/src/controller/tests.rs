@@ -1,0 +1,763 @@
+//! The controller alone, with made-up reports.
+
+mod split_merge;
+
+use super::*;
+use placement::directory::{Job, Move, Reason, Task};
+use placement::policy::PolicyEntry;
+use placement::{Deciding, JobId, Location, PolicyBook, Survive};
+use primitives::Bucket;
+use wire::peer::Asked;
+use wire::{Change, JobReport, JobState};
+use wire::{DirectoryAnswer, DirectoryAsk};
+
+const SECOND: u64 = 1_000_000;
+
+/// A directory, its controller, and the shards as their leaders would report them.
+struct World {
+    directory: Directory,
+    controller: Controller,
+    now: Mono,
+    shards: Vec<ShardView>,
+    up: Vec<u32>,
+    /// When an operator last placed something by hand.
+    by_hand: Millis,
+    /// The changes that were ordered last.
+    changes: Vec<(ShardId, ShardChange)>,
+    /// The region of each node after n1, if the cluster has several, and the milliseconds between them.
+    regions: Vec<&'static str>,
+    rtt: BTreeMap<(&'static str, &'static str), u64>,
+    /// How often a second each region writes to every shard.
+    writes: Vec<(u32, u32)>,
+}
+
+/// A new controller that replaces nodes after a minute, with this policy for shard 1.
+fn controller(policy: Option<PolicyEntry>) -> Controller {
+    let policies = policy.into_iter().map(|policy| PolicyEntry { shards: Some((1, 1)), ..policy }).collect();
+    let mut controller = Controller::new(NodeId(1), (1, 3));
+    controller
+        .follow(ClusterPolicy { book: Some(PolicyBook { reads: Vec::new(), policies }), replace_after_s: Some(60) });
+    controller
+}
+
+/// Where the `nth` of so many shards ends, and the next one begins.
+fn bucket(nth: u32, shards: u32) -> Bucket {
+    Bucket(u16::try_from(Bucket::COUNT * nth / shards % Bucket::COUNT).unwrap())
+}
+
+impl World {
+    fn new(nodes: u32, shards: u32) -> Self {
+        let shard = |nth: u32| ShardView {
+            shard: ShardId(nth),
+            configuration: 0,
+            leader: NodeId(nth % 3 + 1),
+            voters: [1, 2, 3].map(NodeId).to_vec(),
+            quorum: None,
+            standbys: Vec::new(),
+            fields: 10,
+            commands: 0,
+            rules: 1,
+            buckets: (bucket(nth - 1, shards), Bucket(bucket(nth, shards).0.wrapping_sub(1))),
+            frozen: false,
+            ended: Vec::new(),
+        };
+        let mut world = Self {
+            directory: Directory::default(),
+            controller: controller(None),
+            now: Mono(0),
+            shards: (1..=shards).map(shard).collect(),
+            up: (1..=nodes).collect(),
+            by_hand: Millis(0),
+            changes: Vec::new(),
+            regions: vec![""],
+            rtt: BTreeMap::new(),
+            writes: Vec::new(),
+        };
+        world.pass(2);
+        world
+    }
+
+    fn order(&mut self, order: Order) -> Option<JobId> {
+        self.directory.apply(Millis(self.now.0 / 1_000), order).unwrap()
+    }
+
+    fn begin(&mut self, task: Task) -> JobId {
+        let Ok(Reply::Propose(order)) = self.ask(DirectoryAsk::Begin(task)) else { panic!("{task:?} is refused") };
+        self.order(order).unwrap()
+    }
+
+    fn ask(&self, ask: DirectoryAsk) -> Result<Reply, String> {
+        self.controller
+            .ask(self.now, &self.directory, self.shards.len(), ask, |_| unreachable!("no test asks for the policy"))
+    }
+
+    fn job(&self, id: JobId) -> JobReport {
+        let Ok(Reply::Answer(DirectoryAnswer::Jobs(jobs))) = self.ask(DirectoryAsk::Jobs) else { panic!("no jobs") };
+        jobs.into_iter().find(|job| job.id == id).unwrap()
+    }
+
+    /// Lets rounds pass, a quarter of a second each; every change is made at once.
+    fn pass(&mut self, seconds: u64) {
+        for _ in 0..4 * seconds {
+            self.now = self.now.plus(SECOND / 4);
+            self.controller.ask_all(self.now, self.up.iter().copied().map(NodeId));
+            for &node in &self.up {
+                let node = NodeId(node);
+                let holds = |view: &&ShardView| view.voters.contains(&node) || view.standbys.contains(&node);
+                let report = Surveyed {
+                    location: Location {
+                        quic: format!("{node}:1"),
+                        region: self.region(node).to_owned(),
+                        ..Location::default()
+                    },
+                    roster: u64::MAX,
+                    in_doubt: false,
+                    by_hand: self.by_hand,
+                    replicas: u32::try_from(self.shards.iter().filter(holds).count()).unwrap(),
+                    leads: self.shards.iter().filter(|view| view.leader == node).cloned().collect(),
+                    round_trips: self.round_trips(node),
+                    demand: self.demand(node),
+                    ages: Vec::new(),
+                };
+                self.controller.hear(self.now, node, report);
+            }
+            let moving: Vec<ShardId> = self.directory.moves().keys().copied().collect();
+            for act in self.controller.step(self.now, &self.directory) {
+                match act {
+                    Act::Order(order) => {
+                        let begins = |shard| matches!(&order, Order::Moves(begun) if begun.iter().any(|begun| begun.shard == shard));
+                        assert!(!moving.iter().any(|shard| begins(*shard)), "{order:?} while {moving:?} are listed");
+                        self.order(order);
+                        self.controller.note_ordered();
+                    }
+                    Act::Change { leader, shard, configuration, change } => {
+                        let view = self.shards.iter_mut().find(|view| view.shard == shard).unwrap();
+                        assert_eq!((leader, configuration), (view.leader, view.configuration));
+                        self.changes.push((shard, change.clone()));
+                        match change {
+                            ShardChange::Split(at) => self.split(shard, at),
+                            ShardChange::Freeze => self.merge(shard),
+                            change => make(view, change),
+                        }
+                    }
+                    Act::Tell(..) => {}
+                }
+            }
+        }
+    }
+
+    fn region(&self, node: NodeId) -> &'static str {
+        self.regions[(node.0 as usize - 1) % self.regions.len()]
+    }
+
+    fn round_trips(&self, node: NodeId) -> Vec<(String, u64)> {
+        let here = self.region(node);
+        let far = |(&(a, b), ms): (&(&'static str, &'static str), &u64)| {
+            let other = if a == here { b } else { a };
+            (a == here || b == here).then(|| (other.to_owned(), ms * 1_000))
+        };
+        self.rtt.iter().filter_map(far).collect()
+    }
+
+    /// What the leader is asked in a quarter of a second.
+    fn demand(&self, node: NodeId) -> Vec<Asked> {
+        let led = self.shards.iter().filter(|view| view.leader == node);
+        let asked = |view: &ShardView| {
+            let shard = view.shard;
+            self.writes.iter().map(move |&(near, writes)| Asked {
+                shard,
+                near: NodeId(near),
+                decisions: writes / 4,
+                looks: 0,
+            })
+        };
+        led.flat_map(asked).collect()
+    }
+
+    fn held(&self, node: u32) -> usize {
+        self.shards.iter().filter(|view| view.voters.contains(&NodeId(node))).count()
+    }
+
+    fn led(&self, node: u32) -> usize {
+        self.shards.iter().filter(|view| view.leader == NodeId(node)).count()
+    }
+}
+
+/// Does to a shard what its leader would.
+fn make(view: &mut ShardView, change: ShardChange) {
+    let change = match change {
+        ShardChange::Members(change) => change,
+        ShardChange::Quorum(quorum) => {
+            assert_eq!(quorum.voters(), view.voters);
+            view.quorum = Some(quorum).filter(|quorum| !quorum.is_majority());
+            return view.configuration += 1;
+        }
+        ShardChange::Split(_) | ShardChange::Freeze => panic!("{change:?} concerns more than one shard"),
+    };
+    match change {
+        Change::Lead(to) => {
+            assert!(view.voters.contains(&to));
+            return view.leader = to;
+        }
+        Change::Add(node) => view.standbys.push(node),
+        Change::Promote(node) => {
+            view.standbys.retain(|standby| *standby != node);
+            view.voters.push(node);
+            view.quorum = None;
+        }
+        Change::Remove(node) => {
+            view.standbys.retain(|standby| *standby != node);
+            view.voters.retain(|voter| *voter != node);
+            view.quorum = None;
+        }
+        Change::Replace { old, new } => {
+            assert!(view.standbys.contains(&new) && view.leader != old, "{view:?}: {old} to {new}");
+            view.standbys.retain(|standby| *standby != new);
+            view.voters.retain(|voter| *voter != old);
+            view.voters.push(new);
+            view.quorum = None;
+        }
+    }
+    view.configuration += 1;
+}
+
+#[test]
+fn a_drained_node_gives_everything_up_and_its_job_ends() {
+    let mut world = World::new(4, 32);
+    let job = world.begin(Task::Drain(NodeId(1)));
+    assert_eq!((world.job(job).done, world.job(job).of), (0, 32));
+    world.pass(8);
+    assert_eq!((world.held(1), world.led(1), world.held(4)), (0, 0, 32));
+    assert!(world.shards.iter().all(|view| view.voters.len() == 3 && view.standbys.is_empty()));
+    assert_eq!((world.job(job).state, world.job(job).done), (JobState::Done, 32));
+    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(7))) else {
+        panic!("no reason")
+    };
+    assert_eq!(why.past[0].what.reason, Reason::Drained);
+}
+
+#[test]
+fn a_drained_nodes_standbys_go_too_and_so_does_what_a_shard_gave_a_node_just_as_it_was_removed() {
+    let mut world = World::new(5, 8);
+    world.shards[2].standbys.push(NodeId(5));
+    let job = world.begin(Task::Remove(NodeId(5)));
+    world.pass(5);
+    assert_eq!(world.job(job).state, JobState::Done, "{}", world.job(job).reason);
+    assert!(world.shards[2].standbys.is_empty());
+    world.shards[3].standbys.push(NodeId(5));
+    world.shards[4].voters[0] = NodeId(5);
+    world.up.retain(|node| *node != 5);
+    world.pass(15);
+    assert!(world.shards[3].standbys.is_empty());
+    assert_eq!((world.held(5), world.shards[4].voters.len()), (0, 3));
+}
+
+#[test]
+fn a_replica_that_an_operator_moves_goes_there_and_stays() {
+    let mut world = World::new(5, 10);
+    world.pass(1);
+    let moves = |from, to| DirectoryAsk::Move(ShardId(3), NodeId(from), NodeId(to));
+    let votes = |world: &World, node| world.shards[2].voters.contains(&NodeId(node));
+    let from = (1..=5).find(|node| votes(&world, *node)).unwrap();
+    let to = (1..=5).find(|node| !votes(&world, *node)).unwrap();
+    for (wrong, says) in [
+        (moves(to, 5), "does not vote"),
+        (moves(from, from), "votes in shard 3 already"),
+        (moves(from, 9), "no node n9"),
+        (DirectoryAsk::Move(ShardId(99), NodeId(from), NodeId(to)), "no shard 99"),
+    ] {
+        let refused = world.ask(wrong).unwrap_err();
+        assert!(refused.contains(says), "{refused}");
+    }
+    let Ok(Reply::Propose(order)) = world.ask(moves(from, to)) else { panic!("it is possible") };
+    world.order(order);
+    let refused = world.ask(moves(from, 5)).unwrap_err();
+    assert!(refused.contains("on its way"), "{refused}");
+    let nothing = Ok(Reply::Propose(Order::Moves(Vec::new())));
+    assert_eq!(world.ask(moves(from, to)), nothing, "the order arrives twice");
+    world.pass(30);
+    assert_eq!(world.ask(moves(from, to)), nothing, "or late");
+    assert!(votes(&world, to) && !votes(&world, from), "{:?}", world.shards[2]);
+    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(3))) else {
+        panic!("no reason")
+    };
+    assert_eq!(why.past.last().unwrap().what.reason, Reason::Asked);
+}
+
+#[test]
+fn shards_that_are_being_handed_over_are_in_the_picture_and_those_without_a_leader_are_not() {
+    let mut world = World::new(4, 12);
+    let drain = DirectoryAsk::Begin(Task::Drain(NodeId(1)));
+    world.controller.hear(world.now, NodeId(2), Surveyed::default());
+    assert!(world.ask(drain.clone()).is_ok(), "the next leaders have yet to report");
+    for _ in 0..12 {
+        world.now = world.now.plus(SECOND / 4);
+        for node in [1, 2, 3, 4].map(NodeId) {
+            let view = |view: &&ShardView| view.leader == node && node != NodeId(2);
+            let leads = world.shards.iter().filter(view).cloned().collect();
+            world.controller.hear(world.now, node, Surveyed { leads, ..Surveyed::default() });
+        }
+        world.controller.step(world.now, &world.directory);
+    }
+    assert!(world.ask(drain).unwrap_err().contains("no leader"));
+}
+
+#[test]
+fn a_node_that_may_not_lead_keeps_its_replicas() {
+    let mut world = World::new(3, 30);
+    let job = world.begin(Task::DrainLeaders(NodeId(2)));
+    world.pass(2);
+    assert_eq!((world.held(2), world.led(2)), (30, 0));
+    assert_eq!(world.job(job).state, JobState::Done);
+    world.order(Order::Undrain(NodeId(2)));
+    world.pass(15);
+    assert!((8..=12).contains(&world.led(2)), "{} of 30 after it may lead again", world.led(2));
+}
+
+#[test]
+fn all_voters_of_a_shard_can_be_drained_at_once() {
+    let mut world = World::new(6, 12);
+    let jobs = [1, 2, 3].map(|node| world.begin(Task::Drain(NodeId(node))));
+    world.pass(30);
+    assert_eq!([1, 2, 3, 4, 5, 6].map(|node| world.held(node)), [0, 0, 0, 12, 12, 12]);
+    assert!(jobs.into_iter().all(|job| world.job(job).state == JobState::Done));
+}
+
+#[test]
+fn a_node_that_is_in_service_again_keeps_what_was_about_to_leave_it() {
+    let mut world = World::new(4, 32);
+    let job = world.begin(Task::Drain(NodeId(1)));
+    while world.directory.moves().is_empty() {
+        world.pass(1);
+    }
+    world.order(Order::Pause(job, true));
+    let held = world.held(1);
+    world.order(Order::Undrain(NodeId(1)));
+    world.changes.clear();
+    world.pass(5);
+    assert!(world.held(1) >= held && world.directory.moves().is_empty(), "{} of {held}", world.held(1));
+    assert!(world.shards.iter().all(|view| view.standbys.is_empty()), "{:?}", world.changes);
+}
+
+#[test]
+fn a_lost_node_is_replaced_although_a_drain_is_paused_and_its_standbys_go_too() {
+    let mut world = World::new(6, 8);
+    world.shards.iter_mut().for_each(|view| view.fields = 1_000_000);
+    world.shards[0].standbys.push(NodeId(3));
+    world.shards[0].voters[2] = NodeId(6);
+    let job = world.begin(Task::Drain(NodeId(1)));
+    while world.directory.moves().is_empty() {
+        world.pass(1);
+    }
+    world.order(Order::Pause(job, true));
+    world.up.retain(|node| *node != 3);
+    for view in &mut world.shards {
+        view.leader = if view.leader == NodeId(3) { NodeId(2) } else { view.leader };
+    }
+    world.pass(100);
+    assert_eq!((world.held(3), &world.shards[0].standbys[..]), (0, &[][..]));
+    assert!(world.held(1) > 0, "that waits for the operator");
+    let replaced = |(id, job): (&JobId, &Job)| (job.task == Task::Replace(NodeId(3))).then_some(*id);
+    let replaced = world.directory.jobs().iter().find_map(replaced).expect("it began by itself");
+    assert_eq!(world.job(replaced).state, JobState::Done);
+}
+
+#[test]
+fn a_new_steward_asks_operators_to_wait_until_it_has_heard_of_every_shard() {
+    let mut world = World::new(4, 8);
+    let (drain, jobs) = (DirectoryAsk::Begin(Task::Drain(NodeId(1))), DirectoryAsk::Jobs);
+    let early = |world: &World, ask| world.controller.is_early(world.now, &world.directory, ask);
+    assert!(!early(&world, &drain));
+    world.controller = controller(None);
+    assert!(early(&world, &drain) && !early(&world, &jobs));
+    world.controller.ask_all(world.now, [].into_iter());
+    world.now = world.now.plus(4 * SECOND);
+    assert!(early(&world, &drain));
+    world.now = world.now.plus(SECOND);
+    assert!(!early(&world, &drain), "some shard has no leader, and the operator has to know");
+}
+
+#[test]
+fn a_job_that_nobody_can_take_over_from_is_refused_with_the_reason() {
+    let mut world = World::new(3, 4);
+    let refused = world.ask(DirectoryAsk::Begin(Task::Drain(NodeId(1)))).unwrap_err();
+    assert!(refused.contains("2 other nodes") && refused.contains("3 voters"), "{refused}");
+    world.up = vec![1, 2, 3, 4];
+    world.pass(1);
+    assert!(world.ask(DirectoryAsk::Begin(Task::Drain(NodeId(1)))).is_ok());
+}
+
+#[test]
+fn a_paused_job_stays_as_it_is_and_the_next_steward_carries_it_on() {
+    let mut world = World::new(4, 4_000);
+    let job = world.begin(Task::Drain(NodeId(1)));
+    while world.held(1) == 4_000 {
+        world.pass(1);
+    }
+    world.order(Order::Pause(job, true));
+    let held = world.held(1);
+    assert!(held > 0, "more than the budget has moved");
+    world.changes.clear();
+    world.pass(5);
+    assert_eq!((world.held(1), &world.changes[..]), (held, &[][..]));
+    assert_eq!(world.job(job).state, JobState::Waiting);
+    world.order(Order::Pause(job, false));
+    world.controller = controller(None);
+    world.pass(20);
+    assert_eq!(world.held(1), 0);
+}
+
+#[test]
+fn nodes_that_come_get_their_share_only_once_it_is_calm() {
+    let mut world = World::new(3, 64);
+    world.up = (1..=6).collect();
+    world.pass(5);
+    assert_eq!(world.held(4), 0, "it has only just come");
+    world.pass(30);
+    let held: Vec<usize> = (1..=6).map(|node| world.held(node)).collect();
+    assert!(held.iter().all(|held| (30..=34).contains(held)), "{held:?}");
+    world.changes.clear();
+    world.pass(30);
+    assert_eq!(world.changes, [], "then nothing moves any more");
+}
+
+#[test]
+fn what_an_operator_places_by_hand_stays_there_until_somebody_asks_for_a_rebalance() {
+    let mut world = World::new(4, 32);
+    world.pass(30);
+    assert_eq!(world.held(4), 24);
+    for view in world.shards.iter_mut().filter(|view| view.voters.contains(&NodeId(4))) {
+        let from = view.voters.iter().position(|node| *node == NodeId(4)).unwrap();
+        view.voters[from] = [1, 2, 3].map(NodeId).into_iter().find(|node| !view.voters.contains(node)).unwrap();
+        view.leader = view.voters[0];
+        view.configuration += 1;
+    }
+    world.by_hand = Millis(9);
+    world.pass(60);
+    assert_eq!(world.held(4), 0);
+    world.begin(Task::Rebalance);
+    world.pass(10);
+    assert_eq!(world.held(4), 24);
+}
+
+#[test]
+fn a_rebalance_ends_when_an_operator_places_something_and_not_because_of_what_was_placed_before() {
+    for (later, state) in [(0, JobState::Running), (6, JobState::Failed)] {
+        let mut world = World::new(6, 4_000);
+        let job = world.begin(Task::Rebalance);
+        world.by_hand = Millis(world.now.0 / 1_000 + later * 1_000);
+        world.pass(2);
+        assert_eq!(world.job(job).state, state, "{}", world.job(job).reason);
+    }
+}
+
+#[test]
+fn whoever_asks_again_to_remove_a_node_that_has_left_gets_the_job_that_did_it() {
+    let mut world = World::new(4, 8);
+    world.pass(30);
+    let removal = DirectoryAsk::Begin(Task::Remove(NodeId(4)));
+    let job = world.begin(Task::Remove(NodeId(4)));
+    world.pass(20);
+    assert_eq!(world.job(job).state, JobState::Done);
+    let reply = world.ask(removal);
+    assert_eq!(reply, Ok(Reply::Answer(DirectoryAnswer::Done(Some(job)))));
+}
+
+#[test]
+fn leaders_cannot_leave_a_node_whose_shards_have_no_other_voter() {
+    let mut world = World::new(3, 2);
+    world.shards[0].voters = vec![world.shards[0].leader];
+    world.pass(1);
+    let leader = world.shards[0].leader;
+    let ask = DirectoryAsk::Begin(Task::DrainLeaders(leader));
+    let refused = world.ask(ask).unwrap_err();
+    assert!(refused.contains(&format!("in shard {}", world.shards[0].shard)), "{refused}");
+}
+
+#[test]
+fn busy_shards_are_led_by_nodes_that_lead_fewer_others() {
+    let mut world = World::new(3, 30);
+    for _ in 0..200 {
+        world.shards[0].commands += 2_000;
+        world.pass(1);
+    }
+    let leader = world.shards[0].leader.0;
+    let others: Vec<usize> = (1..=3).filter(|node| *node != leader).map(|node| world.led(node)).collect();
+    assert!(world.led(leader) <= 3 && others.iter().all(|led| *led >= 12), "{} and {others:?}", world.led(leader));
+    let stays = |world: &mut World| {
+        world.changes.clear();
+        for _ in 0..60 {
+            world.shards[0].commands += 2_000;
+            world.pass(1);
+        }
+        assert_eq!(world.changes, [], "then it stays like that");
+    };
+    stays(&mut world);
+    world.controller = controller(None);
+    stays(&mut world);
+}
+
+#[test]
+fn a_vote_that_an_operator_gives_meanwhile_costs_nobody_elses() {
+    let mut world = World::new(4, 12);
+    world.pass(30);
+    let view = world.shards[0].clone();
+    let to = (1..=4).map(NodeId).find(|node| !view.voters.contains(node)).unwrap();
+    let from = view.voters.iter().copied().find(|node| *node != view.leader).unwrap();
+    world.order(Order::Moves(vec![Move { shard: view.shard, from, to, reason: Reason::Uneven }]));
+    make(&mut world.shards[0], ShardChange::Members(Change::Add(to)));
+    make(&mut world.shards[0], ShardChange::Members(Change::Promote(to)));
+    world.by_hand = Millis(9);
+    world.pass(5);
+    assert_eq!((world.shards[0].voters.len(), world.directory.moves().len()), (4, 0));
+}
+
+#[test]
+fn a_drain_takes_no_vote_that_a_shard_needs_once_it_has_three_again() {
+    let mut world = World::new(3, 1);
+    let view = &mut world.shards[0];
+    (view.leader, view.voters, view.standbys) = (NodeId(1), [1, 3].map(NodeId).to_vec(), vec![NodeId(2)]);
+    world.pass(1);
+    let drain = world.begin(Task::Drain(NodeId(3)));
+    world.order(Order::Moves(vec![Move {
+        shard: ShardId(1),
+        from: NodeId(3),
+        to: NodeId(2),
+        reason: Reason::Drained,
+    }]));
+    make(&mut world.shards[0], ShardChange::Members(Change::Promote(NodeId(2))));
+    world.pass(10);
+    assert_eq!((world.shards[0].voters.len(), world.job(drain).state), (3, JobState::Waiting));
+    // Another node takes what the drained one has.
+    world.up.push(4);
+    world.pass(20);
+    assert_eq!((world.shards[0].voters.len(), world.held(3), world.job(drain).state), (3, 0, JobState::Done));
+}
+
+#[test]
+fn a_node_that_flaps_moves_nothing_and_a_lost_one_is_replaced() {
+    let mut world = World::new(4, 12);
+    world.changes.clear();
+    for _ in 0..10 {
+        world.up = vec![1, 2, 3];
+        world.pass(3);
+        world.up = vec![1, 2, 3, 4];
+        world.pass(3);
+    }
+    assert_eq!(world.changes, []);
+    // The others lead what the lost node led.
+    for view in &mut world.shards {
+        view.leader = NodeId(1);
+    }
+    world.up = vec![1, 2, 4];
+    world.pass(50);
+    assert_eq!(world.held(3), 12);
+    world.pass(20);
+    assert_eq!((world.held(3), world.held(4)), (0, 12));
+}
+
+#[test]
+fn a_shard_with_one_voter_moves_too() {
+    let mut world = World::new(2, 2);
+    for view in &mut world.shards {
+        (view.leader, view.voters) = (NodeId(1), vec![NodeId(1)]);
+    }
+    world.pass(1);
+    world.begin(Task::Drain(NodeId(1)));
+    world.pass(5);
+    assert_eq!((world.held(1), world.held(2), world.led(2)), (0, 2, 2));
+}
+
+/// Three regions with two nodes each, and one shard.
+fn three_regions() -> World {
+    let mut world = World::new(6, 1);
+    world.regions = vec!["east", "mid", "west"];
+    world.rtt = [(("east", "mid"), 40), (("east", "west"), 80), (("mid", "west"), 40)].into();
+    world.pass(12);
+    world
+}
+
+fn leads_from(world: &World) -> &'static str {
+    world.region(world.shards[0].leader)
+}
+
+#[test]
+fn a_shard_follows_its_players_and_rests_between_two_sides() {
+    let mut world = three_regions();
+    for (players, region) in [(1, "east"), (3, "west"), (1, "east")] {
+        world.writes = vec![(players, 40)];
+        world.pass(40);
+        assert_eq!(leads_from(&world), region);
+    }
+    // The same from both ends: wherever it is now, no other place is much better.
+    world.writes = vec![(1, 40), (3, 44)];
+    world.pass(40);
+    let (at, changes) = (leads_from(&world), world.changes.len());
+    for nth in 0..6 {
+        world.writes = vec![(1, 40 + 4 * (nth % 2)), (3, 44 - 4 * (nth % 2))];
+        world.pass(20);
+    }
+    assert_eq!((leads_from(&world), world.changes.len()), (at, changes), "it moves to and fro");
+}
+
+#[test]
+fn players_whose_node_is_gone_still_count_where_they_are() {
+    let mut world = three_regions();
+    world.up = vec![1, 2, 3, 4, 5];
+    for view in &mut world.shards {
+        (view.leader, view.voters) = (NodeId(1), [1, 2, 3].map(NodeId).to_vec());
+    }
+    world.pass(10);
+    world.writes = vec![(6, 40)];
+    world.pass(40);
+    assert_eq!(leads_from(&world), "west");
+}
+
+#[test]
+fn a_home_that_flaps_leads_nothing_until_it_stays() {
+    let mut world = three_regions();
+    world.up = vec![1, 2, 3];
+    world.shards[0].voters = [1, 2, 3].map(NodeId).to_vec();
+    world.shards[0].leader = NodeId(2);
+    world.writes = vec![(1, 40)];
+    world.pass(40);
+    assert_eq!(leads_from(&world), "east");
+    for _ in 0..5 {
+        world.up = vec![2, 3];
+        world.shards[0].leader = NodeId(2);
+        world.pass(4);
+        world.up = vec![1, 2, 3];
+        world.pass(8);
+        assert_eq!(leads_from(&world), "mid");
+    }
+    world.pass(20);
+    assert_eq!(leads_from(&world), "east");
+}
+
+#[test]
+fn a_leader_leaves_a_region_that_becomes_slow_and_returns_to_none_that_is_no_better() {
+    let mut world = three_regions();
+    world.writes = vec![(1, 40), (2, 40)];
+    world.pass(40);
+    let first = leads_from(&world);
+    assert!(first != "west");
+    // Everything to and from there takes half a second more, except for those who are there themselves.
+    for ((a, b), ms) in &mut world.rtt {
+        if *a == first || *b == first {
+            *ms += 500;
+        }
+    }
+    world.writes = vec![(1, 8), (2, 8), (3, 40)];
+    world.pass(60);
+    assert_ne!(leads_from(&world), first, "the others write more, and wait for it");
+}
+
+#[test]
+fn a_shard_gets_as_many_voters_as_the_map_file_says_and_none_leaves_that_it_needs_to_survive() {
+    let mut world = three_regions();
+    let policy =
+        |replicas| PolicyEntry { replicas: Some(replicas), survive: Some(Survive::Region), ..PolicyEntry::default() };
+    for replicas in [5, 3] {
+        world.controller = controller(Some(policy(replicas)));
+        world.pass(12);
+        let view = &world.shards[0];
+        assert_eq!((view.voters.len(), view.standbys.len()), (replicas, 0));
+        let most = ["east", "mid", "west"]
+            .map(|region| view.voters.iter().filter(|node| world.region(**node) == region).count());
+        assert!(most.iter().all(|voters| 2 * voters < replicas), "{most:?}");
+    }
+    let voter = world.shards[0].voters[0];
+    assert!(world.ask(DirectoryAsk::Begin(Task::Drain(voter))).is_ok(), "another node is in its region");
+    world.begin(Task::Drain(voter));
+    world.pass(12);
+    let other = world.shards[0].voters.iter().copied().find(|node| world.region(*node) == world.region(voter)).unwrap();
+    let refused = world.ask(DirectoryAsk::Begin(Task::Drain(other))).unwrap_err();
+    assert!(refused.contains("survive the loss of a region"), "{refused}");
+}
+
+#[test]
+fn with_too_few_nodes_a_shard_has_an_odd_number_of_voters() {
+    let mut world = World::new(4, 8);
+    let policy = PolicyEntry { replicas: Some(5), ..PolicyEntry::default() };
+    world.controller = controller(Some(policy));
+    let voters = |world: &mut World| {
+        world.pass(12);
+        world.shards[0].voters.len()
+    };
+    assert_eq!(voters(&mut world), 3, "a fourth could only delay the others");
+    world.up.push(5);
+    assert_eq!(voters(&mut world), 5);
+}
+
+#[test]
+fn quorums_are_near_home_again_after_a_voter_has_moved_and_gone_once_the_map_file_says_so() {
+    let mut world = three_regions();
+    let policy = PolicyEntry { replicas: Some(5), quorum: Some(Deciding::Any(2)), ..PolicyEntry::default() };
+    world.controller = controller(Some(policy));
+    world.pass(15);
+    let decides = |world: &World| world.shards[0].quorum().unwrap().to_string();
+    assert!(decides(&world).starts_with("4 to prepare, 2 to accept of "), "{}", decides(&world));
+    let voter = world.shards[0].voters[0];
+    world.begin(Task::Drain(voter));
+    world.pass(15);
+    assert!(!world.shards[0].voters.contains(&voter));
+    assert!(decides(&world).starts_with("4 to prepare, 2 to accept of "), "{}", decides(&world));
+    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(1))) else {
+        panic!("no reason")
+    };
+    assert_eq!(why.survives.map(|survives| survives.nodes), Some(1));
+    // While one of them is down, they are to survive the loss of others.
+    let lost = world.shards[0].voters.iter().copied().find(|node| *node != world.shards[0].leader).unwrap();
+    world.up.retain(|node| NodeId(*node) != lost);
+    world.pass(8);
+    assert!(decides(&world).starts_with("majority of "), "{}", decides(&world));
+    world.up.push(lost.0);
+    world.pass(15);
+    assert!(decides(&world).starts_with("4 to prepare, 2 to accept of "), "{}", decides(&world));
+    world.controller = controller(None);
+    world.pass(5);
+    assert!(decides(&world).starts_with("majority of "), "{}", decides(&world));
+}
+
+#[test]
+fn a_step_is_due_once_all_have_answered_and_waits_for_none_that_is_silent() {
+    let mut world = World::new(4, 8);
+    let mut survey = |answering: &[u32]| {
+        let overdue = world.controller.ask_all(world.now, [2, 3, 4].map(NodeId).into_iter());
+        let hear = |&node: &u32| world.controller.hear(world.now, NodeId(node), Surveyed::default());
+        (overdue, answering.iter().map(hear).collect::<Vec<_>>())
+    };
+    assert_eq!(survey(&[1, 2, 3, 4]), (false, vec![false, false, false, true]));
+    assert_eq!(survey(&[4, 2, 1]), (false, vec![false; 3]));
+    assert!(survey(&[]).0, "the third has not answered");
+}
+
+#[test]
+fn large_replicas_follow_each_other_without_a_pause() {
+    let mut world = World::new(4, 32);
+    world.shards.iter_mut().for_each(|view| view.fields = 100_000);
+    world.pass(1);
+    world.begin(Task::Drain(NodeId(1)));
+    world.pass(8);
+    assert_eq!(world.held(1), 0, "four at a time, and three steps of a quarter of a second for each");
+}
+
+#[test]
+fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
+    let mut world = World::new(4, 8);
+    assert_eq!(world.controller.next_ask(), None, "nothing is under way");
+    world.begin(Task::Drain(NodeId(1)));
+    world.pass(1);
+    let soon = Some(world.now.plus(AGAIN));
+    assert_eq!(world.controller.next_ask(), soon);
+    world.controller.orders = 1;
+    assert_eq!(world.controller.next_ask(), None, "the next step would not know of that order");
+    world.controller.note_ordered();
+    assert_eq!(world.controller.next_ask(), soon);
+    world.controller.ask_all(world.now, [NodeId(2)].into_iter());
+    assert!(
+        world.controller.next_ask().is_none() && !world.controller.is_due(world.now, true),
+        "it is about to answer"
+    );
+    assert!(world.controller.is_due(world.now.plus(AGAIN), true));
+}

@@ -1,0 +1,149 @@
+//! The node's use of its disk. The driver does the I/O; this part decides what is written and read, and when.
+//!
+//! | module | content |
+//! |---|---|
+//! | `writes` | one log write per turn, and the messages that wait for it |
+//! | `checkpoints` | when shards are checkpointed, and how far the log may be truncated |
+//! | `memory` | the budget for chunks in memory, and eviction |
+//! | `chunk_loads` | the queue of chunks to read |
+
+pub(crate) mod checkpoints;
+mod chunk_loads;
+pub(crate) mod memory;
+mod writes;
+
+use crate::clock::Mono;
+use crate::config::HostConfig;
+use crate::effect::Effect;
+use crate::outbox::Outbox;
+use crate::replicas::Replicas;
+use checkpoints::Checkpoints;
+use chunk_loads::ChunkLoads;
+use memory::Memory;
+use paxos::{NodeId, Record, Slot, Token};
+use placement::ShardId;
+use primitives::ChunkId;
+use shard::Replica;
+use wire::peer::PeerMessage;
+use writes::Writes;
+
+#[derive(Debug)]
+pub(crate) struct Disk {
+    writes: Writes,
+    checkpoints: Checkpoints,
+    memory: Memory,
+    loads: ChunkLoads,
+}
+
+impl Disk {
+    pub fn new(config: &HostConfig) -> Self {
+        Self {
+            writes: Writes::new(config.election_timeout),
+            checkpoints: Checkpoints::new(config.me, config.checkpoint_bytes),
+            memory: Memory::new(config.memory_bytes),
+            loads: ChunkLoads::default(),
+        }
+    }
+
+    pub fn writes(&self) -> &Writes {
+        &self.writes
+    }
+
+    pub fn checkpoints(&self) -> &Checkpoints {
+        &self.checkpoints
+    }
+
+    pub fn memory(&self) -> &Memory {
+        &self.memory
+    }
+
+    /// Whether the disk is neither full nor stuck.
+    pub fn is_writable(&self, now: Mono) -> bool {
+        !self.writes.is_full() && !self.writes.is_stuck(now)
+    }
+
+    pub fn set_full(&mut self, full: bool) {
+        self.writes.set_full(full);
+    }
+
+    /// Adds a record to this turn's write. The replica of `shard` gets `token` when it is durable.
+    pub fn persist(&mut self, shard: ShardId, record: Record, token: Token) {
+        self.writes.persist(shard, record, token);
+    }
+
+    /// Voids the earlier records of `shard`. Returns the id of the write that makes this durable.
+    pub fn retire(&mut self, shard: ShardId) -> u64 {
+        self.writes.mark(shard, Record::Retire)
+    }
+
+    /// Sends a message once this turn's write is durable.
+    pub fn send_when_durable(&mut self, to: NodeId, message: PeerMessage) {
+        self.writes.hold(to, message);
+    }
+
+    /// Write `id` and all earlier writes are durable.
+    pub fn handle_written(&mut self, id: u64, replicas: &mut Replicas, outbox: &mut Outbox) {
+        while let Some((tokens, messages)) = self.writes.finish(id) {
+            for (shard, token) in tokens {
+                if let Some(replica) = replicas.touch(shard) {
+                    replica.handle_persisted(token);
+                }
+            }
+            for (to, message) in messages {
+                outbox.send(to, message);
+            }
+        }
+        self.checkpoints.note_written(id);
+    }
+
+    pub fn load(&mut self, shard: ShardId, chunk: ChunkId) {
+        self.loads.want(shard, chunk);
+    }
+
+    pub fn handle_loaded(&mut self) {
+        self.loads.done();
+    }
+
+    pub fn want_checkpoints(&mut self, shards: impl IntoIterator<Item = ShardId>) {
+        self.checkpoints.want(shards);
+    }
+
+    pub fn handle_checkpointed(&mut self, shard: ShardId) {
+        self.checkpoints.done(shard);
+    }
+
+    /// The checkpoint of `shard` has been durably deleted, so its whole log may go.
+    pub fn handle_deleted(&mut self, shard: ShardId) {
+        self.checkpoints.release_all(shard);
+    }
+
+    /// The replica of `shard` is gone.
+    pub fn forget(&mut self, shard: ShardId) {
+        self.checkpoints.forget(shard);
+        self.memory.forget(shard);
+    }
+
+    pub fn begin_turn(&mut self, replicas: &mut Replicas) {
+        self.memory.choose(replicas);
+    }
+
+    /// `replica` has been stepped. A peer that fetches a snapshot needs the log after slot `needed`.
+    pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
+        self.checkpoints.note_step(now, shard, replica, needed);
+        if self.memory.note_step(shard, replica) {
+            self.checkpoints.want([shard]);
+        }
+    }
+
+    /// Emits this turn's write, truncations, chunk loads and checkpoints.
+    pub fn finish_turn(&mut self, now: Mono, replicas: &mut Replicas, outbox: &mut Outbox) {
+        let write = self.writes.close(now, outbox);
+        outbox.emit_all(write.map(Effect::Write));
+        self.checkpoints.start(now, replicas, self.writes.last());
+        outbox
+            .emit_all(self.checkpoints.take_releases().into_iter().map(|(shard, slot)| Effect::Truncate(shard, slot)));
+        outbox.emit_all(self.loads.begin().into_iter().map(|(shard, chunk)| Effect::LoadChunk(shard, chunk)));
+        outbox
+            .emit_all(self.checkpoints.take_ready().into_iter().map(|(shard, delta)| Effect::Checkpoint(shard, delta)));
+    }
+}

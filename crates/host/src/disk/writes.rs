@@ -1,0 +1,188 @@
+//! What must become durable: one write for each turn, and the messages that must not leave before it.
+//!
+//! Invariants: writes become durable in the order of their ids; a message that waits for a write leaves only after it.
+
+use crate::clock::Mono;
+use crate::effect::Write;
+use crate::outbox::Outbox;
+use paxos::{Message, NodeId, Record, Token};
+use placement::ShardId;
+use std::collections::{BTreeMap, VecDeque};
+use wire::peer::PeerMessage;
+
+/// How many writes may be under way. At that number the disk is behind, and nothing is proposed until it has caught up.
+const MAX_WRITES: usize = 64;
+
+/// What a write makes durable for each replica.
+type Tokens = BTreeMap<ShardId, Token>;
+/// Messages that wait for a write.
+type Held = Vec<(NodeId, PeerMessage)>;
+
+/// A write under way, and what waits for it.
+#[derive(Debug)]
+struct Writing {
+    id: u64,
+    /// When it was handed to the disk.
+    since: Mono,
+    /// What it makes durable for each replica.
+    tokens: Tokens,
+    /// Messages that wait for it.
+    held: Held,
+    /// Where the acknowledgements are in `held`; filled in when another message is added.
+    acks: Option<BTreeMap<(NodeId, ShardId), usize>>,
+}
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Writes {
+    /// A disk that has not finished a write after this long counts as stuck, in microseconds.
+    patience: u64,
+    under_way: VecDeque<Writing>,
+    /// The records that this turn adds.
+    records: Vec<(ShardId, Record)>,
+    tokens: Tokens,
+    held: Held,
+    /// The id of this turn's write, if there will be one.
+    next: u64,
+    full: bool,
+}
+
+impl Writes {
+    /// No writes yet; for `patience`, see the field.
+    pub fn new(patience: u64) -> Self {
+        Self {
+            patience,
+            under_way: VecDeque::new(),
+            records: Vec::new(),
+            tokens: BTreeMap::new(),
+            held: Vec::new(),
+            next: 1,
+            full: false,
+        }
+    }
+
+    /// Adds a record of `shard`, whose replica waits for `token`.
+    pub fn persist(&mut self, shard: ShardId, record: Record, token: Token) {
+        self.records.push((shard, record));
+        self.tokens.insert(shard, token);
+    }
+
+    /// Adds a record that no replica waits for; returns the id of the write that makes it durable.
+    pub fn mark(&mut self, shard: ShardId, record: Record) -> u64 {
+        self.records.push((shard, record));
+        self.next
+    }
+
+    /// Holds a message back until everything that this turn adds is durable.
+    pub fn hold(&mut self, to: NodeId, message: PeerMessage) {
+        self.held.push((to, message));
+    }
+
+    /// Ends the turn and returns its write. If there is nothing to write, held messages wait for the last write under way, if any.
+    pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
+        let held = std::mem::take(&mut self.held);
+        if self.records.is_empty() {
+            match self.under_way.back_mut() {
+                Some(writing) => held.into_iter().for_each(|message| writing.hold(message)),
+                None => held.into_iter().for_each(|(to, message)| outbox.send(to, message)),
+            }
+            return None;
+        }
+        let id = self.next;
+        self.next += 1;
+        self.under_way.push_back(Writing::new(id, now, std::mem::take(&mut self.tokens), held));
+        Some(Write { id, records: std::mem::take(&mut self.records) })
+    }
+
+    /// Write `id` and all writes before it are durable. Each call takes the oldest of them: what it made durable for each replica, and the
+    /// messages that may leave now.
+    pub fn finish(&mut self, id: u64) -> Option<(Tokens, Held)> {
+        debug_assert!(id < self.next, "write {id} was never begun");
+        self.under_way.pop_front_if(|writing| writing.id <= id).map(|writing| (writing.tokens, writing.held))
+    }
+
+    /// The id of the last write under way.
+    pub fn last(&self) -> Option<u64> {
+        self.under_way.back().map(|writing| writing.id)
+    }
+
+    pub fn len(&self) -> usize {
+        self.under_way.len()
+    }
+
+    /// Whether the disk is behind.
+    pub fn is_behind(&self) -> bool {
+        self.len() >= MAX_WRITES
+    }
+
+    /// Whether the disk has been busy with one write for too long. Then other nodes make better leaders.
+    pub fn is_stuck(&self, now: Mono) -> bool {
+        self.stuck_at().is_some_and(|at| now >= at)
+    }
+
+    /// When the disk will count as stuck.
+    pub fn stuck_at(&self) -> Option<Mono> {
+        self.under_way.front().map(|writing| writing.since.plus(self.patience))
+    }
+
+    /// Whether the disk is full, as last reported by the driver.
+    pub fn is_full(&self) -> bool {
+        self.full
+    }
+
+    pub fn set_full(&mut self, full: bool) {
+        self.full = full;
+    }
+}
+
+impl Writing {
+    fn new(id: u64, since: Mono, tokens: Tokens, held: Held) -> Self {
+        Self { id, since, tokens, held, acks: None }
+    }
+
+    /// Adds a message that waits. A newer acknowledgement replaces an older one, so that the queue behind a stuck disk does not grow.
+    fn hold(&mut self, (to, message): (NodeId, PeerMessage)) {
+        let held = &mut self.held;
+        if let Some(shard) = acknowledged(&message) {
+            let at = |(at, (to, held)): (usize, &(NodeId, PeerMessage))| Some(((*to, acknowledged(held)?), at));
+            let acks = self.acks.get_or_insert_with(|| held.iter().enumerate().filter_map(at).collect());
+            if let Some(&older) = acks.get(&(to, shard)) {
+                held[older].1 = message;
+                return;
+            }
+            acks.insert((to, shard), held.len());
+        }
+        held.push((to, message));
+    }
+}
+
+/// The shard whose slots the message acknowledges, if it is an acknowledgement.
+fn acknowledged(message: &PeerMessage) -> Option<ShardId> {
+    if let PeerMessage::Paxos { shard, message: Message::Ack { .. }, .. } = message { Some(*shard) } else { None }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use paxos::{Ballot, Slot};
+
+    #[test]
+    fn a_newer_ack_takes_the_place_of_the_older_one_of_its_shard_and_nothing_else_is_dropped() {
+        let ack = |shard, through| {
+            let (ballot, chosen) = (Ballot { round: 1, node: NodeId(1) }, Slot(0));
+            let message = Message::Ack { ballot, through: Slot(through), chosen, safe: chosen, gap: false };
+            PeerMessage::Paxos { shard: ShardId(shard), configuration: 0, message }
+        };
+        let message = Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO };
+        let refuse = PeerMessage::Paxos { shard: ShardId(7), configuration: 0, message };
+        let mut writing = Writing::new(1, Mono(0), BTreeMap::new(), vec![(NodeId(1), ack(7, 1))]);
+        for message in [refuse.clone(), ack(7, 2), refuse.clone()] {
+            writing.hold((NodeId(1), message));
+        }
+        writing.hold((NodeId(1), ack(8, 3)));
+        writing.hold((NodeId(2), ack(7, 4)));
+        let held: Vec<_> = writing.held.iter().map(|(node, message)| (node.0, message.clone())).collect();
+        let expected = [(1, ack(7, 2)), (1, refuse.clone()), (1, refuse), (1, ack(8, 3)), (2, ack(7, 4))];
+        assert_eq!(held, expected);
+    }
+}

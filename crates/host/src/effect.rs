@@ -1,0 +1,151 @@
+//! What a turn asks of its driver.
+
+use crate::error::HostError;
+use bytes::Bytes;
+use paxos::{Incarnation, NodeId, Record, Slot};
+use placement::{Founding, JobId, Lives, Membership, ShardId};
+use primitives::{ChunkId, FeatureLevel};
+use shard::{CheckpointDelta, Replica};
+use std::collections::BTreeMap;
+use wire::peer::{Frame, PartOf};
+use wire::{Hold, News, Order, PeerRefusal, Roster};
+
+/// One thing that the driver must do. [`Host::finish_turn`](crate::Host::finish_turn) returns effects in the order in which they must be
+/// carried out. If an effect ends the node, the driver drops the rest.
+#[derive(Debug)]
+pub enum Effect {
+    /// End the node, which cannot read what the cluster has decided.
+    Fail(HostError),
+    /// Discard the disk and restart. The disk was rolled back, as this peer knows, and the other nodes can go on without it.
+    DiscardDisk(NodeId),
+    /// Store the founding, which is now certain, before any incarnation. Restart if it differs from the node's current one.
+    StoreFounding(Founding),
+    /// Send a frame to a peer.
+    Send(NodeId, Frame),
+    /// Let the log drop a shard's slots up to this one.
+    Truncate(ShardId, Slot),
+    /// Append to the log and sync it, then call `handle_written`.
+    Write(Write),
+    /// Read the clock, call `take_answers`, and send the answers.
+    SendAnswers,
+    /// Close the connection to a refused peer.
+    Disconnect(NodeId, PeerRefusal),
+    /// Pass these changes to the node's gateway.
+    Publish(Vec<News>),
+    /// A shard has begun or ended. Clients of the first release learn of shards only from the greeting, and must reconnect.
+    MapChanged,
+    /// Read the log for a lagging peer, then call `handle_log_read`.
+    ReadLog(LogRead),
+    /// Read a chunk's page, then call `handle_chunk`.
+    LoadChunk(ShardId, ChunkId),
+    /// Write a checkpoint, then call `handle_checkpointed`.
+    Checkpoint(ShardId, CheckpointDelta),
+    /// Read a part of a snapshot for a peer, then call `handle_part_read`.
+    ReadPart(PartRead),
+    /// Send a frame with a part of a snapshot, on a stream of its own.
+    SendPart(NodeId, Frame),
+    /// Store a part of a peer's snapshot, then call `handle_staged` or, for the last part, `handle_installed`.
+    StagePart(PartOf),
+    /// Stop holding a shard's snapshot for peers.
+    ReleaseSnapshot(ShardId),
+    /// Record joins and departures in one durable write, delete the data of the shards that were left, then call `handle_moved`.
+    StoreMemberships(Vec<(ShardId, Membership)>),
+    /// Drop these replicas on another thread, since dropping a large one is slow.
+    DropReplicas(Vec<Replica>),
+    /// Store the first incarnation in which a node was met, then call `handle_met`.
+    StoreIncarnation(NodeId, Incarnation),
+    /// Store the peers' boots, then call `handle_boots_stored`.
+    StoreBoots(BTreeMap<NodeId, Lives>),
+    /// Record that the files, although they are copies, are the newest: no peer knows of a later boot.
+    TrustDisk,
+    /// Store the feature levels, then call `handle_levels_stored`.
+    StoreLevels(StoredLevels),
+    /// Store the roster and connect to its nodes. End the node if it was removed.
+    StoreRoster(Box<Roster>),
+    /// Report that this shard's state after this slot differs from that peer's.
+    Diverged(ShardId, Slot, NodeId),
+    /// Log an order that the directory has applied under this node's leadership, with its job.
+    OrderApplied(Box<Order>, Option<JobId>),
+    /// Count a proposed batch of this many items.
+    Proposed(usize),
+}
+
+impl Effect {
+    /// Effects are carried out by ascending phase, and within a phase in the order in which they were emitted.
+    pub(crate) fn phase(&self) -> u8 {
+        match self {
+            Self::DiscardDisk(_) => 0,
+            Self::StoreFounding(_) => 1,
+            Self::Fail(_) => 2,
+            Self::Send(..) => 3,
+            Self::SendPart(..) => 4,
+            Self::Truncate(..) => 5,
+            Self::Write(_) => 6,
+            Self::ReadLog(_) => 7,
+            Self::LoadChunk(..) => 8,
+            Self::ReadPart(_) => 9,
+            Self::ReleaseSnapshot(_) => 10,
+            Self::StagePart(_) => 11,
+            Self::StoreMemberships(_) => 12,
+            Self::StoreIncarnation(..) | Self::Diverged(..) => 13,
+            Self::StoreBoots(_) | Self::TrustDisk => 14,
+            Self::StoreLevels(_) => 15,
+            Self::Checkpoint(..) => 16,
+            Self::Disconnect(..)
+            | Self::Publish(_)
+            | Self::MapChanged
+            | Self::DropReplicas(_)
+            | Self::OrderApplied(..)
+            | Self::Proposed(_) => 17,
+            Self::SendAnswers => 18,
+            Self::StoreRoster(_) => 19,
+        }
+    }
+}
+
+/// The feature levels that a node stores.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct StoredLevels {
+    /// The level of the data directory.
+    pub data: FeatureLevel,
+    /// The lowest level of any program that is known to have run in the cluster.
+    pub born: FeatureLevel,
+    /// Whether an operator holds the cluster at its level.
+    pub hold: Hold,
+}
+
+/// One durable write; ids count from 1.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Write {
+    /// The write's id.
+    pub id: u64,
+    /// The records to append.
+    pub records: Vec<(ShardId, Record)>,
+}
+
+/// Read the log of `shard` after slot `after`, for node `to`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct LogRead {
+    /// The shard.
+    pub shard: ShardId,
+    /// The node that needs the log.
+    pub to: NodeId,
+    /// That node has everything up to here.
+    pub after: Slot,
+    /// What the log holds beyond this slot is not known to be chosen, and must not be handed in.
+    pub through: Slot,
+}
+
+/// Read the next part of the checkpoint of `shard` for node `to`.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct PartRead {
+    /// The shard.
+    pub shard: ShardId,
+    /// The node that needs the part.
+    pub to: NodeId,
+    /// The slot of the checkpoint, if the transfer has begun; the checkpoint is held until [`Effect::ReleaseSnapshot`]. `None` means
+    /// the latest one.
+    pub slot: Option<Slot>,
+    /// That node has everything up to this key.
+    pub after: Option<Bytes>,
+}

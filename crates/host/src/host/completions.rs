@@ -1,0 +1,126 @@
+//! Takes the results of the disk's reads and writes, which [`Effect`](crate::Effect)s asked for.
+
+use super::Host;
+use crate::clock::Now;
+use crate::effect::{LogRead, PartRead, StoredLevels};
+use paxos::{Incarnation, NodeId, Slot, Value};
+use placement::{Membership, ShardId};
+use primitives::ChunkId;
+use shard::Restored;
+use shard::game::PageError;
+use wire::peer::PartOf;
+
+impl Host {
+    /// Write `id` and all earlier writes are durable.
+    pub fn handle_written(&mut self, id: u64) {
+        self.disk.handle_written(id, &mut self.replicas, &mut self.outbox);
+        self.membership.handle_written(id);
+        if !self.disk.writes().is_behind() {
+            self.replicas.wake(self.schedule.take_stalled());
+        }
+    }
+
+    /// The node's log is durable up to this position.
+    pub fn handle_reached(&mut self, reached: u64) {
+        self.cluster.handle_log_reached(reached);
+    }
+
+    /// The result of a [`LogRead`].
+    pub fn handle_log_read(&mut self, read: LogRead, values: Vec<Value>) {
+        if let Some(replica) = self.replicas.touch(read.shard) {
+            replica.handle_log_read(read.to, read.after, read.through, values);
+        }
+    }
+
+    /// The page of a chunk; `None` if the store has none.
+    pub fn handle_chunk(&mut self, shard: ShardId, chunk: ChunkId, page: Option<&[u8]>) -> Result<(), PageError> {
+        self.disk.handle_loaded();
+        self.replicas.touch(shard).map_or(Ok(()), |replica| replica.handle_chunk(chunk, page))
+    }
+
+    /// A checkpoint is durable.
+    pub fn handle_checkpointed(&mut self, shard: ShardId, slot: Slot) {
+        self.disk.handle_checkpointed(shard);
+        if let Some(replica) = self.replicas.touch(shard) {
+            replica.handle_checkpointed(slot);
+        }
+    }
+
+    /// The split of the child `shard` is durable. The child `begins` on this disk unless the disk already had a record of it.
+    pub fn handle_split(&mut self, shard: ShardId, begins: bool) {
+        let (membership, mut cx) = self.membership();
+        membership.handle_split(shard, begins, &mut cx);
+    }
+
+    /// The merge of `shard` into its left neighbour is durable.
+    pub fn handle_merged(&mut self, shard: ShardId) {
+        self.disk.handle_deleted(shard);
+    }
+
+    /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
+    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<PartOf>) {
+        self.snapshots.note_read(read, found, &mut self.outbox);
+    }
+
+    /// A part of a snapshot is stored. If it does not fit the earlier parts, the transfer starts over.
+    pub fn handle_staged(&mut self, shard: ShardId, fits: bool) {
+        self.snapshots.note_staged(shard, fits, &mut self.replicas);
+    }
+
+    /// A whole snapshot is durably in place, with this state; `None` if the store refused it as too old.
+    pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>) {
+        self.snapshots.note_installed(shard, restored, &mut self.replicas);
+    }
+
+    /// These joins and departures are durable.
+    pub fn handle_moved(&mut self, memberships: &[(ShardId, Membership)]) {
+        let (membership, mut cx) = self.membership();
+        membership.handle_stored(memberships, &mut cx);
+    }
+
+    /// The first incarnation of `node` is durable. This node's own incarnation marks it as founded.
+    pub fn handle_met(&mut self, node: NodeId, incarnation: Incarnation) {
+        self.cluster.handle_met(node, incarnation, &mut self.outbox);
+        if node == self.cluster.me() {
+            self.replicas.wake_all();
+        }
+    }
+
+    /// The peers' boots are durable.
+    pub fn handle_boots_stored(&mut self) {
+        self.cluster.handle_boots_stored();
+    }
+
+    /// These feature levels are durable.
+    pub fn handle_levels_stored(&mut self, levels: StoredLevels) {
+        self.cluster.handle_levels_stored(levels);
+        self.wake_outdated_leaders();
+    }
+
+    /// The disk is full, or no longer is. A node with a full disk leads no shard and drops messages that would cause a write, but it
+    /// still serves reads and reports its state.
+    pub fn handle_disk_full(&mut self, now: Now, full: bool) {
+        self.disk.set_full(full);
+        if full {
+            return self.step_down(now);
+        }
+        for shard in self.replicas.ids() {
+            self.elector(now.mono).reset_backoff(shard);
+        }
+    }
+
+    /// The slots of `shard` up to `through` keep an old log segment from being freed, so the shard is checkpointed. If it already is and
+    /// the log is `pressed` for space, it is truncated anyway, and a peer that lacks those slots must fetch a snapshot.
+    pub fn handle_laggard(&mut self, shard: ShardId, through: Slot, pressed: bool) {
+        if self.replicas.get(shard).is_some_and(|replica| replica.checkpointed() < through) {
+            self.disk.want_checkpoints([shard]);
+        } else if pressed && let Some(replica) = self.replicas.touch(shard) {
+            replica.release(true, None);
+        }
+    }
+
+    /// Checkpoints every shard that has changed, so that the start after a clean stop is short.
+    pub fn checkpoint_all(&mut self) {
+        self.disk.want_checkpoints(self.replicas.ids());
+    }
+}

@@ -1,0 +1,90 @@
+//! Connects the controller to the cluster: it sends the status polls, answers them, and carries out the controller's actions.
+
+use super::Host;
+use crate::clock::{Mono, Now};
+use crate::controller::{Act, led_directory, status_report};
+use paxos::NodeId;
+use wire::Roster;
+use wire::peer::{PeerMessage, Surveyed};
+
+impl Host {
+    /// Polls all nodes for their status, if this node runs the controller and a poll is due.
+    pub(super) fn poll_status(&mut self, now: Now) {
+        let Some(state) = led_directory(&self.routing, &self.replicas) else { return self.controller.rest() };
+        if !self.controller.is_due(now.mono, state.directory().is_busy()) {
+            return;
+        }
+        let heard = self.cluster.peers().iter().copied().filter(|peer| self.cluster.hears(now.mono, *peer));
+        if self.controller.ask_all(now.mono, heard) {
+            self.step_controller(now);
+        }
+        for &peer in self.cluster.peers() {
+            self.outbox.send(peer, PeerMessage::Survey);
+        }
+        let own = self.status_report(now.mono);
+        self.handle_status_report(now, self.cluster.me(), own);
+    }
+
+    pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
+        self.cluster.note_polled(now);
+        let report = if self.cluster.rollback().is_sure() {
+            self.status_report(now)
+        } else {
+            Surveyed { roster: self.cluster.roster().version, in_doubt: true, ..Surveyed::default() }
+        };
+        self.outbox.send(from, PeerMessage::Surveyed(Box::new(report)));
+    }
+
+    pub(super) fn status_report(&mut self, now: Mono) -> Surveyed {
+        let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
+        Surveyed { by_hand, demand, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
+    }
+
+    pub(super) fn handle_status_report(&mut self, now: Now, from: NodeId, report: Surveyed) {
+        if report.in_doubt {
+            // The node may be waiting for a peer that has been removed meanwhile.
+            let state = led_directory(&self.routing, &self.replicas);
+            if let Some(roster) = state.and_then(|state| state.directory().roster_after(report.roster)) {
+                self.outbox.send(from, PeerMessage::Roster(Box::new(roster)));
+            }
+        } else if self.controller.hear(now.mono, from, report) {
+            self.step_controller(now);
+        }
+    }
+
+    fn step_controller(&mut self, now: Now) {
+        let (me, Some(state)) = (self.cluster.me(), led_directory(&self.routing, &self.replicas)) else { return };
+        self.cluster.note_polled(now.mono);
+        for act in self.controller.reconcile(now.mono, &self.cluster, state) {
+            match act {
+                Act::Order(order) => {
+                    if let Some(replica) = self.replicas.touch(self.routing.directory_shard()) {
+                        replica.handle_order(None, order);
+                    }
+                }
+                Act::Change { leader, shard, configuration, change } if leader == me => {
+                    let (membership, mut cx) = self.membership();
+                    membership.follow_plan(now, shard, configuration, change, &mut cx);
+                }
+                Act::Change { leader, shard, configuration, change } => {
+                    self.outbox.send(leader, PeerMessage::Change { shard, configuration, change });
+                }
+                Act::Tell(node, roster) if node == me => self.handle_roster(now.mono, *roster),
+                Act::Tell(node, roster) => self.outbox.send(node, PeerMessage::Roster(roster)),
+            }
+        }
+    }
+
+    pub(super) fn handle_roster(&mut self, now: Mono, roster: Roster) {
+        if !self.cluster.handle_roster(now, roster, &mut self.outbox) {
+            return;
+        }
+        let (membership, mut cx) = self.membership();
+        for shard in cx.cluster.roster().ended.shards() {
+            membership.end_shard(shard, &mut cx);
+        }
+        self.clients.note_roster(self.cluster.roster());
+        self.follow_read_levels();
+        self.wake_outdated_leaders();
+    }
+}

@@ -1,0 +1,69 @@
+//! Routes a message from one shard to another, on this node or on a peer.
+
+use super::Host;
+use paxos::NodeId;
+use placement::ShardId;
+use primitives::Bucket;
+use shard::{Destination, Outgoing, Replica, ShardMessage};
+
+impl Host {
+    pub(super) fn route(&mut self, (destination, message): Outgoing) {
+        let (node, shard) = match destination {
+            Destination::Bucket(bucket) => self.leader_of(bucket),
+            Destination::Replica(address) => address,
+        };
+        if node == self.cluster.me() {
+            self.deliver(shard, message);
+        } else {
+            self.outbox.send(node, message.into_peer_message(shard));
+        }
+    }
+
+    pub(super) fn deliver(&mut self, shard: ShardId, message: ShardMessage) {
+        if let Some(replica) = self.replicas.touch(shard) {
+            replica.handle_shard_message(message);
+        }
+    }
+
+    /// A sender without a replica of `shard` has to guess its leader, so a follower forwards the message if this is its `first_hop`.
+    pub(super) fn deliver_or_forward(&mut self, shard: ShardId, first_hop: bool, message: ShardMessage) {
+        let leader = self.replicas.get(shard).and_then(Replica::leader).filter(|_| first_hop);
+        self.route((Destination::Replica((leader.unwrap_or(self.cluster.me()), shard)), message));
+    }
+
+    /// The leader of the shard that holds `bucket`, as far as this node knows.
+    fn leader_of(&self, bucket: Bucket) -> (NodeId, ShardId) {
+        let info = self.routing.map().shard_of(bucket);
+        // Each retry guesses another voter. The order is scattered, so that it cannot fall into step with the rounds of retries.
+        let guess = info.voters[scattered(self.schedule.rounds()) % info.voters.len()];
+        (self.replicas.get(info.shard).and_then(Replica::leader).unwrap_or(guess), info.shard)
+    }
+}
+
+/// A different, random-looking number for each `count` (the first half of `SplitMix64`; Steele and others 2014).
+fn scattered(count: usize) -> usize {
+    let next = (count as u64).wrapping_mul(0x9e37_79b9_7f4a_7c15);
+    let mixed = (next ^ next >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+    usize::try_from(mixed >> 32).unwrap_or(0)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeSet;
+
+    #[test]
+    fn the_voter_tried_every_so_many_retries_is_not_always_the_same() {
+        for voters in [3, 5, 7] {
+            for step in 1..=30 {
+                let tried: BTreeSet<usize> = (0..200).map(|nth| scattered(nth * step) % voters).collect();
+                assert_eq!(tried.len(), voters, "each {step} of {voters}");
+            }
+        }
+    }
+
+    #[test]
+    fn numbers_are_scattered_as_splitmix64_does_at_first() {
+        assert_eq!([0, 1, 2].map(scattered), [0, 1_869_096_475, 714_407_103]);
+    }
+}

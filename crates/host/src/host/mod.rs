@@ -1,0 +1,136 @@
+//! [`Host`] owns the parts of a node and passes each input to the parts that it concerns. No part knows `Host`.
+//!
+//! | module | input |
+//! |---|---|
+//! | `requests` | clients' requests |
+//! | `peers` | connections and frames from other nodes |
+//! | `completions` | finished reads and writes of the disk |
+//! | `ticks` | the passing of time |
+//! | `turn` | the end of a turn, which steps the replicas and returns the effects |
+//! | `cross_shard` | messages from one shard to another |
+//! | `controller` | status polls, and the controller's actions |
+//! | `status` | the driver's questions about the node |
+
+mod completions;
+mod controller;
+mod cross_shard;
+mod peers;
+mod requests;
+mod status;
+mod ticks;
+mod turn;
+
+pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
+
+use crate::clients::Clients;
+use crate::clock::{LogClock, Mono, Now};
+use crate::cluster::{Cluster, Service};
+use crate::config::{HostConfig, RecoveredShard};
+use crate::controller::Controller;
+use crate::disk::Disk;
+use crate::error::HostError;
+use crate::leadership::{Elector, Leadership};
+use crate::membership::{self, Membership};
+use crate::outbox::Outbox;
+use crate::replicas::Replicas;
+use crate::replicas::schedule::Schedule;
+use crate::routing::RoutingTable;
+use crate::snapshots::Snapshots;
+use placement::ShardId;
+use shard::Replica;
+use std::collections::BTreeMap;
+
+/// One node. The crate's documentation states the driver's contract.
+#[derive(Debug)]
+pub struct Host {
+    clock: LogClock,
+    outbox: Outbox,
+    replicas: Replicas,
+    schedule: Schedule,
+    routing: RoutingTable,
+    disk: Disk,
+    snapshots: Snapshots,
+    cluster: Cluster,
+    leadership: Leadership,
+    clients: Clients,
+    membership: Membership,
+    controller: Controller,
+}
+
+impl Host {
+    /// Builds a node from what its stores hold.
+    pub fn new(config: HostConfig, shards: Vec<RecoveredShard>, now: Now) -> Result<Self, HostError> {
+        let membership = Membership::new(&config);
+        let (mut replicas, mut staged) = (BTreeMap::new(), BTreeMap::new());
+        for RecoveredShard { info, recovered, stored, staged: part } in shards {
+            staged.extend(part.map(|part| (info.shard, part)));
+            let replica =
+                membership.start_replica((config.me, config.founding.seed), &info, recovered, stored.as_ref())?;
+            replicas.insert(info.shard, replica);
+        }
+        let replicas = Replicas::new(replicas);
+        let mut host = Self {
+            clock: LogClock::default(),
+            outbox: Outbox::default(),
+            schedule: Schedule::new(config.probe_every, config.turn_fields),
+            disk: Disk::new(&config),
+            snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_kept),
+            cluster: Cluster::new(now.mono, &config, &replicas),
+            leadership: Leadership::new(now.mono, &config),
+            controller: Controller::new(config.me, (config.founding.shards, config.founding.voters)),
+            routing: RoutingTable::new(config.map),
+            clients: Clients::new(config.about),
+            membership,
+            replicas,
+        };
+        for shard in config.roster.ended.shards() {
+            host.routing.end(shard);
+        }
+        for (shard, replica) in host.replicas.iter() {
+            host.routing.reconcile(shard, replica.state());
+        }
+        host.follow_read_levels();
+        Ok(host)
+    }
+
+    fn elector(&mut self, now: Mono) -> Elector<'_> {
+        Elector::new(now, &mut self.leadership, &self.cluster, &self.routing, &mut self.replicas)
+    }
+
+    fn membership(&mut self) -> (&mut Membership, membership::Context<'_>) {
+        let Self {
+            membership, cluster, routing, replicas, schedule, disk, snapshots, leadership, clients, outbox, ..
+        } = self;
+        (
+            membership,
+            membership::Context { cluster, routing, replicas, schedule, disk, snapshots, leadership, clients, outbox },
+        )
+    }
+
+    fn service(&self, now: Mono) -> Service<'_> {
+        Service { now, cluster: &self.cluster, replicas: &self.replicas, is_writable: self.disk.is_writable(now) }
+    }
+
+    /// Puts the default read levels into the map that clients get. Until the directory has a policy they come from this node's file, if
+    /// most nodes have the same.
+    fn follow_read_levels(&mut self) {
+        let book =
+            self.cluster.roster().record.policy.book.clone().or_else(|| self.cluster.policy_files().of_majority().book);
+        self.routing.follow_reads(book.unwrap_or_default(), self.cluster.founding().shards);
+    }
+
+    /// Wakes the leaders whose logs are below the cluster's feature level or rules.
+    fn wake_outdated_leaders(&mut self) {
+        let level = self.cluster.upgrade().cluster();
+        let rules = self.cluster.roster().rules.as_ref().map_or(0, |rules| rules.version);
+        let is_outdated = |(_, replica): &(ShardId, &Replica)| {
+            replica.state().level() < level || replica.state().game().is_some_and(|game| game.rules().version < rules)
+        };
+        let outdated: Vec<ShardId> =
+            self.replicas.among(self.leadership.leads()).filter(is_outdated).map(|(shard, _)| shard).collect();
+        self.replicas.wake(outdated);
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,425 @@
+//! Read-only answers to the driver's questions: readiness, why the node does not serve, and the figures for its metrics.
+
+use super::Host;
+use crate::clock::{Mono, Now};
+use crate::cluster::DiskDoubt;
+use paxos::{NodeId, Slot};
+use placement::{Founding, Lives, ReadLevels, ShardId, WorldId};
+use primitives::FeatureLevel;
+use shard::{Replica, StepContext};
+use std::collections::{BTreeMap, BTreeSet};
+use wire::{PeerRefusal, Receipt, UpgradeReport};
+
+/// How long clients wait for a node that does not know for certain how the cluster was founded, in microseconds.
+const PATIENCE: u64 = 10_000_000;
+
+/// The state of a node at one moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeStatus {
+    /// How many replicas the node holds.
+    pub replicas: usize,
+    /// How many of them lead.
+    pub leads: usize,
+    /// How many of them have no leader that this node would follow.
+    pub leaderless: usize,
+    /// How many of the leaderless ones cannot get a leader, because too few of their voters are heard.
+    pub without_quorum: usize,
+    /// How many shards of the world would not choose a write now.
+    pub unserved: usize,
+    /// How many shards do not meet the policy, in the order of [`wire::Unmet::by_requirement`]. Only the controller counts them.
+    pub unmet: [usize; 3],
+    /// Whether this node's `world.toml` has other policies than most nodes have, and its `live.toml` another `replace_after_s`.
+    pub files_differ: [bool; 2],
+    /// How many of the replicas have other members that are not heard.
+    pub short: usize,
+    /// How many of the leaders have a lease.
+    pub leases: usize,
+    /// How many of the replicas have no vote.
+    pub standbys: usize,
+    /// Log writes in progress.
+    pub writes: usize,
+    /// Checkpoints in progress.
+    pub cuts: usize,
+    /// The memory that chunks take, in bytes.
+    pub chunk_bytes: usize,
+    /// Chunks evicted since the start.
+    pub evicted: u64,
+    /// Whether the disk is full.
+    pub disk_full: bool,
+    /// How many of the replicas differ from another node's.
+    pub differing: usize,
+    /// This node's wall clock minus the median of its own and those of the nodes it hears, in milliseconds.
+    pub clock_lead_ms: i64,
+    /// The feature level of the cluster, and of this node's data.
+    pub levels: (FeatureLevel, FeatureLevel),
+    /// Every other node.
+    pub peers: Vec<PeerStatus>,
+    /// Every replica, by shard.
+    pub shards: Vec<ReplicaStatus>,
+}
+
+/// Another node, as seen from here.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct PeerStatus {
+    /// The node's id.
+    pub node: NodeId,
+    /// Whether it has answered recently.
+    pub heard: bool,
+    /// The round-trip time of its last answer, in microseconds.
+    pub round_trip: Option<u64>,
+    /// How many slots it lacks, in the shard led here in which it lacks most.
+    pub lag: u64,
+    /// How much longer its promise supports leaders here, in microseconds.
+    pub support: u64,
+}
+
+/// The state of one replica.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReplicaStatus {
+    /// The replica's shard.
+    pub shard: ShardId,
+    /// The node that it takes for the leader.
+    pub leader: Option<NodeId>,
+    /// The slot up to which everything is chosen, as far as it knows.
+    pub chosen: Slot,
+    /// The slot up to which everything is applied.
+    pub applied: Slot,
+    /// The slot that its durable checkpoint covers.
+    pub checkpointed: Slot,
+    /// Slots proposed but not yet chosen; 0 if it does not lead.
+    pub in_flight: u64,
+    /// Batches that this replica has proposed since it started.
+    pub batches: u64,
+    /// The commands in those batches.
+    pub batched: u64,
+    /// Commands waiting for a batch.
+    pub queued: usize,
+    /// Reads that cannot be answered yet.
+    pub waiting_reads: usize,
+    /// Watchers waiting for a change.
+    pub watchers: usize,
+    /// How much longer it may answer strong reads alone, in microseconds; 0 if it may not.
+    pub lease: u64,
+    /// How many slots its slowest voter lacks, if it leads.
+    pub lag: u64,
+}
+
+impl Host {
+    /// Whether every shard that this node holds has a leader that the node would follow, every shard that it leads serves requests, and
+    /// its votes count wherever it has any.
+    pub fn is_ready(&self) -> bool {
+        self.leaderless() == 0 && self.serves_what_it_can()
+    }
+
+    /// Like [`Host::is_ready`], but ignores shards that cannot have a leader because too few of their voters are heard. (If that is true
+    /// of all shards, the answer is no: other nodes may have more to serve.)
+    pub fn serves_what_it_can(&self) -> bool {
+        let lost = self.without_quorum();
+        let serves = |shard: &ShardId| self.replicas.get(*shard).is_some_and(Replica::is_serving);
+        !self.is_disk_full()
+            && self.leaderless() == lost
+            && (lost == 0 || lost < self.replicas.len())
+            && self.disowned().is_none()
+            && self.cluster.rollback().is_sure()
+            && self.takes_part_in_all()
+            && self.leadership.leads().iter().all(serves)
+    }
+
+    /// How many of the node's shards have no leader that it would follow.
+    pub fn leaderless(&self) -> usize {
+        self.leadership.timers().waiting().count()
+    }
+
+    /// How many of the leaderless shards cannot get a leader now, because too few voters are heard whose votes count.
+    pub fn without_quorum(&self) -> usize {
+        let is_lost = |shard: &ShardId| {
+            self.replicas.get(*shard).map(|replica| replica.paxos().configuration()).is_some_and(|configuration| {
+                let is_there = |node| {
+                    node == self.cluster.me()
+                        || self.heard().contains(&node) && !self.cluster.is_unheeded(configuration, node)
+                };
+                !configuration.quorum.accept_quorum_where(is_there)
+                    || !configuration.quorum.prepare_quorum_where(is_there)
+            })
+        };
+        self.leadership.timers().waiting().filter(is_lost).count()
+    }
+
+    /// How many shards the node leads.
+    pub fn leads(&self) -> usize {
+        self.leadership.leads().len()
+    }
+
+    /// The node's replica of `shard`.
+    pub fn replica(&self, shard: ShardId) -> Option<&Replica> {
+        self.replicas.get(shard)
+    }
+
+    /// All replicas of the node.
+    pub fn replicas(&self) -> impl Iterator<Item = (ShardId, &Replica)> {
+        self.replicas.iter()
+    }
+
+    /// The peers that answer.
+    pub fn heard(&self) -> &BTreeSet<NodeId> {
+        self.cluster.detector().heard()
+    }
+
+    /// Whether the disk is behind.
+    pub fn is_stalled(&self) -> bool {
+        self.disk.writes().is_behind()
+    }
+
+    /// Whether the disk is full, as last reported by the driver.
+    pub fn is_disk_full(&self) -> bool {
+        self.disk.writes().is_full()
+    }
+
+    /// Whether the last turn had no room for all reads, so that the next one should follow at once.
+    pub fn is_cut_short(&self) -> bool {
+        self.schedule.is_cut_short()
+    }
+
+    /// A shard that repeats messages until they are acknowledged; an idle cluster has none.
+    pub fn restless(&self) -> Option<ShardId> {
+        self.schedule.restless()
+    }
+
+    /// Whether checkpoints are being written or are due.
+    pub fn is_checkpointing(&self) -> bool {
+        self.disk.checkpoints().is_busy()
+    }
+
+    /// How many checkpoints are being fetched from other nodes, or wait to be.
+    pub fn incoming_snapshots(&self) -> usize {
+        self.snapshots.incoming()
+    }
+
+    /// Whether promises from before the restart may still bind the node.
+    pub fn in_quarantine(&self, now: Mono) -> bool {
+        self.leadership.grants().in_quarantine(now)
+    }
+
+    /// How many blocks the node's gateway has subscribed to.
+    pub fn subscriptions(&self) -> usize {
+        self.clients.subscriptions()
+    }
+
+    /// How fresh each replica here is.
+    pub fn freshness(&self, now: Now) -> Vec<Receipt> {
+        let receipt = |(shard, replica): (ShardId, &Replica)| {
+            let (lease, freshness) = (self.lease_until(shard), self.leadership.freshness());
+            let proven = |applied| freshness.proven(shard, applied);
+            replica.freshness(&StepContext { lease, proven: &proven, ..StepContext::at(now.mono) })
+        };
+        self.replicas.iter().map(receipt).collect()
+    }
+
+    /// How the cluster was founded, as far as this node knows.
+    pub fn founding(&self) -> &Founding {
+        self.cluster.agreement().founding()
+    }
+
+    /// The shard map, as far as this node knows.
+    pub fn map(&self) -> &placement::ShardMap {
+        self.routing.map()
+    }
+
+    /// A new node that was given another founding than this one, and that founding.
+    pub fn contradicted(&self) -> Option<(NodeId, &Founding)> {
+        self.cluster.agreement().contradicted()
+    }
+
+    /// Whether clients may be welcomed: they believe the first node that tells them which world this is. (With nodes of the first release
+    /// the founding never becomes certain, so clients are welcomed after a while in any case.)
+    pub fn may_welcome(&self, now: Mono) -> bool {
+        self.cluster.agreement().is_certain() || now.since(self.cluster.detector().started()) >= PATIENCE
+    }
+
+    /// What this node remembers of the others' starts.
+    pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
+        self.cluster.rollback().lives()
+    }
+
+    /// Why this node does not vote, if it does not.
+    pub fn doubt(&self) -> Option<DiskDoubt> {
+        self.cluster.rollback().doubt()
+    }
+
+    /// The feature level that the whole cluster is at.
+    pub fn cluster_level(&self) -> FeatureLevel {
+        self.cluster.upgrade().cluster()
+    }
+
+    /// What is known of the nodes' programs, and of the feature level of their data.
+    pub fn upgrade_report(&self, now: Mono) -> UpgradeReport {
+        let level = self.cluster.upgrade().cluster();
+        let behind = self.replicas.iter().filter(|(_, replica)| replica.state().level() < level).count();
+        self.cluster.upgrade().report(now, self.heard(), u32::try_from(behind).unwrap_or(u32::MAX))
+    }
+
+    /// Whether `node` is accepted as a peer, or has not connected yet.
+    pub fn accepts(&self, node: NodeId) -> bool {
+        self.cluster.vetting().accepts(node)
+    }
+
+    /// The id of this node's world, if it is known.
+    pub fn world(&self) -> Option<WorldId> {
+        self.cluster.vetting().world()
+    }
+
+    /// A peer that refuses this node, with its reason, if this node is isolated or one of a minority of strays. Such a node must not
+    /// serve clients, since its data may not be the cluster's.
+    pub fn shut_out(&self) -> Option<(NodeId, PeerRefusal)> {
+        let is_alone = self.heard().is_empty() && self.leads() == 0;
+        self.cluster
+            .vetting()
+            .refused_by()
+            .filter(|_| is_alone || self.cluster.vetting().stray_votes() > self.heard().len() + 1)
+    }
+
+    /// Whether the cluster lists this node, or has no roster yet.
+    pub fn is_established(&self) -> bool {
+        self.cluster.roster().nodes.contains_key(&self.cluster.me())
+            || self.is_founded() && self.cluster_level() == FeatureLevel::FIRST
+    }
+
+    /// Whether this node was removed from the cluster.
+    pub fn is_removed(&self) -> bool {
+        self.cluster.roster().removed.contains(&self.cluster.me())
+    }
+
+    /// Whether this node may vote in shards whose members have never changed.
+    pub fn is_founded(&self) -> bool {
+        self.cluster.is_founded()
+    }
+
+    /// Whether this node has such shards and does not vote in them, because the cluster was founded without this disk.
+    pub fn refuses_to_found(&self) -> bool {
+        self.cluster.was_founded_elsewhere() && !self.takes_part_in_all()
+    }
+
+    fn takes_part_in_all(&self) -> bool {
+        self.is_founded() || self.replicas.iter().all(|(_, replica)| self.cluster.takes_part(replica))
+    }
+
+    /// A founder whose file has other rules than this node's, which prevents the founding.
+    pub fn disputes_rules(&self) -> Option<NodeId> {
+        self.cluster.disputes_rules()
+    }
+
+    /// The nodes that must still meet this one before it is founded.
+    pub fn unmet(&self) -> Vec<NodeId> {
+        self.cluster.unmet()
+    }
+
+    /// In how many shards another member ignores this node's votes because it knew another incarnation, and the first such member. That
+    /// lasts until the node is added again.
+    pub fn disowned(&self) -> Option<(usize, NodeId)> {
+        let incarnations = Some(self.cluster.incarnations()).filter(|incarnations| incarnations.is_disowned())?;
+        let mut shards =
+            self.replicas.iter().filter_map(|(_, replica)| incarnations.disowned_in(replica.paxos().configuration()));
+        let by = shards.next()?;
+        Some((1 + shards.count(), by))
+    }
+
+    /// The end of the lease of this node's replica of `shard`.
+    pub fn lease_until(&self, shard: ShardId) -> Option<Mono> {
+        self.leadership.lease_until(shard, self.replicas.get(shard)?)
+    }
+
+    /// The shards of the world that would not choose a write now, as far as this node can tell.
+    pub fn unserved(&self, now: Mono) -> Vec<ShardId> {
+        self.service(now).unserved(self.map())
+    }
+
+    /// Whether that is true of every shard. This is fast while most are served.
+    pub fn is_nothing_served(&self, now: Mono) -> bool {
+        self.service(now).is_nothing_served(self.map())
+    }
+
+    /// The default read levels for clients, with the version of the roster that has them; `None` until the directory has a policy.
+    pub fn read_levels(&self) -> Option<(u64, ReadLevels)> {
+        self.cluster
+            .roster()
+            .record
+            .policy
+            .book
+            .is_some()
+            .then(|| (self.cluster.roster().version, self.routing.read_levels().clone()))
+    }
+
+    /// Whether the nodes differ in the policies of `world.toml`, and in `replace_after_s` of `live.toml`.
+    pub fn files_disagree(&self) -> [bool; 2] {
+        self.cluster.policy_files().groups().map(|groups| groups.len() > 1)
+    }
+
+    /// The state of the node. This goes over all its replicas.
+    pub fn status(&self, now: Now) -> NodeStatus {
+        let shards: Vec<ReplicaStatus> =
+            self.replicas.iter().map(|(shard, replica)| self.replica_status(now, shard, replica)).collect();
+        let stands_by = |replica: &Replica| !replica.paxos().quorum().voters().contains(&self.cluster.me());
+        let is_short = |replica: &Replica| {
+            let mut others = replica.paxos().configuration().members().filter(|&member| member != self.cluster.me());
+            others.any(|member| !self.cluster.detector().hears(now.mono, member))
+                || !self.cluster.unheeded(replica.paxos().configuration()).is_empty()
+        };
+        let middle = self.cluster.detector().median_wall(now);
+        NodeStatus {
+            replicas: self.replicas.len(),
+            leads: self.leads(),
+            leaderless: self.leaderless(),
+            without_quorum: self.without_quorum(),
+            unserved: self.unserved(now.mono).len(),
+            unmet: self.controller.unmet().by_requirement().map(|(_, shards)| shards.len()),
+            files_differ: self
+                .cluster
+                .policy_files()
+                .groups()
+                .map(|groups| groups.first().is_some_and(|most| !most.contains(&self.cluster.me()))),
+            short: self.replicas.iter().filter(|(_, replica)| is_short(replica)).count(),
+            leases: shards.iter().filter(|shard| shard.lease > 0).count(),
+            standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
+            writes: self.disk.writes().len(),
+            cuts: self.disk.checkpoints().len(),
+            chunk_bytes: self.disk.memory().total(),
+            evicted: self.disk.memory().evicted(),
+            disk_full: self.is_disk_full(),
+            differing: self.cluster.checksums().differing(),
+            clock_lead_ms: now.wall.0.cast_signed().saturating_sub(middle.0.cast_signed()),
+            levels: (self.cluster.upgrade().cluster(), self.cluster.upgrade().data()),
+            peers: self.cluster.peers().iter().map(|&node| self.peer_status(now, node)).collect(),
+            shards,
+        }
+    }
+
+    fn peer_status(&self, now: Now, node: NodeId) -> PeerStatus {
+        let led = self.leadership.leads().iter().filter_map(|shard| self.replicas.get(*shard));
+        PeerStatus {
+            node,
+            heard: self.cluster.detector().hears(now.mono, node),
+            round_trip: self.cluster.detector().round_trip(node),
+            lag: led.filter_map(|replica| replica.paxos().lag(node)).max().unwrap_or(0),
+            support: self.leadership.grants().held(node).map_or(0, |(_, until)| until.since(now.mono)),
+        }
+    }
+
+    fn replica_status(&self, now: Now, shard: ShardId, replica: &Replica) -> ReplicaStatus {
+        let paxos = replica.paxos();
+        ReplicaStatus {
+            shard,
+            leader: replica.leader(),
+            chosen: paxos.chosen(),
+            applied: replica.applied(),
+            checkpointed: replica.checkpointed(),
+            in_flight: paxos.in_flight(),
+            batches: replica.batches().0,
+            batched: replica.batches().1,
+            queued: replica.queued(),
+            waiting_reads: replica.waiting_reads(),
+            watchers: replica.watchers(),
+            lease: self.lease_until(shard).map_or(0, |until| until.since(now.mono)),
+            lag: paxos.quorum().voters().iter().filter_map(|voter| paxos.lag(*voter)).max().unwrap_or(0),
+        }
+    }
+}

@@ -1,0 +1,130 @@
+//! Runs the node's timers: failure detection, rounds of probes, elections and retries.
+
+use super::Host;
+use crate::clock::{Mono, Now};
+use crate::cluster::failure_detector::Changes;
+use paxos::NodeId;
+use paxos::replica::TransferError;
+use placement::ShardId;
+
+impl Host {
+    /// When [`Host::handle_tick`] is next needed.
+    pub fn next_tick(&self) -> Mono {
+        if self.is_cut_short() {
+            return Mono(0);
+        }
+        let timers = [
+            self.leadership.timers().next_tick(),
+            self.schedule.next_tick(),
+            self.snapshots.next_tick(),
+            self.controller.next_ask(),
+            self.disk.writes().stuck_at().filter(|_| self.leads() > 0),
+        ];
+        timers.into_iter().flatten().fold(self.cluster.next_tick(), Mono::min)
+    }
+
+    /// Time has passed.
+    pub fn handle_tick(&mut self, now: Now) {
+        let changes = self.cluster.check_liveness(now.mono);
+        self.handle_liveness(now.mono, &changes);
+        self.check_rollback(now);
+        if let Some(seq) = self.cluster.begin_probe_round(now.mono, &mut self.outbox) {
+            self.probe_round(now, seq);
+        }
+        if self.controller.next_ask().is_some_and(|at| now.mono >= at) {
+            self.poll_status(now);
+        }
+        self.snapshots.tick(now.mono, &|node| self.cluster.hears(now.mono, node), &mut self.replicas, &mut self.outbox);
+        let is_writable = self.disk.is_writable(now.mono);
+        if self.leads() > 0 && !is_writable {
+            self.step_down(now);
+        }
+        self.elector(now.mono).campaign_due(is_writable);
+        self.replicas.wake(self.schedule.take_looks(now.mono));
+        for shard in self.schedule.take_retries(now.mono) {
+            self.retry(now.mono, shard);
+        }
+        for shard in self.schedule.take_flushes(now.mono) {
+            if let Some(replica) = self.replicas.touch(shard) {
+                replica.flush_watermark(&|node| self.cluster.hears(now.mono, node));
+            }
+        }
+    }
+
+    /// Resigns in every shard, because the disk is stuck or the node is about to stop. The peers are told at once, so that they need
+    /// not wait for their lease grants to expire.
+    pub fn step_down(&mut self, now: Now) {
+        self.elector(now.mono).resign_all();
+        for peer in self.cluster.peers().to_vec() {
+            self.leadership.probe_now(now, peer, true, &mut self.cluster, &mut self.outbox);
+        }
+    }
+
+    /// Hands the leadership of `shard` to `to` once that node has caught up. The attempt is abandoned after an election time-out.
+    pub fn transfer(&mut self, now: Now, shard: ShardId, to: NodeId) -> Result<(), TransferError> {
+        let replica = self.replicas.get_mut(shard).ok_or(TransferError::NotLeader)?;
+        replica.transfer(to, self.leadership.handover_deadline(now.mono))?;
+        self.replicas.wake([shard]);
+        Ok(())
+    }
+
+    /// Acts on what the failure detector has found.
+    pub(super) fn handle_liveness(&mut self, now: Mono, changes: &Changes) {
+        for &node in changes.restarted.iter().chain(&changes.back) {
+            for (shard, replica) in self.replicas.among(self.leadership.leads()) {
+                self.routing.tell_again(node, shard, replica.paxos().configuration());
+            }
+        }
+        self.elector(now).handle_changes(changes);
+    }
+
+    /// Starts or stops voting, if the peers' word on this node's disk has changed.
+    pub(super) fn check_rollback(&mut self, now: Now) {
+        if self.cluster.check_rollback(now.mono, &self.replicas, &mut self.outbox) {
+            if !self.cluster.rollback().is_sure() {
+                self.step_down(now);
+            }
+            for shard in self.replicas.ids() {
+                self.elector(now.mono).check_leader(shard);
+            }
+            self.replicas.wake_all();
+        }
+    }
+
+    /// Probes all peers, and sends everything that is periodic or repeated until it is acknowledged.
+    fn probe_round(&mut self, now: Now, seq: u64) {
+        let Self { cluster, leadership, replicas, routing, disk, outbox, .. } = self;
+        leadership.probe_all(now, seq, cluster, outbox);
+        cluster.gossip(now.mono, leadership.leads(), replicas, outbox);
+        for (shard, replica) in routing.untold().filter_map(|shard| Some((shard, replicas.get(shard)?))) {
+            routing.tell(shard, replica.paxos().configuration(), &|node| cluster.hears(now.mono, node), outbox);
+        }
+        cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
+        self.poll_status(now);
+    }
+
+    /// Resends what `shard` has not had acknowledged, and asks for the acknowledgements that its lease lacks.
+    fn retry(&mut self, now: Mono, shard: ShardId) {
+        let Some(replica) = self.replicas.touch(shard) else { return };
+        replica.handle_retry(&|node| self.cluster.hears(now, node));
+        if let Some(frozen) = replica.awaited_merge() {
+            return self.recover_merge(now, shard, frozen);
+        }
+        for voter in self.leadership.missing_acks(now, shard, replica, &self.cluster) {
+            replica.remind(voter);
+        }
+    }
+
+    /// `shard` still waits for the replica of `frozen` to merge it in. If this node has no complete one, it fetches a snapshot of
+    /// `shard` from after the merge.
+    fn recover_merge(&mut self, now: Mono, shard: ShardId, frozen: ShardId) {
+        let is_here = self.replicas.get(frozen).is_some_and(|replica| replica.state().frozen().is_some());
+        let Some(replica) = self.replicas.get(shard).filter(|_| !is_here) else { return };
+        let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.hears(now, *node);
+        let sources: Vec<NodeId> = replica.paxos().configuration().members().filter(is_source).collect();
+        if let Some(&source) = sources.get(self.schedule.rounds() % sources.len().max(1)) {
+            self.snapshots.want(shard, source);
+        }
+        self.elector(now).resign(shard);
+    }
+}

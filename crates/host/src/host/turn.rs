@@ -1,0 +1,177 @@
+//! Ends a turn: steps every replica that has new input, and collects the effects.
+
+use super::Host;
+use crate::clock::Now;
+use crate::effect::{Effect, LogRead};
+use crate::error::HostError;
+use crate::outbox::{Class, frames};
+use paxos::{Message, NodeId};
+use placement::ShardId;
+use primitives::{FeatureLevel, Millis};
+use shard::StepContext;
+use wire::peer::{Frame, PeerMessage};
+
+/// What a stepped replica has asked for that must wait until the other parts have seen the step.
+#[derive(Debug, Default)]
+struct FollowUps {
+    snapshot_from: Option<NodeId>,
+    wants_proof: bool,
+}
+
+impl Host {
+    /// Steps every replica that has new input. Returns what the driver must do, in order.
+    pub fn finish_turn(&mut self, now: Now) -> Vec<Effect> {
+        self.clients.begin_turn();
+        if self.clock.has_parted(now) {
+            self.leadership.distrust_clock(now.mono);
+        }
+        self.disk.begin_turn(&mut self.replicas);
+        let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().heard());
+        let mut budget = self.schedule.read_budget();
+        for shard in self.schedule.take_unread() {
+            self.replicas.settle(shard);
+            self.step(now, time, shard, &mut budget);
+        }
+        // A message to another shard on this node touches that shard, so this repeats until none is left.
+        while let touched = self.replicas.take_touched()
+            && !touched.is_empty()
+        {
+            for shard in touched {
+                self.step(now, time, shard, &mut budget);
+            }
+        }
+        self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
+        self.membership.finish_turn(&mut self.disk, &mut self.outbox);
+        self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
+        self.emit_snapshot_effects();
+        self.cluster.finish_turn(&mut self.outbox);
+        self.clients.finish_turn(&mut self.outbox);
+        self.emit_frames();
+        self.outbox.take_effects()
+    }
+
+    fn step(&mut self, now: Now, time: Millis, shard: ShardId, budget: &mut usize) {
+        let Self { cluster, leadership, replicas, schedule, disk, .. } = self;
+        leadership.note_step(shard);
+        let Some(replica) = replicas.get_mut(shard) else { return };
+        let context = StepContext {
+            now: now.mono,
+            lease: leadership.lease_until(shard, replica),
+            proven: &|applied| leadership.freshness().proven(shard, applied),
+            cluster: cluster.upgrade().cluster(),
+            rules: cluster.roster().rules.as_deref(),
+        };
+        let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
+        replica.step(time, may_propose, &context, budget);
+        if replica.is_cut_short() {
+            schedule.cut_short(shard, had_budget);
+        }
+        if !may_propose && replica.has_queued() {
+            schedule.stall(shard);
+        }
+        // The replica may be gone by the time that its messages are routed.
+        let (leader, messages) =
+            (replica.leader(), std::iter::from_fn(|| replica.poll_shard_message()).collect::<Vec<_>>());
+        let follow_ups = self.take_replica_effects(shard);
+        self.note_step(now, shard);
+        if let Some(from) = follow_ups.snapshot_from {
+            self.snapshots.want(shard, from);
+        }
+        if let Some(leader) = leader.filter(|_| follow_ups.wants_proof) {
+            self.leadership.probe_now(now, leader, false, &mut self.cluster, &mut self.outbox);
+        }
+        for message in messages {
+            self.route(message);
+        }
+    }
+
+    fn take_replica_effects(&mut self, shard: ShardId) -> FollowUps {
+        let mut follow_ups = FollowUps::default();
+        let Self { replicas, disk, clients, outbox, controller, .. } = self;
+        let Some(replica) = replicas.get_mut(shard) else { return follow_ups };
+        while let Some(effect) = replica.poll_effect() {
+            match effect {
+                shard::Effect::Persist { record, token } => disk.persist(shard, record, token),
+                shard::Effect::Send { to, configuration, message, after } => {
+                    let message = PeerMessage::Paxos { shard, configuration, message };
+                    if after.is_some() { disk.send_when_durable(to, message) } else { outbox.send(to, message) }
+                }
+                shard::Effect::Answer { conn, answer, until } => clients.push_answer(conn, answer, until),
+                shard::Effect::LoadChunk { chunk } => disk.load(shard, chunk),
+                shard::Effect::ReadLog { to, after, through } => {
+                    outbox.emit(Effect::ReadLog(LogRead { shard, to, after, through }))
+                }
+                shard::Effect::Proposed { items } => outbox.emit(Effect::Proposed(items)),
+                shard::Effect::Unreadable { slot, why } => {
+                    outbox.emit(Effect::Fail(HostError::Unreadable { shard, slot, why }))
+                }
+                shard::Effect::WantSnapshot { from } => follow_ups.snapshot_from = Some(from),
+                shard::Effect::WantFresh => follow_ups.wants_proof = true,
+                shard::Effect::OrderFinished => controller.note_ordered(),
+                shard::Effect::OrderApplied { order, job } => outbox.emit(Effect::OrderApplied(order, job)),
+            }
+        }
+        follow_ups
+    }
+
+    /// Shows a stepped replica to every part that keeps state per replica.
+    fn note_step(&mut self, now: Now, shard: ShardId) {
+        let Some(replica) = self.replicas.get_mut(shard) else { return };
+        self.cluster.note_log_level(replica.state().level());
+        self.clients.note_step(shard, replica);
+        let needs_retry = replica.is_handing_over()
+            || !self.leadership.missing_acks(now.mono, shard, replica, &self.cluster).is_empty();
+        self.schedule.note_step(now.mono, (shard, replica), needs_retry, &|node| self.cluster.hears(now.mono, node));
+        self.disk.note_step(now.mono, shard, replica, self.snapshots.needed(shard));
+        let (membership, mut cx) = self.membership();
+        membership.collect_children(shard, &mut cx);
+        self.elector(now.mono).check_leader(shard);
+        let (membership, mut cx) = self.membership();
+        membership.check_members(now.mono, shard, &mut cx);
+        membership.advance_merges(now.mono, shard, &mut cx);
+    }
+
+    fn emit_snapshot_effects(&mut self) {
+        let (parts, effects) = self.snapshots.take_output();
+        self.outbox.emit_all(effects);
+        for (to, part) in parts.into_iter().filter(|(to, _)| self.cluster.vetting().accepts(*to)) {
+            let (epoch, incarnation) = (self.leadership.grants().epoch(to), self.cluster.incarnations().own());
+            self.outbox.emit(Effect::SendPart(
+                to,
+                Frame { epoch, incarnation, messages: vec![PeerMessage::Part(Box::new(part))] },
+            ));
+        }
+    }
+
+    /// Packs each peer's messages into frames, without those that the peer may not get or cannot read.
+    fn emit_frames(&mut self) {
+        let is_handshake = |message: &PeerMessage| Class::of(message) == Class::Handshake;
+        for (node, mut messages) in self.outbox.take_messages() {
+            if !self.cluster.vetting().accepts(node) {
+                messages.retain(is_handshake);
+                if messages.is_empty() {
+                    continue;
+                }
+            }
+            messages.retain(|message| !self.is_void_ack(message));
+            let reads = self.cluster.upgrade().reads(node);
+            if reads < FeatureLevel::NEWEST {
+                let speaks = self.cluster.vetting().speaks(node).max(reads);
+                messages.retain(|message| message.since() <= if is_handshake(message) { speaks } else { reads });
+            }
+            let frames = frames(self.leadership.grants().epoch(node), self.cluster.incarnations().own(), messages);
+            self.outbox.emit_all(frames.into_iter().map(|frame| Effect::Send(node, frame)));
+        }
+    }
+
+    /// Whether `message` is an acknowledgement that must not leave. A frame names the current epoch, so it must not acknowledge a ballot
+    /// that this node no longer follows. Acknowledgements are also withheld until a merged shard's state is installed, since other
+    /// members could otherwise leave in the belief that this node has it.
+    fn is_void_ack(&self, message: &PeerMessage) -> bool {
+        let PeerMessage::Paxos { shard, message: Message::Ack { ballot, .. }, .. } = message else { return false };
+        !self
+            .replicas
+            .get(*shard)
+            .is_some_and(|replica| replica.awaited_merge().is_none() && replica.paxos().follows(*ballot))
+    }
+}

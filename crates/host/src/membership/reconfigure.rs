@@ -1,0 +1,71 @@
+//! Passes a change of members or leader to a shard's replica, with what the cluster knows of the nodes concerned.
+
+use super::{Context, Membership};
+use crate::clock::Now;
+use paxos::Configuration;
+use placement::ShardId;
+use shard::{Origin, Replica};
+use wire::peer::ShardChange;
+use wire::{AnswerBody, Change, Refusal};
+
+impl Membership {
+    /// Makes a change that the controller planned for configuration `number`, unless the shard has another by now.
+    pub fn follow_plan(&mut self, now: Now, shard: ShardId, number: u64, change: ShardChange, cx: &mut Context<'_>) {
+        if cx.replicas.get(shard).is_some_and(|replica| replica.paxos().configuration().number == number) {
+            self.change(now, None, shard, change, cx);
+        }
+    }
+
+    /// Makes a change for the client `origin`, or else for the controller.
+    pub fn change(
+        &mut self,
+        now: Now,
+        origin: Option<Origin>,
+        shard: ShardId,
+        change: ShardChange,
+        cx: &mut Context<'_>,
+    ) {
+        let (cluster, Some(paxos)) = (cx.cluster, cx.replicas.get(shard).map(Replica::paxos)) else { return };
+        // After a handover to a node that loses the election, the shard would have no leader until a time-out.
+        if let ShardChange::Members(Change::Lead(to)) = change
+            && to != cluster.me()
+            && cluster.hears(now.mono, to)
+            && !cluster.detector().can_win(now.mono, to, paxos.quorum())
+        {
+            if let Some(origin) = origin {
+                let reason = format!("{to} does not hear enough of the others to be elected");
+                cx.clients.answer(origin, AnswerBody::Refused(Refusal::CannotChange { reason }));
+            }
+            return;
+        }
+        let mut incarnations = cluster.incarnations().met().clone();
+        if let ShardChange::Members(Change::Add(node)) = change {
+            // A joining node counts with its current incarnation, not with the first that was met.
+            incarnations.remove(&node);
+            incarnations.extend(cluster.detector().incarnation(node).map(|incarnation| (node, incarnation)));
+        }
+        let unheeded = cluster.unheeded(paxos.configuration());
+        let votes =
+            |node| cluster.hears(now.mono, node) && cluster.rollback().is_noted(node) && !unheeded.contains(&node);
+        let is_by_hand = origin.is_some() && is_placement(&change, paxos.configuration());
+        let deadline = cx.leadership.handover_deadline(now.mono);
+        if let Some(replica) = cx.replicas.touch(shard)
+            && replica.handle_change(origin, change, &incarnations, &votes, deadline)
+            && is_by_hand
+        {
+            self.placed_by_hand = now.wall;
+        }
+    }
+}
+
+/// Whether a change decides where something is. Adding and promoting a member that has lost its disk only restores a placement.
+fn is_placement(change: &ShardChange, configuration: &Configuration) -> bool {
+    match change {
+        ShardChange::Members(Change::Add(node)) => !configuration.contains(*node),
+        ShardChange::Members(Change::Promote(_)) => false,
+        ShardChange::Members(Change::Remove(_) | Change::Replace { .. } | Change::Lead(_))
+        | ShardChange::Quorum(_)
+        | ShardChange::Split(_)
+        | ShardChange::Freeze => true,
+    }
+}

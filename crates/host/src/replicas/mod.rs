@@ -1,0 +1,115 @@
+//! The replicas that this node holds, and which of them must be stepped in this turn.
+//!
+//! Invariant: input reaches a replica only through [`Replicas::touch`], so the replica is stepped afterwards.
+//!
+//! | module | content |
+//! |---|---|
+//! | `schedule` | when a replica is stepped although nothing has arrived for it |
+//! | `timers`, `tally` | one deadline per replica; one figure per replica, and their sum |
+
+pub(crate) mod schedule;
+pub(crate) mod tally;
+mod timers;
+
+use paxos::{NodeId, Slot};
+use placement::ShardId;
+use shard::Replica;
+use std::collections::{BTreeMap, BTreeSet};
+
+/// See the module.
+#[derive(Debug)]
+pub(crate) struct Replicas {
+    of: BTreeMap<ShardId, Replica>,
+    touched: BTreeSet<ShardId>,
+}
+
+impl Replicas {
+    /// All of these replicas are stepped in the first turn.
+    pub fn new(of: BTreeMap<ShardId, Replica>) -> Self {
+        let touched = of.keys().copied().collect();
+        Self { of, touched }
+    }
+
+    pub fn len(&self) -> usize {
+        self.of.len()
+    }
+
+    pub fn get(&self, shard: ShardId) -> Option<&Replica> {
+        self.of.get(&shard)
+    }
+
+    /// Gives access for changes that need no step.
+    pub fn get_mut(&mut self, shard: ShardId) -> Option<&mut Replica> {
+        self.of.get_mut(&shard)
+    }
+
+    /// Gives access for input: the replica is stepped in this turn.
+    pub fn touch(&mut self, shard: ShardId) -> Option<&mut Replica> {
+        let replica = self.of.get_mut(&shard)?;
+        self.touched.insert(shard);
+        Some(replica)
+    }
+
+    /// The same, unless there is nothing to do.
+    pub fn touch_if(&mut self, shard: ShardId, needed: impl Fn(&Replica) -> bool) -> Option<&mut Replica> {
+        self.of.get(&shard).is_some_and(needed).then(|| self.touch(shard)).flatten()
+    }
+
+    /// Marks these shards to be stepped in this turn, because something has changed around them.
+    pub fn wake(&mut self, shards: impl IntoIterator<Item = ShardId>) {
+        self.touched.extend(shards);
+    }
+
+    /// Marks all replicas to be stepped in this turn.
+    pub fn wake_all(&mut self) {
+        self.touched.extend(self.of.keys().copied());
+    }
+
+    /// Takes the shards to be stepped. Stepping one may touch others.
+    pub fn take_touched(&mut self) -> BTreeSet<ShardId> {
+        std::mem::take(&mut self.touched)
+    }
+
+    /// `shard` is being stepped ahead of its turn.
+    pub fn settle(&mut self, shard: ShardId) {
+        self.touched.remove(&shard);
+    }
+
+    /// The node has joined `shard`.
+    pub fn insert(&mut self, shard: ShardId, replica: Replica) {
+        self.of.insert(shard, replica);
+        self.touched.insert(shard);
+    }
+
+    /// The node has left `shard`.
+    pub fn remove(&mut self, shard: ShardId) -> Option<Replica> {
+        self.of.remove(&shard)
+    }
+
+    pub fn ids(&self) -> Vec<ShardId> {
+        self.of.keys().copied().collect()
+    }
+
+    pub fn iter(&self) -> impl Iterator<Item = (ShardId, &Replica)> {
+        self.of.iter().map(|(&shard, replica)| (shard, replica))
+    }
+
+    /// The replicas of these shards.
+    pub fn among<'a>(&'a self, shards: &'a BTreeSet<ShardId>) -> impl Iterator<Item = (ShardId, &'a Replica)> {
+        shards.iter().filter_map(|&shard| Some((shard, self.get(shard)?)))
+    }
+
+    /// How far the replica of `shard` has applied its log; zero if there is none.
+    pub fn applied(&self, shard: ShardId) -> Slot {
+        self.get(shard).map_or(Slot::ZERO, Replica::applied)
+    }
+
+    /// `node` has restarted and leads nothing any more; returns whether any replica here followed it.
+    pub fn forget_leader(&mut self, node: NodeId) -> bool {
+        let mut followed = false;
+        for replica in self.of.values_mut() {
+            followed |= replica.forget_leader(node);
+        }
+        followed
+    }
+}

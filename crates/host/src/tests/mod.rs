@@ -1,0 +1,394 @@
+//! What all tests share: nodes whose disks write at once and whose network delivers at once, unless a test says otherwise.
+
+mod turn;
+
+pub(crate) use turn::Turn;
+
+use crate::clock::{Mono, Now};
+use crate::config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
+use crate::effect::Write;
+use crate::host::Host;
+use paxos::{Incarnation, NodeId, Record, Recovered, Slot, Value};
+use placement::{Founding, KeyId, PolicyBook, ShardId, ShardInfo, ShardMap};
+use shard::ConnId;
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use wire::peer::Frame;
+use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeFigures, NodeReport, Query, Request, Roster};
+use wire::{Hold, RequestBody, RequestNo};
+use world::rules::World;
+use world::{CharacterId, Command, FeatureLevel, FieldId, Millis, PlayerName, TerrainMap, WorldSeed};
+
+pub(crate) const MS: u64 = 1_000;
+pub(crate) const SECOND: u64 = 1_000 * MS;
+pub(crate) const N1: NodeId = NodeId(1);
+pub(crate) const N2: NodeId = NodeId(2);
+pub(crate) const N3: NodeId = NodeId(3);
+pub(crate) const CONN: ConnId = ConnId(7);
+
+fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
+    let nodes: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
+    HostConfig {
+        me,
+        boot: 1,
+        incarnation: Incarnation(u64::from(me.0) * 100),
+        met: nodes.iter().map(|node| (*node, Incarnation(u64::from(node.0) * 100))).collect(),
+        nodes: nodes.clone(),
+        boots: BootRecords::default(),
+        roster: Roster::default(),
+        policies: PolicyBook::default(),
+        replace_after_s: 0,
+        key: KeyId(me.0.into()),
+        may_found: true,
+        former_world: None,
+        left: [].into(),
+        founding: Founding {
+            seed: WorldSeed(7),
+            shards: u32::try_from(map.shards().len()).unwrap(),
+            voters: map.shards()[0].voters.len(),
+            nodes: nodes.clone(),
+        },
+        certain: false,
+        first_map: map.clone(),
+        map: map.clone(),
+        rules: World::ice_age().rules,
+        probe_every: 250 * MS,
+        election_timeout: SECOND,
+        support: SECOND,
+        leases: true,
+        clock_drift_ppm: 10_000,
+        quarantine: 0,
+        snapshot_rate: 1_000_000,
+        snapshot_kept: 12 * SECOND,
+        checkpoint_bytes: 1 << 20,
+        memory_bytes: 1 << 30,
+        turn_fields: 65_536,
+        random_seed: 5 + u64::from(me.0),
+        about: NodeReport {
+            node: me,
+            region: String::new(),
+            pid: me.0,
+            quic: String::new(),
+            http: String::new(),
+            data: String::new(),
+            version: String::new(),
+            leads: 0,
+            replicas: 0,
+            hears: Vec::new(),
+            figures: NodeFigures::default(),
+        },
+        upgrade: UpgradeConfig {
+            program: "2.0".into(),
+            reads: FeatureLevel::NEWEST,
+            data: FeatureLevel::FIRST,
+            born: FeatureLevel::FIRST,
+            hold: Hold::default(),
+            finalize_after: u64::MAX,
+        },
+    }
+}
+
+/// Some nodes, and the frames on their way between them.
+pub(crate) struct Nodes {
+    pub hosts: Vec<Host>,
+    /// The configuration that each node started with.
+    configs: Vec<HostConfig>,
+    pub now: Mono,
+    pub under_way: VecDeque<(NodeId, NodeId, Frame)>,
+    /// Nodes that neither reach nor hear any other.
+    pub cut_off: BTreeSet<NodeId>,
+    /// Nodes whose disks are stuck, so that their writes wait.
+    pub stuck: BTreeSet<NodeId>,
+    /// The writes that wait for those disks.
+    unwritten: Vec<(NodeId, Write)>,
+    /// What each node's turns asked for, apart from frames and writes.
+    pub told: Vec<(NodeId, Turn)>,
+    pub answers: Vec<(NodeId, Answer)>,
+    /// What the nodes' logs hold.
+    logs: BTreeMap<(NodeId, ShardId), BTreeMap<Slot, Value>>,
+    requests: u64,
+}
+
+impl Nodes {
+    /// Nodes that begin with empty stores, and all vote in all shards.
+    pub fn new(nodes: u32, shards: u32) -> Self {
+        Self::tuned((nodes, shards, nodes), |_| ())
+    }
+
+    /// The given numbers of nodes, shards and voters per shard, with other settings.
+    pub fn tuned((nodes, shards, voters): (u32, u32, u32), tune: impl Fn(&mut HostConfig)) -> Self {
+        let all: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
+        let map = ShardMap::initial(shards, &all, voters as usize).unwrap();
+        let tuned = |node: &NodeId| {
+            let mut config = config(*node, nodes, &map);
+            tune(&mut config);
+            config
+        };
+        let configs: Vec<HostConfig> = all.iter().map(tuned).collect();
+        Self {
+            hosts: configs.iter().map(|config| start(config.clone(), Mono(0))).collect(),
+            configs,
+            now: Mono(0),
+            under_way: VecDeque::new(),
+            cut_off: BTreeSet::new(),
+            stuck: BTreeSet::new(),
+            unwritten: Vec::new(),
+            told: Vec::new(),
+            answers: Vec::new(),
+            logs: BTreeMap::new(),
+            requests: 0,
+        }
+    }
+
+    /// Nodes that have settled, with a leader for every shard.
+    pub fn serving(nodes: u32, shards: u32) -> Self {
+        Self::serving_by((nodes, shards, nodes))
+    }
+
+    /// Three nodes that have reached the newest level, with one shard.
+    pub fn levelled() -> Self {
+        let mut nodes = Self::tuned((3, 1, 3), |config| config.upgrade.born = FeatureLevel::NEWEST);
+        for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
+            nodes.connect(one, other, FeatureLevel::NEWEST);
+            nodes.connect(other, one, FeatureLevel::NEWEST);
+        }
+        nodes.pass(5 * SECOND);
+        nodes
+    }
+
+    /// The same for the given numbers of nodes, shards and voters per shard.
+    pub fn serving_by(sizes: (u32, u32, u32)) -> Self {
+        let mut nodes = Self::tuned(sizes, |_| ());
+        nodes.pass(3 * SECOND);
+        assert!(nodes.hosts.iter().all(|host| host.is_ready() && host.restless().is_none()));
+        nodes.told.clear();
+        nodes
+    }
+
+    pub fn now(&self) -> Now {
+        at(self.now)
+    }
+
+    pub fn host(&mut self, node: NodeId) -> &mut Host {
+        &mut self.hosts[node.0 as usize - 1]
+    }
+
+    /// The configuration that `node` started with.
+    pub fn config(&mut self, node: NodeId) -> &mut HostConfig {
+        &mut self.configs[node.0 as usize - 1]
+    }
+
+    /// Replaces the disk of `node` by an empty one and restarts the node.
+    pub fn wipe(&mut self, node: NodeId) {
+        let config = self.config(node);
+        config.incarnation.0 += 1;
+        config.met.clear();
+        let config = config.clone();
+        *self.host(node) = start(config, self.now);
+    }
+
+    /// Tells `node` of a new connection to `peer`.
+    pub fn connect(&mut self, node: NodeId, peer: NodeId, speaks: FeatureLevel) {
+        let (now, key) = (self.now(), self.config(peer).key);
+        self.host(node).handle_connected(now, peer, key, speaks);
+    }
+
+    /// The leader of `shard`.
+    pub fn leader(&self, shard: ShardId) -> Option<NodeId> {
+        let leads = |host: &&Host| host.replica(shard).is_some_and(|replica| replica.paxos().is_leader());
+        self.hosts.iter().find(leads).map(|host| host.replica(shard).unwrap().me())
+    }
+
+    /// Ends a turn of `node`. Its frames are then on their way, and its writes are durable, unless the disk is stuck; returns whether
+    /// anything became durable.
+    pub fn turn(&mut self, node: NodeId) -> bool {
+        let now = self.now();
+        let (cut_off, stuck) = (self.cut_off.contains(&node), self.stuck.contains(&node));
+        let mut turn = Turn::of(self.host(node), now);
+        for (to, frame) in turn.frames.drain(..).chain(turn.bulk.drain(..)) {
+            if !cut_off && !self.cut_off.contains(&to) {
+                self.under_way.push_back((node, to, frame));
+            }
+        }
+        let host = self.host(node);
+        let mut busy = !turn.meetings.is_empty() || !turn.memberships.is_empty() || !turn.cuts.is_empty();
+        let answers: Vec<Answer> = host.take_answers(now.mono).into_iter().flat_map(|(_, answers)| answers).collect();
+        let written = turn.write.take();
+        self.unwritten.extend(written.map(|write| (node, write)));
+        while let Some(first) = self.unwritten.iter().position(|(of, _)| *of == node && !stuck) {
+            let (_, write) = self.unwritten.remove(first);
+            self.host(node).handle_written(write.id);
+            self.keep(node, write.records);
+            busy = true;
+        }
+        for read in turn.log_reads.drain(..) {
+            let log = self.logs.get(&(node, read.shard));
+            let values = log.into_iter().flat_map(|log| log.range(read.after.next()..=read.through));
+            let values = values.map(|(_, value)| value.clone()).collect();
+            self.host(node).handle_log_read(read, values);
+            busy = true;
+        }
+        let host = self.host(node);
+        for (shard, cut) in &turn.cuts {
+            host.handle_checkpointed(*shard, cut.slot);
+        }
+        for (met, life) in &turn.meetings {
+            host.handle_met(*met, *life);
+        }
+        if !turn.memberships.is_empty() {
+            host.handle_moved(&turn.memberships);
+        }
+        if let Some(kept) = turn.keep {
+            host.handle_levels_stored(kept);
+        }
+        if turn.stores_boots {
+            host.handle_boots_stored();
+            busy = true;
+        }
+        self.answers.extend(answers.into_iter().map(|answer| (node, answer)));
+        if turn.is_notable {
+            self.told.push((node, turn));
+        }
+        busy
+    }
+
+    fn keep(&mut self, node: NodeId, records: Vec<(ShardId, Record)>) {
+        for (shard, record) in records {
+            let log = self.logs.entry((node, shard)).or_default();
+            match record {
+                Record::Accept { slot, value, .. } | Record::Learn { slot, value } => _ = log.insert(slot, value),
+                Record::Retire => log.clear(),
+                Record::Promise { .. } => {}
+            }
+        }
+    }
+
+    /// Delivers all messages, and those that they cause, until none is left.
+    pub fn settle(&mut self) {
+        for _ in 0..2_000 {
+            let mut busy = false;
+            for node in (1..=self.hosts.len()).map(|nth| NodeId(u32::try_from(nth).unwrap())) {
+                busy |= self.turn(node);
+            }
+            let Some((from, to, frame)) = self.under_way.pop_front() else {
+                if busy {
+                    continue;
+                }
+                return;
+            };
+            let now = self.now();
+            self.host(to).handle_frame(now, from, frame);
+        }
+        panic!("there is no end to it: {:?}", self.under_way);
+    }
+
+    /// Advances the time: each node is woken when it wants to be.
+    pub fn pass(&mut self, micros: u64) {
+        let end = self.now.plus(micros);
+        for _ in 0..5_000 {
+            self.settle();
+            let due = self.hosts.iter().map(Host::next_tick).min().unwrap().max(self.now);
+            if due > end {
+                self.now = end;
+                return;
+            }
+            self.now = due;
+            let now = self.now();
+            for host in self.hosts.iter_mut().filter(|host| host.next_tick() <= now.mono) {
+                host.handle_tick(now);
+            }
+        }
+        panic!("time stands still at {:?}", self.now);
+    }
+
+    /// Sends `node` a request; returns the id under which it will be answered.
+    pub fn ask(&mut self, node: NodeId, body: RequestBody) -> u64 {
+        self.requests += 1;
+        let (now, id) = (self.now(), self.requests);
+        self.host(node).handle_request(now, CONN, Request { id, body });
+        id
+    }
+
+    /// Has a player register in `shard`, through `node`.
+    pub fn register(&mut self, node: NodeId, shard: ShardId) -> u64 {
+        let player = resident(&self.configs[0].map, shard);
+        let number = RequestNo(self.requests + 1);
+        let (client, deadline) = (ClientId(9), self.now().wall.plus(10_000));
+        let envelope = Envelope { client, number, floor: number, deadline, player, command: Command::Register };
+        self.ask(node, RequestBody::Command { shard, envelope })
+    }
+
+    /// Sends a player's command to the only shard.
+    pub fn command(&mut self, node: NodeId, command: Command) {
+        let number = RequestNo(self.requests + 1);
+        let (client, deadline) = (ClientId(9), self.now().wall.plus(10_000));
+        let player = PlayerName::new("scrat").unwrap();
+        let envelope = Envelope { client, number, floor: number, deadline, player, command };
+        self.ask(node, RequestBody::Command { shard: ShardId(1), envelope });
+        self.settle();
+    }
+
+    /// Claims one field in each of this many chunks of the only shard; returns the fields.
+    pub fn claim(&mut self, node: NodeId, chunks: u32) -> Vec<FieldId> {
+        let terrain = TerrainMap::new(WorldSeed(7));
+        let claimable = |nth| {
+            let in_row = (nth * 64..nth * 64 + 64).map(|x| FieldId::new(x, 0).unwrap());
+            in_row.into_iter().find(|field| terrain.at(*field).claimable()).unwrap()
+        };
+        let fields: Vec<FieldId> = (0..chunks).map(claimable).collect();
+        for field in &fields {
+            self.command(node, Command::Claim { field: *field, character: CharacterId(0) });
+        }
+        fields
+    }
+
+    /// Reads a field of `shard`.
+    pub fn look(&mut self, node: NodeId, shard: ShardId, level: Level) -> u64 {
+        let field = field_of(&self.configs[0].map, shard);
+        self.ask(
+            node,
+            RequestBody::Read { shard, query: Query::Field(field), level, after: Slot::ZERO, past: Vec::new() },
+        )
+    }
+
+    /// The answer to the request with this id, if there is one.
+    pub fn answer(&self, id: u64) -> Option<&AnswerBody> {
+        self.answers.iter().find(|(_, answer)| answer.id == id).map(|(_, answer)| &answer.body)
+    }
+}
+
+/// The first of many nodes, with its share of the shards.
+pub(crate) fn of_many(nodes: u32, shards: u32) -> Host {
+    let all: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
+    start(config(N1, nodes, &ShardMap::initial(shards, &all, 3).unwrap()), Mono(0))
+}
+
+/// Starts a node with empty stores.
+fn start(config: HostConfig, now: Mono) -> Host {
+    let empty = |info: &ShardInfo| RecoveredShard {
+        info: info.clone(),
+        recovered: Recovered::fresh(),
+        stored: None,
+        staged: None,
+    };
+    let own = config.first_map.shards().iter().filter(|info| info.voters.contains(&config.me));
+    let shards = own.map(empty).collect();
+    Host::new(config, shards, at(now)).unwrap()
+}
+
+/// Both clocks show the same time.
+pub(crate) fn at(mono: Mono) -> Now {
+    Now { mono, wall: Millis(1_000_000 + mono.0 / MS) }
+}
+
+/// A player whose wallet is in `shard`.
+fn resident(map: &ShardMap, shard: ShardId) -> PlayerName {
+    let here = |name: &PlayerName| map.shard_of(world::Bucket::of_player(WorldSeed(7), name)).shard == shard;
+    (0..10_000).map(|nth| PlayerName::new(&format!("p{nth}")).unwrap()).find(here).unwrap()
+}
+
+/// A field that is in `shard`.
+fn field_of(map: &ShardMap, shard: ShardId) -> FieldId {
+    let bucket = |field: &FieldId| world::Bucket::of_chunk(WorldSeed(7), field.chunk());
+    let here = |field: &FieldId| map.shard_of(bucket(field)).shard == shard;
+    (0..10_000).map(|nth| FieldId::new(nth * 64, 0).unwrap()).find(here).unwrap()
+}

@@ -1,0 +1,66 @@
+//! The effects of one turn, sorted by kind for assertions.
+
+use crate::{Effect, Host, LogRead, Now, PartRead, StoredLevels, Write};
+use paxos::{Incarnation, NodeId, Slot};
+use placement::{Founding, Membership, ShardId};
+use shard::CheckpointDelta;
+use wire::peer::{Frame, PartOf};
+use wire::{News, PeerRefusal};
+
+#[derive(Debug, Default)]
+pub(crate) struct Turn {
+    pub frames: Vec<(NodeId, Frame)>,
+    pub bulk: Vec<(NodeId, Frame)>,
+    pub write: Option<Write>,
+    pub log_reads: Vec<LogRead>,
+    pub releases: Vec<(ShardId, Slot)>,
+    pub cuts: Vec<(ShardId, CheckpointDelta)>,
+    pub part_reads: Vec<PartRead>,
+    pub let_go: Vec<ShardId>,
+    pub stagings: Vec<PartOf>,
+    pub memberships: Vec<(ShardId, Membership)>,
+    pub meetings: Vec<(NodeId, Incarnation)>,
+    pub founding: Option<Founding>,
+    pub keep: Option<StoredLevels>,
+    pub stores_boots: bool,
+    pub trusted: bool,
+    pub rolled_back_by: Option<NodeId>,
+    pub differing: Vec<(ShardId, Slot, NodeId)>,
+    pub refused: Vec<(NodeId, PeerRefusal)>,
+    pub news: Vec<News>,
+    /// Whether there was any effect but messages and the log write.
+    pub is_notable: bool,
+}
+
+impl Turn {
+    /// Ends the turn of `host`.
+    pub fn of(host: &mut Host, now: Now) -> Self {
+        let mut turn = Self::default();
+        for effect in host.finish_turn(now) {
+            turn.is_notable |= !matches!(effect, Effect::Send(..) | Effect::Write(_) | Effect::SendAnswers);
+            match effect {
+                Effect::Send(to, frame) => turn.frames.push((to, frame)),
+                Effect::SendPart(to, frame) => turn.bulk.push((to, frame)),
+                Effect::Write(write) => turn.write = Some(write),
+                Effect::ReadLog(read) => turn.log_reads.push(read),
+                Effect::Truncate(shard, slot) => turn.releases.push((shard, slot)),
+                Effect::Checkpoint(shard, delta) => turn.cuts.push((shard, delta)),
+                Effect::ReadPart(read) => turn.part_reads.push(read),
+                Effect::ReleaseSnapshot(shard) => turn.let_go.push(shard),
+                Effect::StagePart(part) => turn.stagings.push(part),
+                Effect::StoreMemberships(memberships) => turn.memberships = memberships,
+                Effect::StoreIncarnation(node, incarnation) => turn.meetings.push((node, incarnation)),
+                Effect::StoreFounding(founding) => turn.founding = Some(founding),
+                Effect::StoreLevels(levels) => turn.keep = Some(levels),
+                Effect::StoreBoots(_) => turn.stores_boots = true,
+                Effect::TrustDisk => turn.trusted = true,
+                Effect::DiscardDisk(by) => turn.rolled_back_by = Some(by),
+                Effect::Diverged(shard, slot, node) => turn.differing.push((shard, slot, node)),
+                Effect::Disconnect(node, why) => turn.refused.push((node, why)),
+                Effect::Publish(news) => turn.news = news,
+                _ => {}
+            }
+        }
+        turn
+    }
+}

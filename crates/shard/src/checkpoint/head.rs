@@ -1,0 +1,76 @@
+//! The head of a checkpoint: the engine's own state, which every checkpoint rewrites.
+
+use super::{RestoreError, StoredCheckpoint};
+use crate::log::{Batch, Genesis, Item};
+use paxos::{Configuration, Recovered, Slot, Value};
+use placement::Ended;
+use primitives::{FeatureLevel, Millis};
+use serde::{Deserialize, Serialize};
+use wire::codec::{self, CodecError};
+
+/// The format while the log is at the first feature level.
+pub(super) const FIRST_FORMAT: u32 = 3;
+/// The same format, followed by the log's level.
+pub(super) const LEVELLED_FORMAT: u32 = 4;
+
+/// The fields after `since` are omitted while they have their defaults, so that the first release can read the head.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Head {
+    pub version: u32,
+    pub log_time: Millis,
+    pub genesis: Option<Box<Genesis>>,
+    pub configuration: Option<Box<Configuration>>,
+    pub since: Slot,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub level: FeatureLevel,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub checksum: Option<u64>,
+    #[serde(rename = "past", default, skip_serializing_if = "is_default")]
+    pub history: RangeHistory,
+}
+
+/// The splits and merges of a shard's range.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "Past")]
+pub(crate) struct RangeHistory {
+    /// Whether the shard was ever split. Its log may then hold items for buckets that it has lost.
+    pub split: bool,
+    /// The shards that were merged into this one.
+    pub ended: Ended,
+    /// The slot at which the shard froze, to be merged into its left neighbour.
+    pub frozen: Option<Slot>,
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+impl Head {
+    /// The format of a head whose log is at `level`.
+    pub fn format(level: FeatureLevel) -> u32 {
+        if level == FeatureLevel::FIRST { FIRST_FORMAT } else { LEVELLED_FORMAT }
+    }
+
+    pub fn decode(bytes: &[u8]) -> Result<Self, RestoreError> {
+        let head: Self = codec::decode("checkpoint's head", bytes)?;
+        let is_known = [FIRST_FORMAT, LEVELLED_FORMAT].contains(&head.version);
+        if is_known { Ok(head) } else { Err(RestoreError::Version { found: head.version }) }
+    }
+}
+
+/// A shard's genesis according to its checkpoint or else its log, and whether the shard was split since; `None` if neither has it yet.
+pub fn stored_genesis(
+    stored: Option<&StoredCheckpoint>,
+    recovered: &Recovered,
+) -> Result<Option<(Genesis, bool)>, CodecError> {
+    if let Some(stored) = stored {
+        let head: Head = codec::decode("checkpoint's head", &stored.head)?;
+        return Ok(head.genesis.map(|genesis| (*genesis, head.history.split)));
+    }
+    // The genesis is in the very first batch.
+    let mut values = recovered.entries.values();
+    let first = values.find_map(|(_, value)| if let Value::Command(bytes) = value { Some(bytes) } else { None });
+    let Some(first) = first else { return Ok(None) };
+    let genesis = |item| if let Item::Genesis(genesis) = item { Some((*genesis, false)) } else { None };
+    Ok(Batch::decode(first)?.items.into_iter().find_map(genesis))
+}

@@ -1,0 +1,120 @@
+//! The format of a shard's checkpoint: a small head, and pages that are written only when they change.
+//!
+//! | module | content |
+//! |---|---|
+//! | `head` | the part that every checkpoint rewrites |
+//! | `page_buffer` | the pages of one delta, in a single allocation |
+
+mod head;
+mod page_buffer;
+
+pub use head::stored_genesis;
+pub(crate) use head::{Head, RangeHistory};
+pub(crate) use page_buffer::PageBuffer;
+
+use crate::game::{PageError, PageHome};
+use bytes::Bytes;
+use paxos::Slot;
+use placement::ShardId;
+use primitives::{Bucket, WorldSeed};
+use wire::codec::CodecError;
+
+/// The first byte of the keys of the request table's pages. The game's keys begin with lower bytes.
+pub(crate) const CLIENT_TAG: u8 = 0xC0;
+/// The key of the directory's page.
+pub(crate) const DIRECTORY_TAG: u8 = 0xD0;
+
+/// The difference between a checkpoint and the one before it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CheckpointDelta {
+    /// The last slot that the checkpoint includes.
+    pub slot: Slot,
+    /// The new head.
+    pub head: Bytes,
+    /// The pages that changed; `None` deletes a page.
+    pub pages: Vec<(Bytes, Option<Bytes>)>,
+    /// The split or merge at this slot, which must be stored in the same transaction.
+    pub range_change: Option<RangeChange>,
+}
+
+/// The other shard's side of a split or merge.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RangeChange {
+    /// A child shard was split off.
+    Split(Box<ChildCheckpoint>),
+    /// This shard, with its last delta, was merged in.
+    Merged(ShardId, Box<CheckpointDelta>),
+}
+
+/// The first checkpoint of a child shard, apart from the pages that it takes from its parent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ChildCheckpoint {
+    /// The child shard.
+    pub shard: ShardId,
+    /// The number of its first configuration.
+    pub number: u64,
+    /// Its head.
+    pub head: Bytes,
+    /// The pages that only the child has.
+    pub pages: Vec<(Bytes, Option<Bytes>)>,
+    pub(crate) seed: WorldSeed,
+    pub(crate) first: Bucket,
+}
+
+impl ChildCheckpoint {
+    /// Whether the parent keeps the page with this key, and whether the child gets it.
+    pub fn share(&self, key: &[u8]) -> (bool, bool) {
+        let home = match key.first() {
+            Some(&CLIENT_TAG) => PageHome::Both,
+            Some(&DIRECTORY_TAG) => PageHome::Parent,
+            _ => PageHome::of(self.seed, key),
+        };
+        match home {
+            PageHome::Bucket(bucket) => (bucket < self.first, bucket >= self.first),
+            PageHome::Both => (true, true),
+            PageHome::Parent => (true, false),
+        }
+    }
+}
+
+/// Whether a merge moves the page with this key to the surviving shard. That shard rewrites the other pages.
+pub fn moves_in_merge(key: &[u8]) -> bool {
+    !matches!(key.first(), Some(&(CLIENT_TAG | DIRECTORY_TAG))) && !PageHome::is_summary(key)
+}
+
+/// A whole checkpoint, as the store returns it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct StoredCheckpoint {
+    /// The last slot that the checkpoint includes.
+    pub slot: Slot,
+    /// The head.
+    pub head: Bytes,
+    /// All pages but the chunks.
+    pub pages: Vec<(Bytes, Bytes)>,
+    /// The key of each chunk, and the prefix of its page that a restore needs. The rest stays on disk until it is used.
+    pub chunks: Vec<(Bytes, Bytes)>,
+}
+
+/// Why this version cannot use a checkpoint.
+#[derive(Debug, thiserror::Error)]
+pub enum RestoreError {
+    /// The head or a client's page cannot be decoded.
+    #[error("{0}")]
+    Codec(#[from] CodecError),
+    /// The game refused a page.
+    #[error("{0}")]
+    Page(#[from] PageError),
+    /// The head has the format of another version.
+    #[error(
+        "the checkpoint has format {found}; this program reads {} and {}",
+        head::FIRST_FORMAT,
+        head::LEVELLED_FORMAT
+    )]
+    Version {
+        /// The format found.
+        found: u32,
+    },
+    /// The key of a client's page has the wrong length.
+    #[error("a client's page has a key of {0} bytes")]
+    ClientKey(usize),
+}

@@ -1,0 +1,105 @@
+//! Items that wait for a prepared transaction to release a field, which usually takes milliseconds. A player who has learned of a commit
+//! can thus use the field at once, and other players need not retry.
+//!
+//! A transaction waits only for an earlier one that gives its player the field. In any other conflict the later transaction is refused,
+//! so there are no deadlocks.
+
+use crate::clock::Mono;
+use crate::game::Input;
+use crate::log::Item;
+use crate::log::proposals::Waiter;
+
+/// How long a command waits, in microseconds; then the rules refuse it. An outcome that was lost is sent again every quarter of a second.
+const COMMAND_WAIT: u64 = 600_000;
+/// How long a trade waits for another: long enough to elect a leader, but it must not be given up meanwhile.
+const TRANSACTION_WAIT: u64 = 2_000_000;
+/// The most items that wait; the rules refuse others at once.
+const ROOM: usize = 1_024;
+
+#[derive(Debug)]
+struct Entry {
+    item: Item,
+    waiter: Waiter,
+    /// `None` until the first look after it came.
+    until: Option<Mono>,
+}
+
+/// See the module's description.
+#[derive(Debug, Default)]
+pub(super) struct Blocked {
+    items: Vec<Entry>,
+}
+
+impl Blocked {
+    /// Whether there is room for one more item.
+    pub fn has_room(&self) -> bool {
+        self.items.len() < ROOM
+    }
+
+    /// Has an item wait.
+    pub fn add(&mut self, item: Item, waiter: Waiter) {
+        self.items.push(Entry { item, waiter, until: None });
+    }
+
+    /// The items that wait no longer, in the order in which they came: those that are not early any more, and those that have waited long enough.
+    pub fn take_ready(&mut self, now: Mono, is_blocked: impl Fn(&Item) -> bool) -> Vec<(Item, Waiter)> {
+        let is_due = |entry: &mut Entry| {
+            let is_command = entry.item.input().and_then(Input::field).is_some();
+            let patience = if is_command { COMMAND_WAIT } else { TRANSACTION_WAIT };
+            let until = *entry.until.get_or_insert(now.plus(patience));
+            now >= until || !is_blocked(&entry.item)
+        };
+        let due = self.items.extract_if(.., is_due);
+        due.map(|entry| (entry.item, entry.waiter)).collect()
+    }
+
+    /// When the first item has waited long enough.
+    pub fn next_deadline(&self) -> Option<Mono> {
+        self.items.iter().filter_map(|entry| entry.until).min()
+    }
+
+    /// How many items wait.
+    pub fn len(&self) -> usize {
+        self.items.len()
+    }
+
+    /// Drops all items; returns those who wait for them.
+    pub fn clear(&mut self) -> impl Iterator<Item = Waiter> + use<> {
+        std::mem::take(&mut self.items).into_iter().map(|entry| entry.waiter)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use world::errand::Chore;
+    use world::{Acorns, Command, Errand, ErrandId, FieldId, Millis};
+
+    fn errand(number: u64, chore: Chore) -> Item {
+        let id = ErrandId { player: "scrat".parse().unwrap(), number };
+        Item::Errand(Box::new(Errand { id, floor: 1, chore, funds: Acorns::ZERO }))
+    }
+
+    #[test]
+    fn items_wait_until_it_is_their_time_or_their_patience_is_over() {
+        let mut blocked = Blocked::default();
+        let due = |blocked: &mut Blocked, now, early: &[Item]| {
+            let due = blocked.take_ready(Mono(now), |item| early.contains(item));
+            due.into_iter().map(|(item, _)| item).collect::<Vec<_>>()
+        };
+        let field = FieldId::new(1, 1).unwrap();
+        let [a, b] = [1, 2].map(|number| errand(number, Chore::Do(Command::Abandon { field }, Millis(0))));
+        let c = errand(3, Chore::HoldFields(field.chunk(), Vec::new()));
+        let all = [a.clone(), b.clone(), c.clone()];
+        for item in all.clone() {
+            blocked.add(item, Waiter::Nobody);
+        }
+        assert_eq!((due(&mut blocked, 5, &all), blocked.next_deadline()), (vec![], Some(Mono(5 + COMMAND_WAIT))));
+        assert_eq!(due(&mut blocked, 6, &[a.clone(), c.clone()]), [b]);
+        assert_eq!(due(&mut blocked, 4 + COMMAND_WAIT, &all), []);
+        assert_eq!(due(&mut blocked, 5 + COMMAND_WAIT, &all), [a]);
+        assert_eq!(due(&mut blocked, 4 + TRANSACTION_WAIT, &all), []);
+        assert_eq!(due(&mut blocked, 5 + TRANSACTION_WAIT, &all), [c]);
+        assert_eq!((blocked.len(), blocked.next_deadline()), (0, None));
+    }
+}

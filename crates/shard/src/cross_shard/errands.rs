@@ -1,0 +1,130 @@
+//! Schedules a leader's errands and their retries, deduplicates what it has queued, and tracks the clients that wait for a report.
+
+use super::outbox::Outbox;
+use crate::effect::Origin;
+use crate::game::{Errand, ErrandId, Game, ShardSlot};
+use primitives::{Millis, PlayerName};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+/// The most errands in one round of retries.
+const RETRY_WINDOW: usize = 1_024;
+/// The most requests that wait for one report. A client that retries has abandoned its earlier attempts.
+const MAX_WAITING: usize = 8;
+
+#[derive(Debug, Default)]
+pub(super) struct Errands {
+    clients: BTreeMap<ErrandId, VecDeque<Origin>>,
+    /// For each player with unsent errands, the number of the first.
+    due: BTreeMap<PlayerName, u64>,
+    is_retry_due: bool,
+    /// The last errand of the previous round of retries; the next round continues after it.
+    cursor: Option<ErrandId>,
+    /// How many errands of that round still have no report.
+    outstanding: usize,
+    /// Whether errands of a former leader have yet to be sent by this one.
+    has_backlog: bool,
+    /// Other shards' errands that are queued or proposed.
+    queued: BTreeSet<ErrandId>,
+    /// Reports that are queued or proposed, each with the slot that decided it if the errand succeeded.
+    reports: BTreeMap<ErrandId, Option<ShardSlot>>,
+    /// Commit errands that were sent before the votes were in the log.
+    sent_early: BTreeSet<ErrandId>,
+}
+
+impl Errands {
+    pub fn new(leads: bool) -> Self {
+        Self { is_retry_due: leads, has_backlog: leads, ..Self::default() }
+    }
+
+    pub fn add_client(&mut self, id: ErrandId, origin: Origin) {
+        let clients = self.clients.entry(id).or_default();
+        if clients.len() >= MAX_WAITING {
+            clients.pop_front();
+        }
+        clients.push_back(origin);
+    }
+
+    pub fn take_clients(&mut self, id: ErrandId) -> impl Iterator<Item = Origin> + use<> {
+        self.clients.remove(&id).into_iter().flatten()
+    }
+
+    pub fn into_clients(self) -> impl Iterator<Item = Origin> {
+        self.clients.into_values().flatten()
+    }
+
+    /// The errand `first` has begun, and so may later ones of the same player.
+    pub fn mark_due(&mut self, first: ErrandId) {
+        if !self.sent_early.contains(&first) {
+            let number = self.due.entry(first.player).or_insert(first.number);
+            *number = first.number.min(*number);
+        }
+    }
+
+    pub fn retry(&mut self) {
+        self.is_retry_due = true;
+    }
+
+    /// Sends the new errands, and a round of retries if one is due.
+    pub fn send_due(&mut self, now: Millis, game: &Game, outbox: &mut Outbox) {
+        for (player, first) in std::mem::take(&mut self.due) {
+            let before = ErrandId { player, number: first.saturating_sub(1) };
+            for errand in game.errands(Some(before)).take_while(|errand| errand.id.player == player) {
+                outbox.send_errand(errand.leaving(now));
+            }
+        }
+        if std::mem::take(&mut self.is_retry_due) {
+            let round: Vec<_> = game.errands(self.cursor).take(RETRY_WINDOW).collect();
+            self.cursor = round.last().filter(|_| round.len() == RETRY_WINDOW).map(|errand| errand.id);
+            self.outstanding = round.len();
+            self.has_backlog &= self.cursor.is_some();
+            for errand in round {
+                outbox.send_errand(errand.leaving(now));
+            }
+        }
+    }
+
+    /// Sends commit errands that are not in the replicated state yet.
+    pub fn send_early(&mut self, errands: Vec<Errand>, outbox: &mut Outbox) {
+        for errand in errands {
+            self.sent_early.insert(errand.id);
+            outbox.send_errand(errand);
+        }
+    }
+
+    pub fn was_sent_early(&self, id: ErrandId) -> bool {
+        self.sent_early.contains(&id)
+    }
+
+    /// Returns whether another shard's errand is not queued yet, and notes that it is now.
+    pub fn accept(&mut self, id: ErrandId) -> bool {
+        self.queued.insert(id)
+    }
+
+    pub fn note_chosen(&mut self, id: ErrandId) {
+        self.queued.remove(&id);
+    }
+
+    /// Returns whether the report is not queued yet, and notes that it is now.
+    pub fn accept_report(&mut self, id: ErrandId, succeeded_at: Option<ShardSlot>) -> bool {
+        let is_new = self.reports.insert(id, succeeded_at).is_none();
+        // A backlog may have thousands of errands, so the next round starts once half of this one is answered.
+        self.outstanding = self.outstanding.saturating_sub(usize::from(is_new));
+        self.is_retry_due |= self.has_backlog && self.outstanding < RETRY_WINDOW / 2;
+        is_new
+    }
+
+    pub fn note_report_chosen(&mut self, id: ErrandId) {
+        self.reports.remove(&id);
+        self.sent_early.remove(&id);
+    }
+
+    /// Whether the errand's report is queued or proposed.
+    pub fn is_reported(&self, id: ErrandId) -> bool {
+        self.reports.contains_key(&id)
+    }
+
+    /// The slot at which the errand succeeded, if its report is queued or proposed.
+    pub fn succeeded_at(&self, id: ErrandId) -> Option<ShardSlot> {
+        *self.reports.get(&id)?
+    }
+}

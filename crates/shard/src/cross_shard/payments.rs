@@ -1,0 +1,92 @@
+//! Schedules a leader's payments and their retries, and deduplicates the payments and acknowledgements that it has queued.
+
+use super::outbox::Outbox;
+use crate::game::{Channel, Game, Payment};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// The most payments in one round of retries. A shard that is down for hours must not keep its debtors busy.
+const RETRY_WINDOW: usize = 1_024;
+
+#[derive(Debug, Default)]
+pub(super) struct Payments {
+    /// The number of the unacknowledged payment that was sent on each channel.
+    sent: BTreeMap<Channel, u64>,
+    /// The channels on which a new payment may be due.
+    due: BTreeSet<Channel>,
+    is_retry_due: bool,
+    /// The last channel of the previous round of retries; the next round continues after it.
+    cursor: Option<Channel>,
+    /// Other shards' payments that are queued or proposed.
+    queued: BTreeSet<(Channel, u64)>,
+    /// Acknowledgements that are queued or proposed.
+    acks: BTreeSet<(Channel, u64)>,
+}
+
+fn channel(payment: &Payment) -> Channel {
+    (payment.from, payment.player)
+}
+
+impl Payments {
+    pub fn new(leads: bool) -> Self {
+        Self { is_retry_due: leads, ..Self::default() }
+    }
+
+    pub fn mark_due(&mut self, channel: Channel) {
+        self.due.insert(channel);
+    }
+
+    pub fn retry(&mut self) {
+        self.is_retry_due = true;
+    }
+
+    /// Sends a round of retries if one is due, and the new payments.
+    pub fn send_due(&mut self, game: &Game, outbox: &mut Outbox) {
+        let window = |after| game.payments(after).take(RETRY_WINDOW).collect();
+        for payment in self.take_due(window, |channel| game.payment(channel)) {
+            outbox.pay(payment);
+        }
+    }
+
+    /// `window` returns one round of the payments in flight after a channel, `in_flight` the payment of one channel.
+    fn take_due(
+        &mut self,
+        window: impl Fn(Option<Channel>) -> Vec<Payment>,
+        in_flight: impl Fn(Channel) -> Option<Payment>,
+    ) -> Vec<Payment> {
+        let mut due = Vec::new();
+        if std::mem::take(&mut self.is_retry_due) {
+            due = window(self.cursor);
+            self.cursor = due.last().filter(|_| due.len() == RETRY_WINDOW).map(channel);
+            self.sent.extend(due.iter().map(|payment| (channel(payment), payment.seq)));
+        }
+        for channel in std::mem::take(&mut self.due) {
+            match in_flight(channel) {
+                Some(payment) if self.sent.insert(channel, payment.seq) != Some(payment.seq) => due.push(payment),
+                Some(_) => {}
+                None => _ = self.sent.remove(&channel),
+            }
+        }
+        due
+    }
+
+    /// Returns whether another shard's payment is not queued yet, and notes that it is now.
+    pub fn accept(&mut self, payment: &Payment) -> bool {
+        self.queued.insert((channel(payment), payment.seq))
+    }
+
+    pub fn note_chosen(&mut self, payment: &Payment) {
+        self.queued.remove(&(channel(payment), payment.seq));
+    }
+
+    /// Returns whether the acknowledgement is for the payment in flight and is not queued yet, and notes that it is now.
+    pub fn accept_ack(&mut self, channel: Channel, seq: u64) -> bool {
+        self.sent.get(&channel) == Some(&seq) && self.acks.insert((channel, seq))
+    }
+
+    pub fn note_ack_chosen(&mut self, channel: Channel, seq: u64) {
+        self.acks.remove(&(channel, seq));
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,146 @@
+//! Applies an input to the game, and reports what changed as events.
+
+use super::{Channel, Game, Input, ShardSlot};
+use paxos::Slot;
+use placement::ShardId;
+use primitives::{Bucket, FieldId, Millis, PlayerName};
+use wire::{ClientId, RequestNo, Ticket};
+use world::land::Payment;
+use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
+
+/// The reply to the sender of an input.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Output {
+    /// The outcome of a client's request.
+    Outcome(Outcome),
+    /// The payment is in the wallet.
+    Received(Payment),
+    /// The errand has run.
+    Ran(Box<Run>),
+    /// The sender needs no reply.
+    Nothing,
+}
+
+/// A change that `apply` has made. Watches, the view cache, the gateway's subscription and the cross-shard outbox all follow the state
+/// by these events alone.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Event {
+    /// A field has changed.
+    FieldChanged(FieldChange),
+    /// A payment may be due from this bucket to this player.
+    PaymentDue(Channel),
+    /// This errand has begun, and so may later ones of the same player.
+    ErrandsBegun(ErrandId),
+    /// A command that waited for other shards has its outcome.
+    CommandEnded(Box<CommandEnded>),
+}
+
+/// See [`Event::FieldChanged`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FieldChange {
+    /// The field.
+    pub field: FieldId,
+    /// The change of owner, if there was one.
+    pub shift: Option<Shift>,
+}
+
+/// See [`Event::CommandEnded`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct CommandEnded {
+    /// The client's request; zeros if the game began the errand by itself.
+    pub request: (ClientId, RequestNo),
+    /// The errand that [`Outcome::UnderWay`] named.
+    pub errand: ErrandId,
+    /// The final outcome.
+    pub outcome: Outcome,
+    /// The slots of the shards that decided the outcome.
+    pub decided_at: Vec<ShardSlot>,
+}
+
+impl Game {
+    /// The inputs that follow belong to this slot.
+    pub(crate) fn begin_slot(&mut self, slot: Slot) {
+        self.0.begin(slot.0);
+    }
+
+    /// Applies `input` at log time `now`, and appends its events. [`Input::chunk`] must be in memory.
+    pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
+        let land = &mut self.0;
+        let asker = |ticket: &Ticket| Asker(ticket.client.0, ticket.number.0);
+        let (player, outcome) = match input {
+            Input::Command(envelope) => {
+                let asker = Asker(envelope.client.0, envelope.number.0);
+                (&envelope.player, land.apply_for(asker, now, &envelope.player, &envelope.command))
+            }
+            Input::Bargain(ticket, bargain) => {
+                (&ticket.player, land.bargain(asker(ticket), now, ticket.player, bargain))
+            }
+            Input::Purchase(ticket, purchase) => {
+                (&ticket.player, land.purchase(asker(ticket), now, ticket.player, *purchase))
+            }
+            Input::Payment(payment) => {
+                land.receive(payment);
+                return Output::Received(*payment);
+            }
+            Input::PaymentAck(bucket, player, seq) => {
+                land.settle(bucket, player, seq);
+                events.push(Event::PaymentDue((bucket, *player)));
+                return Output::Nothing;
+            }
+            Input::Errand(errand) => return land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
+            Input::Report(report, at) => return concluded(land.conclude(report, mark(at)), events),
+            Input::Abort(id) => return concluded(land.give_up(*id), events),
+        };
+        self.push_events(player, &outcome, events);
+        Output::Outcome(outcome)
+    }
+
+    fn push_events(&self, player: &PlayerName, outcome: &Outcome, events: &mut Vec<Event>) {
+        match outcome {
+            Outcome::Done { deed, field: view } => {
+                let (field, shift) = (view.field, Shift::of(*deed, player, view.owner.as_ref()));
+                events.push(Event::FieldChanged(FieldChange { field, shift }));
+                match deed {
+                    Deed::Harvested(_) => {
+                        events.push(Event::PaymentDue((Bucket::of_chunk(self.0.seed(), field.chunk()), *player)));
+                    }
+                    // A purchase pays the seller in its errand.
+                    Deed::Bought(_)
+                    | Deed::Claimed
+                    | Deed::Planted
+                    | Deed::Tended
+                    | Deed::Built
+                    | Deed::Offered
+                    | Deed::Abandoned => {}
+                }
+            }
+            Outcome::UnderWay(errand) => events.push(Event::ErrandsBegun(*errand)),
+            Outcome::Registered { .. } | Outcome::Rejected(_) | Outcome::Trade(_) | Outcome::Agreed => {}
+        }
+    }
+}
+
+fn ran(run: Run, events: &mut Vec<Event>) -> Output {
+    events.extend(run.changes.iter().map(|&(field, shift)| Event::FieldChanged(FieldChange { field, shift })));
+    events.extend(run.owes.map(Event::PaymentDue));
+    Output::Ran(Box::new(run))
+}
+
+fn concluded(concluded: Option<Concluded>, events: &mut Vec<Event>) -> Output {
+    let Concluded { ended, begun, owes } = concluded.unwrap_or_default();
+    events.extend(begun.map(Event::ErrandsBegun));
+    events.extend(owes.map(Event::PaymentDue));
+    if let Some((Asker(client, number), errand, outcome, marks)) = ended {
+        let (request, decided_at) = ((ClientId(client), RequestNo(number)), shard_slots(&marks));
+        events.push(Event::CommandEnded(Box::new(CommandEnded { request, errand, outcome, decided_at })));
+    }
+    Output::Nothing
+}
+
+pub(super) fn mark((shard, slot): ShardSlot) -> Mark {
+    Mark(shard.0, slot.0)
+}
+
+pub(super) fn shard_slots(marks: &[Mark]) -> Vec<ShardSlot> {
+    marks.iter().map(|mark| (ShardId(mark.0), Slot(mark.1))).collect()
+}

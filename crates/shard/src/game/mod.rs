@@ -1,0 +1,70 @@
+//! The engine's interface to the game. No other module of `shard`, and none of `host`, imports `world`.
+//!
+//! The engine orders [`Input`]s, passes them to [`Game::apply`] and reads the [`Event`]s that result. It stores the game's pages and
+//! answers queries from them without interpreting either.
+//!
+//! | module | content |
+//! |---|---|
+//! | `input` | the log items that the game applies, with their routing and feature level |
+//! | `apply` | `apply`, its outputs and its events |
+//! | `queries` | answers to queries, and the chunks that they need |
+//! | `pending` | the payments, errands and transactions that wait for other shards |
+//! | `pages` | checkpoint pages, eviction, split and merge |
+//! | `checksum` | the game's part of the rolling checksum |
+
+mod apply;
+mod checksum;
+mod input;
+mod pages;
+mod pending;
+mod queries;
+
+pub use apply::{CommandEnded, Event, FieldChange, Output};
+pub use input::{Input, ShardSlot};
+pub(crate) use pages::PageHome;
+pub(crate) use pending::Channel;
+pub(crate) use queries::{is_local, scanned_chunks};
+// The values that the engine stores or carries without interpreting them.
+pub use world::land::{PageError, Payment};
+pub use world::rules::version::check as check_rules_version;
+pub use world::{Bargain, Block, Errand, ErrandId, Outcome, Purchase, Report, RuleBook, Zoom};
+
+use primitives::{FeatureLevel, WorldSeed};
+use world::Land;
+
+/// The game state of one shard.
+#[derive(Debug)]
+pub struct Game(Land);
+
+impl Game {
+    pub(crate) fn new(seed: WorldSeed, rules: RuleBook, level: FeatureLevel) -> Self {
+        let mut game = Self(Land::new(seed, rules));
+        game.raise(level);
+        game
+    }
+
+    /// The log has reached this feature level.
+    pub(crate) fn raise(&mut self, level: FeatureLevel) {
+        self.0.raise(level);
+    }
+
+    /// Puts these rules into force.
+    pub(crate) fn adopt(&mut self, rules: RuleBook) {
+        self.0.adopt(rules);
+    }
+
+    /// The rules in force.
+    pub fn rules(&self) -> &RuleBook {
+        self.0.rules()
+    }
+
+    /// The number of owned fields, which is the shard's size for placement.
+    pub fn owned_fields(&self) -> u64 {
+        self.0.owned_fields()
+    }
+
+    /// The whole game state, for checkers and offline tools. The engine does not use it.
+    pub fn land(&self) -> &Land {
+        &self.0
+    }
+}

@@ -1,0 +1,80 @@
+//! The game's view of work that spans shards: unacknowledged payments, open errands, transactions and the fields that they lock.
+
+use super::apply::{mark, shard_slots};
+use super::{Game, Input, ShardSlot};
+use primitives::{Bucket, PlayerName};
+use world::land::Payment;
+use world::{Errand, ErrandId, Outcome, Report};
+
+/// The bucket that pays, and the player who is paid. A channel has at most one payment in flight.
+pub(crate) type Channel = (Bucket, PlayerName);
+
+/// A transaction for which every participant has voted yes.
+pub(crate) struct Commit {
+    pub outcome: Outcome,
+    /// The slots that hold the votes.
+    pub votes: Vec<ShardSlot>,
+    /// The errands that tell the participants to commit.
+    pub errands: Vec<Errand>,
+}
+
+impl Game {
+    /// The payments in flight, by channel, beginning after `after`.
+    pub(crate) fn payments(&self, after: Option<Channel>) -> impl Iterator<Item = Payment> {
+        self.0.payments_after(after)
+    }
+
+    pub(crate) fn payment(&self, (from, player): Channel) -> Option<Payment> {
+        self.0.payment(from, player)
+    }
+
+    pub(crate) fn has_received(&self, payment: &Payment) -> bool {
+        self.0.has_received(payment)
+    }
+
+    /// The errands without a report, in order, beginning after `after`.
+    pub(crate) fn errands(&self, after: Option<ErrandId>) -> impl Iterator<Item = Errand> {
+        self.0.errands_after(after)
+    }
+
+    pub(crate) fn awaits_report(&self, id: ErrandId) -> bool {
+        self.0.errand(id).is_some()
+    }
+
+    /// The report of another shard's errand, if it has already run here.
+    pub(crate) fn report_of(&self, errand: &Errand) -> Option<Report> {
+        self.0.report(errand)
+    }
+
+    /// The outcome that a client may learn from `report` before the report is in the log.
+    pub(crate) fn early_outcome(&self, report: &Report) -> Option<Outcome> {
+        self.0.heard(report)
+    }
+
+    /// The transaction to which an open errand belongs.
+    pub(crate) fn transaction_of(&self, errand: ErrandId) -> Option<ErrandId> {
+        self.0.deal_of(errand)
+    }
+
+    /// Whether a participant has yet to vote. `is_reported` names the reports that have arrived but are not applied.
+    pub(crate) fn lacks_votes(&self, transaction: ErrandId, is_reported: impl Fn(ErrandId) -> bool) -> bool {
+        self.0.lacks_votes(transaction, is_reported)
+    }
+
+    /// The commit of the transaction of `errand`, if all votes are yes. `yes_at` locates the yes votes that are not applied.
+    pub(crate) fn commit(&self, errand: ErrandId, yes_at: impl Fn(ErrandId) -> Option<ShardSlot>) -> Option<Commit> {
+        let decided = self.0.decided(errand, |vote| yes_at(vote).map(mark))?;
+        Some(Commit { outcome: decided.outcome, votes: shard_slots(&decided.marks), errands: decided.hand_overs })
+    }
+
+    /// Whether `input` should wait for a prepared transaction to be resolved. `is_complete` is false while a former leader's entries
+    /// may still prepare one.
+    pub(crate) fn is_blocked(&self, input: Input<'_>, is_complete: impl FnOnce() -> bool) -> bool {
+        if let Input::Errand(Errand { chore, .. }) = input
+            && !chore.transfers().is_empty()
+        {
+            return !is_complete() || self.0.is_ahead(chore);
+        }
+        input.field().is_some_and(|field| self.0.is_being_traded(field))
+    }
+}

@@ -1,0 +1,125 @@
+//! Answers queries from the game state. `reads` decides when a query may be answered.
+
+use super::Game;
+use paxos::Slot;
+use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
+use std::collections::BTreeSet;
+use wire::{Holdings, Query, Reply};
+use world::{FieldView, Zoom};
+
+/// Whether a shard that `holds` these buckets can answer `query`. For a rectangle or a player's land, each shard answers for its part.
+pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) -> bool) -> bool {
+    let holds_field = |field: &FieldId| holds(Bucket::of_chunk(seed, field.chunk()));
+    match query {
+        Query::Field(field) => holds_field(field),
+        Query::Fields(fields) => fields.chunk_by(|a, b| a.chunk() == b.chunk()).all(|run| holds_field(&run[0])),
+        Query::Player(player) | Query::Purse(player, _) | Query::Trades(player) => {
+            holds(Bucket::of_player(seed, player))
+        }
+        Query::View(_)
+        | Query::Changes { .. }
+        | Query::Holdings(_)
+        | Query::Dues(_)
+        | Query::Estate(_)
+        | Query::Census(_) => true,
+    }
+}
+
+/// The number of chunks that answering `query` scans.
+pub(crate) fn scanned_chunks(query: &Query) -> usize {
+    match query {
+        Query::View(rect) | Query::Changes { rect, .. } => rect.chunks().count(),
+        Query::Census(block) if block.zoom() < Zoom::CHUNKS => block.chunks().count(),
+        Query::Field(_)
+        | Query::Fields(_)
+        | Query::Player(_)
+        | Query::Purse(..)
+        | Query::Holdings(_)
+        | Query::Dues(_)
+        | Query::Estate(_)
+        | Query::Trades(_)
+        | Query::Census(_) => 0,
+    }
+}
+
+impl Game {
+    /// The chunks to load before `query` is answered. For [`Query::Changes`], `changed` lists the fields, if they are known.
+    pub(crate) fn missing_for(&self, query: &Query, changed: Option<&BTreeSet<FieldId>>) -> BTreeSet<ChunkId> {
+        match query {
+            Query::Field(field) => self.missing([field.chunk()].into_iter()),
+            Query::Fields(fields) => {
+                self.missing(fields.chunk_by(|a, b| a.chunk() == b.chunk()).map(|run| run[0].chunk()))
+            }
+            Query::View(rect) | Query::Changes { rect, .. } => match changed {
+                Some(fields) => self.missing(fields.iter().map(|field| field.chunk())),
+                None => self.missing(rect.chunks()),
+            },
+            Query::Census(block) if block.zoom() < Zoom::CHUNKS => self.missing(block.chunks()),
+            Query::Player(_)
+            | Query::Purse(..)
+            | Query::Holdings(_)
+            | Query::Dues(_)
+            | Query::Estate(_)
+            | Query::Census(_)
+            | Query::Trades(_) => BTreeSet::new(),
+        }
+    }
+
+    /// Answers `query` at log time `now`, for the chunks that this shard `holds`. `changed` is as for [`Game::missing_for`].
+    pub(crate) fn answer(
+        &self,
+        now: Millis,
+        query: &Query,
+        changed: Option<BTreeSet<FieldId>>,
+        holds: impl Fn(ChunkId) -> bool,
+    ) -> Reply {
+        let land = &self.0;
+        match query {
+            Query::Field(field) => Reply::Field(land.field(*field)),
+            Query::Fields(fields) => Reply::Fields(land.fields(fields).collect()),
+            Query::View(rect) => Reply::View(land.fields_in(*rect, holds).into_iter().collect()),
+            Query::Changes { rect, .. } => Reply::Changes(match changed {
+                Some(fields) => fields.into_iter().map(|field| land.field(field)).collect(),
+                None => land.touched_in(*rect, holds).into_iter().collect(),
+            }),
+            Query::Player(player) => Reply::Player(land.player(player)),
+            Query::Purse(player, dues) => Reply::Purse(land.player(player), land.lacks(player, dues)),
+            Query::Holdings(player) => Reply::Holdings(self.holdings(player)),
+            Query::Dues(player) => Reply::Dues(land.holdings(player).0, land.dues(player)),
+            Query::Estate(player) => Reply::Estate(land.estate(player).to_vec()),
+            Query::Census(block) => Reply::Census(land.census(*block)),
+            Query::Trades(player) => Reply::Trades(land.trades(player, now)),
+        }
+    }
+
+    /// Whether `query` concerns something that an unresolved transaction prepared at or before slot `by`. A list of trades can show a
+    /// transaction as under way, so it is undecided only while it `may_wait`.
+    pub(crate) fn is_undecided(&self, query: &Query, Slot(by): Slot, may_wait: bool) -> bool {
+        let land = &self.0;
+        match query {
+            Query::Field(field) => land.is_undecided(*field, by),
+            Query::Fields(fields) => fields.iter().any(|field| land.is_undecided(*field, by)),
+            Query::View(rect) => land.has_undecided(*rect, by),
+            Query::Holdings(player) | Query::Dues(player) | Query::Estate(player) => land.is_undecided_for(player, by),
+            Query::Trades(player) => may_wait && land.is_trading(player),
+            // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
+            // the wallet.
+            Query::Changes { .. } | Query::Census(_) | Query::Player(_) | Query::Purse(..) => false,
+        }
+    }
+
+    /// A field's current state; `None` if its chunk is not in memory.
+    pub(crate) fn field(&self, field: FieldId) -> Option<FieldView> {
+        (!self.is_evicted(field.chunk())).then(|| self.0.field(field))
+    }
+
+    /// What `player` holds in this shard; `None` while an unresolved transaction could change that.
+    pub fn settled_holdings(&self, player: &PlayerName) -> Option<Holdings> {
+        (!self.0.is_undecided_for(player, u64::MAX)).then(|| self.holdings(player))
+    }
+
+    fn holdings(&self, player: &PlayerName) -> Holdings {
+        let (fields, pending) = self.0.holdings(player);
+        Holdings { fields, pending }
+    }
+}

@@ -1,0 +1,135 @@
+//! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
+
+use crate::game::{Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, RuleBook};
+use bytes::Bytes;
+use paxos::{Configuration, Slot};
+use placement::ShardId;
+use primitives::{Bucket, FeatureLevel, Millis, PlayerName, WorldSeed};
+use serde::{Deserialize, Serialize};
+use wire::codec::{self, CodecError};
+use wire::{Envelope, Order, Ticket};
+
+/// Everything one turn decided for one shard.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Batch {
+    /// The leader's wall clock; log time is the maximum over the applied prefix.
+    pub time: Millis,
+    /// In the order in which they take effect.
+    pub items: Vec<Item>,
+}
+
+/// One thing that changes a shard's state.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Item {
+    /// A player's command.
+    Client(Envelope),
+    /// The first item of every shard's log.
+    Genesis(Box<Genesis>),
+    /// A payment from another shard's harvests arrives in a wallet here.
+    Receive(Payment),
+    /// A payment from this shard has arrived.
+    Settle {
+        /// The channel: the bucket in which the acorns grew.
+        bucket: Bucket,
+        /// The channel: the player to whom they belong.
+        player: PlayerName,
+        /// The payment's number.
+        seq: u64,
+    },
+    /// From here on the log is at this feature level.
+    Raise(FeatureLevel),
+    /// A change of the directory.
+    Order(Box<Order>),
+    /// A player of another shard has paid for something on this shard's land.
+    Errand(Box<Errand>),
+    /// What became of an errand of this shard. It was decided in that slot of that shard.
+    Report(Box<Report>, ShardId, Slot),
+    /// What a player wants concerning trades.
+    Bargain(Ticket, Box<Bargain>),
+    /// From here on these rules are in force, unless later ones are already.
+    Rules(Box<RuleBook>),
+    /// The shard's end, from this bucket on, becomes a shard of its own with these members. They are the shard's own: if
+    /// those have changed by now, nothing happens.
+    Split(Bucket, Box<Configuration>),
+    /// The shard changes no more: what it has is about to belong to the shard before it.
+    Freeze,
+    /// What that shard has, which froze at this slot, belongs to this one.
+    Absorb(ShardId, Slot),
+    /// Aborts a transaction that this shard coordinates, because a participant does not answer.
+    #[serde(rename = "GiveUp")]
+    Abort(ErrandId),
+    /// A player buys a field at the version that the player saw.
+    Purchase(Ticket, Purchase),
+}
+
+/// Who applies an item.
+enum Kind<'a> {
+    Game(Input<'a>),
+    Engine { since: FeatureLevel },
+}
+
+impl Item {
+    /// The item as an input of the game; `None` for an item of the engine.
+    pub fn input(&self) -> Option<Input<'_>> {
+        match self.kind() {
+            Kind::Game(input) => Some(input),
+            Kind::Engine { .. } => None,
+        }
+    }
+
+    /// The lowest feature level whose log may hold the item. The item that raises a log to a level is the first of that level.
+    pub fn since(&self) -> FeatureLevel {
+        match self.kind() {
+            Kind::Game(input) => input.since(),
+            Kind::Engine { since } => since,
+        }
+    }
+
+    fn kind(&self) -> Kind<'_> {
+        match self {
+            Self::Client(envelope) => Kind::Game(Input::Command(envelope)),
+            Self::Bargain(ticket, bargain) => Kind::Game(Input::Bargain(ticket, bargain)),
+            Self::Purchase(ticket, purchase) => Kind::Game(Input::Purchase(ticket, purchase)),
+            Self::Receive(payment) => Kind::Game(Input::Payment(payment)),
+            Self::Settle { bucket, player, seq } => Kind::Game(Input::PaymentAck(*bucket, player, *seq)),
+            Self::Errand(errand) => Kind::Game(Input::Errand(errand)),
+            Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
+            Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
+            Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
+            Self::Raise(level) => Kind::Engine { since: *level },
+            Self::Order(order) => Kind::Engine { since: order.since() },
+            Self::Rules(_) | Self::Split(..) | Self::Freeze | Self::Absorb(..) => {
+                Kind::Engine { since: FeatureLevel::LEVELLED }
+            }
+        }
+    }
+}
+
+impl From<Envelope> for Item {
+    fn from(envelope: Envelope) -> Self {
+        Self::Client(envelope)
+    }
+}
+
+/// What a shard is born with: a replica never reads a rule from its own files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Genesis {
+    /// The world's seed.
+    pub seed: WorldSeed,
+    /// The rule book in force.
+    pub rules: RuleBook,
+    /// The shard's first and last bucket.
+    pub buckets: (Bucket, Bucket),
+}
+
+impl Batch {
+    /// The batch as bytes for the log.
+    pub fn encode(&self) -> Bytes {
+        codec::encode(self)
+    }
+
+    /// Decodes a batch from the log. An error means that a node wrote something that this version cannot read.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode("batch", bytes)
+    }
+}

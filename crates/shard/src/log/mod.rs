@@ -1,0 +1,13 @@
+//! What a leader writes to a shard's log.
+//!
+//! | module | content |
+//! |---|---|
+//! | `batch` | the format of a slot |
+//! | `proposals` | the leader's queue, its batches in flight, and who waits for each item |
+//! | `log_clock` | the timestamps of batches |
+
+mod batch;
+pub(crate) mod log_clock;
+pub(crate) mod proposals;
+
+pub use batch::{Batch, Genesis, Item};

@@ -1,0 +1,100 @@
+//! Selects the changes that the node's own gateway has subscribed to.
+//!
+//! A replica keeps no state for the gateway. The host names the last slot that the gateway has been sent, and if the changes since then
+//! are no longer kept, the gateway is told to reload.
+
+use crate::game::{Block, FieldChange, Zoom};
+use crate::state::machine::StateMachine;
+use primitives::FieldId;
+use std::collections::BTreeSet;
+use wire::{News, news::Changes};
+
+/// The blocks that the gateway looks at.
+#[derive(Clone, Debug, Default)]
+pub struct SubscribedBlocks {
+    blocks: BTreeSet<Block>,
+    /// How many blocks of each level there are: most changes lie in sight of no more than one or two levels.
+    levels: [usize; Zoom::MOST as usize + 1],
+}
+
+impl SubscribedBlocks {
+    /// Adds a block; returns whether it is new.
+    pub fn insert(&mut self, block: Block) -> bool {
+        let new = self.blocks.insert(block);
+        self.levels[usize::from(block.zoom().level())] += usize::from(new);
+        new
+    }
+
+    /// Removes a block; returns whether it was there.
+    pub fn remove(&mut self, block: Block) -> bool {
+        let was = self.blocks.remove(&block);
+        self.levels[usize::from(block.zoom().level())] -= usize::from(was);
+        was
+    }
+
+    /// Whether there are no blocks.
+    pub fn is_empty(&self) -> bool {
+        self.blocks.is_empty()
+    }
+
+    /// How many blocks there are.
+    pub fn len(&self) -> usize {
+        self.blocks.len()
+    }
+
+    fn sees(&self, zoom: Zoom, field: FieldId) -> bool {
+        self.levels[usize::from(zoom.level())] > 0 && self.blocks.contains(&Block::of(zoom, field))
+    }
+
+    fn sees_from_afar(&self, field: FieldId) -> bool {
+        Zoom::all().skip(1).any(|zoom| self.sees(zoom, field))
+    }
+
+    /// What is in sight of `changes`, which were applied last; `None` if nothing is. If the changes are not remembered,
+    /// the gateway must look anew.
+    pub(super) fn news(
+        &self,
+        machine: &StateMachine,
+        changes: Option<impl Iterator<Item = FieldChange>>,
+    ) -> Option<News> {
+        let game = machine.game()?;
+        let news = |changes| News { shard: machine.shard(), slot: machine.applied(), changes };
+        let Some(changes) = changes else { return Some(news(None)) };
+        let (mut fields, mut shifts) = (BTreeSet::new(), Vec::new());
+        for change in changes {
+            if self.sees(Zoom::FIELDS, change.field) {
+                fields.insert(change.field);
+            }
+            if let Some(shift) = change.shift
+                && self.sees_from_afar(change.field)
+            {
+                shifts.push((change.field, shift));
+            }
+        }
+        if fields.is_empty() && shifts.is_empty() {
+            return None;
+        }
+        // If a changed chunk has been evicted already, the gateway must reload.
+        let fields: Option<_> = fields.into_iter().map(|field| game.field(field)).collect();
+        Some(news(fields.map(|fields| Changes { fields, shifts })))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_block_is_looked_at_once_and_then_no_more() {
+        let mut blocks = SubscribedBlocks::default();
+        let field = FieldId::new(500, 300).unwrap();
+        let (near, far) = (Block::of(Zoom::FIELDS, field), Block::of(Zoom::CHUNKS, field));
+        assert!(blocks.is_empty() && !blocks.remove(near));
+        assert_eq!((blocks.insert(near), blocks.insert(near), blocks.insert(far)), (true, false, true));
+        assert!(blocks.sees(Zoom::FIELDS, field) && blocks.sees_from_afar(field));
+        let beside = FieldId::new(512, 300).unwrap();
+        assert!(!blocks.sees(Zoom::FIELDS, beside) && blocks.sees_from_afar(beside), "another chunk of the same block");
+        assert_eq!((blocks.remove(near), blocks.remove(near), blocks.len()), (true, false, 1));
+        assert!(!blocks.sees(Zoom::FIELDS, field));
+    }
+}

@@ -1,0 +1,179 @@
+//! Long polls that wait for a change in a rectangle.
+//!
+//! A replica keeps no state for a watch between two polls. Each poll names the last slot that the client has seen, and is answered when
+//! the rectangle has changed after that slot, or at a deadline. A watch can therefore continue at any replica without a gap or a
+//! duplicate, and a slow client gets larger answers instead of a growing queue.
+
+use crate::clock::Mono;
+use crate::effect::Origin;
+use paxos::Slot;
+use primitives::{Bucket, ChunkId, FieldId, Rect};
+use std::collections::{BTreeMap, BTreeSet};
+use wire::Level;
+
+/// The most watchers that wait for a change.
+const WATCHERS: usize = 16_384;
+
+/// A watcher's question.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Watcher {
+    pub origin: Origin,
+    pub rect: Rect,
+    /// The watcher has seen everything up to here.
+    pub seen: Slot,
+    /// The read level of the answer, and the slot up to which it must hold everything.
+    pub level: Level,
+    pub after: Slot,
+    /// When the question is answered in any case.
+    pub until: Mono,
+    /// The shard's last bucket when the question came.
+    pub last: Bucket,
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Watchers {
+    watchers: BTreeMap<u64, Watcher>,
+    next: u64,
+    by_chunk: BTreeMap<ChunkId, BTreeSet<u64>>,
+    due: BTreeSet<(Mono, u64)>,
+    /// The watchers whose land has changed.
+    ready: BTreeSet<u64>,
+}
+
+impl Watchers {
+    /// Any field may have changed.
+    pub fn wake_all(&mut self) {
+        self.ready.extend(self.watchers.keys());
+    }
+
+    /// `field` has changed at `slot`.
+    pub fn changed(&mut self, slot: Slot, field: FieldId) {
+        for id in self.by_chunk.get(&field.chunk()).into_iter().flatten() {
+            if self.watchers[id].rect.contains(field) && self.watchers[id].seen < slot {
+                self.ready.insert(*id);
+            }
+        }
+    }
+
+    /// Whether there is room for one more watcher.
+    pub fn has_room(&self) -> bool {
+        self.watchers.len() < WATCHERS
+    }
+
+    /// Lets a watcher wait until one of `chunks` changes: the chunks of its land that are here.
+    pub fn park(&mut self, watcher: Watcher, chunks: impl Iterator<Item = ChunkId>) {
+        let id = self.next;
+        self.next += 1;
+        for chunk in chunks {
+            self.by_chunk.entry(chunk).or_default().insert(id);
+        }
+        self.due.insert((watcher.until, id));
+        self.watchers.insert(id, watcher);
+    }
+
+    /// Takes out the watchers that need not wait any more.
+    pub fn wake(&mut self, now: Mono) -> Vec<Watcher> {
+        while let Some(&(until, id)) = self.due.first()
+            && until <= now
+        {
+            self.due.remove(&(until, id));
+            self.ready.insert(id);
+        }
+        let woken = std::mem::take(&mut self.ready).into_iter().filter_map(|id| {
+            let watcher = self.watchers.remove(&id)?;
+            self.due.remove(&(watcher.until, id));
+            for chunk in watcher.rect.chunks() {
+                if let Some(ids) = self.by_chunk.get_mut(&chunk) {
+                    ids.remove(&id);
+                    if ids.is_empty() {
+                        self.by_chunk.remove(&chunk);
+                    }
+                }
+            }
+            Some(watcher)
+        });
+        woken.collect()
+    }
+
+    /// When the first watcher must be answered in any case.
+    pub fn next_due(&self) -> Option<Mono> {
+        self.due.first().map(|&(until, _)| until)
+    }
+
+    /// How many watchers wait.
+    pub fn len(&self) -> usize {
+        self.watchers.len()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::effect::ConnId;
+
+    fn field(x: u32, y: u32) -> FieldId {
+        FieldId::new(x, y).unwrap()
+    }
+
+    fn rect(x: u32, y: u32, w: u32, h: u32) -> Rect {
+        Rect::new(field(x, y), w, h).unwrap()
+    }
+
+    fn watcher(id: u64, rect: Rect, seen: u64) -> Watcher {
+        let origin = Origin { conn: ConnId(1), id };
+        Watcher {
+            origin,
+            rect,
+            seen: Slot(seen),
+            level: Level::Eventual,
+            after: Slot(seen),
+            until: Mono(1_000),
+            last: Bucket(9),
+        }
+    }
+
+    fn woken(watchers: &mut Watchers, now: u64) -> Vec<u64> {
+        watchers.wake(Mono(now)).iter().map(|watcher| watcher.origin.id).collect()
+    }
+
+    #[test]
+    fn only_those_whose_land_has_changed_behind_what_they_have_seen_are_woken_and_each_once() {
+        let mut watchers = Watchers::default();
+        for (id, land, seen) in [(1, rect(0, 0, 10, 10), 5), (2, rect(70, 0, 10, 10), 5), (3, rect(0, 0, 200, 100), 9)]
+        {
+            watchers.park(watcher(id, land, seen), land.chunks());
+        }
+        watchers.changed(Slot(9), field(4, 4));
+        assert_eq!(woken(&mut watchers, 0), [1], "2 looks elsewhere, 3 has seen it");
+        watchers.changed(Slot(10), field(63, 63));
+        assert_eq!(woken(&mut watchers, 0), [3], "in the same chunk as 1's land, and 1 is answered");
+        assert_eq!(woken(&mut watchers, 999), [0; 0]);
+        assert_eq!(woken(&mut watchers, 1_000), [2], "its time is up");
+        assert_eq!((watchers.len(), watchers.next_due()), (0, None));
+        assert!(watchers.by_chunk.is_empty(), "nobody is kept in mind");
+    }
+
+    #[test]
+    fn a_state_that_has_become_another_stirs_all() {
+        let mut watchers = Watchers::default();
+        for id in [1, 2, 3] {
+            watchers.park(watcher(id, rect(0, 0, 10, 10), 5), rect(0, 0, 10, 10).chunks());
+        }
+        watchers.wake_all();
+        assert_eq!(woken(&mut watchers, 0), [1, 2, 3], "in the order in which they came");
+    }
+
+    #[test]
+    fn so_many_may_wait() {
+        let mut watchers = Watchers::default();
+        let land = rect(0, 0, 1, 1);
+        for id in 1..=WATCHERS as u64 {
+            assert!(watchers.has_room(), "{id}");
+            watchers.park(watcher(id, land, 5), land.chunks());
+        }
+        assert!(!watchers.has_room());
+        watchers.changed(Slot(6), field(0, 0));
+        assert_eq!(woken(&mut watchers, 0).len(), WATCHERS);
+        assert!(watchers.has_room());
+    }
+}

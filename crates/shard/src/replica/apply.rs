@@ -1,0 +1,105 @@
+//! Applies chosen slots, passes their events to the parts that follow the state, and answers those who wait for the results.
+
+use super::Replica;
+use crate::effect::{Effect, Origin};
+use crate::game::{Outcome, Output};
+use crate::log::Item;
+use crate::log::proposals::Waiter;
+use crate::refusals::{MOVED, OVERLOADED};
+use crate::state::machine::{Chosen, Next};
+use crate::state::{Applied, ItemResult};
+use paxos::Slot;
+use placement::directory::HOME;
+use wire::{AnswerBody, DirectoryAnswer, OrderError, Refusal};
+
+impl Replica {
+    /// Applies what is chosen, until a chunk is missing.
+    pub(super) fn apply(&mut self) {
+        while !self.checkpoint.is_installing()
+            && let Some(next) = self.machine.next(&mut self.paxos, &mut self.effects)
+        {
+            match next {
+                Next::Batch(chosen) => self.apply_batch(&chosen),
+                Next::Reconfigured(slot) => {
+                    if let Some(origin) = self.reconfiguration.finish(slot) {
+                        self.effects.answer(origin, AnswerBody::Changed);
+                    }
+                }
+            }
+        }
+    }
+
+    fn apply_batch(&mut self, chosen: &Chosen) {
+        let (slot, last, holds_directory) = (chosen.slot, self.machine.buckets().1, self.machine.holds(HOME));
+        let Applied { results, events } = self.machine.apply(chosen);
+        if self.leadership.leads() {
+            for (item, result) in chosen.batch.items.iter().zip(&results).filter(|_| holds_directory) {
+                if let (Item::Order(order), ItemResult::Ordered(Ok(job))) = (item, result) {
+                    self.effects.push(Effect::OrderApplied { order: order.clone(), job: *job });
+                }
+            }
+            let (cross_shard, mut cx) = self.cross_shard();
+            cross_shard.note_chosen(&chosen.batch.items);
+            cross_shard.observe(&events, &mut cx);
+        }
+        self.reads.observe(slot, &events);
+        match self.proposals.finish(slot) {
+            Some((ours, waiters)) if ours == chosen.bytes => {
+                waiters.into_iter().zip(results).for_each(|(waiter, result)| self.reply(waiter, result));
+            }
+            // Another leader's batch was chosen in this slot.
+            Some((_, waiters)) => Waiter::refuse_all(waiters, &Refusal::Deposed, &mut self.effects),
+            None => {}
+        }
+        if self.machine.buckets().1 != last || self.state().frozen() == Some(slot) {
+            self.note_range_change(slot);
+        }
+    }
+
+    fn reply(&mut self, waiter: Waiter, result: ItemResult) {
+        match waiter {
+            Waiter::Client(origin) => self.reply_to_client(origin, result),
+            Waiter::Shard(sender) => {
+                if let ItemResult::Output(output) = result {
+                    self.cross_shard.reply(sender, output, &self.machine);
+                }
+            }
+            Waiter::Controller => self.effects.push(Effect::OrderFinished),
+            Waiter::Nobody => {}
+        }
+    }
+
+    fn reply_to_client(&mut self, origin: Origin, result: ItemResult) {
+        match result {
+            ItemResult::Output(Output::Outcome(outcome)) => {
+                if let Outcome::UnderWay(errand) = outcome {
+                    self.cross_shard.note_begun_here(errand, self.machine.game());
+                }
+                self.answer(origin, outcome, &[]);
+            }
+            ItemResult::Repeated(outcome, decided_at) => self.answer(origin, outcome, &decided_at),
+            ItemResult::Refused(refusal) => self.effects.refuse(origin, refusal),
+            ItemResult::Ordered(Ok(job)) => {
+                self.effects.answer(origin, AnswerBody::Directory(Box::new(DirectoryAnswer::Done(job))));
+            }
+            ItemResult::Ordered(Err(OrderError::Conflict)) => self.effects.refuse(origin, OVERLOADED),
+            ItemResult::Ordered(Err(error)) => {
+                self.effects.refuse(origin, Refusal::CannotChange { reason: error.to_string() });
+            }
+            // No client sends such an item.
+            ItemResult::Output(Output::Received(_) | Output::Ran(_) | Output::Nothing) | ItemResult::Internal => {}
+        }
+    }
+
+    /// The shard was split, merged or frozen at `slot`, so whatever waits here may now belong to another shard.
+    fn note_range_change(&mut self, slot: Slot) {
+        self.absorbing = None;
+        self.reads.restart(slot);
+        self.cross_shard.refuse_blocked(&MOVED, &mut self.effects);
+        if self.state().frozen().is_some() {
+            let waiters = self.proposals.clear_queue().chain(self.proposals.abandon().flatten());
+            Waiter::refuse_all(waiters, &MOVED, &mut self.effects);
+        }
+        self.cross_shard.reset(self.leadership.leads(), &mut self.effects);
+    }
+}

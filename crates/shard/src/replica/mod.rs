@@ -1,0 +1,212 @@
+//! One replica: it owns all parts, and steps them in order. No part knows [`Replica`].
+//!
+//! | module | content |
+//! |---|---|
+//! | `requests` | clients' commands and reads, and orders for the directory |
+//! | `apply` | applying chosen slots, and answering those who wait for them |
+//! | `leadership` | elections, handover, and the leader's own proposals |
+//! | `reconfiguration` | changes of the shard's members and quorums |
+//! | `split_merge` | the replica's steps in a split or merge |
+//! | `checkpoint` | checkpoint progress, snapshots, log truncation and eviction |
+//! | `status` | what the host may ask about the replica |
+
+mod apply;
+mod checkpoint;
+mod leadership;
+mod reconfiguration;
+mod requests;
+mod split_merge;
+mod status;
+
+use crate::checkpoint::{RestoreError, StoredCheckpoint};
+use crate::clock::Mono;
+use crate::context::StepContext;
+use crate::cross_shard::{self, CrossShard, Outgoing, ShardMessage};
+use crate::effect::{Effect, Effects};
+use crate::exactly_once::Quotas;
+use crate::log::Genesis;
+use crate::log::log_clock::LogClock;
+use crate::log::proposals::Proposals;
+use crate::reads::Reads;
+use crate::state::State;
+use crate::state::machine::StateMachine;
+use checkpoint::CheckpointProgress;
+use leadership::Leadership;
+use paxos::{Configuration, Liveness, Message, NodeId, QuorumSystem, Recovered, Slot, Token, Value};
+use placement::{ShardId, ShardInfo};
+use primitives::Millis;
+use reconfiguration::Reconfiguration;
+
+/// One replica of one shard.
+#[derive(Debug)]
+pub struct Replica {
+    paxos: paxos::Replica,
+    machine: StateMachine,
+    checkpoint: CheckpointProgress,
+    leadership: Leadership,
+    log_clock: LogClock,
+    proposals: Proposals,
+    quotas: Quotas,
+    reconfiguration: Reconfiguration,
+    reads: Reads,
+    cross_shard: CrossShard,
+    /// The shard that this leader has proposed to merge in.
+    absorbing: Option<ShardId>,
+    effects: Effects,
+}
+
+impl Replica {
+    /// Starts a replica from its stores. It proposes `genesis` if it comes to lead an empty log. `quorum` is the shard's first quorum
+    /// system.
+    pub fn new(
+        info: &ShardInfo,
+        me: NodeId,
+        genesis: Genesis,
+        quorum: QuorumSystem,
+        recovered: Recovered,
+        stored: Option<&StoredCheckpoint>,
+    ) -> Result<Self, RestoreError> {
+        let state = stored.map(State::restore).transpose()?.unwrap_or_default();
+        let configuration = state.configuration().cloned().unwrap_or_else(|| Configuration::first(quorum));
+        let recovered = Recovered { since: state.since(), ..recovered };
+        let applied = recovered.applied;
+        debug_assert_eq!(applied, stored.map_or(Slot::ZERO, |stored| stored.slot));
+        Ok(Self {
+            paxos: paxos::Replica::new(me, configuration, recovered),
+            cross_shard: CrossShard::new((me, info.shard), genesis.seed),
+            machine: StateMachine::new((info.shard, me), genesis, state, applied),
+            checkpoint: CheckpointProgress::at(applied),
+            leadership: Leadership::default(),
+            log_clock: LogClock::default(),
+            proposals: Proposals::default(),
+            quotas: Quotas::default(),
+            reconfiguration: Reconfiguration::default(),
+            reads: Reads::new(applied),
+            absorbing: None,
+            effects: Effects::default(),
+        })
+    }
+
+    /// Handles a message from another replica of this shard.
+    pub fn handle_peer(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
+        self.paxos.handle_message(from, configuration, message, liveness);
+    }
+
+    /// Handles a message from another shard.
+    pub fn handle_shard_message(&mut self, message: ShardMessage) {
+        let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.handle_message(message, &mut cx);
+    }
+
+    /// All records up to `token` are durable.
+    pub fn handle_persisted(&mut self, token: Token) {
+        self.paxos.handle_persisted(token);
+    }
+
+    /// Takes the values that [`Effect::ReadLog`] asked for.
+    pub fn handle_log_read(&mut self, to: NodeId, after: Slot, through: Slot, values: Vec<Value>) {
+        self.paxos.handle_log_read(to, after, through, values);
+    }
+
+    /// Ends the replica's turn: proposes what has arrived, applies what is chosen, and answers. `wall` is the wall clock. `may_propose`
+    /// is false while the disk is behind. `budget` is the number of fields that reads may still return in this turn.
+    pub fn step(&mut self, wall: Millis, may_propose: bool, context: &StepContext<'_>, budget: &mut usize) {
+        let now = context.now;
+        self.notice_leadership();
+        self.hand_over(now);
+        let may_propose = may_propose && !self.is_handing_over();
+        self.unblock(now);
+        if may_propose {
+            if self.state().frozen().is_none() {
+                self.raise(context.cluster);
+                self.adopt(context.rules);
+            }
+            self.propose(now, wall, context.cluster);
+        }
+        self.reads.note_proposed(self.proposals.proposed());
+        self.collect_paxos_effects();
+        self.apply();
+        self.unblock(now);
+        // Applying has made room in the proposal window.
+        if may_propose && self.has_queued() {
+            self.propose(now, wall, context.cluster);
+        }
+        self.log_clock.observe(now, self.state().log_time());
+        self.reads.wake(now, &self.paxos, &self.machine, &mut self.effects);
+        self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
+        // Reads without a lease need a confirmation, which a single voter gives itself at once.
+        if self.paxos.ask_confirmation() {
+            self.collect_paxos_effects();
+            self.reads.serve(&mut self.paxos, &mut self.machine, context, budget, &mut self.effects);
+        }
+        if let Some(game) = self.machine.game().filter(|_| self.leadership.leads()) {
+            self.cross_shard.send_due(wall.max(self.machine.state().log_time()), game);
+        }
+        self.collect_paxos_effects();
+    }
+
+    /// The next effect to carry out.
+    pub fn poll_effect(&mut self) -> Option<Effect> {
+        self.effects.pop()
+    }
+
+    /// The next message to route to another shard.
+    pub fn poll_shard_message(&mut self) -> Option<Outgoing> {
+        self.cross_shard.poll_message()
+    }
+
+    /// Whether [`Replica::handle_retry`] has anything to resend.
+    pub fn wants_retry(&self, alive: &dyn Fn(NodeId) -> bool) -> bool {
+        self.paxos.wants_retry(alive)
+            || self.leadership.leads() && self.machine.game().is_some_and(CrossShard::has_unacknowledged)
+            || self.awaited_merge().is_some()
+    }
+
+    /// Resends what may have been lost.
+    pub fn handle_retry(&mut self, alive: &dyn Fn(NodeId) -> bool) {
+        self.paxos.handle_retry(alive);
+        let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.retry(&mut cx);
+    }
+
+    /// Whether some voter has not been sent the commit watermark.
+    pub fn wants_flush(&self, alive: &dyn Fn(NodeId) -> bool) -> bool {
+        self.paxos.wants_flush(alive)
+    }
+
+    /// Sends those voters the commit watermark.
+    pub fn flush_watermark(&mut self, alive: &dyn Fn(NodeId) -> bool) {
+        self.paxos.flush_watermark(alive);
+    }
+
+    fn cross_shard(&mut self) -> (&mut CrossShard, cross_shard::Context<'_>) {
+        let Self { paxos, machine, proposals, effects, cross_shard, leadership, .. } = self;
+        (cross_shard, cross_shard::Context { paxos, machine, proposals, effects, leads: leadership.leads() })
+    }
+
+    fn unblock(&mut self, now: Mono) {
+        let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.unblock(now, &mut cx);
+    }
+
+    fn collect_paxos_effects(&mut self) {
+        while let Some(effect) = self.paxos.poll_effect() {
+            let effect = match effect {
+                paxos::Effect::Persist { record, token } => Effect::Persist { record, token },
+                paxos::Effect::Send { to, configuration, message, after } => {
+                    Effect::Send { to, configuration, message, after }
+                }
+                paxos::Effect::WantSnapshot { from } => Effect::WantSnapshot { from },
+                paxos::Effect::ReadLog { to, after, through } => Effect::ReadLog { to, after, through },
+                paxos::Effect::ReadsConfirmed { round } => {
+                    self.reads.confirm(round);
+                    continue;
+                }
+            };
+            self.effects.push(effect);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

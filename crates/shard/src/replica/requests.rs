@@ -1,0 +1,117 @@
+//! Admits clients' commands and reads, and orders for the directory: each is queued, answered at once, or refused.
+
+use super::Replica;
+use crate::clock::Mono;
+use crate::effect::Origin;
+use crate::exactly_once::Verdict;
+use crate::game::{Outcome, ShardSlot};
+use crate::log::Item;
+use crate::log::proposals::Waiter;
+use crate::reads::Read;
+use crate::refusals::{MOVED, OVERLOADED, not_leader};
+use paxos::Slot;
+use placement::ShardId;
+use primitives::Bucket;
+use wire::{Level, Order, Query, Refusal};
+
+impl Replica {
+    /// Takes a client's command, which must be an item with a [ticket](crate::game::Input::ticket).
+    pub fn handle_command(&mut self, origin: Origin, command: impl Into<Item>) {
+        if let Err(refusal) = self.admit(origin, command.into()) {
+            self.effects.refuse(origin, refusal);
+        }
+    }
+
+    fn admit(&mut self, origin: Origin, item: Item) -> Result<(), Refusal> {
+        let input = item.input().expect("a client's command is for the game");
+        let ticket = input.ticket().expect("a client's command has a ticket");
+        if let Some(reason) = input.defect() {
+            return Err(Refusal::Invalid { reason });
+        }
+        if !self.paxos.is_leader() {
+            return Err(not_leader(&self.paxos));
+        }
+        if !self.machine.owns(input) {
+            return Err(MOVED);
+        }
+        let state = self.machine.state();
+        let (needs, level, requests) = (input.since(), state.level(), state.requests());
+        if needs > level {
+            let reason = format!("this takes feature level {needs}, the shard is at {level}: finish the upgrade first");
+            return Err(Refusal::Invalid { reason });
+        }
+        if let Verdict::Repeat(outcome) = requests.verdict(&ticket, state.log_time()) {
+            self.answer(origin, outcome, &requests.decided_at(&ticket));
+            return Ok(());
+        }
+        if !self.proposals.has_room() || !self.quotas.admit(state.log_time(), requests, &ticket) {
+            return Err(OVERLOADED);
+        }
+        let (cross_shard, mut cx) = self.cross_shard();
+        cross_shard.submit(item, Waiter::Client(origin), &mut cx);
+        Ok(())
+    }
+
+    /// Answers a command, or lets the client wait if the outcome depends on another shard.
+    pub(super) fn answer(&mut self, origin: Origin, outcome: Outcome, decided_at: &[ShardSlot]) {
+        if let Outcome::UnderWay(errand) = outcome {
+            self.cross_shard.await_outcome(errand, origin);
+        } else {
+            self.effects.answer(origin, self.machine.answer(outcome, decided_at));
+        }
+    }
+
+    /// The slot that this replica must have applied for a session that has seen slot `after` here, and has read from the merged shards
+    /// `past`. A replica that has not applied one of those merges lags by an unknown amount.
+    pub fn session_floor(&self, after: Slot, past: &[ShardId]) -> Slot {
+        if past.iter().all(|shard| self.state().ended().has(*shard)) { after } else { Slot(u64::MAX) }
+    }
+
+    /// Takes a client's query, which arrived before `now`. A session's answer must include slot `after`.
+    pub fn handle_read(&mut self, now: Mono, origin: Origin, query: Query, level: Level, after: Slot) {
+        // A strong read of a player must include deferred items that a client or another shard already knows of.
+        let applied = self.applied();
+        let is_strong = level == Level::Strong && query.is_about_a_player();
+        let awaited_item = is_strong.then(|| self.proposals.hurry(applied)).flatten();
+        let read = Read { awaited_item, ..Read::new(now, origin, query, (level, after), self.machine.buckets().1) };
+        if let Err(refusal) = self.reads.admit(read, &self.paxos, &self.machine) {
+            self.effects.refuse(origin, refusal);
+        }
+    }
+
+    /// Takes this shard's part of a query over several shards. The client believes that the shard's range ends with `last`.
+    pub fn handle_gather(
+        &mut self,
+        now: Mono,
+        origin: Origin,
+        last: Bucket,
+        query: Query,
+        (level, after): (Level, Slot),
+    ) {
+        let was_merged = |last: Bucket| self.state().ended().began_at(Bucket(last.0 + 1));
+        match self.machine.buckets().1 {
+            here if here < last || here > last && was_merged(last) => self.effects.refuse(origin, MOVED),
+            // This replica has yet to apply a split that the client knows of.
+            here if here > last => self.effects.refuse(origin, Refusal::Behind { applied: self.applied() }),
+            _ => self.handle_read(now, origin, query, level, after),
+        }
+    }
+
+    /// Takes an order for the directory, from the client `origin` or else from this node's controller.
+    pub fn handle_order(&mut self, origin: Option<Origin>, order: Order) {
+        if !self.try_queue(Item::Order(Box::new(order)), origin.map_or(Waiter::Controller, Waiter::Client))
+            && let Some(origin) = origin
+        {
+            self.effects.refuse(origin, if self.paxos.is_leader() { OVERLOADED } else { not_leader(&self.paxos) });
+        }
+    }
+
+    /// Queues an item if this replica leads, has room, and is at the item's feature level.
+    pub(super) fn try_queue(&mut self, item: Item, waiter: Waiter) -> bool {
+        let may = self.paxos.is_leader() && self.proposals.has_room() && self.state().level() >= item.since();
+        if may {
+            self.proposals.queue(item, waiter);
+        }
+        may
+    }
+}

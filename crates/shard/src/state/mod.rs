@@ -1,0 +1,240 @@
+//! The replicated state of a shard, and `apply`. Only chosen slots change it, and they change it alike on every replica.
+//!
+//! | module | content |
+//! |---|---|
+//! | `machine` | feeds chosen slots to the state in order, once their chunks are loaded |
+//! | `persistence` | the state to and from checkpoints |
+//! | `split_merge` | splitting the state, and merging two |
+//! | `checksum` | the rolling checksum by which replicas are compared |
+
+mod checksum;
+pub(crate) mod machine;
+mod persistence;
+mod split_merge;
+
+pub use persistence::Restored;
+pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
+
+use crate::checkpoint::RangeHistory;
+use crate::exactly_once::{Requests, Verdict};
+use crate::game::{Event, Game, Input, Outcome, Output, ShardSlot};
+use crate::log::{Batch, Genesis, Item};
+use crate::refusals::MOVED;
+use paxos::{Configuration, Slot};
+use placement::JobId;
+use primitives::{Bucket, ChunkId, FeatureLevel, Millis};
+use std::collections::BTreeSet;
+use wire::{Directory, Order, OrderError, Refusal};
+
+/// The result of applying one batch.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Applied {
+    /// One result per item, for the client or shard that sent it.
+    pub results: Vec<ItemResult>,
+    /// The changes to the game, in order.
+    pub events: Vec<Event>,
+}
+
+/// The result of one item.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum ItemResult {
+    /// The game has applied it.
+    Output(Output),
+    /// A retry of a request that was applied earlier: its outcome, and the other shards' slots that decided it.
+    Repeated(Outcome, Vec<ShardSlot>),
+    /// It was not applied.
+    Refused(Refusal),
+    /// The directory has carried out the order, perhaps as this job, or refused it.
+    Ordered(Result<Option<JobId>, OrderError>),
+    /// Any other item of the engine.
+    Internal,
+}
+
+/// The replicated state of one shard.
+#[derive(Debug, Default)]
+pub struct State {
+    genesis: Option<Box<Genesis>>,
+    game: Option<Game>,
+    requests: Requests,
+    log_time: Millis,
+    /// The latest applied configuration, and its slot; `None` while the shard has its first one.
+    configuration: Option<Box<Configuration>>,
+    since: Slot,
+    level: FeatureLevel,
+    checksum: Option<u64>,
+    directory: Directory,
+    /// Whether the directory has changed since the last checkpoint.
+    directory_changed: bool,
+    /// The bytes and pages of the last delta, as a capacity hint for the next.
+    delta_size: (usize, usize),
+    history: RangeHistory,
+    /// The split, freeze or merge that follows the batch being applied.
+    due: Option<RangeOperation>,
+}
+
+impl State {
+    /// The game, once the genesis is applied.
+    pub fn game(&self) -> Option<&Game> {
+        self.game.as_ref()
+    }
+
+    /// The cluster's directory; empty if another shard holds it.
+    pub fn directory(&self) -> &Directory {
+        &self.directory
+    }
+
+    /// The shard's seed, rules and range.
+    pub fn genesis(&self) -> Option<&Genesis> {
+        self.genesis.as_deref()
+    }
+
+    /// The maximum of the leaders' timestamps over the applied prefix.
+    pub fn log_time(&self) -> Millis {
+        self.log_time
+    }
+
+    /// The log's feature level. Only a log item raises it, so all replicas apply an item alike, whatever their programs support.
+    pub fn level(&self) -> FeatureLevel {
+        self.level
+    }
+
+    /// The slot of the latest applied configuration change, or 0.
+    pub fn since(&self) -> Slot {
+        self.since
+    }
+
+    /// The latest applied configuration; `None` while the shard has its first one.
+    pub fn configuration(&self) -> Option<&Configuration> {
+        self.configuration.as_deref()
+    }
+
+    /// Whether `bucket` is in this shard's range.
+    pub fn holds(&self, bucket: Bucket) -> bool {
+        self.genesis.as_ref().is_some_and(|genesis| (genesis.buckets.0..=genesis.buckets.1).contains(&bucket))
+    }
+
+    pub(crate) fn requests(&self) -> &Requests {
+        &self.requests
+    }
+
+    /// The chunks to load before `batch` is applied.
+    fn missing(&self, batch: &Batch) -> BTreeSet<ChunkId> {
+        let chunks = || batch.items.iter().filter_map(|item| item.input()?.chunk());
+        // Usually no chunk is missing, and then none has to be pinned.
+        let game = self.game().filter(|game| chunks().any(|chunk| game.is_evicted(chunk)));
+        game.map_or_else(BTreeSet::new, |game| game.missing(chunks()))
+    }
+
+    /// Applies the configuration change that was chosen at `slot`.
+    pub fn configure(&mut self, slot: Slot, next: Box<Configuration>) {
+        (self.configuration, self.since) = (Some(next), slot);
+    }
+
+    /// Applies the batch that was chosen at `slot`. Its chunks must be in memory.
+    pub fn apply(&mut self, slot: Slot, batch: &Batch) -> Applied {
+        if self.history.frozen.is_some() {
+            return Applied { results: vec![ItemResult::Refused(MOVED); batch.items.len()], events: Vec::new() };
+        }
+        self.log_time = self.log_time.max(batch.time);
+        if let Some(game) = &mut self.game {
+            game.begin_slot(slot);
+        }
+        self.requests.prune(self.log_time);
+        let mut events = Vec::with_capacity(batch.items.len());
+        let apply = |item: &Item| match item.input() {
+            Some(input) => self.apply_input(input, &mut events),
+            None => self.apply_own(item),
+        };
+        let results = batch.items.iter().map(apply).collect();
+        Applied { results, events }
+    }
+
+    /// Passes an input to the game. A client's request is applied at most once.
+    fn apply_input(&mut self, input: Input<'_>, events: &mut Vec<Event>) -> ItemResult {
+        // The leader may have proposed the input before it applied a split.
+        if self.history.split && self.genesis().is_some_and(|genesis| !self.holds(input.bucket(genesis.seed))) {
+            return ItemResult::Refused(MOVED);
+        }
+        let (now, Some(game)) = (self.log_time, &mut self.game) else { return NO_GENESIS };
+        let Some(ticket) = input.ticket() else {
+            let earlier = events.len();
+            let output = game.apply(now, input, events);
+            for event in &events[earlier..] {
+                if let Event::CommandEnded(ended) = event {
+                    self.requests.conclude(ended);
+                }
+            }
+            return ItemResult::Output(output);
+        };
+        ItemResult::Refused(match self.requests.verdict(&ticket, now) {
+            Verdict::Fresh => {
+                let output = game.apply(now, input, events);
+                if let Output::Outcome(outcome) = &output {
+                    self.requests.record(&ticket, now, outcome.clone());
+                }
+                return ItemResult::Output(output);
+            }
+            Verdict::Repeat(outcome) => return ItemResult::Repeated(outcome, self.requests.decided_at(&ticket)),
+            Verdict::Forgotten => Refusal::Forgotten,
+            Verdict::Expired => Refusal::Expired { log_time: now },
+            Verdict::TooFarAhead => Refusal::TooFarAhead { log_time: now },
+            Verdict::Full => Refusal::Overloaded { retry_after_ms: 1_000 },
+        })
+    }
+
+    /// Applies an item of the engine itself.
+    fn apply_own(&mut self, item: &Item) -> ItemResult {
+        match (item, &mut self.game, &mut self.genesis) {
+            (Item::Genesis(genesis), None, _) => {
+                self.game = Some(Game::new(genesis.seed, genesis.rules.clone(), self.level));
+                self.genesis = Some(genesis.clone());
+            }
+            // A second leader has proposed it too.
+            (Item::Genesis(_), Some(_), _) => {}
+            (Item::Raise(level), game, _) => {
+                self.level = self.level.max(*level);
+                if let Some(game) = game {
+                    game.raise(self.level);
+                }
+                if self.level >= FeatureLevel::LEVELLED {
+                    self.checksum.get_or_insert(0);
+                }
+            }
+            (_, None, _) | (_, _, None) => return NO_GENESIS,
+            (Item::Rules(rules), Some(game), Some(genesis)) => {
+                if rules.version > game.rules().version {
+                    game.adopt((**rules).clone());
+                    // A checkpoint restores the game with the rules in the genesis.
+                    genesis.rules = (**rules).clone();
+                }
+            }
+            (Item::Order(order), Some(game), _) => {
+                if let (Order::Rules(next), None) = (&**order, self.directory.rules())
+                    && let Err(error) = game.rules().check_successor(next)
+                {
+                    return ItemResult::Ordered(Err(error.into()));
+                }
+                self.directory_changed = true;
+                return ItemResult::Ordered(self.directory.apply(self.log_time, (**order).clone()));
+            }
+            (Item::Split(first, configuration), ..) => self.schedule_split(*first, configuration),
+            (Item::Freeze, ..) => self.schedule_freeze(),
+            (Item::Absorb(shard, _), ..) => self.schedule_merge(*shard),
+            (
+                Item::Client(_)
+                | Item::Bargain(..)
+                | Item::Purchase(..)
+                | Item::Receive(_)
+                | Item::Settle { .. }
+                | Item::Errand(_)
+                | Item::Report(..)
+                | Item::Abort(_),
+                ..,
+            ) => unreachable!("`Item::input` passes it to the game"),
+        }
+        ItemResult::Internal
+    }
+}
+
+/// The result of an item that precedes the genesis.
+const NO_GENESIS: ItemResult = ItemResult::Refused(Refusal::NotLeader { leader: None });
