@@ -9,12 +9,12 @@ use std::time::Duration;
 use tokio::sync::watch;
 use transport::WanSite;
 
-/// The gateway's settings.
+/// The settings that are fixed when the gateway starts.
 #[derive(Clone, Debug)]
 pub struct Settings {
     /// The node that the gateway belongs to.
     pub node: NodeId,
-    /// The region in which the node stands.
+    /// The node's region.
     pub region: String,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeEntry>,
@@ -22,30 +22,30 @@ pub struct Settings {
     pub tokens: TokenKeys,
     /// The directory with the node's keys.
     pub keys: PathBuf,
-    /// Where the node stands in an emulated network.
+    /// The node's position in an emulated network.
     pub far: Option<WanSite>,
     /// The settings that may change while it runs.
     pub live: watch::Receiver<ReloadableSettings>,
-    /// Whether players use HTTPS to reach a proxy, which then uses HTTP.
+    /// Whether a proxy in front of the gateway terminates TLS.
     pub behind_https: bool,
     /// The origins whose pages may use the API; `*` for all.
     pub allow_origins: Vec<String>,
-    /// Whether pages are told of the other nodes.
+    /// Whether clients receive the addresses of the other gateways.
     pub tell_nodes: bool,
     /// The most WebSockets at a time.
     pub sockets: usize,
     /// The most HTTP connections at a time, not counting WebSockets.
     pub connections: usize,
-    /// How many files the process may open for connections. If they are too few for `sockets` and `connections`, fewer are allowed.
+    /// The file descriptors available for connections. If they are too few, `sockets` and `connections` are lowered.
     pub files: usize,
-    /// How long clients may keep the gateway waiting, and the gateway its clients.
+    /// Time-outs of HTTP connections.
     pub times: Timeouts,
 }
 
 /// The settings that may change while a gateway runs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ReloadableSettings {
-    /// A certificate for the public address; if there is one, the gateway serves HTTPS. (Whether it does cannot change while it runs.)
+    /// With a certificate the gateway serves HTTPS. Switching between HTTP and HTTPS needs a restart.
     pub certificate: Option<CertificateFiles>,
     /// The most commands that a player may give in a second.
     pub commands_per_s: u32,
@@ -66,17 +66,17 @@ pub struct CertificateFiles {
     pub key: PathBuf,
 }
 
-/// How long clients may keep a server waiting, and the server its clients.
+/// Time-outs of an HTTP server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Timeouts {
     /// A header must be complete this long after its connection fell idle, or the connection is closed. Load balancers keep idle
     /// connections for a minute.
     pub header: Duration,
-    /// An answer must begin this long after its request, or the request is answered with `timed-out`.
+    /// A response must begin this long after its request, or the request fails with `timed-out`.
     pub response: Duration,
-    /// A client that takes no byte of its answer for this long counts as gone.
+    /// A connection is closed when a write blocks for this long.
     pub write: Duration,
-    /// Requests in progress when the server is told to stop may take this long.
+    /// How long requests in flight may take after shutdown has begun.
     pub grace: Duration,
 }
 

@@ -32,11 +32,11 @@ pub enum StartError {
     },
 }
 
-/// Each way to start a node has an option of its own for this.
+/// Each way to start a node has its own option for the address.
 const CHOOSE_ANOTHER: &str =
     "choose another HTTP address (`icefarm node --listen-http`, `icefarm up --http`, or http_admin in live.toml)";
 
-/// Why the gateway's port could not be taken, and what to do.
+/// Why a port could not be bound. Each message says what to do.
 #[derive(Debug, thiserror::Error)]
 pub enum BindError {
     /// Another program listens on this address.
@@ -62,7 +62,7 @@ pub enum BindError {
     System {
         /// The address asked for.
         addr: SocketAddr,
-        /// What the system said.
+        /// The operating system's error.
         source: io::Error,
     },
 }

@@ -1,9 +1,8 @@
-//! A node's interface for players and scripts: HTTP, a WebSocket, and the web page.
+//! A node's front end for players and scripts: the HTTP API, the WebSocket and the web pages.
 //!
-//! The gateway is a client of the cluster like any other ([`link`](mod@link)): it sends its callers' requests, and does not know which
-//! node leads which shard. It knows three things of its own node, through small traits and a [`Tap`]: whether the node is ready
-//! ([`Readiness`]), its metrics ([`MetricsSource`]), and what its replicas apply to the land that is being watched here. The gateway runs on a
-//! thread of its own, so the node decides just as fast however many viewers there are.
+//! The gateway is an ordinary client of the cluster, and does not know which node leads which shard. From its own node it gets only
+//! readiness ([`Readiness`]), metrics ([`MetricsSource`]) and the changes that local replicas apply ([`Tap`]). It runs on its own thread,
+//! so viewers do not slow down consensus.
 //!
 //! | path | answer |
 //! |---|---|

@@ -1,4 +1,4 @@
-//! The gateway's metrics, for its node's `/metrics`.
+//! Handles to the gateway's metrics, which its node publishes at `/metrics`.
 
 use metrics::{Counter, Gauge, Histogram};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The gateway's thread: how it starts, and how it ends.
+//! Starts the gateway on its own thread, wires its parts together, and shuts it down.
 
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
@@ -28,21 +28,21 @@ use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
 
-/// When the node stops, WebSockets are told, and have this long to say goodbye.
+/// How long WebSockets may take to close at shutdown.
 const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
-/// How often the certificate's files are checked even if no one reports a change.
+/// How often the certificate's files are read without a reload signal.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
-/// The most connections at a time to the operators' own address.
+/// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
 /// What a gateway gets from its node.
 pub struct LocalNode {
-    /// Whether it is ready.
+    /// The node's readiness.
     pub readiness: Arc<dyn Readiness>,
     /// The node's metrics.
     pub figures: Arc<dyn MetricsSource>,
-    /// The changes that its replicas apply.
+    /// The changes that the node's replicas apply.
     pub tap: Tap,
     /// The gateway's own metrics, which the node publishes.
     pub meters: Meters,
@@ -56,12 +56,12 @@ pub struct Running {
 }
 
 impl Running {
-    /// Tells the gateway to stop: WebSockets are told at once, and requests in progress may finish.
+    /// Begins the shutdown: WebSockets close at once, and requests in flight may finish.
     pub fn stop(&self) {
         self.stop.send_replace(true);
     }
 
-    /// Waits until the gateway has ended, for at most this long.
+    /// Stops the gateway, and waits at most `within` for its thread.
     pub async fn ended(self, within: Duration) {
         self.stop();
         let ended = tokio::task::spawn_blocking(move || self.thread.join());
@@ -76,7 +76,7 @@ impl Running {
 pub struct Listeners {
     /// The public address.
     pub public: TcpListener,
-    /// The operators' own address, which needs no token. Always plain HTTP.
+    /// The admin listener, which needs no token. Always plain HTTP.
     pub admin: Option<TcpListener>,
 }
 
@@ -98,14 +98,14 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     let (stop, stopping) = watch::channel(false);
     let work = async move {
         if let Err(error) = run(listeners, settings, node, auth, tls, cors, stopping).await {
-            tracing::error!(%error, "the gateway has ended");
+            tracing::error!(%error, "the gateway has failed");
         }
     };
     let thread = thread::Builder::new().name("gateway".into()).spawn(move || {
-        // Behind a pointer, the gateway's code is compiled once, and not for each way in which tokio can run it.
+        // Type erasure keeps tokio from instantiating this large future several times, which saves build time.
         let work: Pin<&mut dyn Future<Output = ()>> = pin!(work);
         runtime.block_on(work);
-        // (A name server that does not answer must not keep the node from ending.)
+        // A hanging DNS lookup must not block the shutdown.
         runtime.shutdown_background();
     });
     Ok(Running { stop, thread: thread.map_err(system("start the gateway's thread"))? })
@@ -131,8 +131,7 @@ async fn run(
         keys: settings.keys.clone(),
         far: settings.far.clone(),
     })?;
-    // Each block that is followed elsewhere has a request that waits there, and some questions go to thousands of shards. However many people
-    // watch and ask, players' commands do not wait.
+    // Long polls and queries to thousands of shards get their own client, so that commands never queue behind them.
     let slow_link = link.with_own_client();
     let hub = Hub::spawn(settings.node, slow_link.clone(), tap, meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
@@ -178,7 +177,7 @@ async fn run(
             .await
     };
     let public = serve(listener, service.clone(), tls, settings.times, limiter(limits), shutdown());
-    tokio::try_join!(public, operators).map_err(system("take connections"))?;
+    tokio::try_join!(public, operators).map_err(system("accept connections"))?;
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
     Ok(())

@@ -17,48 +17,43 @@ use tokio::sync::{Mutex, Semaphore, watch};
 use wire::Level;
 use world::PlayerName;
 
-/// The cluster's state is fetched no more often than this, however many callers ask for it.
+/// How long the cluster's status is cached.
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
-/// The shared state; handlers hold it in an [`Arc`].
+/// Handlers hold it in an [`Arc`].
 #[derive(Debug)]
 pub struct AppState {
-    /// The cluster's id.
     pub cluster: String,
-    /// The node's name.
     pub node: String,
-    /// The region in which the node stands.
     pub region: String,
-    /// The other gateways, which pages are told of.
     pub peers: PeerGateways,
     /// Origins whose pages may open WebSockets; `None` allows all.
     pub origins: Option<Vec<String>>,
     pub auth: Authenticator,
     pub limits: RateLimits,
     pub idempotency_keys: ReuseDetector,
-    /// The numbers of WebSockets' commands. They are apart from the keys, because players give so many that no key would be remembered.
+    /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
     pub request_numbers: ReuseDetector,
     pub link: Link,
-    /// Another one, for requests that may wait long, or go to all shards.
+    /// A second client, for long polls and for queries to all shards.
     pub slow_link: Link,
     pub hub: Hub,
     pub meters: Meters,
     /// One permit for each WebSocket that may be open.
     pub sockets: Arc<Semaphore>,
-    /// Whether the node is about to end.
+    /// Whether the node is shutting down.
     pub stopping: watch::Receiver<bool>,
     pub(crate) next_viewer_id: AtomicU64,
     pub(crate) status_cache: Mutex<Option<(Instant, Arc<json::Cluster>)>>,
 }
 
 impl AppState {
-    /// The client that connects the gateway to the cluster. (It uses all nodes: a request that came just before this one stopped is served
-    /// too.)
+    /// The SDK client. It uses all nodes, so a request that arrives just before this node stops is still served.
     pub fn client(&self) -> Result<Client, Problem> {
         self.link.try_client().ok_or_else(Problem::starting)
     }
 
-    /// The client for questions to all shards. (At `session` it is the one that gives the commands, since it knows what they have changed.)
+    /// The client for queries to all shards. Session reads use the main client, whose session includes the commands.
     pub fn fan_out_client(&self, level: Option<Level>) -> Result<Client, Problem> {
         if level == Some(Level::Session) {
             return self.client();
@@ -76,12 +71,12 @@ impl AppState {
         self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
     }
 
-    /// A number that no other viewer has had.
+    /// A unique viewer id.
     pub fn next_viewer(&self) -> u64 {
         self.next_viewer_id.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// The state of nodes and shards, as of a moment ago.
+    /// The status of nodes and shards, at most [`STATUS_CACHE_TTL`] old.
     pub async fn cluster(&self) -> Result<Arc<json::Cluster>, Problem> {
         let client = self.client()?;
         let mut status_cache = self.status_cache.lock().await;

@@ -1,4 +1,4 @@
-//! Tests the gateway over loopback, byte by byte.
+//! Tests the HTTP server with raw requests over loopback: limits, time-outs, monitoring routes and shutdown.
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 use axum::extract::ws::WebSocketUpgrade;
@@ -91,7 +91,7 @@ impl Server {
         (stream, String::from_utf8_lossy(&line[9..]).parse().unwrap())
     }
 
-    /// Opens connections until one is served, and keeps it. (A place is free a moment after its connection has ended.)
+    /// Opens connections until one is served, and keeps it. A permit is free a moment after its connection has ended.
     async fn open_one(&self, path: &str, headers: &str, served: u16) -> TcpStream {
         let opened = async {
             loop {
@@ -101,7 +101,7 @@ impl Server {
                 }
             }
         };
-        timeout(Duration::from_secs(20), opened).await.expect("there is a place again")
+        timeout(Duration::from_secs(20), opened).await.expect("a permit is released")
     }
 
     /// Sends `head`, asks to close, and returns everything that comes back.
@@ -226,7 +226,7 @@ async fn a_client_that_never_takes_its_answers_is_closed() {
 }
 
 #[tokio::test]
-async fn a_caller_beyond_the_limit_is_told_so_at_once_and_the_next_is_served_when_somebody_has_gone() {
+async fn a_connection_above_the_limit_gets_503_until_another_closes() {
     let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 2, refused: 8, files: 16 });
     let (first, _second) = (server.open("/healthz", "").await, server.open("/healthz", "").await);
     assert_eq!(first.1, 200);
@@ -266,7 +266,7 @@ async fn of_many_callers_at_once_none_waits_for_the_others() {
 }
 
 #[tokio::test]
-async fn when_few_places_are_left_callers_do_not_keep_theirs() {
+async fn keep_alive_is_disabled_when_permits_are_scarce() {
     let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 8, refused: 8, files: 64 });
     let mut kept = Vec::new();
     for _ in 0..32 {
@@ -275,7 +275,7 @@ async fn when_few_places_are_left_callers_do_not_keep_theirs() {
 }
 
 #[tokio::test]
-async fn websockets_take_no_place_from_requests() {
+async fn websockets_do_not_count_as_http_connections() {
     const UPGRADE: &str = "Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n\
                            Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n";
     let server = Server::with_limits(Timeouts::default(), ConnectionLimits { served: 1, refused: 8, files: 32 });
@@ -287,7 +287,7 @@ async fn websockets_take_no_place_from_requests() {
 }
 
 #[tokio::test]
-async fn told_to_stop_it_ends_idle_connections_and_frees_the_port() {
+async fn shutdown_closes_idle_connections_and_frees_the_port() {
     let server = Server::start();
     let mut idle = TcpStream::connect(server.addr).await.unwrap();
     idle.write_all(b"GET /healthz HTTP/1.1\r\nHost: test\r\n\r\n").await.unwrap();
@@ -316,7 +316,7 @@ async fn an_address_of_another_machine_is_an_error_of_its_own() {
 }
 
 #[tokio::test]
-async fn figures_come_in_prometheus_own_type_for_each_shard_on_request_only_and_not_while_the_node_stops() {
+async fn metrics_are_per_shard_only_on_request_and_unavailable_during_shutdown() {
     let server = Server::start();
     let reply = server.get("/metrics").await;
     assert_eq!((reply.status, reply.body.as_str()), (200, "shards false\n"));
@@ -330,10 +330,10 @@ async fn figures_come_in_prometheus_own_type_for_each_shard_on_request_only_and_
 }
 
 #[tokio::test]
-async fn whoever_has_connected_before_the_server_stops_is_answered() {
+async fn connections_in_the_backlog_are_served_at_shutdown() {
     for nth in 0..5 {
         let server = Server::start();
-        // (The server runs only while this test waits: it finds both at once.)
+        // The server runs only while this test waits: it finds both at once.
         let mut early = std::net::TcpStream::connect(server.addr).unwrap();
         early.write_all(b"GET /healthz HTTP/1.1\r\nHost: test\r\n\r\n").unwrap();
         server.stop.send(()).unwrap();

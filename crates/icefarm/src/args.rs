@@ -49,7 +49,7 @@ pub struct Globals {
 /// The profile of a cluster that `icefarm up` runs in this folder.
 pub const DEFAULT_PROFILE: &str = "./icefarm-data/client.toml";
 
-/// Where to listen, as people type it: `127.0.0.1:8080`, `localhost:8080`, `8080`.
+/// Parses a listen address: `127.0.0.1:8080`, `localhost:8080` or `8080`.
 pub fn parse_listen(text: &str) -> Result<SocketAddr, String> {
     if let Ok(port) = text.trim_start_matches(':').parse() {
         return Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)));
@@ -68,7 +68,7 @@ pub fn parse_size(text: &str) -> Result<(u32, u32), String> {
     Ok((w.parse().map_err(|_| wrong())?, h.parse().map_err(|_| wrong())?))
 }
 
-/// The longest time that can be typed. Its microseconds are below 2^53, and any clock can add it.
+/// The longest duration. Its microseconds are below 2^53, and adding it to a clock cannot overflow.
 const MAX_DAYS: u64 = 100_000;
 
 pub fn parse_time(text: &str) -> Result<Duration, String> {

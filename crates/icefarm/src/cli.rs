@@ -1,4 +1,4 @@
-//! What can be typed.
+//! The tree of subcommands. Each folder declares the arguments of its own.
 
 use crate::admin::AdminVerb;
 use crate::args::{DEFAULT_PROFILE, Globals};
@@ -28,7 +28,7 @@ Exit status: 0 done; 1 a bug; 2 wrong usage; 3 rejected by the game's rules; 4 n
 6 a problem on this machine (port, data, disk)."
 )]
 pub struct Cli {
-    /// For every verb.
+    /// Options of every subcommand.
     #[command(flatten)]
     pub globals: Globals,
     /// What to do.
@@ -36,7 +36,7 @@ pub struct Cli {
     pub verb: Verb,
 }
 
-/// What `--cluster` means without a file where that is allowed; no file can be named so there.
+/// The value of a bare `--cluster`, which `admin verify` allows. No real argument can have this value.
 const NO_PROFILE: &str = "--cluster";
 
 /// What to do.
@@ -74,7 +74,7 @@ pub enum Verb {
 }
 
 impl Cli {
-    /// What was typed, the program's name first.
+    /// Parses a command line, including the program's name.
     pub fn from_args<I, T>(args: I) -> Result<Self, clap::Error>
     where
         I: IntoIterator<Item = T>,
@@ -90,7 +90,7 @@ impl Cli {
     }
 }
 
-/// Says what is wrong with a number below zero, which looks like an option.
+/// Clap takes a negative number for an unknown option. This replaces that error.
 fn explain_negative_number(error: clap::Error) -> clap::Error {
     let is_number = |text: &&String| text.starts_with('-') && text[1..].starts_with(|sign: char| sign.is_ascii_digit());
     match error.get(ContextKind::InvalidArg) {
@@ -112,7 +112,7 @@ pub fn command() -> clap::Command {
     command = command.mut_subcommand("lab", |lab| {
         hide(lab).mut_args(|arg| if arg.get_id() == "json" { arg.hide(false).help_heading(None) } else { arg })
     });
-    // Here the word alone says what to verify.
+    // `admin verify` accepts `--cluster` without a file.
     let alone = |verify: clap::Command| {
         verify.mut_args(|arg| {
             if arg.get_id() == "cluster" { arg.num_args(0..=1).default_missing_value(NO_PROFILE) } else { arg }
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_a_verb_do_not_clash_with_options_of_all() {
+    fn arguments_of_subcommands_do_not_clash_with_global_options() {
         for line in [
             "icefarm wan cut IR SY --region VA",
             "icefarm wan slow IR --by 200ms",

@@ -36,8 +36,8 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 use std::process::ExitCode;
 
-/// Checkpoints take and return megabytes at a time, beside millions of small values that stay. With the C library's allocator the same
-/// claims cost the servers 5 % more.
+/// Checkpoints allocate and free megabytes at a time, among millions of small long-lived values. The C library's allocator costs the
+/// servers 5 % more for the same claims.
 #[global_allocator]
 static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
 
@@ -85,7 +85,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
     }
 }
 
-/// A page for `command` and for each verb below it.
+/// Writes a manual page for `command` and for each of its subcommands.
 fn write_manual(command: &clap::Command, folder: &Path) -> io::Result<()> {
     for verb in command.get_subcommands().filter(|verb| verb.get_name() != "help") {
         write_manual(verb, folder)?;
@@ -93,7 +93,7 @@ fn write_manual(command: &clap::Command, folder: &Path) -> io::Result<()> {
     clap_mangen::Man::new(command.clone()).generate_to(folder).map(drop)
 }
 
-/// Help and version are no mistakes; everything else is one, told to scripts as an object too if they asked for one.
+/// Prints help, the version or a usage error. With `--json`, an error is printed as JSON too.
 fn report_usage_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() && std::env::args_os().any(|word| word == "--json") {
         let text = error.render().to_string();

@@ -1,4 +1,4 @@
-//! The runtime on which a command runs.
+//! The single-threaded tokio runtime of a subcommand, and its signal handlers.
 
 use crate::output::failure::Failure;
 use std::pin::{Pin, pin};
@@ -8,11 +8,10 @@ use tokio::signal::unix::{self, Signal, SignalKind};
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::cannot("start the runtime", error))?;
-    // Tokio has several ways to run a future, and the compiler makes each of them from all the code in it. Behind a pointer that code is
-    // compiled once, which saves minutes.
+    // Type erasure keeps tokio from instantiating each large future several times, which saves minutes of build time.
     let work: Pin<&mut dyn Future<Output = Result<T, Failure>>> = pin!(work);
     let result = runtime.block_on(work);
-    // (A name server that does not answer must not keep the program from ending.)
+    // A hanging DNS lookup must not block the exit.
     runtime.shutdown_background();
     result
 }

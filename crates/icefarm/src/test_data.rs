@@ -17,10 +17,10 @@ pub fn rules() -> RuleBook {
 
 /// A player's name.
 pub fn name(text: &str) -> PlayerName {
-    text.parse().expect("a test's name is one")
+    text.parse().expect("a valid name")
 }
 
-/// What a strong answer is worth.
+/// The receipt of a strong read.
 pub fn receipt() -> Receipt {
     Receipt { shard: ShardId(12), node: NodeId(2), slot: Slot(811), level: Level::Strong, bound_ms: Some(0) }
 }

@@ -1,4 +1,4 @@
-//! Nodes and shards, as operators see them.
+//! The status of nodes and shards.
 
 use client::{NodeState, NodeStatus, ShardStatus};
 use paxos::NodeId;
@@ -8,7 +8,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 
 /// A node.
-#[expect(clippy::struct_field_names, reason = "the contract's word")]
+#[expect(clippy::struct_field_names, reason = "scripts rely on the key")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Node {
     node: String,
@@ -28,7 +28,7 @@ pub struct Node {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     level: Option<u32>,
-    /// What a node that is up says of itself. (In TypeScript: `Node & Partial<Figures>`.)
+    /// The counters of a node that is up. In TypeScript: `Node & Partial<Figures>`.
     #[serde(flatten, skip_serializing_if = "Option::is_none")]
     #[ts(skip)]
     figures: Option<NodeStats>,
@@ -119,11 +119,11 @@ impl From<&NodeStatus> for Node {
 }
 
 /// A shard.
-#[expect(clippy::struct_field_names, reason = "the contract's word")]
+#[expect(clippy::struct_field_names, reason = "scripts rely on the key")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Shard {
     shard: u32,
-    /// The first and the last.
+    /// The first and the last bucket.
     buckets: [u16; 2],
     leader: Option<String>,
     ballot: String,
@@ -167,7 +167,7 @@ pub struct Cluster {
 }
 
 impl Cluster {
-    /// Put together from what the nodes say.
+    /// Combines the nodes' reports.
     pub fn new(nodes: &[NodeStatus], shards: &client::Shards) -> Self {
         Self {
             nodes: nodes.iter().map(Node::from).collect(),

@@ -1,4 +1,4 @@
-//! Commands in words, as programs send them and people type them.
+//! The arguments and results of commands on fields.
 //!
 //! [`Verb`] lists the commands about a field. This module defines the argument that goes with each verb, for HTTP and
 //! its description, the WebSocket, TypeScript and the command line alike.
@@ -15,7 +15,7 @@ use world::Deed;
 use world::rules::NoSuchEntry;
 use world::{Acorns, CharacterId, Command, FieldId, Purchase, RuleBook, Verb};
 
-/// What may go with a verb, by name. [`Argument::of`] says which of them does.
+/// The arguments of all verbs. [`Argument::of`] says which one a verb takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, TS)]
 #[ts(rename = "Words")]
 pub struct Arguments {
@@ -45,7 +45,7 @@ pub struct Arguments {
     pub version: Option<u32>,
 }
 
-/// What goes with a verb.
+/// The kind of argument that a verb takes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Argument {
     /// A character of the rule book, if any.
@@ -60,10 +60,10 @@ pub enum Argument {
     AtMost,
 }
 
-/// Words that make no command.
+/// Why arguments do not form a command.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum ArgumentError {
-    /// The verb cannot do without this.
+    /// A required argument is missing.
     #[error("`{}` is missing: {}?", .0.name(), .0.prompt())]
     Missing(Argument),
     /// The rule book does not know the name.
@@ -75,13 +75,13 @@ impl Arguments {
     /// The name of [`Arguments::version`], which goes with `buy` of a single field.
     pub const VERSION: &str = "version";
 
-    /// The purchase that these words make of `command`, if it buys a field and they name a version.
+    /// The conditional purchase, if `command` buys a field and a version is given.
     pub fn purchase(&self, command: Command) -> Option<Purchase> {
         let Command::Buy { field, at_most } = command else { return None };
         Some(Purchase::new(field, at_most, self.version?))
     }
 
-    /// The command that these words mean, with names looked up in `rules`.
+    /// Builds the command, with names looked up in `rules`.
     pub fn command(&self, verb: Verb, field: FieldId, rules: &RuleBook) -> Result<Command, ArgumentError> {
         let needed = |argument, word: &Option<String>| word.clone().ok_or(ArgumentError::Missing(argument));
         Ok(match verb {
@@ -201,7 +201,7 @@ impl Argument {
         if self.is_required() { body.required(self.name()).build() } else { body.build() }
     }
 
-    /// Whether the verb cannot do without the argument.
+    /// Whether the verb requires the argument.
     pub fn is_required(self) -> bool {
         match self {
             Self::Character | Self::Price => false,
@@ -229,7 +229,7 @@ pub struct Done {
 }
 
 impl Done {
-    /// What was done.
+    /// Converts the SDK's result, with names from `rules`.
     pub fn new(done: &client::Done, rules: &RuleBook) -> Self {
         let (acorns, price) = match done.deed {
             Deed::Harvested(acorns) => (Some(acorns.0), None),
@@ -253,7 +253,7 @@ pub struct Each {
     outcomes: Vec<EachOutcome>,
 }
 
-/// What came of a command on one of many fields.
+/// The result for one of many fields.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 enum EachOutcome {
@@ -262,7 +262,7 @@ enum EachOutcome {
 }
 
 impl Each {
-    /// In their order.
+    /// Converts the SDK's results, in order.
     pub fn new(outcomes: &[Result<client::Done, client::Error>], rules: &RuleBook) -> Self {
         let outcome_of = |outcome: &Result<client::Done, client::Error>| match outcome {
             Ok(done) => EachOutcome::Done(Box::new(Done::new(done, rules))),
@@ -282,7 +282,7 @@ mod tests {
     }
 
     #[test]
-    fn words_become_commands() {
+    fn arguments_become_commands() {
         let rules = World::ice_age().rules;
         let of = |verb, arguments: Arguments| arguments.command(verb, field(), &rules);
         let claim = |character| Ok(Command::Claim { field: field(), character: CharacterId(character) });

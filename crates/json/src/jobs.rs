@@ -1,4 +1,4 @@
-//! What the cluster changes by itself: jobs, plans, and why a shard is where it is.
+//! Jobs, rebalancing plans, and the explanation of a shard's placement.
 
 use placement::ShardId;
 use placement::directory::{Move, Task};
@@ -109,7 +109,7 @@ pub struct Effect {
     leads: NowAndThen,
 }
 
-/// What evening out the nodes would move, and what that leads to.
+/// What a rebalance would move, and the resulting load.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 #[ts(rename = "RebalancePlan")]
 #[schema(as = RebalancePlan)]
@@ -168,7 +168,7 @@ pub struct WhyAnswer {
     shard: u32,
     leader: Option<String>,
     voters: Option<Vec<String>>,
-    /// Which of them decide.
+    /// The quorum system.
     quorum: Option<String>,
     /// What may be lost without stopping it, if it has a leader.
     survives: Option<Survives>,
@@ -181,7 +181,7 @@ pub struct WhyAnswer {
 }
 
 impl WhyAnswer {
-    /// What the directory says of `shard`.
+    /// Converts the directory's answer about `shard`.
     pub fn new(shard: ShardId, why: &Why) -> Self {
         let view = why.view.as_ref();
         let past =

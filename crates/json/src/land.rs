@@ -1,4 +1,4 @@
-//! Fields, and the commands that change them.
+//! Fields, views and change events.
 
 use crate::{Receipt, building_name, character_name, crop_name, schemas};
 use client::ViewRead;
@@ -55,7 +55,7 @@ impl Field {
     }
 }
 
-/// `field`
+/// The answer to a read of one field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct FieldAnswer {
     #[ts(type = "\"ok\"")]
@@ -66,13 +66,13 @@ pub struct FieldAnswer {
 }
 
 impl FieldAnswer {
-    /// What was read.
+    /// Converts the SDK's result, with names from `rules`.
     pub fn new(read: &client::FieldRead, rules: &RuleBook) -> Self {
         Self { outcome: "ok", field: Field::new(&read.field, rules), receipt: (&read.receipt).into() }
     }
 }
 
-/// `view`
+/// The answer to a read of a rectangle.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct ViewAnswer {
     #[ts(type = "\"ok\"")]
@@ -83,7 +83,7 @@ pub struct ViewAnswer {
     receipts: Vec<Receipt>,
 }
 
-/// What was looked at.
+/// The rectangle that was read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 struct View {
     x: u32,
@@ -93,7 +93,7 @@ struct View {
 }
 
 impl ViewAnswer {
-    /// What was seen in `rect`.
+    /// Converts the SDK's result for `rect`.
     pub fn new(rect: Rect, read: &ViewRead, rules: &RuleBook) -> Self {
         let corner = rect.corner();
         Self {
@@ -114,7 +114,7 @@ pub struct Changed {
 }
 
 impl Changed {
-    /// To `field`.
+    /// The event for the new state `field`.
     pub fn new(field: &FieldView, receipt: &wire::Receipt, rules: &RuleBook) -> Self {
         Self { event: "changed", field: Field::new(field, rules), receipt: receipt.into() }
     }

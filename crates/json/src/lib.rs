@@ -1,4 +1,4 @@
-//! What programs read and send: the JSON that the command line prints and HTTP speaks. Its shapes are what scripts rely on.
+//! The JSON that the command line prints and the HTTP API exchanges. Scripts rely on its shapes.
 //!
 //! Keys and words never change their meaning; new keys may appear. Times are Unix milliseconds, and all integers are below 2^53. A value
 //! that is not known is left out (`bound_ms`); a value that is known to be absent is `null`.

@@ -1,4 +1,4 @@
-//! Players and their possessions.
+//! Players: registration, wallets and land holdings.
 
 use crate::{Receipt, schemas};
 use client::{EstateRead, PlayerRead};
@@ -6,7 +6,7 @@ use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
 
-/// `player`
+/// A player's wallet and holdings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct PlayerAnswer {
     #[ts(type = "\"ok\"")]
@@ -28,7 +28,7 @@ struct Player {
 }
 
 impl PlayerAnswer {
-    /// What was read; `None`: there is no such player.
+    /// Converts the SDK's result; `None` if there is no such player.
     pub fn new(read: &PlayerRead) -> Option<Self> {
         let player = read.player?;
         let (name, acorns) = (player.name.to_string(), player.acorns.0);
@@ -63,7 +63,7 @@ struct Newcomer {
 }
 
 impl Registered {
-    /// With the secrets that were made for it.
+    /// Converts the SDK's result, and adds the player's secrets.
     pub fn new(registered: &client::Registered, token: String, recovery_code: String) -> Self {
         let player = Newcomer { name: registered.player.name.to_string(), acorns: registered.player.acorns.0 };
         let receipt = (&registered.receipt).into();
@@ -95,7 +95,7 @@ struct EstateChunk {
 }
 
 impl EstateAnswer {
-    /// At most `most` chunks behind `after`.
+    /// One page: at most `most` chunks after the cursor `after`.
     pub fn new(read: &EstateRead, after: Option<u32>, most: usize) -> Self {
         let rest = read.chunks.iter().filter(|(chunk, _)| after.is_none_or(|after| chunk.pack() > after));
         let mut rest = rest.peekable();

@@ -1,4 +1,4 @@
-//! Rejections and problems, which are sent when a request has no regular answer.
+//! Failed requests: rejections by the game's rules, unavailability, and other errors.
 
 use crate::{Receipt, building_name, crop_name, schemas};
 use client::Error;
@@ -85,12 +85,12 @@ pub struct Rejected {
     receipt: Option<Receipt>,
 }
 
-/// What is returned instead of an answer.
+/// Why a request failed.
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 #[serde(tag = "outcome", rename_all = "snake_case")]
 #[ts(rename = "Problem")]
 pub enum Refusal {
-    /// Not now.
+    /// The cluster could not answer; a retry may succeed.
     Unavailable {
         /// Whether a command may have taken effect.
         applied: &'static str,
@@ -102,17 +102,17 @@ pub enum Refusal {
         #[ts(type = "number")]
         retry_after_ms: u64,
     },
-    /// Wrong whatever the world's state.
+    /// The request is invalid in any state of the world.
     Invalid {
         /// An explanation for people.
         message: String,
     },
-    /// Not allowed.
+    /// The token does not allow the request.
     NotAllowed {
         /// An explanation for people.
         message: String,
     },
-    /// Data on this machine that is not as it was written.
+    /// Local data is corrupt.
     #[serde(rename = "failed")]
     Damaged {
         /// An explanation for people.
@@ -121,18 +121,18 @@ pub enum Refusal {
         #[ts(type = "unknown[]")]
         nodes: Vec<Value>,
     },
-    /// This machine or a bug.
+    /// A local fault, or a bug.
     Failed {
         /// An explanation for people.
         message: String,
     },
-    /// The rules said no.
+    /// A rejection by the game's rules.
     #[serde(untagged)]
     Rejected(Box<Rejected>),
 }
 
 impl Refusal {
-    /// The rules said no.
+    /// A rejection by the game's rules.
     pub fn rejected(rejection: &Rejection, receipt: Option<&wire::Receipt>, rules: &RuleBook) -> Self {
         let rejected = Rejected::new(rejection.reason(), receipt);
         Self::Rejected(Box::new(rejected.with_values(rejection, rules)))
@@ -148,7 +148,7 @@ impl Refusal {
         Self::Rejected(Box::new(Rejected::new("name_taken", receipt).of_player(name)))
     }
 
-    /// What the SDK gave instead of an answer.
+    /// Converts an error of the SDK.
     pub fn of(error: &Error, rules: &RuleBook) -> Self {
         match error {
             Error::Rejected(rejection, receipt) => Self::rejected(rejection, Some(receipt), rules),
@@ -161,8 +161,7 @@ impl Refusal {
         }
     }
 
-    /// What the SDK gave instead of the answer to a trade. A trade may have many fields, so the one that is in the way is named. (Whoever
-    /// gives a command for a field knows which.)
+    /// Like [`Refusal::of`], and names the field that blocks the trade, because a trade may have many.
     pub fn of_trade(error: &Error, rules: &RuleBook) -> Self {
         match (Self::of(error, rules), error) {
             (Self::Rejected(rejected), Error::Rejected(rejection, _)) => {
@@ -173,7 +172,7 @@ impl Refusal {
         }
     }
 
-    /// What the SDK gave instead of the answer to a command, which was sent as `purchase` if it named a version.
+    /// Like [`Refusal::of`], for a command that may have been a conditional `purchase`.
     pub fn of_command(error: &Error, purchase: Option<Purchase>, rules: &RuleBook) -> Self {
         match (error, purchase) {
             (Error::Rejected(rejection, receipt), Some(purchase)) if purchase.is_outdated(rejection) => {
@@ -188,12 +187,12 @@ impl Refusal {
         Self::Rejected(Box::new(Rejected::new("field_changed", Some(receipt))))
     }
 
-    /// Not available, and nothing was done.
+    /// Unavailable, and certainly not applied.
     pub fn not_applied(reason: &'static str) -> Self {
         Self::unavailable("no", reason, &[], 500)
     }
 
-    /// Not available.
+    /// Unavailable for `reason`.
     pub fn unavailable(applied: &'static str, reason: &'static str, missing: &[NodeId], retry_after_ms: u64) -> Self {
         let missing = missing.iter().map(NodeId::to_string).collect();
         Self::Unavailable { applied, reason, missing, retry_after_ms }
@@ -241,7 +240,7 @@ fn odd_trade_reason(odd: Odd) -> &'static str {
     }
 }
 
-/// Whose a field is, if anybody's.
+/// A field's owner. Without one it is serialized as `null`, not omitted.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 struct Owner(Option<String>);
 
@@ -254,7 +253,7 @@ impl Rejected {
         Self { player: Some(name.to_owned()), ..self }
     }
 
-    /// With the values that `rejection` carries.
+    /// Adds the values that `rejection` carries.
     fn with_values(self, rejection: &Rejection, book: &RuleBook) -> Self {
         match *rejection {
             Rejection::AlreadyOwned { owner, .. } => Self { owner: Some(Owner(Some(owner.to_string()))), ..self },

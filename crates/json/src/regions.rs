@@ -1,4 +1,4 @@
-//! Regions: what stands there, and how far they are apart.
+//! Regions: their nodes, their leaders, and the round-trip times between them.
 
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -18,15 +18,15 @@ pub struct Regions {
 pub struct Region {
     /// Its name.
     region: String,
-    /// The nodes that stand there.
+    /// The nodes in the region.
     nodes: Vec<String>,
     /// How many shards they lead.
     leads: u32,
     /// How many shards have their home there: their leader should be in this region.
     homes: u32,
-    /// Milliseconds to each other region and back, as far as they were measured.
+    /// The measured round-trip time to each other region, in milliseconds.
     rtt_ms: BTreeMap<String, f64>,
-    /// How old what its replicas show can be, in milliseconds, by the region from where the land is led.
+    /// The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
     age_ms: BTreeMap<String, u32>,
 }
 

@@ -5,7 +5,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use world::{BuildingId, CharacterId, CropId, RuleBook};
 
-/// `rules`
+/// The answer to a request for the rule book.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct RulesAnswer {
     outcome: &'static str,
@@ -74,7 +74,7 @@ impl From<world::rules::Effects> for Effects {
 }
 
 impl Rules {
-    /// The whole book.
+    /// Converts the whole rule book.
     pub fn new(rules: &RuleBook) -> Self {
         let characters = rules.characters.iter().map(|entry| Entry {
             name: entry.name.clone(),
@@ -113,7 +113,7 @@ impl Rules {
 }
 
 impl RulesAnswer {
-    /// The whole book.
+    /// Converts the whole rule book.
     pub fn new(rules: &RuleBook) -> Self {
         Self { outcome: "ok", rules: Rules::new(rules) }
     }

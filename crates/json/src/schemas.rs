@@ -1,35 +1,35 @@
-//! The words that programs compare, listed one by one for `OpenAPI`, so that generated clients know them too.
+//! OpenAPI schemas that cannot be derived: the values of each `outcome`, and lists of coordinates.
 
 use utoipa::openapi::schema::{Array, ArrayBuilder, Object, ObjectBuilder, Type};
 use world::Verb;
 use world::trade::MAX_ITEMS;
 
-/// Of an answer to a question.
+/// The outcome of a read.
 pub fn ok() -> Object {
     one_of(&["ok"])
 }
 
-/// Of a command that was done.
+/// The outcome of a command.
 pub fn done() -> Object {
     one_of(&Verb::ALL.iter().map(|verb| verb.done()).collect::<Vec<_>>())
 }
 
-/// Of a new player.
+/// The outcome of a registration.
 pub fn registered() -> Object {
     one_of(&["registered"])
 }
 
-/// Of a trade.
+/// The outcome of a trade.
 pub fn traded() -> Object {
     one_of(&["offered", "traded", "declined", "withdrawn"])
 }
 
-/// Of what the rules forbid.
+/// The outcome of a rejection.
 pub fn rejected() -> Object {
     one_of(&["rejected"])
 }
 
-/// Of fields, by column and row. (Programs that generate clients do not know tuples.)
+/// A list of `[x, y]` pairs, as arrays because client generators do not support tuples.
 pub fn coordinates() -> Array {
     let pair = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
     ArrayBuilder::new()

@@ -1,4 +1,4 @@
-//! Checks the shapes character by character.
+//! Checks the exact JSON text of answers and refusals.
 
 use crate::test_data;
 use crate::{Done, Field, Goods, PlayerAnswer, Receipt, Refusal, ViewAnswer};
@@ -98,7 +98,7 @@ fn a_refused_trade_says_whose_wallet_which_field_and_what_is_odd() {
 }
 
 #[test]
-fn a_field_that_cannot_be_is_named_with_the_range() {
+fn invalid_coordinates_are_reported_with_the_valid_range() {
     let read = |text: &str| serde_json::from_str::<Goods>(&format!(r#"{{"fields":[[5,6],{text}]}}"#));
     assert_eq!(read("[7,8]").unwrap().to_world().fields.len(), 2);
     for wrong in ["[-1,5]", "[1.5,5]", "[1000000,5]", "[1]", r#""1,5""#] {
@@ -126,7 +126,7 @@ fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
 }
 
 #[test]
-fn a_view_says_what_was_looked_at() {
+fn a_view_repeats_its_rectangle() {
     let rect = Rect::new("1,2".parse().unwrap(), 4, 3).unwrap();
     let read = ViewRead { fields: vec![], receipts: vec![test_data::receipt()] };
     assert_eq!(

@@ -26,7 +26,7 @@ pub struct Goods {
 }
 
 impl Goods {
-    /// The goods that are meant.
+    /// Converts to the game's type.
     pub fn to_world(&self) -> world::Goods {
         world::Goods { fields: self.fields.iter().map(|pair| pair.0).collect(), acorns: Acorns(self.acorns) }
     }
@@ -100,7 +100,7 @@ impl From<&world::Trade> for Trade {
     }
 }
 
-/// `trade offer`, `trade accept` and `trade decline`
+/// The answer to offering, accepting or declining a trade.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct TradeAnswer {
     /// `offered`, `traded`, `declined` or `withdrawn`.
@@ -109,12 +109,12 @@ pub struct TradeAnswer {
     outcome: &'static str,
     #[serde(flatten)]
     trade: Trade,
-    /// One for each shard that had a part in it.
+    /// One for each shard involved.
     receipts: Vec<Receipt>,
 }
 
 impl TradeAnswer {
-    /// What came of what a player wanted.
+    /// Converts the SDK's result for the request `wanted`.
     pub fn new(wanted: &Bargain, traded: &Traded) -> Self {
         let outcome = match wanted {
             Bargain::Offer { .. } => "offered",
@@ -125,7 +125,7 @@ impl TradeAnswer {
     }
 }
 
-/// `trade list`
+/// The answer to a request for a player's trades.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct TradesAnswer {
     #[ts(type = "\"ok\"")]

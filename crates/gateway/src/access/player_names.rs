@@ -1,9 +1,8 @@
-//! Which names new players may have. Existing players keep their names.
+//! Validates the names of new players, and detects names that look alike. Existing players keep their names.
 //!
-//! A new name follows RFC 8265 (PRECIS, usernames with their case preserved), and must not look like another player's. Two names that
-//! differ only in case, or in letters that look the same (UTS 39), share one *stand-in*: a player that nobody plays. The first player with
-//! such a name also registers the stand-in, in the shard where that one lives. So it does not matter in which shards the two players would
-//! live.
+//! A new name follows RFC 8265 (PRECIS, usernames with their case preserved). Names that differ only in case or in confusable letters (UTS
+//! 39) map to one *placeholder*, a player that nobody plays. The first player with such a name also registers the placeholder. Its shard
+//! thereby enforces uniqueness, whichever shards hold the players themselves.
 
 use crate::protocol::problem::Problem;
 use precis_profiles::UsernameCasePreserved;
@@ -12,7 +11,7 @@ use unicode_security::confusable_detection::skeleton;
 use world::PlayerName;
 use xxhash_rust::xxh3::xxh3_128;
 
-/// No name that a player may choose begins with this.
+/// Marks placeholders, so no player may use it.
 const PLACEHOLDER_PREFIX: char = '~';
 /// Words that pages show in place of a name.
 const RESERVED: [&str; 3] = ["you", "nobody", "somebody"];
@@ -34,13 +33,13 @@ pub fn validate(text: &str) -> Result<PlayerName, Problem> {
     PlayerName::new(&name).map_err(Problem::bad_request)
 }
 
-/// The stand-in of all names that look like this one.
+/// The placeholder of all names that look like `name`.
 pub fn placeholder(name: PlayerName) -> PlayerName {
     let name = format!("{PLACEHOLDER_PREFIX}{:032x}", xxh3_128(normalized(name).as_bytes()));
-    PlayerName::new(&name[..32]).expect("it is short, and plain")
+    PlayerName::new(&name[..32]).expect("32 ASCII characters are a valid name")
 }
 
-/// Names of players that may have entered before there were stand-ins, and that look like this one.
+/// Lookalikes of `name` that may have been registered before placeholders existed.
 pub fn lookalikes(name: PlayerName) -> impl Iterator<Item = PlayerName> {
     let alike = [name.as_str().to_lowercase(), normalized(name)];
     let alike = alike.into_iter().filter_map(|text| PlayerName::new(&text).ok());
@@ -60,7 +59,7 @@ mod tests {
     }
 
     #[test]
-    fn names_are_taken_as_people_mean_them_or_refused() {
+    fn names_are_normalized_or_refused() {
         for text in ["scrat", "Sid the Sloth", "mammut-7", "Сид", "雪豹", "wwwwwwwwmmmmmmmmwwwwwwwwmmmmmmmm"] {
             assert_eq!(named(text).as_str(), text);
         }
@@ -73,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_look_alike_have_one_stand_in() {
+    fn names_that_look_alike_share_a_placeholder() {
         let placeholder_of = |text: &str| placeholder(named(text));
         for alike in ["SCRAT", "Scrat", "Scr\u{430}t"] {
             assert_eq!(placeholder_of(alike), placeholder_of("scrat"), "{alike}");

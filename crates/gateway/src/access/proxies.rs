@@ -1,4 +1,4 @@
-//! The caller's real address, if a proxy stands in between.
+//! Finds a client's address behind trusted proxies, from `X-Forwarded-For`.
 
 use axum::http::{HeaderMap, HeaderName};
 use ipnet::IpNet;
@@ -34,7 +34,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_trusted_proxies_are_believed_and_only_as_far_as_they_are() {
+    fn forwarded_addresses_count_only_from_trusted_proxies() {
         let trusted: Vec<IpNet> = vec!["10.0.0.0/8".parse().unwrap(), "fd00::/8".parse().unwrap()];
         let caller_of = |peer: &str, forwarded: &[&str]| {
             let mut headers = HeaderMap::new();
@@ -43,13 +43,9 @@ mod tests {
             }
             caller(peer.parse().unwrap(), &headers, &trusted).to_string()
         };
-        assert_eq!(caller_of("203.0.113.9", &["198.51.100.1"]), "203.0.113.9", "anybody may say so");
+        assert_eq!(caller_of("203.0.113.9", &["198.51.100.1"]), "203.0.113.9", "the peer is not trusted");
         assert_eq!(caller_of("10.0.0.1", &["198.51.100.1"]), "198.51.100.1");
-        assert_eq!(
-            caller_of("::ffff:10.0.0.1", &["6.6.6.6, 198.51.100.1, 10.0.0.2"]),
-            "198.51.100.1",
-            "who asks may lie"
-        );
+        assert_eq!(caller_of("::ffff:10.0.0.1", &["6.6.6.6, 198.51.100.1, 10.0.0.2"]), "198.51.100.1", "forged prefix");
         assert_eq!(caller_of("10.0.0.1", &["6.6.6.6", "198.51.100.1:4711"]), "198.51.100.1");
         assert_eq!(caller_of("fd00::1", &["[2001:db8::1]:443"]), "2001:db8::1");
         assert_eq!(caller_of("10.0.0.1", &["unknown"]), "10.0.0.1");

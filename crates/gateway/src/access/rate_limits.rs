@@ -1,4 +1,4 @@
-//! Rate limits: requests from an address, commands of a player, and land shown to a viewer.
+//! Token-bucket rate limits: per client address, per player, and per connection.
 
 use super::proxies;
 use crate::config::ReloadableSettings;
@@ -13,10 +13,10 @@ use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 use world::PlayerName;
 
-/// Once more addresses or players than this are remembered, those that have not asked for a while are forgotten.
+/// Above this many addresses or players, idle ones are evicted.
 const MAX_TRACKED_KEYS: usize = 65_536;
 
-/// See the module.
+/// The limits per address and per player. They can be replaced at run time.
 #[derive(Debug)]
 pub struct RateLimits(RwLock<Arc<Limiters>>);
 
@@ -29,7 +29,7 @@ struct Limiters {
 }
 
 impl RateLimits {
-    /// Limits each address and each player to the given number a second, and to twice as many in a burst.
+    /// Each limit allows a burst of twice its rate.
     pub fn new(settings: ReloadableSettings) -> Self {
         Self(RwLock::new(Arc::new(Limiters::new(settings))))
     }
@@ -47,7 +47,7 @@ impl RateLimits {
         current.check(&current.addresses, &network(from), "this address", cost)
     }
 
-    /// Charges a player for so many commands.
+    /// Charges a player for `count` commands.
     pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
         let current = self.current();
         current.check(&current.players, &player, player.as_str(), u32::try_from(count).unwrap_or(u32::MAX))
@@ -95,7 +95,7 @@ impl Limiters {
     }
 }
 
-/// A limit for a single client: this much in a second, and twice as much in a burst.
+/// The limit of a single connection. It allows a burst of twice its rate.
 #[derive(Debug)]
 pub struct RateLimit {
     limiter: DefaultDirectRateLimiter,
@@ -103,7 +103,6 @@ pub struct RateLimit {
 }
 
 impl RateLimit {
-    /// Allows this much in a second.
     pub fn new(per_s: u32) -> Self {
         Self { limiter: RateLimiter::direct(quota(per_s)), clock: DefaultClock::default() }
     }
@@ -144,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_may_ask_so_often_and_who_asks_more_hears_when_to_come_back() {
+    fn limits_apply_per_key_and_refusals_say_when_to_retry() {
         let settings = ReloadableSettings {
             certificate: None,
             commands_per_s: 2,
@@ -156,9 +155,12 @@ mod tests {
         let (home, away) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());
         assert_eq!((0..20).filter(|_| limits.request(home, 1).is_ok()).count(), 10, "twice as many at once");
         assert!(limits.request(away, 1).is_ok());
-        assert!(limits.request(away, 9).is_ok() && limits.request(away, 1).is_err(), "what costs more is like more");
+        assert!(limits.request(away, 9).is_ok() && limits.request(away, 1).is_err(), "the cost is charged in full");
         let third = "10.0.0.3".parse().unwrap();
-        assert!(limits.request(third, 1_000).is_ok() && limits.request(third, 1).is_err(), "all there is");
+        assert!(
+            limits.request(third, 1_000).is_ok() && limits.request(third, 1).is_err(),
+            "an excessive cost takes the whole burst"
+        );
         let scrat = "scrat".parse().unwrap();
         let refused = (0..20).find_map(|_| limits.commands(scrat, 1).err()).unwrap();
         let details = serde_json::to_value(refused.details()).unwrap();
@@ -168,7 +170,7 @@ mod tests {
         );
         assert!((1..=500).contains(&details["retry_after_ms"].as_u64().unwrap()), "{details}");
         limits.set(ReloadableSettings { commands_per_s: 50, ..settings });
-        assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "as it has been told since");
+        assert!((0..20).all(|_| limits.commands(scrat, 1).is_ok()), "the new limit applies");
     }
 
     #[test]
@@ -176,11 +178,11 @@ mod tests {
         let limit = RateLimit::new(100);
         assert_eq!((0..10).filter(|_| limit.take(30).is_ok()).count(), 6, "twice as much at once");
         assert!((1..=300).contains(&limit.take(30).unwrap_err()));
-        assert!(RateLimit::new(100).take(1_000).is_ok(), "all there is");
+        assert!(RateLimit::new(100).take(1_000).is_ok(), "an excessive cost takes the whole burst");
     }
 
     #[test]
-    fn addresses_of_one_network_are_one() {
+    fn an_ipv6_prefix_counts_as_one_address() {
         let one = |text: &str| network(text.parse().unwrap());
         assert_eq!(one("2001:db8:1:2:3::4"), one("2001:db8:1:2:ffff::1"));
         assert_ne!(one("2001:db8:1:2::1"), one("2001:db8:1:3::1"));

@@ -1,4 +1,4 @@
-//! Authentication: bearer tokens, and the tokens that new players get.
+//! Authentication: verifies bearer tokens, and issues tokens and recovery codes to players.
 
 use crate::protocol::problem::{Kind, Problem};
 use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
@@ -9,12 +9,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 use world::{Millis, PlayerName};
 
-/// The file among a node's keys with the secret half of the key that signs players' tokens.
+/// The private key that signs players' tokens, in the node's key directory.
 pub const PLAYERS_KEY: &str = "players.key";
-/// The file among a node's keys with the token that the node's gateway shows to the cluster.
+/// The token with which the gateway authenticates to the cluster, in the node's key directory.
 pub const GATEWAY_TOKEN: &str = "gateway.token";
 
-/// Checks tokens, and issues those of players.
+/// Verifies tokens, and issues those of players.
 #[derive(Debug)]
 pub struct Authenticator {
     keys: TokenKeys,
@@ -61,14 +61,14 @@ impl Authenticator {
         bearer(headers)?.map(|token| self.subject(token)).transpose()
     }
 
-    /// The token of a request, checked, with its subject.
+    /// The verified token of a request, with its subject.
     pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
         let Some(text) = bearer(headers)? else { return Ok(None) };
         let signed = text.parse().map_err(invalid_token)?;
         Ok(Some((self.subject(text)?, signed)))
     }
 
-    /// The player that gives a command; the request must have that player's token.
+    /// The player whose token the request carries. Fails without one.
     pub fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
         let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
         self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?)
@@ -91,7 +91,7 @@ impl Authenticator {
     }
 }
 
-/// The token is not valid, for this reason. Players help themselves.
+/// Adds the hint that players can recover a token themselves.
 fn invalid_token(error: impl Display) -> Problem {
     Problem::new(
         Kind::BadToken,
@@ -108,7 +108,7 @@ fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     Ok(Some(token.trim()))
 }
 
-/// Reads the token of a node's gateway, which is among the node's keys.
+/// Reads [`GATEWAY_TOKEN`] from the node's key directory.
 pub(crate) fn load_gateway_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
     SignedToken::load(&directory.join(GATEWAY_TOKEN))
 }

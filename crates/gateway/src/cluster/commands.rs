@@ -18,7 +18,7 @@ pub fn check_field_count(count: usize) -> Result<(), Problem> {
     Err(Problem::bad_request(format!("`fields` has {count} fields: 1 to {MAX_FIELDS} are allowed")))
 }
 
-/// The command that a client means by these words.
+/// Builds a command from a verb and its arguments.
 pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook) -> Result<Command, Problem> {
     arguments.command(verb, field, rules).map_err(|error| match error {
         ArgumentError::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
@@ -26,7 +26,7 @@ pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook
     })
 }
 
-/// What came of the same command on each of many fields, as the command line would print it.
+/// Submits the same command for many fields, and returns each field's result.
 pub async fn submit_each(
     client: &Client,
     player: PlayerName,
@@ -34,13 +34,13 @@ pub async fn submit_each(
     key: Option<&str>,
 ) -> Result<Vec<Answered>, Error> {
     let who = client.player(player.as_str())?;
-    // One client gives them all, since a shard remembers only so many clients.
+    // All commands share one client id, because a shard remembers a limited number of clients.
     let given = key.map(|key| for_key(player, key, &all_as_requested(&commands)).1);
     let numbered = |(number, command)| (command, given.map(|given| (RequestNo(number), given)));
     Ok(who.answer_each((1..).zip(commands).map(numbered)).await)
 }
 
-/// Like [`give`], for a purchase at one version of the field.
+/// Like [`submit`], for a purchase that is conditional on the version of the field.
 pub async fn buy(
     client: &Client,
     player: PlayerName,
@@ -53,7 +53,7 @@ pub async fn buy(
     }
 }
 
-/// Gives a command to the cluster, under a number of its own if it has one.
+/// Submits a command. With `numbered`, a retry takes effect only once.
 pub async fn submit(
     client: &Client,
     player: PlayerName,

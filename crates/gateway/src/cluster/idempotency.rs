@@ -1,4 +1,5 @@
-//! The commands that clients give over HTTP and the WebSocket, and the client that a command's number belongs to.
+//! Maps idempotency keys and WebSocket clients to the cluster's client ids, and detects keys or numbers that are reused for another
+//! command.
 
 use crate::protocol::problem::{Kind, Problem};
 use client::{Done, Error, Given};
@@ -10,28 +11,25 @@ use wire::{ClientId, RequestNo, codec};
 use world::{Command, PlayerName};
 use xxhash_rust::xxh3::xxh3_128;
 
-/// The client that an `Idempotency-Key` stands for. Each player, key and command has its own, so the same key with
-/// another command is another request and never gets this one's answer.
+/// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
+/// another command.
 pub fn for_key(player: PlayerName, key: &str, command: &impl Serialize) -> (RequestNo, Given) {
     let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), &codec::encode(command)]);
     (RequestNo(1), Given { client, floor: RequestNo(1) })
 }
 
-/// The command that came with each key, or with each number of a WebSocket's client, as far as this node remembers: one that comes again
-/// with another command is a mistake.
+/// Remembers which command came with each recent key or request number on this node.
 #[derive(Debug, Default)]
 pub struct ReuseDetector(Mutex<Generations>);
 
-/// The latest generation of keys, and the one before it: both together are bounded, and each key is remembered for at
-/// least a generation.
+/// The current and the previous generation. Memory is bounded, and each entry survives at least one generation.
 #[derive(Debug, Default)]
 struct Generations([HashMap<ClientId, ClientId>; 2]);
 
-/// The most keys in a generation.
 const GENERATION_SIZE: usize = 32_768;
 
 impl ReuseDetector {
-    /// Notes that `player` gives this command with this key. Fails if the key came with another command before.
+    /// Records the command for `key`. Fails if the key came with another command before.
     pub fn record(&self, player: PlayerName, key: &str, command: &impl Serialize) -> Result<(), Problem> {
         let name = hash_parts(&[b"name", player.as_str().as_bytes(), key.as_bytes()]);
         let command_hash = for_key(player, key, command).1.client;
@@ -39,8 +37,7 @@ impl ReuseDetector {
         self.record_all(&[(name, command_hash)]).map_err(|_| Problem::new(Kind::KeyReused, hint))
     }
 
-    /// Notes that `client` gives these commands under these numbers. Fails, and notes none of them, if one of the numbers came with another
-    /// command before.
+    /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
     pub fn record_numbers(&self, client: ClientId, commands: &[(RequestNo, Command)]) -> Result<(), Problem> {
         let entry = |(number, command): &(RequestNo, Command)| {
             (number_key(client, *number), hash_parts(&[b"command", &codec::encode(&as_requested(*command))]))
@@ -49,7 +46,7 @@ impl ReuseDetector {
         self.record_all(&entries).map_err(|nth| number_reused(commands[nth].0))
     }
 
-    /// Forgets a number that came with another command elsewhere: that command may be repeated here.
+    /// Forgets a number that another gateway has used for a different command, so that this command can be retried here.
     pub fn forget_number(&self, client: ClientId, number: RequestNo) {
         let Generations(both) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for generation in both {
@@ -57,7 +54,7 @@ impl ReuseDetector {
         }
     }
 
-    /// Notes what was meant by each name. Fails with the first name that meant something else before, and then notes nothing.
+    /// Records pairs of key and command hash. On a conflict it records nothing, and returns the index of the first one.
     fn record_all(&self, entries: &[(ClientId, ClientId)]) -> Result<(), usize> {
         let Generations([latest, before]) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let known = |name| latest.get(name).or_else(|| before.get(name));
@@ -82,18 +79,18 @@ pub fn number_reused(RequestNo(number): RequestNo) -> Problem {
     Problem::new(Kind::KeyReused, format!("number {number} of this `client` is another command's: {hint}"))
 }
 
-/// The name of a client's number among the notes.
+/// The table key of a client's request number.
 fn number_key(client: ClientId, number: RequestNo) -> ClientId {
     hash_parts(&[b"number", &client.0.to_le_bytes(), &number.0.to_le_bytes()])
 }
 
-/// The same for many commands.
+/// [`as_requested`] for many commands.
 pub fn all_as_requested(commands: &[Command]) -> Vec<Command> {
     commands.iter().copied().map(as_requested).collect()
 }
 
-/// Whether this is the answer to another command than `command`. The cluster gives whoever repeats a number the first answer, also if the
-/// first command came to another node, so that this one has no note of it.
+/// Whether `answer` belongs to a different command. The cluster answers a repeated number with the first result, and this gateway has no
+/// record of the first command if another gateway submitted it.
 pub fn answers_other_command(command: &Command, answer: &Result<Done, Error>) -> bool {
     match answer {
         Ok(done) => (command.field(), command.verb()) != (Some(done.field.field), Some(done.deed.verb())),
@@ -104,13 +101,12 @@ pub fn answers_other_command(command: &Command, answer: &Result<Done, Error>) ->
     }
 }
 
-/// The client that stands for one instance of a page.
+/// The client id of one instance of a WebSocket client.
 pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
     hash_parts(&[b"page", player.as_str().as_bytes(), instance.as_bytes()])
 }
 
-/// A client id of 128 bits that follows from these parts. No player can pass for another player's client, since the
-/// player's name is among the parts.
+/// Hashes `parts` into a client id. The player's name is always a part, so no player can impersonate another's client.
 fn hash_parts(parts: &[&[u8]]) -> ClientId {
     let mut all = Vec::new();
     for part in parts {
@@ -130,7 +126,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_that_comes_with_another_command_is_refused_and_stays_the_first_ones() {
+    fn a_reused_key_is_refused_and_still_serves_its_first_command() {
         let (keys, scrat, sid) = (ReuseDetector::default(), "scrat".parse().unwrap(), "sid".parse().unwrap());
         let (first, other) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
         assert_eq!((keys.record(scrat, "a", &first), keys.record(scrat, "a", &first)), (Ok(()), Ok(())));
@@ -149,9 +145,9 @@ mod tests {
         assert_eq!((keys.record_numbers(page, &both), keys.record_numbers(page, &both)), (Ok(()), Ok(())));
         let refused = keys.record_numbers(page, &[(RequestNo(3), abandon), (RequestNo(2), abandon)]).unwrap_err();
         assert!(refused.details().sentence().contains("number 2 "), "{refused:?}");
-        assert!(keys.record_numbers(page, &[(RequestNo(3), tend)]).is_ok(), "nothing was noted of what was refused");
+        assert!(keys.record_numbers(page, &[(RequestNo(3), tend)]).is_ok(), "a refusal records nothing");
         assert!(keys.record_numbers(for_instance("sid".parse().unwrap(), "one"), &[(RequestNo(1), abandon)]).is_ok());
-        // The same words, before and after the building's price has changed.
+        // The same request, before and after the building's price has changed.
         let build = |costs| (RequestNo(4), Command::build(field(), world::BuildingId(0), world::Acorns(costs)));
         assert!([0, 5, 6].iter().all(|costs| keys.record_numbers(page, &[build(*costs)]).is_ok()));
     }
@@ -164,7 +160,7 @@ mod tests {
         assert_eq!(of(scrat, "a", &claim), of(scrat, "a", &claim));
         let peers = [of(scrat, "b", &claim), of(sid, "a", &claim), of(scrat, "a", &tend), for_instance(scrat, "a")];
         assert!(peers.iter().all(|other| *other != of(scrat, "a", &claim)));
-        // The parts cannot run into each other.
+        // The boundaries between parts affect the hash.
         assert_ne!(hash_parts(&[b"ab", b"c"]), hash_parts(&[b"a", b"bc"]));
     }
 }

@@ -1,4 +1,4 @@
-//! The gateway's own connection to the cluster: an SDK client, which exists once the cluster was found.
+//! The gateway's SDK client, which connects to the cluster in the background.
 
 use crate::access::tokens;
 use crate::protocol::problem::Problem;
@@ -26,7 +26,7 @@ pub struct LinkConfig {
     pub nodes: Vec<NodeEntry>,
     /// The directory with the node's keys.
     pub keys: PathBuf,
-    /// Where the node stands in an emulated network.
+    /// The node's position in an emulated network.
     pub far: Option<WanSite>,
 }
 
@@ -34,11 +34,11 @@ pub struct LinkConfig {
 #[derive(Clone, Debug)]
 pub struct Link {
     client: watch::Receiver<Option<Client>>,
-    /// How the client connects; without it there is no cluster.
+    /// `None` only in tests.
     connector: Option<Arc<Connector>>,
 }
 
-/// How a client connects.
+/// The parameters for connecting a client.
 #[derive(Clone, Debug)]
 struct Connector {
     profile: Profile,
@@ -47,7 +47,7 @@ struct Connector {
 }
 
 impl Link {
-    /// Connects in the background, for as long as it takes.
+    /// Connects in the background, and retries until it succeeds.
     pub fn connect(config: LinkConfig) -> Result<Self, TokenKeyError> {
         let token = tokens::load_gateway_token(&config.keys)?;
         let LinkConfig { cluster, node, nodes, keys, far } = config;
@@ -70,7 +70,7 @@ impl Link {
                         return;
                     }
                     Err(error) => {
-                        tracing::debug!(%error, "the gateway has not found its cluster yet");
+                        tracing::debug!(%error, "the gateway cannot connect to its cluster yet");
                         tokio::time::sleep(RETRY_INTERVAL).await;
                     }
                 }
@@ -82,8 +82,7 @@ impl Link {
         link
     }
 
-    /// Another connection, with a client of its own. A client has only so many requests under way, and the rest waits: so what may wait
-    /// long must not share a client with what may not.
+    /// A second link with its own client. A client limits its requests in flight, so slow requests must not share one with fast ones.
     #[must_use]
     pub fn with_own_client(&self) -> Self {
         self.connector.clone().map_or_else(|| self.clone(), Self::spawn)
@@ -101,12 +100,12 @@ impl Link {
         link.wait_for(Option::is_some).await.ok()?.clone()
     }
 
-    /// The client, if it exists already.
+    /// The client, if it is connected.
     pub fn try_client(&self) -> Option<Client> {
         self.client.borrow().clone()
     }
 
-    /// Another client, with a token of its own.
+    /// Connects a new client that authenticates with `token`.
     pub async fn client_with(&self, token: SignedToken) -> Result<Client, Problem> {
         let (Some(connector), Some(known)) = (&self.connector, self.try_client()) else {
             return Err(Problem::starting());
@@ -137,7 +136,7 @@ mod tests {
     use auth::{Subject, Token, TokenKey};
 
     #[tokio::test]
-    async fn another_link_has_a_client_of_its_own_and_a_clone_has_not() {
+    async fn a_clone_shares_the_client_and_a_second_link_does_not() {
         let cluster = ClusterId(7);
         let token = Token { cluster, subject: Subject::Observer, issued: world::Millis(0), expires: None };
         let token = TokenKey::create().unwrap().issue(&token);

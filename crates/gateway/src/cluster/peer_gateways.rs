@@ -1,5 +1,5 @@
-//! The other nodes' gateways, as pages are told of them. Their addresses come from this node's file at first, and then from the nodes
-//! themselves.
+//! The addresses of the other nodes' gateways, to which clients fail over. They come from this node's configuration at first, and then from
+//! the nodes' own reports.
 
 use crate::cluster::link::Link;
 use crate::protocol::messages::OtherNode;
@@ -19,12 +19,12 @@ const REFRESH_INTERVAL: Duration = Duration::from_mins(1);
 pub struct PeerGateways(watch::Receiver<Vec<OtherNode>>);
 
 impl PeerGateways {
-    /// No other gateway, for nodes that do not tell pages of them.
+    /// An empty list, for nodes that do not advertise their peers.
     pub fn none() -> Self {
         Self(watch::channel(Vec::new()).1)
     }
 
-    /// All nodes in `listed` except `me`; changes since the list was written arrive over `link`.
+    /// Starts with all nodes in `listed` except `me`, and refreshes their addresses over `link`.
     pub fn spawn(scheme: &'static str, me: NodeId, listed: &[NodeEntry], link: Link) -> Self {
         let addresses = listed.iter().filter(|node| node.id != me);
         let mut addresses: Addresses =
@@ -48,7 +48,6 @@ impl PeerGateways {
         Self(peers)
     }
 
-    /// The gateways known now.
     pub fn current(&self) -> Vec<OtherNode> {
         self.0.borrow().clone()
     }
@@ -57,7 +56,7 @@ impl PeerGateways {
 /// The region and address of each node.
 type Addresses = BTreeMap<NodeId, (String, String)>;
 
-/// Updates the places from the nodes' own reports; returns whether any has changed. A node that does not answer keeps its place.
+/// Applies the nodes' reports, and returns whether an address changed. A node that is down keeps its address.
 fn update(addresses: &mut Addresses, me: NodeId, nodes: &[NodeStatus]) -> bool {
     let mut changed = false;
     for node in nodes.iter().filter(|node| node.entry.id != me) {
@@ -93,7 +92,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_does_not_answer_stays_where_it_was_and_one_that_nobody_can_reach_is_not_told_of() {
+    fn a_node_that_is_down_keeps_its_address_and_an_unreachable_one_is_not_listed() {
         let known =
             [(NodeId(2), ("VA".to_owned(), "n2.example:80".to_owned())), (NodeId(3), ("VA".to_owned(), String::new()))];
         let mut addresses = Addresses::from(known);

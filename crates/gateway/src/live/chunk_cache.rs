@@ -1,10 +1,9 @@
-//! What the gateway knows of one chunk: its recent changes, and for a while an encoded copy of the whole.
+//! The cache of one chunk: a bounded history of its changes, and an encoded snapshot.
 //!
-//! The fields themselves are not kept: the replica has them, and is asked when a viewer arrives that has seen nothing. Changes after the
-//! *floor*, a slot, are remembered, up to a bound; a viewer that was told everything up to the floor or later can be told the rest.
+//! The fields themselves are not kept: a new viewer causes a read if there is no snapshot. The history is complete after the slot `floor`,
+//! so a viewer at or after the floor gets a delta.
 //!
-//! All slots here are of the shard that the chunk belongs to. When it moves to another shard, everything begins anew: that shard counts its
-//! slots by itself.
+//! Slots are comparable only within a shard, so the cache is reset when the chunk moves to another shard.
 
 use super::frames;
 use bytes::Bytes;
@@ -13,42 +12,41 @@ use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
 use world::{ChunkId, FieldId, FieldView};
 
-/// How many changes are remembered.
 const MAX_HISTORY: usize = 4_096;
 
-/// Up to where somebody has seen a chunk: a slot means nothing without its shard.
+/// How far a viewer has seen a chunk.
 pub type Position = (ShardId, Slot);
 
-/// See the module.
+/// Turns reads and changes into frames for viewers at any position.
 #[derive(Debug)]
 pub struct ChunkCache {
     chunk: ChunkId,
-    /// The latest receipt that was heard; `None` before the first.
+    /// The latest receipt; `None` before the first.
     receipt: Option<wire::Receipt>,
-    /// No change up to this receipt is missing here. (The latest one may be ahead, if a viewer has asked for its own sake.)
+    /// No change up to this receipt is missing. `receipt` may be later, after a read for a single viewer.
     complete_to: Option<wire::Receipt>,
-    /// Every change after this slot is remembered.
+    /// The history holds every change after this slot.
     floor: Option<Slot>,
     changes: VecDeque<(Slot, FieldView)>,
-    /// The encoded whole, as of a slot.
+    /// The encoded chunk, as of a slot.
     snapshot: Option<(Slot, Bytes)>,
-    /// The encoded changes that were last sent, with the slots between which they happened.
+    /// The last encoded delta, with the slots that it spans.
     last: Option<(Slot, Slot, Bytes)>,
 }
 
-/// What to tell a viewer.
+/// What to send to a viewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Update {
-    /// Nothing: it has seen everything.
+    /// The viewer is up to date.
     Nothing,
-    /// These frames; after each, the viewer has seen everything up to what stands beside it.
+    /// Frames, each with the viewer's position after it.
     Frames(Vec<(Bytes, Position)>),
-    /// The replica must be asked first.
+    /// The chunk must be read first.
     Unknown,
 }
 
 impl ChunkCache {
-    /// Nothing is known of `chunk`.
+    /// An empty cache.
     pub fn new(chunk: ChunkId) -> Self {
         Self {
             chunk,
@@ -66,12 +64,11 @@ impl ChunkCache {
         self.receipt.map(|receipt| receipt.shard)
     }
 
-    /// The latest receipt that was heard.
     pub fn receipt(&self) -> Option<&wire::Receipt> {
         self.receipt.as_ref()
     }
 
-    /// The whole chunk was read. Changes were being reported before the read began, so none after it is missing.
+    /// Stores a snapshot. The subscription began before the read, so no later change is missing.
     pub fn read(&mut self, receipt: wire::Receipt, fields: &[FieldView]) {
         self.belongs_to(receipt.shard);
         let frame = frames::land(self.chunk, true, &receipt, fields);
@@ -79,7 +76,7 @@ impl ChunkCache {
         self.observe(receipt);
     }
 
-    /// Something was read, with this receipt.
+    /// Records the receipt of a read.
     pub fn observe(&mut self, receipt: wire::Receipt) {
         self.belongs_to(receipt.shard);
         if self.floor.is_none() {
@@ -89,7 +86,7 @@ impl ChunkCache {
         raise(&mut self.receipt, receipt);
     }
 
-    /// These fields have changed, as of this receipt. (They may have been read already.)
+    /// Appends changes to the history. The snapshot may already contain them.
     pub fn changed(&mut self, receipt: wire::Receipt, fields: Vec<FieldView>) {
         self.belongs_to(receipt.shard);
         for field in fields {
@@ -109,7 +106,7 @@ impl ChunkCache {
         self.shard().is_some_and(|before| before != shard)
     }
 
-    /// What is known of the chunk in another shard no longer counts.
+    /// Resets the cache if the chunk has moved to another shard.
     fn belongs_to(&mut self, shard: ShardId) {
         if self.is_moved_to(shard) {
             *self = Self::new(self.chunk);
@@ -122,12 +119,11 @@ impl ChunkCache {
         *self = Self { receipt: self.receipt, ..Self::new(chunk) };
     }
 
-    /// How many changes are remembered.
     pub fn history_len(&self) -> usize {
         self.changes.len()
     }
 
-    /// Forgets the older half of the changes: a viewer that was not told of them is shown the whole chunk.
+    /// Drops the older half of the history. Viewers that needed it get a snapshot.
     pub fn trim_history(&mut self) {
         for (slot, _) in self.changes.drain(..self.changes.len() / 2) {
             self.floor = self.floor.map(|floor| floor.max(slot));
@@ -135,18 +131,16 @@ impl ChunkCache {
         self.changes.shrink_to_fit();
     }
 
-    /// How many bytes are cached.
     pub fn encoded_bytes(&self) -> usize {
         self.snapshot.as_ref().map_or(0, |(_, frame)| frame.len())
     }
 
-    /// Drops what is cached.
     pub fn drop_encoded(&mut self) {
         (self.snapshot, self.last) = (None, None);
     }
 
-    /// What to tell a viewer that has seen everything up to `seen`, or nothing yet. (If it saw the chunk in another shard, it is shown the
-    /// whole chunk.) If it has seen the chunk's shard up to `at_least` through other nodes, it is not shown an older state.
+    /// What to send to a viewer at position `seen`. A new viewer, or one whose position is in another shard, gets a snapshot, but none
+    /// older than `at_least`.
     pub fn update(&mut self, seen: Option<Position>, at_least: Slot) -> Update {
         let (Some(complete_to), Some(floor)) = (self.complete_to, self.floor) else { return Update::Unknown };
         let cursor = |slot| (complete_to.shard, slot);
@@ -255,11 +249,11 @@ mod tests {
     }
 
     #[test]
-    fn a_new_viewer_is_shown_everything_and_then_the_later_changes() {
+    fn a_new_viewer_gets_a_snapshot_and_then_a_delta() {
         let mut land = land();
         assert_eq!(land.update(None, Slot::ZERO), Update::Unknown);
         land.changed(receipt(11), vec![field(1, 2)]);
-        assert_eq!(land.update(None, Slot::ZERO), Update::Unknown, "nobody knows what was before");
+        assert_eq!(land.update(None, Slot::ZERO), Update::Unknown, "there is no snapshot yet");
         land.read(receipt(10), &[field(1, 1), field(2, 1)]);
         let all = decode(land.update(None, Slot::ZERO));
         assert_eq!(all, [(true, 10, vec![(1, 1), (2, 1)]), (false, 11, vec![(1, 2)])]);
@@ -267,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_that_is_behind_is_told_of_each_field_once() {
+    fn a_delta_holds_each_field_once() {
         let mut land = land();
         land.read(receipt(10), &[]);
         for (slot, x, version) in [(11, 1, 1), (12, 2, 1), (13, 1, 2), (14, 1, 3)] {
@@ -278,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_whose_missed_changes_are_forgotten_is_shown_everything_again() {
+    fn a_viewer_below_the_floor_needs_a_snapshot() {
         let mut land = land();
         land.read(receipt(10), &[]);
         for slot in 11..=(11 + MAX_HISTORY as u64) {
@@ -293,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_is_shown_everything_if_changes_are_forgotten_and_otherwise_only_the_changes() {
+    fn trimming_the_history_raises_the_floor() {
         let mut land = land();
         land.read(receipt(10), &[]);
         for slot in 11..=18 {
@@ -316,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn land_that_has_moved_to_another_shard_is_shown_anew_whatever_that_ones_slots_are() {
+    fn a_move_to_another_shard_resets_the_cache_whatever_its_slots() {
         let other = |slot| wire::Receipt { shard: ShardId(5), ..receipt(slot) };
         let snapshot = |land: &mut ChunkCache, seen| decode_from(ShardId(5), land.update(seen, Slot::ZERO));
         for slot in [501, 100_501] {
@@ -333,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn changes_that_are_told_after_a_later_answer_to_one_viewer_reach_the_others() {
+    fn a_read_for_one_viewer_does_not_hide_earlier_changes_from_the_others() {
         let mut land = land();
         land.read(receipt(10), &[]);
         land.observe(receipt(20));
@@ -343,7 +337,7 @@ mod tests {
         land.changed(receipt(15), vec![field(2, 1)]);
         assert_eq!(decode(land.update(Some(seen(12)), Slot::ZERO)), [(false, 15, vec![(2, 1)])]);
         assert_eq!(land.update(Some(seen(20)), Slot::ZERO), Update::Nothing, "it knows them already");
-        // After a loss, a node that is behind may answer: what it lacks is told later.
+        // After a loss, a lagging node may answer. The changes that it lacks arrive later.
         land.lost();
         land.read(receipt(13), &[field(1, 1)]);
         land.changed(receipt(14), vec![field(3, 1)]);

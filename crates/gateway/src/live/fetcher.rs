@@ -1,4 +1,4 @@
-//! Requests to the cluster: each is a task that passes its answer to the hub.
+//! The hub's reads from the cluster. Each runs in its own task, and sends its result to the hub.
 
 use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::tap::TapRequest;
@@ -15,24 +15,24 @@ use world::{Block, ChunkId, FieldView, Rect};
 /// The pause after a failed request.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// A request about a scene.
+/// A read of a scene.
 #[derive(Clone, Copy, Debug)]
 pub struct Query {
     pub key: SceneKey,
-    /// The losses at the time of the request: its answer may lack changes that are lost later.
+    /// The epoch in which it was sent. Its result may lack changes that are lost later.
     pub loss_epoch: LossEpoch,
 }
 
-/// Input for the hub.
+/// The result of a read.
 #[derive(Debug)]
 pub enum Fetched {
     /// All fields of a chunk that ever had an owner.
     Snapshot(Query, Result<(Receipt, Vec<FieldView>), Error>),
     /// The changes in a chunk since one viewer last saw it.
     Delta(ViewerId, Query, Result<(Receipt, Vec<FieldView>), Error>),
-    /// The latest changes in a chunk that is followed.
+    /// The changes that a long poll returned.
     Polled(SceneKey, Receipt, Vec<FieldView>),
-    /// A chunk that is followed cannot be read just now.
+    /// A long poll failed, and will be retried.
     PollFailed(SceneKey, Error),
     /// The owners of the fields in each cell of a block.
     Counted(Query, Result<CensusRead, Error>),
@@ -97,7 +97,7 @@ impl Fetcher {
         });
     }
 
-    /// Follows the changes in a chunk after slot `seen`, until it is aborted.
+    /// Long-polls the changes in a chunk after slot `seen`, until the task is aborted.
     pub fn long_poll(&self, key: SceneKey, shard: ShardId, seen: Slot) -> AbortHandle {
         let this = self.clone();
         let long_poll = async move {
@@ -111,7 +111,7 @@ impl Fetcher {
         loop {
             match client.changes(shard, rect(chunk), seen, true, key.options()).await.and_then(single_shard) {
                 Ok((receipt, fields)) => {
-                    // (The chunk may belong to another shard by now.)
+                    // The chunk may have moved to another shard.
                     (shard, seen) = (receipt.shard, receipt.slot);
                     self.send(Fetched::Polled(key, receipt, fields)).await;
                 }

@@ -1,4 +1,4 @@
-//! Frames as bytes. Each is encoded once, however many viewers it goes to.
+//! Encodes the frames of bulk messages as MessagePack. Each frame is encoded once for all its viewers.
 
 use crate::protocol::messages::{ALL_SHARDS, CropCell, Fresh, Land, NewRules, Receipt, Row, Tiles};
 use bytes::Bytes;
@@ -57,9 +57,9 @@ pub fn fresh(time: Millis, receipts: impl IntoIterator<Item = Receipt>) -> Bytes
 
 /// The frame that tells a viewer of changed rules.
 pub fn new_rules(rules: &RuleBook) -> Bytes {
-    // (The rules are a map, as in the welcome.)
+    // The rules are encoded as a map, as in `welcome`.
     let frame = rmp_serde::to_vec_named(&NewRules(3, json::Rules::new(rules)));
-    Bytes::from(frame.expect("our types have a MessagePack form, and memory takes any write"))
+    Bytes::from(frame.expect("encoding into memory cannot fail"))
 }
 
 /// A receipt for many shards at once.
@@ -71,7 +71,7 @@ pub fn aggregate_receipt(node: &str, bound_ms: Option<u64>) -> Receipt {
 pub fn message(frames: &[Bytes]) -> Vec<u8> {
     let mut message = Vec::with_capacity(5 + frames.iter().map(Bytes::len).sum::<usize>());
     let count = u32::try_from(frames.len()).expect("a mailbox holds far fewer");
-    rmp::encode::write_array_len(&mut message, count).expect("memory takes any write");
+    rmp::encode::write_array_len(&mut message, count).expect("writing into memory cannot fail");
     for frame in frames {
         message.extend_from_slice(frame);
     }
@@ -79,5 +79,5 @@ pub fn message(frames: &[Bytes]) -> Vec<u8> {
 }
 
 fn encoded(frame: &impl serde::Serialize) -> Bytes {
-    Bytes::from(rmp_serde::to_vec(frame).expect("our types have a MessagePack form, and memory takes any write"))
+    Bytes::from(rmp_serde::to_vec(frame).expect("encoding into memory cannot fail"))
 }

@@ -7,13 +7,13 @@ use world::Block;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ViewerId(pub u64);
 
-/// A block and the level at which it is read; `None` if it is read from the nearest replica.
+/// A block and its read level; `None` reads from the nearest replica.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct SceneKey {
     pub block: Block,
     pub level: Option<Level>,
 }
 
-/// Counts how often changes were lost. A request carries the count at the time when it was made.
+/// Increases whenever changes are lost. A query carries the epoch in which it was sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct LossEpoch(pub u64);

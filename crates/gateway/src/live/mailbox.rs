@@ -1,14 +1,14 @@
-//! The frames on their way to one viewer, up to a bound. Beyond it the viewer is behind, and gets more once it has taken those frames.
+//! A viewer's bounded queue of outgoing frames.
 
 use bytes::Bytes;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Instant;
 use tokio::sync::Notify;
 
-/// A viewer with this many bytes in its mailbox is sent nothing more. (A single frame may be larger, and is then alone.)
+/// A single frame may be larger, and is then queued alone.
 const MAX_BYTES: usize = 128 << 10;
 
-/// See the module.
+/// The hub puts frames in, and the viewer's session takes them out.
 #[derive(Debug, Default)]
 pub struct Mailbox {
     state: Mutex<Inner>,
@@ -27,7 +27,7 @@ struct Inner {
     closed: bool,
 }
 
-/// The contents of the mailbox when it is emptied.
+/// Everything that was in a mailbox.
 #[derive(Debug, Default)]
 pub struct Delivery {
     /// The frames of the next bulk message.
@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn post_says_how_old_its_oldest_news_are() {
+    async fn a_delivery_carries_the_time_of_its_oldest_change() {
         let (mailbox, frame) = (Mailbox::default(), Bytes::from_static(b"x"));
         let early = Instant::now();
         let late = early + std::time::Duration::from_millis(5);

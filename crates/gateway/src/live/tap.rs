@@ -1,5 +1,5 @@
-//! The channel between a node's driver and its gateway: subscriptions to land go one way, changes there the other. Both directions are
-//! bounded. The driver never waits for its gateway: it drops changes instead, and reports that some were lost.
+//! The bounded channels between a node's driver and its gateway: subscriptions go to the driver, and applied changes come back. The driver
+//! never waits for the gateway: it drops changes instead, and reports the loss.
 
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot};
@@ -69,7 +69,7 @@ impl NodeTap {
         self.tap_requests.try_recv().ok()
     }
 
-    /// From now on no request is answered. The gateway hears so at once.
+    /// Fails all pending and future requests.
     pub fn close(&mut self) {
         self.tap_requests.close();
         while self.tap_requests.try_recv().is_ok() {}
@@ -79,7 +79,7 @@ impl NodeTap {
     pub fn publish(&mut self, news: Vec<News>) {
         let at = Instant::now();
         if self.lost {
-            // The gateway gets no further changes before it knows that it has missed some.
+            // Report the loss before any later change.
             self.lost = self.events.try_send(TapEvent { at, news: None }).is_err();
         }
         if !self.lost && !news.is_empty() {
@@ -95,7 +95,7 @@ mod tests {
     use placement::ShardId;
 
     #[tokio::test]
-    async fn a_gateway_that_cannot_keep_up_hears_of_the_loss_before_anything_else() {
+    async fn a_loss_is_reported_before_later_changes() {
         let (mut gateway, mut node) = tap();
         let news = |slot| vec![News { shard: ShardId(1), slot: Slot(slot), changes: None }];
         for slot in 0..MAX_QUEUED_TURNS as u64 + 5 {
@@ -108,6 +108,6 @@ mod tests {
         assert_eq!(gateway.events.recv().await.unwrap().news, None);
         assert_eq!(gateway.events.recv().await.unwrap().news, Some(news(1_000)));
         node.publish(Vec::new());
-        assert!(gateway.events.try_recv().is_err(), "nothing is not told");
+        assert!(gateway.events.try_recv().is_err(), "an empty turn sends nothing");
     }
 }

@@ -1,8 +1,8 @@
-//! What the gateway knows of one block of coarse cells: the owners of the fields in each cell, and which cells have changed recently.
+//! The cache of one zoomed-out block: the owner counts of its cells, and which cells have changed recently.
 //!
-//! Such a block spans many shards. Each shard was read at some slot, and changes of owners after that slot are added; so reads and changes
-//! may arrive in any order. Changes are remembered for a while, because a later read on account of another shard may bring back older
-//! counts. If some were forgotten that a read does not contain, the block must be read again.
+//! Such a block spans many shards. Each shard is read at some slot, and later changes of owner are added, so reads and changes may arrive
+//! in any order. The changes are kept for a while, because a later read may return older counts for some shard. If a read lacks changes
+//! that were already dropped, the block must be read again.
 
 use super::frames;
 use bytes::Bytes;
@@ -11,12 +11,11 @@ use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use world::{Block, Census, FieldId, Shift};
 
-/// How many changes of owners are remembered: what a busy cluster does while a large block is being read.
+/// Enough for the changes in a busy cluster while a large block is being read.
 const MAX_HISTORY: usize = 65_536;
-/// How many changed cells are remembered.
 const MAX_CHANGED_CELLS: usize = 8_192;
 
-/// See the module.
+/// Turns reads and changes into frames for viewers at any version.
 #[derive(Debug)]
 pub struct TileCache {
     block: Block,
@@ -26,7 +25,7 @@ pub struct TileCache {
     shifts: VecDeque<(ShardId, Slot, FieldId, Shift)>,
     /// The slot of the newest change of each shard that was forgotten.
     forgotten: BTreeMap<ShardId, Slot>,
-    /// Counts the states that viewers are shown; 0 while nothing is known.
+    /// The version that viewers are shown; 0 before the first read.
     version: u64,
     /// Cells that have changed since the last version.
     dirty: BTreeSet<u16>,
@@ -38,19 +37,19 @@ pub struct TileCache {
     bound_ms: Option<u64>,
 }
 
-/// What to tell a viewer.
+/// What to send to a viewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Update {
-    /// Nothing: it has seen everything.
+    /// The viewer is up to date.
     Nothing,
     /// This frame; after it, the viewer has seen this version.
     Frame(Bytes, u64),
-    /// The replicas must be asked first.
+    /// The block must be read first.
     Unknown,
 }
 
 impl TileCache {
-    /// Nothing is known of `block`.
+    /// An empty cache.
     pub fn new(block: Block) -> Self {
         Self {
             block,
@@ -73,7 +72,7 @@ impl TileCache {
         self.version > 0
     }
 
-    /// How stale those parts may be that are read again from time to time.
+    /// The staleness bound of the shards that have no local replica.
     pub fn bound_ms(&self) -> Option<u64> {
         self.bound_ms
     }
@@ -83,8 +82,7 @@ impl TileCache {
         slots.into_iter().any(|(shard, slot)| self.forgotten.get(&shard).is_some_and(|forgotten| slot < *forgotten))
     }
 
-    /// The whole block was read: the counts, the slot at which each shard was read, and how stale those parts may be
-    /// that are read again from time to time.
+    /// Stores a read: the counts, the slot of each shard, and the staleness bound of the remote shards.
     pub fn read(
         &mut self,
         cells: &[(u16, Census)],
@@ -145,7 +143,7 @@ impl TileCache {
         any
     }
 
-    /// Makes the changes since the last version a new one, which viewers are told next. Returns whether there were any.
+    /// Makes the pending changes a new version. Returns whether there were any.
     pub fn commit_version(&mut self) -> bool {
         if self.dirty.is_empty() {
             return false;
@@ -162,18 +160,17 @@ impl TileCache {
         true
     }
 
-    /// Some changes were lost: the block must be read again. Viewers are then told the differences from what they were last told.
+    /// Changes were lost, so the block must be read again. Viewers then get the difference.
     pub fn lost(&mut self) {
         self.slots.clear();
         self.forget(self.shifts.len());
     }
 
-    /// How many changes of owners are remembered.
     pub fn history_len(&self) -> usize {
         self.shifts.len()
     }
 
-    /// Forgets the older half of them.
+    /// Drops the older half of the history.
     pub fn trim_history(&mut self) {
         self.forget(self.shifts.len() / 2);
         self.shifts.shrink_to_fit();
@@ -186,17 +183,15 @@ impl TileCache {
         }
     }
 
-    /// How many bytes are cached.
     pub fn encoded_bytes(&self) -> usize {
         self.snapshot.as_ref().map_or(0, |(_, frame)| frame.len())
     }
 
-    /// Drops what is cached.
     pub fn drop_encoded(&mut self) {
         (self.snapshot, self.last) = (None, None);
     }
 
-    /// What to tell a viewer that has seen version `seen`, or nothing yet.
+    /// What to send to a viewer that has version `seen`.
     pub fn update(&mut self, seen: Option<u64>) -> Update {
         if self.version == 0 {
             return Update::Unknown;
@@ -277,20 +272,20 @@ mod tests {
     }
 
     #[test]
-    fn changes_heard_before_a_read_count_only_if_the_read_does_not_include_them() {
+    fn earlier_changes_count_only_if_the_read_lacks_them() {
         let mut tiles = tiles();
         assert!(!tiles.shifted(A, Slot(5), &[claim(0)]) && !tiles.shifted(A, Slot(7), &[claim(1)]));
         tiles.shifted(B, Slot(3), &[claim(8)]);
         assert_eq!(tiles.update(None), Update::Unknown);
         tiles.read(&[(0, census(1))], [(A, Slot(5)), (B, Slot(2))], None);
         assert_eq!(counts(&tiles), [(0, 2), (2, 1)]);
-        assert!(!tiles.shifted(A, Slot(7), &[claim(1)]), "told twice");
+        assert!(!tiles.shifted(A, Slot(7), &[claim(1)]), "a duplicate");
         assert!(tiles.shifted(A, Slot(8), &[abandon(1)]));
         assert_eq!(counts(&tiles), [(0, 1), (2, 1)]);
     }
 
     #[test]
-    fn a_later_reading_that_is_older_in_one_part_takes_nothing_back() {
+    fn a_later_read_that_is_older_in_one_shard_undoes_no_change() {
         let mut tiles = tiles();
         tiles.read(&[], [(A, Slot(1)), (B, Slot(1))], None);
         tiles.shifted(A, Slot(9), &[claim(0)]);
@@ -303,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn a_reading_without_changes_that_were_forgotten_meanwhile_is_known_for_what_it_is() {
+    fn a_read_that_lacks_dropped_changes_is_detected() {
         let mut tiles = tiles();
         for slot in 1..=MAX_HISTORY as u64 + 9 {
             tiles.shifted(A, Slot(slot), &[if slot % 2 == 0 { abandon(0) } else { claim(0) }]);
@@ -316,13 +311,13 @@ mod tests {
     }
 
     #[test]
-    fn viewers_are_told_what_has_changed_since_they_were_told_or_all() {
+    fn viewers_get_a_delta_or_a_snapshot() {
         let mut tiles = tiles();
         tiles.read(&[(0, census(1)), (9, census(2))], [(A, Slot(1))], None);
         assert_eq!(decode(tiles.update(None)), (true, vec![(0, 1), (9, 2)]));
         assert!(!tiles.commit_version());
         tiles.shifted(A, Slot(2), &[abandon(0), claim(4)]);
-        assert_eq!(tiles.update(Some(1)), Update::Nothing, "until it is sealed");
+        assert_eq!(tiles.update(Some(1)), Update::Nothing, "the version is not committed yet");
         assert!(tiles.commit_version());
         assert_eq!(decode(tiles.update(Some(1))), (false, vec![(0, 0), (1, 1)]));
         tiles.shifted(A, Slot(3), &[claim(5)]);
@@ -334,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_viewer_whose_last_version_is_forgotten_is_told_everything() {
+    fn a_viewer_below_the_floor_gets_a_snapshot() {
         let mut tiles = tiles();
         tiles.read(&[], [(A, Slot(1))], None);
         for slot in 2..=MAX_CHANGED_CELLS as u64 + 2 {
@@ -346,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn after_a_loss_the_tiles_are_read_again_and_only_the_difference_is_told() {
+    fn after_a_loss_viewers_get_only_the_difference() {
         let mut tiles = tiles();
         tiles.read(&[(0, census(1)), (9, census(2))], [(A, Slot(1))], None);
         tiles.lost();

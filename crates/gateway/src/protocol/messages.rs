@@ -19,17 +19,17 @@ pub const ALL_SHARDS: u32 = u32::MAX;
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ToGateway {
-    /// Must come first.
+    /// The handshake; must come first.
     Hello(Hello),
-    /// What the client sees from now on.
+    /// Replaces the client's view.
     Look(Look),
-    /// Do this.
+    /// A command on one field.
     Command(Command),
-    /// Do this on many fields.
+    /// A command on many fields.
     Each(Each),
-    /// Tell me of one field.
+    /// Reads one field.
     Field(ReadField),
-    /// Are you there?
+    /// A keep-alive.
     Ping {
         /// Repeated in the answer.
         id: u32,
@@ -54,7 +54,7 @@ pub struct Hello {
     pub seen: Vec<(u32, u64)>,
 }
 
-/// What the client sees, in cells of a level.
+/// The rectangle that the client subscribes to, in cells of a zoom level.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
 pub struct Look {
     /// Repeated in the answer.
@@ -98,7 +98,7 @@ pub struct Command {
     pub x: u32,
     /// Which field.
     pub y: u32,
-    /// What goes with it.
+    /// The verb's argument.
     #[serde(flatten)]
     pub words: Arguments,
 }
@@ -116,12 +116,12 @@ pub struct Each {
     pub r#do: String,
     /// Which fields, at most 256, as `[x, y]` each.
     pub fields: Vec<(u32, u32)>,
-    /// What goes with it.
+    /// The verb's argument.
     #[serde(flatten)]
     pub words: Arguments,
 }
 
-/// A question about one field.
+/// A read of one field.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
 pub struct ReadField {
     /// Repeated in the answer.
@@ -140,27 +140,27 @@ pub struct ReadField {
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum FromGateway {
-    /// Come in.
+    /// The answer to `hello`.
     Welcome(Box<Welcome>),
-    /// So many blocks are seen.
+    /// The answer to `look`.
     Looking {
         /// The `id` of the `look`.
         id: u32,
         /// How many blocks the client now sees.
         blocks: u32,
     },
-    /// What came of a command, or a field.
+    /// The result of a command or a read.
     Answer {
-        /// The `id` of the question.
+        /// The `id` of the request.
         id: u32,
         /// The `number` of the command.
         #[serde(skip_serializing_if = "Option::is_none")]
         #[ts(optional)]
         number: Option<u64>,
-        /// What the command line would print.
+        /// The result, in the same form as the command line's JSON.
         result: Outcome,
     },
-    /// Here I am.
+    /// The answer to `ping`.
     Pong {
         /// The `id` of the `ping`.
         id: u32,
@@ -204,7 +204,7 @@ pub struct Welcome {
     pub player: Option<String>,
     /// The rule book.
     pub rules: json::Rules,
-    /// How many fields an `each` may name. (Gateways that know no such message leave it out.)
+    /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
     /// Other gateways.
@@ -222,7 +222,7 @@ pub struct OtherNode {
     pub http: String,
 }
 
-/// What the command line would print.
+/// The result, in the same form as the command line's JSON.
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 #[serde(untagged)]
 pub enum Outcome {
@@ -230,7 +230,7 @@ pub enum Outcome {
     Done(json::Done),
     /// A field was read.
     Field(json::FieldAnswer),
-    /// Neither.
+    /// The command or read failed.
     Refused(json::Refusal),
 }
 
@@ -279,7 +279,7 @@ pub enum Frame {
     Land(Land),
     /// Cells of coarser levels.
     Tiles(Tiles),
-    /// How fresh.
+    /// How stale the view may be.
     Fresh(Fresh),
     /// The rules have changed.
     NewRules(NewRules),

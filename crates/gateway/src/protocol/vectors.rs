@@ -1,4 +1,4 @@
-//! Tests, with shared vectors, what this gateway and clients in other languages must agree on to the bit.
+//! Tests the encodings that the gateway and clients in other languages must agree on, against shared test vectors.
 
 use world::Banner;
 

@@ -1,4 +1,4 @@
-//! Liveness and readiness: whether the process is alive, and whether it serves.
+//! `/healthz` and `/readyz`: whether the process is alive, and whether the node can serve.
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::routes::operator_auth::Untrusted;
@@ -24,12 +24,12 @@ pub trait Readiness: Send + Sync + 'static {
     }
 }
 
-/// One thing that keeps a node from serving.
+/// A condition that keeps a node from being ready.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Missing {
-    /// The kind of thing, for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed`, `stopping`. Stable.
+    /// A stable name for scripts: `leader`, `disk`, `recovery`, `founding`, `incarnation`, `copy`, `removed` or `stopping`.
     pub what: &'static str,
-    /// Which one it is and why, for people.
+    /// An explanation for people.
     pub detail: String,
 }
 

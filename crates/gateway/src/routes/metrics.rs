@@ -1,4 +1,4 @@
-//! The node's metrics, for Prometheus.
+//! `/metrics`: the node's metrics in Prometheus' text format.
 
 use crate::protocol::problem::{Kind, Problem};
 use axum::{
@@ -23,7 +23,7 @@ pub(crate) fn routes(source: Arc<dyn MetricsSource>) -> Router {
     Router::new().route("/metrics", get(metrics)).with_state(source)
 }
 
-/// The format's own media type; Prometheus asks for it by name.
+/// The media type of Prometheus' text format.
 const FORMAT: (header::HeaderName, &str) = (header::CONTENT_TYPE, "text/plain; version=0.0.4; charset=utf-8");
 
 async fn metrics(State(source): State<Arc<dyn MetricsSource>>, RawQuery(query): RawQuery) -> Response {

@@ -24,7 +24,7 @@ pub async fn close_when_stopping(
     if readiness.stops() { close_after(response) } else { response }
 }
 
-/// Limits the requests of each address. (Monitoring routes are exempt: they must answer when the node is busy.)
+/// Applies the rate limit per client address. Monitoring routes are exempt, because they must answer when the node is busy.
 pub async fn rate_limit(
     State(app): State<Arc<AppState>>,
     Extension(ClientAddr(peer)): Extension<ClientAddr>,

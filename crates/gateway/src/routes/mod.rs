@@ -48,7 +48,7 @@ pub fn service(
     Service { routes, at_capacity: at_capacity_routes().layer(cors) }
 }
 
-/// The routes that report on the node itself.
+/// `/healthz`, `/readyz` and `/metrics`, without access control.
 pub fn monitoring_routes(readiness: Arc<dyn Readiness>, source: Arc<dyn MetricsSource>) -> Router {
     health::routes(readiness).merge(metrics::routes(source))
 }

@@ -1,4 +1,5 @@
-//! What only operators may see, if the node is set up so: addresses, paths and processes.
+//! Authorizes operators. Changes always need an operator's token. With `operators_only`, so do reads that reveal addresses, paths or
+//! processes.
 
 use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
@@ -10,15 +11,15 @@ use axum::response::{IntoResponse, Response};
 use client::Client;
 use std::sync::Arc;
 
-/// Marks requests that arrive at the operators' own address, where no token is needed.
+/// Marks requests on the admin listener, which need no token.
 #[derive(Clone, Copy, Debug)]
 pub struct AdminListener;
 
-/// Marks requests of strangers, who are told no addresses and no paths.
+/// Marks requests whose response must not reveal addresses or paths.
 #[derive(Clone, Copy, Debug)]
 pub struct Untrusted;
 
-/// Lets only operators through, if the node is set up so.
+/// Middleware that refuses everybody but operators if `operators_only` is set.
 pub async fn require(State(app): State<Arc<AppState>>, request: Request, next: Next) -> Response {
     match admit(&app, &request) {
         Ok(()) => next.run(request).await,
@@ -26,7 +27,7 @@ pub async fn require(State(app): State<Arc<AppState>>, request: Request, next: N
     }
 }
 
-/// Lets every request through, and marks those of strangers.
+/// Middleware that marks the requests that [`require`] would refuse as [`Untrusted`].
 pub async fn mark_untrusted(State(app): State<Arc<AppState>>, mut request: Request, next: Next) -> Response {
     if admit(&app, &request).is_err() {
         request.extensions_mut().insert(Untrusted);
@@ -47,7 +48,7 @@ fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
     }
 }
 
-/// A client with the token of a request, which must be an operator's: what it orders is the operator's order, not the gateway's.
+/// Connects a client with the request's operator token, so that the cluster itself authorizes the change.
 pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Problem> {
     match app.auth.signed_token(headers)? {
         Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,

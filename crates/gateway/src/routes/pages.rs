@@ -1,4 +1,4 @@
-//! The web page, as built from `game-client` and embedded in this program.
+//! Serves the web pages, which are built from `game-client` and embedded in the program.
 
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::protocol::messages::OtherNode;
@@ -17,10 +17,10 @@ struct Assets;
 
 /// Files named by the hash of their content never change.
 const IMMUTABLE: &str = "public, max-age=31536000, immutable";
-/// For all other files the browser asks each time, and mostly learns that its copy is still good.
+/// All other files are revalidated by their `ETag`.
 const REVALIDATE: &str = "no-cache";
 
-/// The routes of the page's files. Pages may connect to `others` besides their own node.
+/// The pages may connect to their own node and to `peers`.
 pub fn routes(peers: &PeerGateways) -> Router {
     let page = |name: &'static str| {
         let peers = peers.clone();
@@ -72,7 +72,7 @@ fn serve(name: &str, headers: &HeaderMap, policy: &str, cache_control: &'static 
     (common, [(header::CONTENT_TYPE, kind)], data).into_response()
 }
 
-/// Whether these tags, which the browser sends, include `tag`. (Proxies that compress add `W/`, and may list several.)
+/// Whether `If-None-Match` includes `tag`. Compressing proxies add `W/`, and may list several tags.
 fn matches_etag(tag: &str, tags: &HeaderValue) -> bool {
     let mut tags = tags.to_str().unwrap_or_default().split(',').map(str::trim);
     tags.any(|known| known == "*" || known.strip_prefix("W/").unwrap_or(known) == tag)

@@ -1,4 +1,4 @@
-//! How many connections there may be at a time, and for what. Each takes a file descriptor, and the node needs some for its log.
+//! Admission control: limits the number of open connections, because the node needs file descriptors for its log.
 
 use super::counted_stream::CountedStream;
 use metrics::Counter;
@@ -6,25 +6,23 @@ use std::sync::Arc;
 use tokio::net::TcpStream;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-/// The most connections that are being refused at a time: enough for thousands of callers a second, since most are gone after one round
-/// trip.
+/// The most connections that may be open only to receive a 503. Most last one round trip, so this suffices for thousands a second.
 const MAX_REFUSING: usize = 1_024;
 
-/// The most connections of a server at a time.
+/// The connection limits of one server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ConnectionLimits {
     /// Connections that are served. One that has become a WebSocket does not count any more.
     pub served: usize,
-    /// Connections beyond these whose callers are being told that there is no room. Any others are closed at once.
+    /// Further connections, which get a 503. Any beyond these are closed at once.
     pub refused: usize,
     /// All connections, WebSockets included.
     pub files: usize,
 }
 
 impl ConnectionLimits {
-    /// Divides the files that the process may open for connections. Returns the room and how many WebSockets there may be. If there are too
-    /// few files for all the `connections` and `sockets` asked for, each of the two gets half of them, or what the other does not need: so
-    /// WebSockets, which stay open, leave room for requests.
+    /// Divides `files` descriptors, and returns the limits and the most WebSockets. If there are too few, `connections` and `sockets` each
+    /// get half, or what the other does not need, so that long-lived WebSockets cannot starve requests.
     pub fn divide(files: usize, connections: usize, sockets: usize) -> (Self, usize) {
         let refused = MAX_REFUSING.min(files / 8);
         let rest = files - refused;
@@ -33,29 +31,29 @@ impl ConnectionLimits {
     }
 }
 
-/// The places of a server, and who has them.
+/// Enforces [`ConnectionLimits`].
 #[derive(Clone, Debug)]
 pub struct ConnectionLimiter {
     limits: ConnectionLimits,
     served: Arc<Semaphore>,
     refused: Arc<Semaphore>,
     files: Arc<Semaphore>,
-    /// Counts the connections for which there was no place.
+    /// Counts refused connections.
     refusals: Counter,
 }
 
-/// A connection that was let in.
+/// An admitted connection.
 #[derive(Debug)]
 pub(crate) struct Admitted {
     pub stream: CountedStream,
-    /// Whether its requests are served. If not, there is no room for it, and its caller must be told so.
+    /// If `false`, the connection gets one 503 and is closed.
     pub is_served: bool,
     /// To be held until the connection ends or becomes a WebSocket.
     pub permit: OwnedSemaphorePermit,
 }
 
 impl ConnectionLimiter {
-    /// As many places as there is room for; `refusals` counts the connections beyond that.
+    /// `refusals` counts the connections above the limit.
     pub fn new(limits: ConnectionLimits, refusals: Counter) -> Self {
         let semaphore = |count: usize| Arc::new(Semaphore::new(count.min(Semaphore::MAX_PERMITS)));
         Self {
@@ -67,12 +65,13 @@ impl ConnectionLimiter {
         }
     }
 
-    /// Whether few are left. Then a place is for one request only: most connections are idle, and would keep theirs for a minute.
+    /// Whether fewer than a quarter of the permits are left. Keep-alive is then disabled, because idle connections would hold theirs for a
+    /// minute.
     pub(crate) fn is_nearly_full(&self) -> bool {
         self.served.available_permits() < self.limits.served / 4
     }
 
-    /// Lets a connection in, or closes it if there is not even room to refuse it.
+    /// Admits a connection, or closes it if even the limit for refusals is reached.
     pub(crate) fn admit(&self, stream: TcpStream) -> Option<Admitted> {
         let take = |semaphore: &Arc<Semaphore>| Arc::clone(semaphore).try_acquire_owned().ok();
         let file = take(&self.files);
@@ -91,7 +90,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_needs_less_than_half_of_the_files_leaves_the_rest_to_the_others() {
+    fn descriptors_that_one_kind_does_not_need_go_to_the_other() {
         let divided = |files, connections, sockets| {
             let (limits, sockets) = ConnectionLimits::divide(files, connections, sockets);
             assert!(limits.served + limits.refused + sockets <= files.max(1), "{limits:?} and {sockets} WebSockets");

@@ -1,4 +1,4 @@
-//! A connection that counts against the limit for as long as it is open, even if it becomes a WebSocket, which keeps its file descriptor.
+//! A TCP stream that holds its connection permit until it closes, also after an upgrade to a WebSocket.
 
 use std::io;
 use std::pin::Pin;
@@ -10,11 +10,11 @@ use tokio::runtime::Handle;
 use tokio::sync::OwnedSemaphorePermit;
 use tokio::time::timeout;
 
-/// When a connection is closed while the client still sends, this much time, and this many bytes, are spent on reading the rest.
+/// Bounds on draining a connection that is closed while the client still sends.
 const LINGER_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_DRAINED_BYTES: u64 = 16 << 20;
 
-/// A stream and its permit among all open connections. Both are held until it is dropped.
+/// The option is `None` only during `drop`.
 #[derive(Debug)]
 pub struct CountedStream(Option<(TcpStream, OwnedSemaphorePermit)>);
 
@@ -24,13 +24,13 @@ impl CountedStream {
     }
 
     fn stream(self: Pin<&mut Self>) -> Pin<&mut TcpStream> {
-        let (stream, _) = self.get_mut().0.as_mut().expect("it is not dropped yet");
+        let (stream, _) = self.get_mut().0.as_mut().expect("only `drop` takes the stream");
         Pin::new(stream)
     }
 }
 
-/// If a connection is closed while received data is unread, the system resets it, and the client never gets the last message, which says
-/// why it was closed. So the rest is read first, and discarded.
+/// Closing a socket with unread data resets it, and the client loses the last message, which explains the close. So the input is drained
+/// first.
 impl Drop for CountedStream {
     fn drop(&mut self) {
         let Some((mut stream, permit)) = self.0.take() else { return };

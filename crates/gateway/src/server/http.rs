@@ -1,4 +1,4 @@
-//! The server: accepting connections, routing, bounds on everything, and an orderly end.
+//! The HTTP/1.1 server: the accept loop, time-outs, size limits and graceful shutdown.
 
 use crate::config::Timeouts;
 use crate::protocol::problem::{Kind, Problem};
@@ -40,12 +40,10 @@ pub const MAX_HEADER_BYTES: usize = 16 << 10;
 pub const MAX_HEADER_FIELDS: usize = 64;
 /// The largest body, in bytes.
 pub const MAX_BODY_BYTES: usize = 64 << 10;
-/// How many unsent bytes the system buffers for one client. Everything beyond that waits in the gateway, where later changes can still
-/// replace earlier ones.
+/// `TCP_NOTSENT_LOWAT`. Data beyond it waits in the gateway, where later changes can still replace earlier ones.
 const MAX_UNSENT_BYTES: u32 = 64 << 10;
 
-/// The times of a connection for which there is no room. Its caller is answered as soon as it asks something, and must not keep others from
-/// being told.
+/// The time-outs of a refused connection. They are short, so that it soon frees its permit.
 const REFUSAL_TIMEOUTS: Timeouts = Timeouts {
     header: Duration::from_secs(1),
     response: Duration::from_secs(1),
@@ -53,30 +51,27 @@ const REFUSAL_TIMEOUTS: Timeouts = Timeouts {
     grace: Duration::ZERO,
 };
 
-/// The most connections that are accepted after the server was told to stop.
+/// The most connections taken from the backlog at shutdown.
 const MAX_ACCEPTED_AT_SHUTDOWN: usize = 1_024;
-/// A server that was told to stop still reads requests for this long: a proxy may have sent one a moment ago, and get no answer if the
-/// connection were closed now.
+/// After shutdown begins, connections still read for this long: a proxy's request may be in flight.
 const IN_FLIGHT_WINDOW: Duration = Duration::from_millis(200);
-/// How long to wait when the system cannot give us a new connection. It is mostly out of descriptors or memory, which passes when something is
-/// closed.
+/// The pause after `accept` fails, usually for lack of descriptors or memory.
 const ACCEPT_RETRY_INTERVAL: Duration = Duration::from_millis(200);
 
-/// Where a request comes from.
+/// The client's IP address, as a request extension.
 #[derive(Clone, Copy, Debug)]
 pub struct ClientAddr(pub IpAddr);
 
-/// What a server answers.
+/// The routes of a server.
 #[derive(Clone, Debug)]
 pub struct Service {
-    /// The answers to those for whom there is room.
+    /// For connections within the limit.
     pub routes: Router,
-    /// The answer to everybody else: see [`at_capacity`].
+    /// For connections above the limit: see [`at_capacity_routes`].
     pub at_capacity: Router,
 }
 
-/// Serves on `listener` until `shutdown` completes, then lets requests in progress finish for a while. A connection for which there is no
-/// place gets one answer, which says so, and is closed.
+/// Serves on `listener` until `shutdown` completes, then gives requests in flight a grace period.
 ///
 /// Fails only if the listener cannot be closed in an orderly way; an error on a connection ends that connection alone.
 pub async fn serve(
@@ -94,7 +89,7 @@ pub async fn serve(
     let mut shutdown = pin!(shutdown);
     let admit = |(stream, from): (TcpStream, SocketAddr)| -> Option<ConnectionTask> {
         let Some(Admitted { stream, is_served, permit }) = limiter.admit(stream) else {
-            tracing::debug!(%from, "closed: there is no room to refuse another connection");
+            tracing::debug!(%from, "connection closed: the limit for refusals is reached");
             return None;
         };
         let (routes, timeouts) = if is_served { (&routes, timeouts) } else { (&at_capacity, REFUSAL_TIMEOUTS) };
@@ -106,8 +101,8 @@ pub async fn serve(
             Some(tls) => Box::pin(async move {
                 match time::timeout(timeouts.header, tls.accept(stream)).await {
                     Ok(Ok(stream)) => serve_connection(stream, routes, options).await,
-                    Ok(Err(error)) => tracing::debug!(%error, "no TLS"),
-                    Err(_) => tracing::debug!("no TLS in time"),
+                    Ok(Err(error)) => tracing::debug!(%error, "TLS handshake failed"),
+                    Err(_) => tracing::debug!("TLS handshake timed out"),
                 }
             }),
         })
@@ -134,12 +129,12 @@ pub async fn serve(
     Ok(())
 }
 
-/// Adds problems as answers for unknown paths and methods. Layers that must see those answers too are added after this.
+/// Answers unknown paths and methods with problem details. Add layers that must see those responses afterwards.
 pub fn with_fallbacks(routes: Router) -> Router {
     routes.fallback(no_such_path).method_not_allowed_fallback(method_not_allowed)
 }
 
-/// The answer to callers for whom there is no room, whatever they ask. Like all answers, it needs the layers that browsers look for.
+/// Answers every request with 503. Browsers can read it only behind the CORS layer.
 pub fn at_capacity_routes() -> Router {
     Router::new().fallback(refuse)
 }
@@ -148,7 +143,7 @@ async fn refuse() -> Problem {
     Problem::at_capacity("this node has as many HTTP connections as it may: try again in a moment, or use another node")
 }
 
-/// Bounds the size of bodies, the time to answer, and how long a connection keeps its place.
+/// Limits the body size and the response time, and disables keep-alive when permits are scarce.
 fn with_limits(routes: Router, timeouts: Timeouts, limiter: ConnectionLimiter) -> Router {
     let answer = move |request, next| {
         let limiter = limiter.clone();
@@ -160,7 +155,7 @@ fn with_limits(routes: Router, timeouts: Timeouts, limiter: ConnectionLimiter) -
     routes.layer(DefaultBodyLimit::max(MAX_BODY_BYTES)).layer(middleware::from_fn(answer))
 }
 
-/// The last answer on its connection, unless that becomes a WebSocket.
+/// Closes the connection after `response`, unless it is a WebSocket upgrade.
 pub(crate) fn close_after(mut response: Response) -> Response {
     if response.status() != StatusCode::SWITCHING_PROTOCOLS {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
@@ -168,8 +163,7 @@ pub(crate) fn close_after(mut response: Response) -> Response {
     response
 }
 
-/// The routes for one caller, whose address is attached to each request. (`Router::layer` would wrap every route anew, which took 50 kB for
-/// each connection.)
+/// The routes with one client's address attached. `Router::layer` would wrap every route again, at 50 kB per connection.
 type Routes = AddExtension<Router, ClientAddr>;
 
 fn with_client_addr(routes: &Router, from: SocketAddr) -> Routes {
@@ -206,15 +200,14 @@ async fn accept(listener: &TcpListener) -> (TcpStream, SocketAddr) {
             }
             Err(error) if is_peer_error(&error) => {}
             Err(error) => {
-                tracing::warn!(%error, "cannot take another HTTP connection just now");
+                tracing::warn!(%error, "cannot accept an HTTP connection");
                 time::sleep(ACCEPT_RETRY_INTERVAL).await;
             }
         }
     }
 }
 
-/// Stops listening; returns the connections that wait to be accepted. They may have a request under way, which a proxy does not always send
-/// elsewhere if it gets no answer.
+/// Stops listening, and returns the connections in the backlog. They may carry requests that a proxy would not retry.
 fn drain_backlog(listener: TcpListener) -> io::Result<Vec<(TcpStream, SocketAddr)>> {
     let listener = listener.into_std()?;
     let waiting = std::iter::from_fn(|| listener.accept().ok()).take(MAX_ACCEPTED_AT_SHUTDOWN);
@@ -231,7 +224,7 @@ fn is_peer_error(error: &io::Error) -> bool {
     matches!(error.kind(), ConnectionAborted | ConnectionRefused | ConnectionReset | Interrupted)
 }
 
-/// A connection on its way to its end. (Boxed, this is compiled once, and not for each way in which tokio can run it.)
+/// The task of one connection. Boxed, so that tokio does not instantiate it several times, which saves build time.
 type ConnectionTask = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 /// How a connection is served.
@@ -239,7 +232,7 @@ struct ConnectionOptions {
     timeouts: Timeouts,
     /// Whether it may be used for more than one request.
     keep_alive: bool,
-    /// Whether the server is about to end.
+    /// Whether the server is shutting down.
     stopping: watch::Receiver<bool>,
     _permit: OwnedSemaphorePermit,
 }
@@ -281,6 +274,6 @@ async fn serve_connection(
 
 /// Completes when shutdown is signalled.
 pub(crate) async fn shutdown_signalled(stopping: &mut watch::Receiver<bool>) {
-    // An error means that the server is gone, which amounts to the same.
+    // A dropped sender means shutdown too.
     let _ = stopping.wait_for(|stop| *stop).await;
 }

@@ -1,11 +1,11 @@
-//! The port. It is bound before anything else is started, so that a conflict is reported at once and plainly.
+//! Binds the HTTP port. A node does this first, so that it reports a conflict before it starts anything else.
 
 use crate::error::BindError;
 use socket2::{Domain, Protocol, Socket, Type};
 use std::io;
 use std::net::{SocketAddr, TcpListener};
 
-/// How many connections may wait to be accepted, if the system allows so many. They wait for a moment only, but thousands may come at once.
+/// The accept backlog. Thousands of clients may connect at once.
 const BACKLOG: i32 = 4_096;
 
 /// Binds `addr`. Port 0 takes a free port, which the listener's `local_addr` then names.
@@ -18,7 +18,7 @@ pub fn bind(addr: SocketAddr) -> Result<TcpListener, BindError> {
     })
 }
 
-/// Listens as tokio does: a port that this program has just released can be bound again at once.
+/// Sets `SO_REUSEADDR`, as tokio does, so that a restarted node can bind its port at once.
 fn listen(addr: SocketAddr) -> io::Result<TcpListener> {
     let socket = Socket::new(Domain::for_address(addr), Type::STREAM, Some(Protocol::TCP))?;
     socket.set_reuse_address(true)?;

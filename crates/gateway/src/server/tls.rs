@@ -1,4 +1,4 @@
-//! The certificate for the public address. Its files are read again from time to time, so renewing it needs no restart.
+//! TLS for the public address. The certificate is reloaded from its files, so a renewal needs no restart.
 
 use crate::config::CertificateFiles;
 use crate::error::StartError;
@@ -15,7 +15,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use tokio_rustls::TlsAcceptor;
 use x509_parser::parse_x509_certificate;
 
-/// A certificate that expires within this time is reported: time enough to find out why it is not being renewed.
+/// Warn this long before expiry, which leaves time to repair the renewal.
 const EXPIRY_WARNING: Duration = Duration::from_hours(14 * 24);
 
 impl CertificateFiles {
@@ -26,7 +26,7 @@ impl CertificateFiles {
     }
 }
 
-/// See the module.
+/// The current certificate and its key.
 #[derive(Debug)]
 pub struct Certificate(RwLock<Current>);
 
@@ -70,11 +70,11 @@ impl ResolvesServerCert for Certificate {
     }
 }
 
-/// A PEM file. Editors may have put a mark before its first line, which would hide that line.
+/// Reads a PEM file, without the byte order mark that would hide its first line.
 fn read_pem(path: &Path) -> Result<Vec<u8>, StartError> {
     let bytes = fs::read(path);
     let bytes = bytes.map_err(|error| StartError::Tls { path: path.to_owned(), detail: error.to_string() })?;
-    // (Other text than UTF-8 may stand between the blocks.)
+    // Text between the blocks need not be UTF-8.
     Ok(world::text::decode(bytes.clone()).map_or(bytes, String::into_bytes))
 }
 

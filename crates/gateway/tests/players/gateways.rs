@@ -110,7 +110,7 @@ impl Gateways {
         let mut text = String::new();
         timeout(SOON, stream.read_to_string(&mut text)).await.expect("there is an answer").unwrap();
         let (head, body) = text.split_once("\r\n\r\n").unwrap();
-        // (A long answer comes in chunks, and no test reads one.)
+        // A long answer comes in chunks, and no test reads one.
         (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
     }
 

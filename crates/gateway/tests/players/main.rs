@@ -1,4 +1,4 @@
-//! Whole gateways in front of simulated nodes: what players hear over HTTP and the WebSocket.
+//! Tests whole gateways in front of fake nodes, over HTTP and the WebSocket.
 #![allow(clippy::unwrap_used, reason = "a panic is how a test fails")]
 
 mod gateways;

@@ -1,4 +1,4 @@
-//! `icefarm admin adopt`: the operator declares that this data is the newest of its node, whatever other nodes remember.
+//! `icefarm admin adopt`: declares a stopped node's data to be its newest, after a restore from a backup.
 
 use super::verify_data;
 use crate::args::Globals;

@@ -17,7 +17,7 @@ pub fn print(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failur
     stdout::text(&text::table(&std::iter::once(head).chain(rows).collect::<Vec<_>>()))
 }
 
-/// A change, for scripts.
+/// A change as JSON.
 pub fn to_json(change: &Difference) -> Value {
     json!({ "what": change.what, "before": change.before, "after": change.after })
 }

@@ -1,5 +1,5 @@
-//! Changes that take a while: draining and removing nodes, and evening them out. The cluster carries them out by itself; this
-//! orders them and shows how far they are, and can be interrupted at any moment.
+//! `icefarm admin drain`, `remove-node`, `rebalance`, `split`, `merge` and the commands that manage their jobs. The cluster runs a job by
+//! itself; these commands start it and report its progress, so they can be interrupted at any time.
 
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use crate::output::failure::{Exit, Failure};
@@ -12,12 +12,12 @@ use placement::{JobId, ShardId};
 use serde_json::json;
 use wire::{DirectoryAnswer, DirectoryAsk, JobReport, JobState};
 
-/// Begins a job, and waits for it unless told otherwise.
+/// Starts a job, and waits for it unless `detach` is set.
 pub async fn begin(session: &Session<'_>, task: Task, detach: bool) -> Result<(), Failure> {
     start_and_wait(session, &describe(task), DirectoryAsk::Begin(task), detach).await
 }
 
-/// Removes a node, and waits for it unless told otherwise.
+/// Removes a node, with a hint if the node never joined.
 pub async fn remove(session: &Session<'_>, node: NodeId, detach: bool) -> Result<(), Failure> {
     let removed = begin(session, Task::Remove(node), detach).await;
     let is_known = session.client.known_nodes().iter().any(|entry| entry.id == node);
@@ -31,12 +31,12 @@ pub async fn remove(session: &Session<'_>, node: NodeId, detach: bool) -> Result
     }
 }
 
-/// Splits a shard in two, and waits until both halves have leaders unless told otherwise.
+/// Splits a shard. The job ends when both shards have leaders.
 pub async fn split(session: &Session<'_>, shard: ShardId, detach: bool) -> Result<(), Failure> {
     start_and_wait(session, &format!("splitting shard {shard}"), DirectoryAsk::Split(shard), detach).await
 }
 
-/// Merges two neighbouring shards, and waits until one holds all that both had unless told otherwise.
+/// Merges two neighbouring shards.
 pub async fn merge(session: &Session<'_>, [one, other]: [ShardId; 2], detach: bool) -> Result<(), Failure> {
     let action = format!("merging shards {one} and {other}");
     start_and_wait(session, &action, DirectoryAsk::Merge(one, other), detach).await
@@ -137,7 +137,7 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     stdout::text(&text::table(&rows))
 }
 
-/// Shows what evening out would do.
+/// Shows what a rebalance would do.
 pub async fn plan(session: &Session<'_>) -> Result<(), Failure> {
     const DOING: &str = "admin rebalance";
     let DirectoryAnswer::Plan(plan) = query_directory(session, DOING, DirectoryAsk::Plan).await? else {

@@ -42,7 +42,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use upgrade::UpgradeVerb;
 
-/// Looking after clusters.
+/// The operators' subcommands.
 #[derive(Clone, Debug, Subcommand)]
 pub enum AdminVerb {
     /// Show the state of the cluster on one screen
@@ -147,9 +147,9 @@ pub enum AdminVerb {
         #[arg(long, conflicts_with = "dry_run")]
         detach: bool,
     },
-    /// Split a shard in two, so that another node can lead one half
+    /// Split a shard in two, so that another node can lead one of them
     ///
-    /// The second half becomes a new shard on the same nodes. Whatever players do goes on, here or there.
+    /// The upper half of its buckets becomes a new shard on the same nodes. Players are not interrupted.
     #[command(after_help = "Example:\n  icefarm admin split 3")]
     Split {
         /// The shard (see `icefarm admin shards`)

@@ -1,4 +1,4 @@
-//! What keeps nodes that run from doing their share. A node that answers may have no vote, or a full disk.
+//! Finds out why running nodes do not fully serve: a replaced disk, a failed readiness check, or a drain.
 
 use crate::cluster::public_address;
 use crate::cluster::public_address::Missing;
@@ -15,22 +15,22 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use wire::{DirectoryAnswer, DirectoryAsk};
 
-/// The directory is waited for so long. (It may have no leader just now.)
+/// The directory may have no leader, and must not delay the report.
 const DIRECTORY_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What keeps one node from doing its share.
+/// What keeps one node from serving fully.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct NodeHealth {
-    /// In so many shards its votes do not count, because its disk is not the one that they know.
+    /// The number of shards that ignore its votes because its disk has a new incarnation.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unheeded_in: Option<u64>,
-    /// In so many of these shards too few votes count for a repair.
+    /// The number of those shards that lack the quorum for a repair.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub beyond_repair_in: Option<u64>,
-    /// What it misses, as it says at `/readyz`.
+    /// What it reports at `/readyz`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<Missing>,
-    /// How it was drained, if nobody has taken it back into service: `drain` or `drain-leaders`.
+    /// `drain` or `drain-leaders`, if it is drained.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub drained: Option<&'static str>,
     /// How many shards it still holds or leads, although it was drained.
@@ -38,8 +38,8 @@ pub struct NodeHealth {
     pub still_in: Option<u64>,
 }
 
-/// The condition of all nodes that are not well, or drained. And whether nobody evens them out until an operator asks for it; `None` if the
-/// directory does not say so.
+/// The health of all nodes that are impaired or drained, and whether automatic balancing is on hold (`None` if the directory does not
+/// answer).
 pub async fn of(
     session: &Session<'_>,
     nodes: &[NodeStatus],
@@ -102,8 +102,8 @@ async fn collect(nodes: &[NodeStatus], shards: &[ShardStatus]) -> BTreeMap<NodeI
     health_by_node
 }
 
-/// The members whose votes do not count in a shard, because their disk is not the one that it knows. Its leader says so, or without a
-/// leader everybody.
+/// The members whose votes a shard ignores because their disk has a new incarnation. The leader's report counts, or without a leader all
+/// reports.
 pub fn stale_members(status: &ShardStatus) -> BTreeSet<NodeId> {
     let leader = status.leader.and_then(|leader| status.replicas.get(&leader));
     let reports = leader.map_or_else(|| status.replicas.values().collect(), |leader| vec![leader]);
@@ -114,7 +114,7 @@ pub fn stale_members(status: &ShardStatus) -> BTreeSet<NodeId> {
 pub const BEYOND_REPAIR: &str =
     "put an old disk back, or restore the whole cluster from a copy (\"No quorum\" in docs/runbook.md)";
 
-/// Whether so many of a shard's voters have new disks that the others are no majority. Such a shard cannot change its members.
+/// Whether the voters with their original disks are no majority. Such a shard cannot be reconfigured.
 pub fn is_beyond_repair(status: &ShardStatus) -> bool {
     let unheeded = stale_members(status);
     status.leader.is_none()
@@ -122,7 +122,7 @@ pub fn is_beyond_repair(status: &ShardStatus) -> bool {
 }
 
 impl NodeHealth {
-    /// The same in sentences about `node`, each with what to do.
+    /// Describes each problem of `node`, with what to do.
     pub fn sentences(&self, node: NodeId) -> Vec<String> {
         let unheeded = self.unheeded_in.map(|shards| {
             let shards = text::count(shards, "shard");
@@ -132,7 +132,7 @@ impl NodeHealth {
             };
             format!("its disk is a new one, so its votes do not count in {shards}: {advice}")
         });
-        // The first sentence says it better, and shards without a leader are listed anyway.
+        // Skip what the first sentence or the list of leaderless shards already says.
         let is_shown =
             |missing: &&Missing| missing.what != "leader" && (missing.what != "incarnation" || unheeded.is_none());
         let missing = self.missing.iter().filter(is_shown).map(|missing| match missing.detail.as_str() {
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_is_said_once() {
+    fn no_problem_is_reported_twice() {
         let all =
             vec![missing("incarnation", "another disk"), missing("leader", "none"), missing("disk", "it is full")];
         let health = NodeHealth { unheeded_in: Some(1), missing: all, ..NodeHealth::default() };

@@ -20,7 +20,7 @@ use world::rules::Difference;
 
 /// How long other verbs wait for the report. The directory may have no leader.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
-/// The most entries that one order takes, so that it fits into a request.
+/// The most entries that one change may have, so that it fits into a request.
 const MAX_ENTRIES: usize = 1_024;
 
 /// The policy that the cluster stores.
@@ -138,7 +138,7 @@ fn differences(now: &PolicyReport, next: &ClusterPolicy) -> Vec<Difference> {
     changes
 }
 
-/// Says so if the world file `text` has other policies than are in force: `admin rules apply` does not change them.
+/// Warns if the policies in the world file `text` differ from those in force, because `admin rules apply` does not change them.
 pub async fn warn_if_different(session: &Session<'_>, name: &str, text: &str) {
     let Some(now) = report(session).await else { return };
     let is_same = |book: PolicyBook| now.book.differences(&book, now.shards).is_empty();
@@ -184,7 +184,7 @@ pub fn warnings(report: &PolicyReport) -> Vec<String> {
     files.into_iter().flatten().chain(unmet).collect()
 }
 
-/// The same for scripts.
+/// The policy's source and [`warnings`] as JSON.
 pub fn summary(report: &PolicyReport) -> Value {
     let differing =
         |groups: &[Vec<NodeId>]| groups.iter().skip(1).flatten().map(ToString::to_string).collect::<Vec<_>>();

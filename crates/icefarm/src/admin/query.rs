@@ -8,17 +8,17 @@ use paxos::NodeId;
 use std::time::Duration;
 use wire::{DirectoryAnswer, DirectoryAsk};
 
-/// How often a node that is catching up is looked at.
+/// How often a command that waits for the cluster polls it.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Asks the directory.
+/// Sends a request to the cluster's directory.
 pub async fn query_directory(
     session: &Session<'_>,
     action: &str,
     request: DirectoryAsk,
 ) -> Result<DirectoryAnswer, Failure> {
     session.client.directory(request).await.map_err(|error| match &error {
-        // The reason says what is in the way, and nothing of it is about the game.
+        // The directory refused the change in the cluster's current state, which is not a usage error.
         Error::Invalid { reason } => Failure::new(Exit::Rejected, format!("{action}: {reason}")),
         _ => session.explain(action, &error),
     })

@@ -1,4 +1,4 @@
-//! `admin regions` and `admin move-home`: where a cluster's nodes stand, how far that is apart, and where shards are led from.
+//! `icefarm admin regions` and `admin move-home`: lists regions with their round-trip times, and pins a shard's leader to a region.
 
 use super::query::{query_directory, unexpected_answer};
 use crate::output::failure::Failure;
@@ -48,7 +48,7 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     stdout::text(&format!("{}\n{explained}\n\n{}", text::table(&rows), text::table(&ages)))
 }
 
-/// Has a shard's leader stay in a region.
+/// Pins a shard's leader to `region`.
 pub async fn move_home(session: &Session<'_>, shard: ShardId, region: &str) -> Result<(), Failure> {
     let action = format!("admin move-home {shard} {region}");
     let regions = all(session, &action).await?;

@@ -1,8 +1,7 @@
-//! `icefarm admin repair`: a node whose disk was wiped gets all its data back from the others, and votes again.
+//! `icefarm admin repair`: restores the replicas and votes of a node whose disk was wiped.
 //!
-//! Such a node has forgotten its promises, so the others ignore its votes. In each of its shards it is added anew, with the incarnation of
-//! its present disk and in the place of the old one, and promoted once it has all the data. The cluster itself shows what is left to do,
-//! shard by shard, so the repair can be interrupted at any moment and repeated.
+//! Such a node has forgotten its promises, so the others ignore its votes. Each of its shards adds it again under its new incarnation, and
+//! promotes it once it has caught up. The remaining steps are derived from the cluster's state, so an interrupted repair can be repeated.
 
 use super::node_health;
 use super::query::{POLL_INTERVAL, query_nodes};
@@ -26,7 +25,7 @@ struct Task {
     steps: Vec<Change>,
 }
 
-/// Repairs `node`, or only says how.
+/// Repairs `node`, or with `dry_run` prints the steps.
 pub async fn run(session: &Session<'_>, node: NodeId, dry_run: bool) -> Result<(), Failure> {
     let tasks = tasks(session, node).await?;
     if !dry_run {
@@ -65,8 +64,7 @@ fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) ->
     stdout::text(&format!("{node}: {} shards repaired\n", tasks.len()))
 }
 
-/// Says what is left to do. Waits until the others have heard `node`, for only then do they know which life of its disk it has, and
-/// until each shard has a leader: those that `node` led elect another one.
+/// The remaining steps. Waits until all nodes have heard from `node`, and so know its incarnation, and until every shard has a leader.
 async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure> {
     let action = format!("repairing {node}");
     let begin = Instant::now();
@@ -109,7 +107,7 @@ fn unreachable_reason(state: &NodeState, node: NodeId, nodes: &[NodeStatus]) -> 
     cut_off.min().map(|cut_off| format!("{cut_off} does not hear from it"))
 }
 
-/// What to do about a node that others do not hear. One that runs may keep silent on purpose: its data may be an older copy.
+/// What to do about a node that others do not hear. A running node stays silent if its data may be an older copy.
 fn advice(state: &NodeState, node: NodeId, cluster: &Path) -> String {
     match state {
         NodeState::Down(_) => format!("start it: {}", start_command(cluster, node)),
@@ -119,7 +117,7 @@ fn advice(state: &NodeState, node: NodeId, cluster: &Path) -> String {
     }
 }
 
-/// Why nobody knows who the members of a shard are.
+/// Why a shard's membership cannot be determined, if so.
 fn membership_unknown(action: &str, status: &ShardStatus) -> Option<Failure> {
     if node_health::is_beyond_repair(status) {
         let lost = text::list(node_health::stale_members(status));
@@ -147,8 +145,8 @@ fn remaining_tasks(node: NodeId, shards: &[ShardStatus]) -> Vec<Task> {
     shards.iter().map(task).filter(|task| !task.steps.is_empty()).collect()
 }
 
-/// What is left to do in a shard. An even number of voters says that a change was left half-way: this one, interrupted. (Who is
-/// no member was none before: a member that has lost its disk is added in the place of what it was, at once.)
+/// The remaining steps in one shard. An even number of voters means that an earlier repair was interrupted. A node that is not a member
+/// never was one, because `Add` replaces the old incarnation atomically.
 fn steps(node: NodeId, status: &ShardStatus) -> Vec<Change> {
     let is_current = !node_health::stale_members(status).contains(&node);
     let (votes, listens) = (status.voters.contains(&node), status.standbys.contains(&node));
@@ -180,7 +178,7 @@ mod tests {
     const N3: NodeId = NodeId(3);
 
     #[test]
-    fn whatever_step_it_was_interrupted_at_the_rest_is_what_is_left() {
+    fn an_interrupted_repair_continues_with_the_remaining_steps() {
         let (add, promote) = (Change::Add(N3), Change::Promote(N3));
         assert_eq!(steps(N3, &status(&[1, 2, 3], &[], &[3])), [add, promote]);
         assert_eq!(steps(N3, &status(&[1, 2], &[3], &[])), [promote]);
@@ -188,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn a_disk_wiped_again_half_way_and_a_standby_are_repaired_too_and_others_shards_left_alone() {
+    fn a_second_wipe_and_a_standby_are_repaired_and_other_shards_are_left_alone() {
         let (add, promote) = (Change::Add(N3), Change::Promote(N3));
         assert_eq!(steps(N3, &status(&[1, 2], &[3], &[3])), [add, promote]);
         assert_eq!(steps(N3, &status(&[1, 2, 4], &[3], &[3])), [add]);

@@ -1,4 +1,4 @@
-//! Changes the replicas of a shard: each command asks the shard's leader, waits for what has to happen first, and reports progress.
+//! `icefarm admin replica` and `admin transfer-leader`: changes one shard's members or leader, and waits for the result.
 
 use super::query::POLL_INTERVAL;
 use crate::args::parse_shard;
@@ -15,7 +15,7 @@ use std::io::IsTerminal;
 use tokio::time::Instant;
 use wire::Change;
 
-/// Changing who holds a shard. Each can be interrupted and said again.
+/// Changes a shard's members. Each command can be interrupted and repeated.
 #[derive(Clone, Copy, Debug, Subcommand)]
 pub enum ReplicaVerb {
     /// Give a node a replica that does not vote (a standby); if its disk was replaced, this takes the place of its lost replica
@@ -58,7 +58,6 @@ pub enum ReplicaVerb {
     },
 }
 
-/// Does one of them.
 pub async fn run(session: &Session<'_>, verb: ReplicaVerb) -> Result<(), Failure> {
     match verb {
         ReplicaVerb::Add { shard, node } => {
@@ -121,7 +120,7 @@ async fn is_member(session: &Session<'_>, shard: ShardId, node: NodeId) -> Resul
     Ok(status.is_some_and(|status| status.voters.contains(&node) || status.standbys.contains(&node)))
 }
 
-/// Asks for the change until it is made. Who is catching up is waited for as long as it gets anywhere.
+/// Retries `change` until it is made. While a replica catches up, the time-out restarts whenever its lag shrinks.
 pub async fn change(session: &Session<'_>, action: &str, shard: ShardId, change: Change) -> Result<(), Failure> {
     let (mut min_lag, mut progressed_at) = (u64::MAX, Instant::now());
     let on_terminal = std::io::stderr().is_terminal() && !session.globals.json;
@@ -161,7 +160,7 @@ pub async fn change(session: &Session<'_>, action: &str, shard: ShardId, change:
     }
 }
 
-/// Whether the node that should get something is none of the cluster's.
+/// Whether the target of `change` is not a node of the cluster.
 async fn is_unknown(session: &Session<'_>, change: Change) -> bool {
     let (Change::Add(node) | Change::Promote(node) | Change::Lead(node) | Change::Replace { new: node, .. }) = change
     else {

@@ -1,4 +1,4 @@
-//! `admin rules apply`: a running world goes on with other rules.
+//! `icefarm admin rules apply`: replaces the rule book of a running world.
 
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use super::{diff, policy};
@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use wire::{DirectoryAnswer, DirectoryAsk};
 use world::World;
 
-/// Shards that change their leader need no more than this.
+/// Long enough for a shard to elect a new leader.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The rules of the running world.
@@ -74,7 +74,7 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     })
 }
 
-/// Waits until every shard has the rules, as long as more and more do.
+/// Waits until every shard has the rules. The time-out restarts on progress.
 async fn wait(session: &Session<'_>, action: &str, wanted: u32) -> Result<(), Failure> {
     let (mut printed, mut since) = (None, Instant::now());
     loop {

@@ -105,7 +105,7 @@ fn shard_page(status: &ShardStatus) -> String {
     text
 }
 
-/// What a replica says of itself.
+/// A replica's progress as JSON.
 fn replica_row((node, report): (&NodeId, &ReplicaReport)) -> (String, Value) {
     let figures = json!({
         "promised": report.ballot.to_string(),

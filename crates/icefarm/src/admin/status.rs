@@ -1,4 +1,4 @@
-//! The operator's commands.
+//! `icefarm admin status` and `admin nodes`: the cluster's health at a glance, and the list of its nodes.
 
 use super::node_health::NodeHealth;
 use super::query::{query_nodes, query_shards};
@@ -140,19 +140,20 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     check_served(&leaderless, unseen, down.len())
 }
 
-/// The part of the land that so many buckets are, rounded up.
+/// `buckets` as a percentage of the world, rounded up.
 fn percent(buckets: u32) -> u32 {
     (buckets * 100).div_ceil(Bucket::COUNT)
 }
 
-/// Whether a replica is missing that should be there: its node does not answer, has none, or must get its data back first.
+/// Whether a member is down, has no replica, or needs a repair.
 fn is_under_replicated(status: &ShardStatus) -> bool {
     let unheeded = node_health::stale_members(status);
     let mut members = status.voters.iter().chain(&status.standbys);
     members.any(|node| !status.replicas.contains_key(node) || unheeded.contains(node))
 }
 
-/// Nodes report a leader only while it would choose a write. A shard without one takes no claims, nor does one that no node has: scripts see it by the exit status.
+/// Fails if a shard has no leader or no reachable replica, so that scripts see it in the exit status. Nodes report a leader only while it
+/// can commit.
 fn check_served(leaderless: &[u32], unseen: u32, down: usize) -> Result<(), Failure> {
     let what = match (leaderless.len(), percent(unseen)) {
         (0, 0) => return Ok(()),

@@ -1,4 +1,4 @@
-//! `icefarm admin top`: how busy the nodes are, updated regularly.
+//! `icefarm admin top`: the load of each node, refreshed periodically.
 
 use super::query::{query_nodes, query_shards};
 use crate::output::failure::Failure;
@@ -14,11 +14,11 @@ use std::time::{Duration, Instant};
 use tokio::signal::unix::SignalKind;
 use wire::{NodeFigures, NodeReport};
 
-/// To the upper left corner; what is below goes once the new picture stands.
+/// The screen is overwritten and then cleared below, which avoids flicker.
 const CURSOR_HOME: &str = "\x1b[H";
 const CLEAR_BELOW: &str = "\x1b[J";
 
-/// One look at every node.
+/// The status of all nodes at one time.
 struct Sample {
     at: Instant,
     nodes: Vec<NodeStatus>,
@@ -32,7 +32,7 @@ impl Sample {
     }
 }
 
-/// What a node did between two looks, each second.
+/// A node's rates per second between two samples.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Rates {
     commands: f64,
@@ -44,7 +44,7 @@ struct Rates {
 }
 
 impl Rates {
-    /// Nothing, if the node was started in between.
+    /// Zero if the node restarted in between.
     fn between(before: &NodeReport, now: &NodeReport, passed: Duration) -> Self {
         if before.pid != now.pid || passed.is_zero() {
             return Self::default();
@@ -65,14 +65,14 @@ impl Rates {
     }
 }
 
-/// Looks every so often, for so many rounds or until interrupted. On a terminal each picture takes the place of the last.
+/// Prints a sample at each interval `every`, `rounds` times or until interrupted. On a terminal it redraws in place.
 pub async fn run(session: &Session<'_>, every: Duration, rounds: Option<u32>) -> Result<(), Failure> {
     let mut before = Sample::take(session).await?;
     let redraws = std::io::stdout().is_terminal() && !session.globals.json;
     if redraws {
         stdout::text("\x1b[2J")?;
     }
-    // Taking the figures can last as long as the time limit for a silent node.
+    // Sampling can take as long as a node's time-out, so it must be interruptible.
     let sample = async || {
         tokio::time::sleep(every).await;
         Sample::take(session).await
@@ -120,7 +120,7 @@ fn rates(before: &Sample, now: &Sample) -> BTreeMap<NodeId, Rates> {
     reports(now).into_iter().map(of).collect()
 }
 
-/// Each line's old rest goes with it.
+/// Erases what the previous screen left at the end of each line.
 fn clear_line_ends(screen: &str) -> String {
     screen.replace('\n', "\x1b[K\n")
 }
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn rates_are_of_what_was_done_in_between_and_none_over_a_restart() {
+    fn rates_come_from_differences_and_are_zero_across_a_restart() {
         let rates = Rates::between(&report(7, 100, 50), &report(7, 1_100, 1_050), Duration::from_secs(2));
         assert_eq!((rates.commands, rates.cpu_percent), (500.0, 50.0));
         assert_eq!(Rates::between(&report(7, 100, 50), &report(8, 20, 5), Duration::from_secs(2)), Rates::default());

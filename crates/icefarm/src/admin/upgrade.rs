@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 use wire::{NodeLevel, UpgradeOrder, UpgradeReport};
 use world::FeatureLevel;
 
-/// Going on to what a new version can do, once every node runs it.
+/// Raises the feature level once every node runs a new version.
 #[derive(Clone, Copy, Debug, Subcommand)]
 pub enum UpgradeVerb {
     /// Show which versions run, and whether the previous version can still be started
@@ -30,7 +30,6 @@ pub enum UpgradeVerb {
     },
 }
 
-/// Does one of them.
 pub async fn run(session: &Session<'_>, verb: UpgradeVerb) -> Result<(), Failure> {
     match verb {
         UpgradeVerb::Status => {
@@ -56,7 +55,7 @@ async fn request(session: &Session<'_>, action: &str, order: UpgradeOrder) -> Re
     session.client.upgrade(order).await.map_err(|error| session.explain(action, &error))
 }
 
-/// Raises the cluster, and waits until it is there. Interrupted, the cluster goes on by itself.
+/// Raises the feature level, and waits until the cluster has reached it. The cluster continues if this is interrupted.
 async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
     const DOING: &str = "admin upgrade finalize";
     let before = request(session, DOING, UpgradeOrder::Status).await?;
@@ -99,7 +98,7 @@ fn is_done(report: &UpgradeReport, target: FeatureLevel) -> bool {
     report.cluster >= target && report.behind == 0
 }
 
-/// Nodes that do not let the cluster go on: those that are not heard, or run a program that reads less than another's.
+/// The failure if a node is unreachable, or supports a lower level than another.
 fn obstacle(report: &UpgradeReport) -> Option<Failure> {
     let silent: Vec<NodeId> = report.nodes.iter().filter(|node| !node.heard).map(|node| node.node).collect();
     let refused = |message: String, hint: String, nodes: &[NodeId]| {
@@ -144,7 +143,7 @@ fn as_json(report: &UpgradeReport) -> Value {
     })
 }
 
-/// What the node says; a program that says nothing is of the first release.
+/// The node's version. Only the first release does not report one.
 fn version(node: &NodeLevel) -> Option<&str> {
     let first = || node.reads.filter(|reads| *reads == FeatureLevel::FIRST).map(FeatureLevel::first_version);
     node.program.as_deref().or_else(first)

@@ -1,4 +1,4 @@
-//! `icefarm admin verify`: checks whether the data of stopped nodes is still on their disks as it was written.
+//! `icefarm admin verify DIR`: checks the data of stopped nodes for corruption.
 
 use crate::args::Globals;
 use crate::output::failure::Failure;
@@ -14,9 +14,7 @@ use std::thread;
 use std::time::{Duration, Instant};
 use storage::{DataError, InspectedShard, Inspection, Progress};
 
-/// Between two words about how far it is.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
-/// Between two looks whether somebody has let go of the data.
 const LOCK_POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Reads all data under `path`: of one node, or of each node of a local cluster. Nothing is changed.
@@ -59,7 +57,7 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
     stdout::text(&format!("all data is sound ({} checked)\n", text::count(rows.len() as u64, "node")))
 }
 
-/// Looks at what is in `data`. Whoever has it is waited for a while, counted from `begin`: it may be about to end.
+/// Inspects `data`. If it is locked, waits for a while from `begin`, because its node may be shutting down.
 fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Result<Inspection, NodeError> {
     let mut printed = false;
     loop {
@@ -85,7 +83,7 @@ pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
         homes.into_iter().map(|home| home.join("data")).filter(|data| is_data(data)).collect();
     // Sort n2 before n10.
     found.sort_by_key(|data| (data.as_os_str().len(), data.clone()));
-    // (A node's home may have its log, and then looks like a data directory itself.)
+    // Checked last, because a node's home may contain `log`, and then looks like a data directory.
     if found.is_empty() && is_data(path) {
         found.push(path.to_owned());
     }
@@ -96,7 +94,7 @@ pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-/// Says now and then how far it is.
+/// Prints the progress to stderr periodically.
 struct ProgressPrinter<'a> {
     data: &'a Path,
     on_terminal: bool,

@@ -1,5 +1,5 @@
-//! `icefarm admin verify --cluster`: do all replicas of each shard hold the same data? The cluster keeps running, so the comparison uses
-//! what the replicas held after the same slot.
+//! `icefarm admin verify --cluster`: checks that all replicas of each shard hold the same data. The cluster keeps running, so checksums are
+//! compared at equal slots.
 
 use crate::output::failure::Failure;
 use crate::output::{stdout, text};
@@ -15,14 +15,14 @@ use wire::ReplicaChecksums;
 use world::grid::CHUNK;
 use world::{Block, Bucket, ChunkId, FieldId, FieldView, Rect, Zoom};
 
-/// Between two looks at replicas that are not equally far.
+/// The pause before lagging replicas are asked again.
 const POLL_INTERVAL: Duration = Duration::from_millis(300);
-/// Fields named of one shard; the first ones lead to the others.
+/// The most differing fields that are listed for one shard.
 const MAX_LISTED_FIELDS: usize = 10;
-/// A field that changes while it is read may look different everywhere: it is read so often before it counts.
+/// A field that is being written differs briefly, so it is reported only if it differs in this many reads.
 const CONFIRMING_READS: usize = 5;
 
-/// What the replicas of one shard held after a slot.
+/// The checksums of one shard's replicas at a slot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Compared {
     slot: Slot,
@@ -35,7 +35,7 @@ impl Compared {
     }
 }
 
-/// A shard whose replicas do not hold the same.
+/// A shard whose replicas have diverged.
 struct Difference {
     shard: ShardId,
     found: Compared,
@@ -73,7 +73,7 @@ pub async fn run(session: &Session<'_>) -> Result<(), Failure> {
     report(session, &compared, &differing, &silent, &behind)
 }
 
-/// Compares what can be; says in which shards there is nothing yet that two replicas have in common.
+/// Updates `compared`, and returns the shards whose replicas have no common slot yet.
 fn compare(
     reports: &BTreeMap<NodeId, Vec<ReplicaChecksums>>,
     compared: &mut BTreeMap<ShardId, Compared>,
@@ -105,10 +105,10 @@ fn compare(
     behind
 }
 
-/// Whose a field is, as each replica has it.
+/// A field's owner at each replica.
 type Owners = BTreeMap<NodeId, Option<String>>;
 
-/// The first fields of which the replicas have not the same.
+/// The first fields in which the replicas differ.
 async fn fields_that_differ(client: &Client, shard: ShardId, found: &Compared) -> Vec<(FieldId, Owners)> {
     let Ok(shards) = client.shards().await else { return Vec::new() };
     let Some(buckets) = shards.shards.iter().find(|status| status.shard == shard).map(|status| status.buckets) else {
@@ -136,7 +136,7 @@ async fn fields_that_differ(client: &Client, shard: ShardId, found: &Compared) -
     differing
 }
 
-/// The chunks in which anybody has land, as any of the replicas has it.
+/// The chunks that have an owned field at any replica.
 async fn owned_chunks(client: &Client, found: &Compared) -> BTreeSet<ChunkId> {
     let mut sources = vec![ReadOptions::eventual()];
     sources.extend(found.sums.keys().map(|&node| ReadOptions::eventual().from(node)));
@@ -144,7 +144,7 @@ async fn owned_chunks(client: &Client, found: &Compared) -> BTreeSet<ChunkId> {
     let mut owned = BTreeSet::new();
     for options in sources {
         let Ok(world) = Block::new(whole, 0, 0) else { continue };
-        // (A node without a replica of every shard cannot show the whole world.)
+        // A node without a replica of every shard cannot show the whole world.
         let Ok(seen) = client.census(world, options).await else { continue };
         let per_cell = whole.side() / (chunks.side() * CHUNK);
         for (cell, _) in seen.cells {
@@ -167,7 +167,7 @@ fn fingerprint(field: &FieldView) -> (u32, Option<String>) {
     (field.version, field.owner.map(|owner| owner.to_string()))
 }
 
-/// Whose `field` is at each replica, if they do not agree though it is read again and again.
+/// The owner of `field` at each replica, if the replicas disagree in every one of several reads.
 async fn owners(client: &Client, field: FieldId, found: &Compared) -> Option<Owners> {
     let mut owners = Owners::new();
     for _ in 0..CONFIRMING_READS {

@@ -18,7 +18,6 @@ use serde::Serialize;
 use wire::{DirectoryAnswer, DirectoryAsk, Why};
 use world::{Bucket, Millis};
 
-/// Says why a shard is where it is.
 pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
     const DOING: &str = "admin why";
     let DirectoryAnswer::Why(why) = query_directory(session, DOING, DirectoryAsk::Why(shard)).await? else {
@@ -32,7 +31,7 @@ pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
     stdout::text(&format!("{}\n", explain(shard, why, &state, session.client.time()).join("\n")))
 }
 
-/// What the directory does not know of a shard.
+/// What the nodes' own reports add to the directory's answer.
 #[derive(Debug, Default, PartialEq, Eq, Serialize)]
 struct VoterState {
     /// Voters that its leader does not hear.
@@ -80,7 +79,7 @@ impl VoterState {
     }
 }
 
-/// The same for people, line by line.
+/// The explanation for people, line by line.
 fn explain(shard: ShardId, why: Why, state: &VoterState, now: Millis) -> Vec<String> {
     let place = match &why.view {
         None if state.ended => format!("there is no shard {shard} any more: it was merged with another one"),
@@ -136,7 +135,7 @@ fn explain(shard: ShardId, why: Why, state: &VoterState, now: Millis) -> Vec<Str
     now.chain(home).chain(moving).chain(past).chain(unexplained).collect()
 }
 
-/// How many more voters a shard can lose and still go on, whichever they are.
+/// How many more voters the shard can lose, in the worst case, and keep its quorums.
 fn tolerated_failures(quorum: &QuorumSystem, state: &VoterState) -> u32 {
     let working: Vec<NodeId> = quorum.voters().iter().copied().filter(|node| state.counts(*node)).collect();
     // At most 16 vote, so there are few enough sets of them to try.
@@ -147,7 +146,7 @@ fn tolerated_failures(quorum: &QuorumSystem, state: &VoterState) -> u32 {
     (1..1_u32 << working.len()).filter(is_fatal).map(u32::count_ones).min().unwrap_or(0).saturating_sub(1)
 }
 
-/// Who decides, if it is not any majority.
+/// Describes a flexible or weighted quorum system.
 fn describe_quorum(quorum: &QuorumSystem) -> Option<String> {
     match quorum.spec() {
         QuorumSpec::Flexible { prepare, accept, .. } => {
@@ -193,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_shard_survives_depends_on_who_is_there() {
+    fn the_tolerated_failures_depend_on_the_working_voters() {
         assert!(explained(&[1, 2, 3], &[], &[]).contains("it goes on without any one of them"));
         assert!(
             explained(&[1, 2, 3], &["n3"], &[]).contains("n3 cannot be heard now\nit needs all of the others to go on")
@@ -204,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shard_whose_land_others_have_was_merged_away_and_any_other_waits_for_a_leader() {
+    fn a_leaderless_shard_counts_as_merged_only_if_others_cover_all_buckets() {
         let none = Why { view: None, survives: None, home: None, moving: None, past: Vec::new() };
         let (mut whole, part) = (test_data::shard(&[1], &[], &[]), test_data::shard(&[1], &[], &[]));
         whole.buckets = (0, u16::MAX);

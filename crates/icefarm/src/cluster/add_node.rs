@@ -1,4 +1,4 @@
-//! `icefarm cluster add-node`: makes the folder of a new node. The node joins when it is started: its certificate lets it in.
+//! `icefarm cluster add-node`: creates the folder of a new node. The node joins when it starts, authenticated by its certificate.
 
 use super::files::{NodeAddress, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
@@ -32,7 +32,7 @@ pub struct AddNodeArgs {
     pub replaces: Option<NodeId>,
 }
 
-/// Makes the folder. A number that a node once had is not given again, even if its folder is gone.
+/// Creates the folder. Node ids are never reused, even if a node's folder is gone.
 pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     let dir = &args.dir;
     if read_cluster_file(dir)?.is_none() {
@@ -98,10 +98,10 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     ))
 }
 
-/// What the nodes that have a folder say of themselves.
+/// Each local node's entry in its own `node.toml`.
 fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
     let row = |node: NodeId| {
-        // (A folder without such a file was never finished.)
+        // A folder without such a file was never finished.
         let text = read_text(&dir.join(node.to_string()).join("node.toml")).ok()?;
         let rows = toml::from_str::<NodeFile>(&text).ok()?.nodes;
         Some((node, rows.into_iter().find(|row| row.node == node.to_string())?))
@@ -109,8 +109,8 @@ fn own_rows(dir: &Path) -> Result<BTreeMap<NodeId, NodeRow>, Failure> {
     Ok(node_dirs(dir)?.into_iter().filter_map(row).collect())
 }
 
-/// The nodes by which a new one finds the cluster. Those that another node's file names may all have left since: so this adds the nodes that
-/// have a folder, and those that clients have heard of.
+/// The seed nodes for a new node. All nodes in the template may have left, so this adds those with a folder and those in the client
+/// profile.
 fn known_nodes(
     named: &[NodeRow],
     homes: BTreeMap<NodeId, NodeRow>,
@@ -124,8 +124,7 @@ fn known_nodes(
     named.chain(learned).chain(homes).collect()
 }
 
-/// Leaves out the nodes that have left, as far as it can: a node starts only if its file names as many, itself among them, as each shard had
-/// `voters` when the world was founded.
+/// Omits departed nodes where possible: a node starts only if its file lists at least `voters` nodes, including itself.
 fn without_departed(
     nodes: BTreeMap<NodeId, NodeRow>,
     voters: usize,

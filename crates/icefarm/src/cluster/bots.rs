@@ -1,4 +1,4 @@
-//! Players that play by themselves, so that there is something to see.
+//! Demo players for `icefarm up --bots`.
 //!
 //! Each bot has a favourite place. It claims land around it, plants, tends and harvests, sometimes builds, sells, buys or trades a field,
 //! and pauses in between as a person would. Bots use the SDK like any other program.
@@ -15,32 +15,31 @@ use world::{
     Rejection, RuleBook, TradeState,
 };
 
-/// Where the bots live: the land that the first steps look at.
+/// The north-west corner of the bots' area, which the tour shows.
 const VILLAGE: (u32, u32) = (30_960, 8_180);
-/// What they leave to people: the fields that the first steps claim, and some around.
+/// Bots avoid the fields that the tour and the help tell users to claim.
 const RESERVED: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
-/// How far from the village's corner they settle.
+/// The width of the area in which bots choose a home.
 const SPREAD: u64 = 60;
 /// How far a bot walks from home.
 const RADIUS: u64 = 6;
-/// How often a bot looks around for a place before it thinks of something else.
+/// Attempts to find a claimable field.
 const MAX_TRIES: usize = 16;
-/// Between two deeds, in milliseconds: at least, and so much more at most.
+/// The pause between two actions: its minimum, and its range.
 const THINK_MS: (u64, u64) = (400, 1_600);
 /// A bot that has this much land gives some up.
 const MAX_FIELDS: usize = 40;
-/// A bot looks once in so many times whether a neighbour sells something.
+/// One action in this many is an attempt to buy.
 const SHOP_ONE_IN: u64 = 12;
-/// A bot looks once in so many times at what it is offered, and offers something itself.
+/// One action in this many is a trade.
 const TRADE_ONE_IN: u64 = 16;
-/// How long its offers stand, in milliseconds.
 const OFFER_LIFETIME_MS: u64 = 120_000;
-/// What a bot asks for a field: at least, and so much more at most.
+/// The asking price of a field: its minimum, and its range.
 const PRICE: (u64, u64) = (5, 45);
-/// After trouble.
+/// The pause after an error.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
-/// Lets `count` bots play until `stop` is done.
+/// Runs `count` bots until the client closes or the task is aborted.
 pub async fn run(client: Client, count: usize) {
     let mut bots = JoinSet::new();
     for number in 0..count {
@@ -142,7 +141,7 @@ impl Bot {
         }
     }
 
-    /// What it feels like doing.
+    /// Chooses the next command at random. Ripe crops come first.
     fn choose(&mut self) -> Option<Command> {
         let now = self.client.time();
         if let Some((&field, _)) = self.land.iter().find(|(_, ripe)| ripe.is_some_and(|ripe| ripe <= now)) {
@@ -224,7 +223,7 @@ impl Bot {
         Some(Bargain::Offer { with: liked.owner?, gives, wants, for_ms: OFFER_LIFETIME_MS })
     }
 
-    /// What the rules said tells something about the land.
+    /// Corrects the bot's knowledge of its land after a rejection.
     fn learn(&mut self, command: Command, rejection: Rejection) {
         match rejection {
             Rejection::AlreadyOwned { field, owner } if owner == self.player.name() => {
@@ -252,7 +251,7 @@ impl Bot {
         u8::try_from(self.random_below(count as u64)).unwrap_or(0)
     }
 
-    /// A number below `below` (xorshift: good enough for a squirrel).
+    /// A pseudo-random number below `below` (xorshift).
     fn random_below(&mut self, below: u64) -> u64 {
         self.rng ^= self.rng << 13;
         self.rng ^= self.rng >> 7;

@@ -26,7 +26,7 @@ use transport::Address;
 /// This file beside `node.toml` marks a node that was removed from its cluster.
 pub const REMOVED: &str = "removed";
 
-/// What a cluster is founded with.
+/// The contents of `cluster.toml`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterFile {
@@ -42,18 +42,17 @@ pub struct ClusterFile {
     pub world: String,
 }
 
-/// One node to be.
+/// The addresses and region of a new node.
 #[derive(Clone, Debug)]
 pub struct NodeAddress {
-    /// Where peers and clients find it.
+    /// Its QUIC address.
     pub quic: Address,
-    /// Where it is found for HTTP.
+    /// Its HTTP address.
     pub http: Address,
-    /// Where it is.
     pub region: String,
 }
 
-/// What a directory's cluster was founded with; `None`: there is none.
+/// Reads `cluster.toml`; `None` if `dir` holds no cluster.
 pub fn read_cluster_file(dir: &Path) -> Result<Option<ClusterFile>, Failure> {
     let path = dir.join("cluster.toml");
     match fs::read_to_string(&path) {
@@ -78,12 +77,12 @@ pub fn was_removed(dir: &Path, node: NodeId) -> bool {
     dir.join(node.to_string()).join(REMOVED).exists()
 }
 
-/// The first node of a founded cluster that runs on another machine. What is in its folder here was only copied there: a node started from
-/// it would take the real one's place, with an empty disk.
+/// The first node whose address is on another machine. Its local folder is only a template: started here, it would impersonate the real
+/// node with an empty disk.
 pub fn first_remote_node(dir: &Path) -> Option<NodeEntry> {
     let is_here = |quic: &str| match quic.to_socket_addrs() {
         Ok(mut addrs) => addrs.any(|addr| UdpSocket::bind((addr.ip(), 0)).is_ok()),
-        // (A name that nobody knows just now says nothing.)
+        // A name that does not resolve proves nothing.
         Err(_) => true,
     };
     let nodes = Profile::load(&dir.join("client.toml")).ok()?.nodes;
@@ -102,7 +101,7 @@ pub fn set_http(dir: &Path, http: &[SocketAddr]) -> Result<(), Failure> {
         let text = read_text(&path).map_err(|error| Failure::io("read", &path, &error))?;
         let mut file: NodeFile =
             toml::from_str(&text).map_err(|error| Failure::machine(format!("{}: {error}", path.display())))?;
-        // Users may have edited the file, and a file that is already right is not put at risk.
+        // Rewriting would lose the user's comments, so an unchanged file is left alone.
         let mut changed = false;
         for row in &mut file.nodes {
             if let Some(addr) = row.node.parse().ok().and_then(addr_of).map(Address::Number)

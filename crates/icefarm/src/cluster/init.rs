@@ -1,4 +1,4 @@
-//! Founds a cluster: creates its authority, its nodes' identities and configurations, its world, and a client's profile.
+//! `icefarm cluster init`: creates a cluster's certificate authority, node identities, configurations and client profile.
 
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
 use super::wan;
@@ -44,7 +44,7 @@ pub struct InitArgs {
     pub world: Option<PathBuf>,
 }
 
-/// Everything a founding needs.
+/// The parameters of a new cluster.
 #[derive(Debug)]
 pub struct Plan {
     /// The nodes, n1 first.
@@ -59,14 +59,14 @@ pub struct Plan {
     pub regions: Option<RegionsText>,
 }
 
-/// A world file that was read and found good.
+/// A validated world file.
 #[derive(Debug)]
 pub struct WorldText {
     /// What its file is called, for errors.
     pub file: String,
     /// The file's text.
     pub text: String,
-    /// What it says.
+    /// The parsed world.
     pub world: World,
 }
 
@@ -107,12 +107,12 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
         *regions.entry(&address.region).or_default() += 1;
     }
     for lack in policies.obstacles(&regions, (plan.shards, plan.voters)) {
-        // (Other nodes may join later.)
+        // Only a warning, because more nodes may join later.
         stdout::note(format_args!("{}: [[policies]] {lack}", plan.world.file));
     }
     for (nth, address) in plan.addresses.iter().enumerate() {
         if let Some(other) = plan.addresses[..nth].iter().position(|other| other.http == address.http) {
-            // (They may get others before they are started.)
+            // Only a warning, because the address can be overridden at start-up.
             let (one, other, http) = (other + 1, nth + 1, &address.http);
             stdout::note(format_args!(
                 "n{one} and n{other} have the same HTTP address, {http}: only one can run there"
@@ -185,7 +185,7 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
     Ok(founded)
 }
 
-/// The secrets with which nodes are made.
+/// The keys that are needed to create a node.
 pub struct Keys {
     /// The cluster's authority.
     pub ca: ClusterCa,
@@ -216,7 +216,7 @@ pub fn create_node_dir(
     write(&home.join("node.toml"), &file.render())
 }
 
-/// As many voters as survive the loss of one node, where there are enough nodes for that.
+/// Three voters tolerate the loss of one node, if there are enough nodes.
 pub fn default_voters(nodes: usize) -> usize {
     if nodes < 3 { 1 } else { 3 }
 }
@@ -224,7 +224,7 @@ pub fn default_voters(nodes: usize) -> usize {
 /// `icefarm cluster init`.
 pub fn run(args: &InitArgs) -> Result<(), Failure> {
     let addresses = args.nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
-    // (The HTTP port may yet change where a node is started.)
+    // HTTP addresses may collide, because they can be overridden at start-up.
     let mut taken = BTreeSet::new();
     if let Some(address) = addresses.iter().find(|address| !taken.insert(address.quic.to_string())) {
         return Err(Failure::usage(format!("--node: two nodes have the address {}", address.quic))
@@ -277,7 +277,7 @@ pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {
     rows.iter().map(entry).collect()
 }
 
-/// By this machine's clock.
+/// The wall-clock time.
 pub fn now() -> Millis {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))

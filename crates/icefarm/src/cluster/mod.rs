@@ -29,7 +29,7 @@ use clap::Subcommand;
 use init::InitArgs;
 use token::TokenArgs;
 
-/// Making clusters.
+/// The subcommands that create a cluster's files.
 #[derive(Clone, Debug, Subcommand)]
 pub enum ClusterVerb {
     /// Create a cluster's authority, identities and configurations

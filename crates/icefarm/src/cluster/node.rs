@@ -21,9 +21,9 @@ use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Registry, fmt, reload};
 
-/// Log files kept, one a day.
+/// The number of daily log files that are kept.
 const LOGS_KEPT: usize = 7;
-/// A node that starts again finds its own ports in use until the last connections are gone: for so long at most, and it tries this often.
+/// A node that restarts in the same process finds its ports in use until its last connections have closed.
 const PORT_RELEASE_TIMEOUT: Duration = Duration::from_secs(10);
 const PORT_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -96,7 +96,7 @@ fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<
             }
             match Box::pin(node.run(stop.as_mut())).await {
                 Err(error @ NodeError::RolledBack { .. }) => tracing::error!("{error}"),
-                // (That is so for every node that joins later.)
+                // Normal for a node that joins an existing cluster.
                 Err(error @ NodeError::FoundingMismatch { .. }) => tracing::info!("{error}"),
                 ended => {
                     if matches!(ended, Err(NodeError::Removed { .. })) {
@@ -117,15 +117,14 @@ fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<
     result
 }
 
-/// How much is logged.
+/// The reloadable log level.
 struct LogLevel {
-    /// On the command line.
     from_args: LevelFilter,
     set: reload::Handle<LevelFilter, Registry>,
 }
 
 impl LogLevel {
-    /// As `live.toml` says, or else the command line.
+    /// Applies the level in `live.toml`, or else the one from the command line.
     fn apply(&self, config: &NodeConfig) {
         let level = config.public.log.as_ref().and_then(|level| level.parse().ok()).unwrap_or(self.from_args);
         // An error means that logging has already ended.
@@ -133,7 +132,7 @@ impl LogLevel {
     }
 }
 
-/// Reads the node's files again whenever the process is told to (SIGHUP). What may not change while it runs waits for the next start.
+/// Reloads the configuration on SIGHUP. Settings that cannot change at run time wait for a restart.
 fn reload_on_sighup(
     path: &Path,
     config: &NodeConfig,
@@ -184,7 +183,7 @@ fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry
     Ok(handle)
 }
 
-/// Done when the process is told to stop.
+/// Completes when the process is told to stop.
 fn stop_signal(until_stdin_closes: bool) -> Result<impl Future<Output = ()>, Failure> {
     let (mut terminate, mut interrupt) =
         (runtime::signal(SignalKind::terminate())?, runtime::signal(SignalKind::interrupt())?);
@@ -233,7 +232,7 @@ impl Drop for PidFile {
     }
 }
 
-/// A configuration's mistake is the caller's, a thread's that ended without a word ours; everything else is this machine's.
+/// Maps a node's error to an exit status.
 fn to_failure(error: &NodeError) -> Failure {
     let status = match error {
         NodeError::Config(_) => Exit::Usage,

@@ -1,14 +1,13 @@
-//! Free ports of this machine, for the nodes of a local cluster.
+//! Finds free ports for the nodes of a local cluster.
 
 use crate::output::failure::Failure;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::ops::Range;
 
-/// Linux gives the ports above these to programs that connect, or listen without naming a port. A node's port must still be free when the
-/// node starts, also for the second time.
+/// Below Linux's ephemeral range, so that a node's port is still free when the node starts or restarts.
 const PORTS: Range<u16> = 20_000..32_768;
-/// After so many ports in use, any other one will do.
+/// After this many ports in use, an ephemeral one is taken.
 const MAX_TRIES: usize = 1_000;
 
 /// `count` free UDP ports of this machine.
@@ -42,7 +41,7 @@ fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<
         if free.len() == count {
             break;
         }
-        // (Clusters that are founded at the same time should not meet.)
+        // Random, so that clusters created concurrently rarely collide.
         let offset = getrandom::u32().map_err(io::Error::other)? % u32::from(PORTS.end - PORTS.start);
         match on(PORTS.start + u16::try_from(offset).unwrap_or(0)) {
             Ok(listener) => free.push(listener),
@@ -61,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ports_are_below_those_that_are_given_away_as_long_as_there_are_any() {
+    fn ports_are_below_the_ephemeral_range_if_possible() {
         let ports = listen(3, Ok).unwrap();
         assert!(ports.len() == 3 && ports.iter().all(|port| PORTS.contains(port)), "{ports:?}");
         let in_use = |port| if port == 0 { Ok(port) } else { Err(ErrorKind::AddrInUse.into()) };

@@ -1,4 +1,4 @@
-//! Node processes on this machine: starts, watches and stops them.
+//! Spawns, inspects and signals the processes of local nodes.
 
 use crate::output::failure::Failure;
 use rustix::process::{Pid, Signal, kill_process};
@@ -8,16 +8,15 @@ use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
 use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 
-/// How much of a node's last words to show.
 const STDERR_TAIL_BYTES: u64 = 4_096;
 
-/// One node, started by us.
+/// A node that runs as a child process.
 #[derive(Debug)]
 pub struct NodeProcess {
     name: String,
     home: PathBuf,
     child: Child,
-    /// Closed when we end, however we end: then the node stops too.
+    /// The pipe closes however this process ends, and then the node stops too.
     _stdin: Option<ChildStdin>,
     ended: bool,
 }
@@ -59,7 +58,7 @@ impl NodeProcess {
         self.child.id()
     }
 
-    /// Whether it has ended since the last call, and how.
+    /// The exit status. It is returned only once.
     pub fn poll_exit(&mut self) -> Option<ExitStatus> {
         if self.ended {
             return None;
@@ -69,7 +68,7 @@ impl NodeProcess {
         Some(status)
     }
 
-    /// Whether [`NodeProcess::poll_exit`] has said that it has ended.
+    /// Whether [`NodeProcess::poll_exit`] has seen the process exit.
     pub fn has_exited(&self) -> bool {
         self.ended
     }
@@ -87,14 +86,14 @@ impl NodeProcess {
         read().unwrap_or_default()
     }
 
-    /// Asks it to stop.
+    /// Sends SIGTERM.
     pub fn terminate(&self) {
         if !self.ended {
             signal(self.child.id(), Signal::TERM);
         }
     }
 
-    /// Makes it stop.
+    /// Sends SIGKILL.
     pub fn kill(&mut self) {
         if !self.ended {
             let _ = self.child.kill();
@@ -102,8 +101,7 @@ impl NodeProcess {
     }
 }
 
-/// The process that says in `home/pid` that it is this node, if it still is one. (Somebody may have restarted a node that
-/// had ended; it is stopped with the rest.)
+/// The process in `home/pid`, if it is still a node. A user may have restarted the node by hand.
 pub fn running(home: &Path) -> Option<u32> {
     let pid: u32 = fs::read_to_string(home.join("pid")).ok()?.trim().parse().ok()?;
     let command = fs::read(format!("/proc/{pid}/cmdline")).ok()?;
@@ -111,8 +109,8 @@ pub fn running(home: &Path) -> Option<u32> {
     words.any(|word| word == b"node").then_some(pid)
 }
 
-/// Whether that process is still there: it takes back its pid file a moment before it lets go of its data, and one that was
-/// killed holds them as long as any thread of it is in a sync.
+/// Whether any thread of the process is alive. A node removes its pid file before it unlocks its data, and a killed node holds the lock
+/// while a thread is in `fsync`.
 pub fn is_alive(pid: u32) -> bool {
     let Ok(threads) = fs::read_dir(format!("/proc/{pid}/task")) else { return false };
     threads.flatten().any(|thread| {

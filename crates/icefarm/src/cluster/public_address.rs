@@ -1,4 +1,4 @@
-//! A node's public address as seen from the same machine: its URL, and whether the node serves there.
+//! A node's public HTTP address: its URL, and the readiness probe at `/readyz`.
 
 use crate::output::failure::{Exit, Failure};
 use node::NodeConfig;
@@ -17,22 +17,20 @@ use tokio::time::timeout;
 use tokio_rustls::TlsConnector;
 use transport::Address;
 
-/// A node that does not answer for so long does not serve.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
-/// As much of an answer is read.
 const MAX_RESPONSE_BYTES: u64 = 64 << 10;
 
-/// See the module.
+/// The public address of a local node.
 pub struct PublicAddress {
-    /// As others find it.
+    /// The advertised address.
     name: Address,
-    /// As this machine does.
+    /// The listen address.
     addr: SocketAddr,
     tls: Option<TlsConnector>,
 }
 
 impl PublicAddress {
-    /// Of the node that is configured so.
+    /// From the node's configuration.
     pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
         let tls = config.public.live.certificate.as_ref().map(|files| {
             let expected = files.own().map_err(Failure::machine)?;
@@ -49,12 +47,12 @@ impl PublicAddress {
         Ok(Self { name: config.http.clone(), addr: config.listen_http, tls: tls.transpose()? })
     }
 
-    /// Where a browser goes.
+    /// The URL for browsers.
     pub fn url(&self) -> String {
         format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.name)
     }
 
-    /// Why the node does not serve; `None`: it does.
+    /// Why the node is not ready; `None` if it is.
     pub async fn not_ready(&self) -> Option<String> {
         match timeout(PROBE_TIMEOUT, self.probe()).await {
             Err(_) => Some("it does not answer on HTTP".into()),
@@ -76,18 +74,17 @@ impl PublicAddress {
     }
 }
 
-/// One thing that keeps a node from serving.
+/// A condition that keeps a node from being ready.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Missing {
-    /// The word for scripts.
+    /// A stable name for scripts.
     pub what: String,
-    /// The sentence for people; empty if the node tells it only to its operators.
+    /// An explanation; empty if the node shows it only to operators.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub detail: String,
 }
 
-/// What keeps the node at this HTTP address from serving, as far as it says so. (Without its certificate, nobody can ask one that speaks
-/// HTTPS.)
+/// What the node at `http` reports at `/readyz`. Empty if it uses HTTPS, because its certificate is not known here.
 pub async fn missing(http: &str) -> Vec<Missing> {
     let probe = async { get_readyz(TcpStream::connect(http).await?).await };
     let answer = timeout(PROBE_TIMEOUT, probe).await.ok().and_then(Result::ok).unwrap_or_default();
@@ -102,7 +99,7 @@ fn parse_missing(answer: &[u8]) -> Vec<Missing> {
     let text = String::from_utf8_lossy(answer);
     let body = text.split_once("\r\n\r\n").map_or("", |(_, body)| body);
     let mut missing = serde_json::from_str(body).map_or_else(|_| Vec::new(), |problem: Problem| problem.missing);
-    // Without HTTPS anybody may have written this, and it is shown on a terminal.
+    // The text is unauthenticated and goes to a terminal, so strip control characters.
     for text in missing.iter_mut().flat_map(|missing| [&mut missing.what, &mut missing.detail]) {
         text.retain(|c| !c.is_control());
     }
@@ -113,14 +110,13 @@ async fn get_readyz(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> io::Resu
     stream.write_all(b"GET /readyz HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n").await?;
     let mut answer = Vec::new();
     match stream.take(MAX_RESPONSE_BYTES).read_to_end(&mut answer).await {
-        // (A server that closes without a TLS goodbye has still sent its whole answer.)
+        // A server that closes without `close_notify` has still sent its whole response.
         Err(error) if error.kind() != io::ErrorKind::UnexpectedEof => Err(error),
         _ => Ok(answer),
     }
 }
 
-/// Takes this certificate and no other, whatever name it is for: it is the node's own, which is for the name that the world
-/// knows.
+/// Accepts exactly the node's own certificate. Its name is the public one, so it would not match the listen address.
 #[derive(Debug)]
 struct PinnedCertificate {
     expected: CertificateDer<'static>,
@@ -171,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_node_misses_is_read_from_its_answer_and_anything_else_says_nothing() {
+    fn missing_conditions_are_parsed_and_other_responses_yield_none() {
         let problem = r#"{"missing":[{"detail":"it is \u001bfull","what":"disk"},{"what":"copy"}],"status":503}"#;
         let read = parse_missing(format!("HTTP/1.1 503 Service Unavailable\r\na: b\r\n\r\n{problem}").as_bytes());
         let read: Vec<_> = read.iter().map(|missing| (missing.what.as_str(), missing.detail.as_str())).collect();

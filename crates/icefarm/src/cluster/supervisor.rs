@@ -14,19 +14,17 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::{Instant, interval};
 
-/// Between two looks at the nodes.
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Without any node for so long, `up` ends.
+/// `up` exits when no node has run for this long.
 const ALL_DOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// How long the nodes may take to serve.
 const START_TIMEOUT: Duration = Duration::from_mins(1);
 
-/// How long a stop may take before it is forced; a second remains for the rest.
+/// The time between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// How soon a killed process is gone.
+/// How long to wait for killed processes to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The nodes to start: those that the cluster was founded with and those added since, without those removed.
@@ -35,7 +33,7 @@ fn nodes_to_start(data: &Path, founded: &ClusterFile) -> Result<Vec<String>, Fai
     nodes.extend((1..=founded.nodes).map(NodeId));
     nodes.sort_unstable();
     nodes.dedup();
-    // (A folder without this file was never finished.)
+    // A folder without this file was never finished.
     let (here, gone): (Vec<NodeId>, Vec<NodeId>) =
         nodes.into_iter().partition(|node| data.join(node.to_string()).join("node.toml").is_file());
     if here.is_empty() {
@@ -48,7 +46,7 @@ fn nodes_to_start(data: &Path, founded: &ClusterFile) -> Result<Vec<String>, Fai
     Ok(here.into_iter().filter(|node| !files::was_removed(data, *node)).map(|node| node.to_string()).collect())
 }
 
-/// The running nodes.
+/// The node processes of a local cluster.
 pub struct Supervisor {
     data: PathBuf,
     nodes: Vec<NodeProcess>,
@@ -72,7 +70,7 @@ impl Supervisor {
         if !self.until_ready(&addresses).await? {
             return Ok(());
         }
-        // (Those that have ended were removed from the cluster.)
+        // Nodes that have exited by now were removed from the cluster.
         let first = self.nodes.iter().position(|node| !node.has_exited());
         self.nodes.retain(|node| !node.has_exited());
         let Some(first) = first.map(|first| addresses[first].url()) else {
@@ -88,8 +86,8 @@ impl Supervisor {
         result
     }
 
-    /// Waits until every node serves; `false`: told to stop meanwhile. A node that ends now is a failure, unless it was
-    /// removed from the cluster.
+    /// Waits until every node is ready; returns `false` on a stop signal. A node that exits is a failure, unless it was removed from the
+    /// cluster.
     async fn until_ready(&mut self, addresses: &[PublicAddress]) -> Result<bool, Failure> {
         let deadline = Instant::now() + START_TIMEOUT;
         let mut poll = interval(POLL_INTERVAL);
@@ -194,7 +192,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         Ok(Some(tokio::spawn(bots::run(client, count))))
     }
 
-    /// Tells of nodes that end, until told to stop. Where all have ended and nobody starts one, there is nothing left to watch.
+    /// Reports nodes that exit, until a stop signal arrives or no node is left.
     async fn watch(&mut self) -> Result<(), Failure> {
         let mut poll = interval(POLL_INTERVAL);
         let mut last_alive = Instant::now();
@@ -225,7 +223,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         }
     }
 
-    /// Stops every node: asks, waits, insists.
+    /// Stops every node with SIGTERM, and after a time-out with SIGKILL.
     async fn stop(&mut self) {
         for node in &self.nodes {
             node.terminate();

@@ -10,7 +10,7 @@ use serde_json::json;
 use std::path::PathBuf;
 use world::{Millis, PlayerName};
 
-/// The longest life of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
+/// The longest lifetime of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
 const MAX_DAYS: i64 = 1_000_000;
 
 /// `icefarm cluster token`.

@@ -100,7 +100,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     result
 }
 
-/// Takes the directory for this process; the file names who has it.
+/// Locks the directory. The lock file holds this process's id.
 fn lock_dir(data: &Path) -> Result<File, Failure> {
     let path = data.join("LOCK");
     let mut file = File::options()
@@ -138,7 +138,7 @@ fn still_running(data: &Path) -> Option<(NodeId, u32)> {
         .find_map(|node| Some((node, processes::running(&data.join(node.to_string()))?)))
 }
 
-/// Asking for another cluster than the data's is a mistake, not a wish to change it.
+/// Refuses options that contradict the existing cluster.
 fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> Result<(), Failure> {
     let differs = |what: &str, asked: String, has: String| {
         Err(Failure::usage(format!("{what} {asked}: the cluster in {} was founded with {has}", args.data.display()))

@@ -1,5 +1,4 @@
-//! `icefarm wan`: the network between the regions of a cluster that `icefarm up --regions` has founded. The distances
-//! are emulated, so lines can be cut, slowed and healed while everything runs.
+//! `icefarm wan`: shows, cuts, slows and heals the emulated links between the regions of a cluster from `icefarm up --regions`.
 
 use super::files::{NodeAddress, write};
 use crate::args::{Globals, parse_time};
@@ -18,7 +17,7 @@ pub const FILE: &str = "wan.toml";
 /// The cluster's copy of the regions.
 const REGIONS: &str = "regions.toml";
 
-/// What can be done to the lines.
+/// Changes to the emulated links.
 #[derive(Clone, Debug, clap::Subcommand)]
 pub enum WanVerb {
     /// Show the distances between the regions, and what is wrong
@@ -58,7 +57,7 @@ pub enum WanVerb {
     },
 }
 
-/// The lines of one region, or those between two.
+/// The links of one region, or those between two.
 #[derive(Clone, Debug, clap::Args)]
 pub struct Ends {
     /// The region
@@ -69,12 +68,12 @@ pub struct Ends {
     other: Option<RegionName>,
 }
 
-/// A region file that was read and found good.
+/// A validated region file.
 #[derive(Debug)]
 pub struct RegionsText {
     /// The file's text.
     pub text: String,
-    /// What it says.
+    /// The parsed regions.
     pub regions: Regions,
 }
 
@@ -86,7 +85,7 @@ pub fn read_regions(path: &Path) -> Result<RegionsText, Failure> {
     Ok(RegionsText { regions: regions.map_err(Failure::usage)?, text })
 }
 
-/// Puts the network between these nodes into the cluster's folder.
+/// Writes the emulated network for these nodes into `dir`.
 pub fn create(dir: &Path, regions: &RegionsText, addresses: &[NodeAddress]) -> Result<(), Failure> {
     write(&dir.join(REGIONS), &regions.text)?;
     let mut file = WanFile { regions: REGIONS.into(), nodes: BTreeMap::new(), troubles: Vec::new() };
@@ -105,7 +104,7 @@ pub fn add(dir: &Path, address: &NodeAddress) -> Result<(), Failure> {
     let wan = load(&path)?;
     let mut file = wan.file().clone();
     add_node(&mut file, address)?;
-    // (With a region that the network does not have, no node could read the file any more.)
+    // Validate before saving: with an unknown region, no node could read the file.
     let changed = Wan::new(wan.regions().clone(), file).map_err(Failure::usage)?;
     save(&path, changed.file())
 }

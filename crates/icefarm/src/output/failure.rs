@@ -1,4 +1,4 @@
-//! How the program ends: with a status that scripts rely on, a sentence for people, and what to do next.
+//! The program's error type: an exit status that scripts rely on, a message, a hint, and the JSON form.
 
 use client::Reason;
 use json::Refusal;
@@ -7,24 +7,23 @@ use std::path::Path;
 use std::process::ExitCode;
 use std::{fmt, io};
 
-/// The exit status.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Done.
+    /// Success.
     Done = 0,
-    /// A bug of ours.
+    /// A bug in this program.
     Bug = 1,
-    /// Wrong whatever the world's state: usage, off the grid, unknown crop, bad name.
+    /// Invalid in any state of the world: wrong usage, off the grid, an unknown crop, a bad name.
     Usage = 2,
-    /// The game's rules said no.
+    /// Rejected by the game's rules.
     Rejected = 3,
-    /// Not available now.
+    /// The cluster is unavailable.
     Unavailable = 4,
-    /// Not allowed.
+    /// The token does not allow it.
     NotAllowed = 5,
-    /// This machine: a port, the data, the disk.
+    /// A local fault: a port, the data, the disk.
     Machine = 6,
-    /// A fault of this machine that another start may mend; only from `icefarm node --supervised`.
+    /// A local fault that a restart may clear; only from `icefarm node --supervised`.
     Temporary = 7,
 }
 
@@ -37,20 +36,18 @@ impl From<Exit> for ExitCode {
 /// Why the program did not do what it was asked.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Failure {
-    /// The exit status.
     pub status: Exit,
     /// What happened, and to what.
     pub message: String,
     /// What to do next.
     pub hint: Option<String>,
-    /// What `--json` says; `None`: what follows from the status.
+    /// The output of `--json`; `None` derives it from the status.
     refusal: Option<Box<Refusal>>,
-    /// Whether scripts have been told already.
+    /// Whether the command has already printed its own JSON for this failure.
     pub json_printed: bool,
 }
 
 impl Failure {
-    /// With this status and sentence.
     pub fn new(status: Exit, message: impl Into<String>) -> Self {
         Self { status, message: message.into(), hint: None, refusal: None, json_printed: false }
     }
@@ -70,35 +67,35 @@ impl Failure {
         Self::new(Exit::Unavailable, message).with_refusal(Refusal::unavailable("no", reason.word(), missing, 1_000))
     }
 
-    /// This machine cannot do something with a file.
+    /// A file operation failed.
     pub fn io(action: &str, path: &Path, error: &io::Error) -> Self {
         Self::new(Exit::Machine, format!("cannot {action} {}: {error}", path.display()))
     }
 
-    /// This machine cannot do something.
+    /// Another local operation failed.
     pub fn cannot(action: &str, error: impl fmt::Display) -> Self {
         Self::new(Exit::Machine, format!("cannot {action}: {error}"))
     }
 
-    /// With a word about what to do next.
+    /// Adds what to do next.
     #[must_use]
     pub fn hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
     }
 
-    /// With more to say to scripts than the status tells.
+    /// Sets the output of `--json`.
     #[must_use]
     pub fn with_refusal(self, refusal: Refusal) -> Self {
         Self { refusal: Some(Box::new(refusal)), ..self }
     }
 
-    /// After the object that says so.
+    /// Marks that the command has already printed its JSON.
     #[must_use]
     pub fn json_printed(self) -> Self {
         Self { json_printed: true, ..self }
     }
 
-    /// What `--json` says.
+    /// The output of `--json`.
     pub fn refusal(&self) -> Refusal {
         if let Some(refusal) = &self.refusal {
             return (**refusal).clone();
@@ -112,7 +109,7 @@ impl Failure {
         }
     }
 
-    /// What stderr says.
+    /// The text for stderr.
     pub fn render(&self) -> String {
         match &self.hint {
             Some(hint) => format!("icefarm: {}\n  {hint}", self.message),
@@ -154,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn people_read_what_happened_and_then_what_to_do() {
+    fn the_hint_follows_the_message() {
         let failure = Failure::usage("there is no crop called 'oats'").hint("see `icefarm rules`");
         assert_eq!(failure.render(), "icefarm: there is no crop called 'oats'\n  see `icefarm rules`");
     }

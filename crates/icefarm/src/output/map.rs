@@ -1,8 +1,7 @@
-//! The land in a terminal.
+//! Draws a rectangle of land in a terminal.
 //!
-//! One character stands for one field. Free land shows its terrain. The player's own land shows who lives or what grows there; a
-//! neighbour's land shows the neighbour's number. Colours only add to that: everything can be told apart without them. If the rule book has
-//! signs that are two columns wide, as most emoji are, every field is.
+//! One glyph stands for one field. Free land shows its terrain, the player's land its crop or character, and other land its owner's number.
+//! The map is readable without colours. If the rule book has double-width glyphs, such as emoji, every field is two columns wide.
 
 use anstyle::{Ansi256Color, Color, Effects, Style};
 use std::collections::BTreeMap;
@@ -17,24 +16,24 @@ pub struct Scene<'a> {
     pub rect: Rect,
     /// Its owned fields.
     pub fields: &'a [FieldView],
-    /// The land.
+    /// The terrain.
     pub terrain: &'a TerrainMap,
-    /// Signs and names.
+    /// Glyphs and names.
     pub rules: &'a RuleBook,
     /// Whose land stands out.
     pub player: Option<PlayerName>,
-    /// For what is ripe.
+    /// The time, which decides what is ripe.
     pub now: Millis,
 }
 
-/// Colours that can be told apart on dark and on light ground, for neighbours.
+/// Colours that are distinct on dark and light backgrounds.
 const NEIGHBOUR_COLOURS: [u8; 12] = [31, 64, 94, 97, 130, 133, 136, 167, 66, 103, 29, 168];
 /// The colour of one's own land.
 const OWN_COLOUR: u8 = 220;
-/// Signs for neighbours, but for those that the rule book uses; after the last one everybody else shares a sign.
+/// Glyphs that the rule book uses are skipped. When these run out, all other neighbours share one glyph.
 const NEIGHBOUR_GLYPHS: &str = "123456789abcdefghijklmnopqrstuvwxyz";
 const SHARED_GLYPH: char = '*';
-/// A column of the ruler.
+/// Fields between two labels of the ruler.
 const RULER_STEP: u32 = 10;
 
 /// A drawing with coordinates at its edges and a legend below.
@@ -97,7 +96,7 @@ fn ruler(rect: Rect, edge: usize, columns: usize) -> String {
     line
 }
 
-/// The neighbours by their names, each with a sign.
+/// Assigns a glyph to each neighbour, in the order of their names.
 fn neighbours(scene: &Scene<'_>) -> BTreeMap<PlayerName, char> {
     let mut names: Vec<PlayerName> = scene.fields.iter().filter_map(|view| view.owner).collect();
     names.sort_unstable();
@@ -189,10 +188,10 @@ fn legend(
     }
 }
 
-/// Signs of one style share their escapes.
+/// Writes consecutive glyphs of one style with a single escape sequence.
 struct Run {
     colour: bool,
-    /// How many columns a sign takes at least.
+    /// The least width of a glyph.
     columns: usize,
     style: Option<Style>,
 }

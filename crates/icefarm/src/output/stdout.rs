@@ -1,5 +1,5 @@
-//! Output to stdout and stderr. A reader that closes the pipe (`| head`) has what it wants. Every other error is reported, because a script
-//! must not mistake half an answer for a whole one.
+//! Writes to stdout and stderr. A closed pipe (`| head`) is not an error. Every other write error is, because a script must not mistake
+//! partial output for complete output.
 
 use super::failure::Failure;
 use serde::Serialize;
@@ -11,7 +11,7 @@ pub fn text(text: &str) -> Result<(), Failure> {
     try_text(text).map(|_| ())
 }
 
-/// The same; says whether anybody still listens.
+/// Like the function above, and returns `false` if the reader has closed the pipe.
 pub fn try_text(text: &str) -> Result<bool, Failure> {
     check_write(write_to(&mut io::stdout().lock(), text.as_bytes()))
 }
@@ -21,14 +21,14 @@ pub fn json(object: &impl Serialize) -> Result<(), Failure> {
     try_json(object).map(|_| ())
 }
 
-/// The same; says whether anybody still listens.
+/// Like the function above, and returns `false` if the reader has closed the pipe.
 pub fn try_json(object: &impl Serialize) -> Result<bool, Failure> {
     let mut line = serde_json::to_string(object).expect("our objects have a JSON form");
     line.push('\n');
     try_text(&line)
 }
 
-/// Says something on stderr, on the side: where nobody listens any more, what is being done goes on.
+/// Writes a line to stderr. Unlike `eprintln!`, it does not panic if stderr is closed.
 pub fn note(text: impl fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
@@ -55,7 +55,7 @@ mod tests {
     use std::fs::File;
 
     #[test]
-    fn a_reader_that_has_gone_is_no_failure() {
+    fn a_closed_pipe_is_no_failure() {
         let (reader, mut writer) = io::pipe().unwrap();
         drop(reader);
         let result = write_to(&mut writer, b"land");
@@ -64,7 +64,7 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_that_is_lost_is_told() {
+    fn a_failed_write_is_reported() {
         let mut full = File::options().write(true).open("/dev/full").unwrap();
         let failure = check_write(write_to(&mut full, b"land")).unwrap_err();
         assert_eq!(failure.status, Exit::Machine);

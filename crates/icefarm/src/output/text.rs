@@ -1,4 +1,4 @@
-//! Numbers, times and lists in a form for people.
+//! Formats numbers, durations, lists and tables for people.
 
 use std::fmt::Display;
 use world::FieldId;
@@ -31,7 +31,7 @@ pub fn list<T: Display>(items: impl IntoIterator<Item = T>) -> String {
     }
 }
 
-/// A word as it is typed in a shell: names may have spaces in them.
+/// Quotes `word` for a shell if necessary.
 pub fn quoted(word: &str) -> String {
     let is_plain = |sign: char| sign.is_alphanumeric() || "-_./".contains(sign);
     if word.chars().all(is_plain) { word.to_owned() } else { format!("'{}'", word.replace('\'', r"'\''")) }
@@ -83,8 +83,8 @@ pub fn around(field: FieldId) -> FieldId {
     FieldId::new(field.x().saturating_sub(32), field.y().saturating_sub(16)).expect("nearer to the corner than a field")
 }
 
-/// Rows as columns, two spaces between them; the first row is the heading. Numbers stand to the right. The last cell of a row that is shorter
-/// than the heading may be as long as it likes.
+/// Aligns `rows`, of which the first is the heading. Numeric columns are right-aligned. The last cell of a short row does not affect its
+/// column's width.
 pub fn table(rows: &[Vec<String>]) -> String {
     let columns = rows.iter().map(Vec::len).max().unwrap_or(0);
     let cell = |row: &Vec<String>, column: usize| row.get(column).cloned().unwrap_or_default();
@@ -128,7 +128,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn effects_are_named_and_whoever_has_none_gets_a_dash() {
+    fn effects_are_listed_or_shown_as_a_dash() {
         let of = |harvest, tending| effects(Effects { harvest, ripening: 0, tending });
         assert_eq!(of(10, 5), "10 % more to harvest, tending helps 5 % more");
         assert_eq!(of(0, 0), "-");

@@ -1,4 +1,4 @@
-//! The player's commands: one for each [`Verb`] of the world, made from its definition.
+//! `icefarm claim`, `plant` and the other commands on fields: one subcommand for each [`Verb`].
 
 use crate::args::parse_size;
 use crate::output::failure::{Exit, Failure};
@@ -21,7 +21,7 @@ const DEFAULT_CHARACTER: &str = "squirrel";
 /// The option of `buy` that names a version of the field. (`--version` is the program's.)
 const IF_VERSION: &str = "if-version";
 
-/// A command as it was typed.
+/// A parsed command on one field or a rectangle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct FieldCommand {
     verb: Verb,
@@ -73,7 +73,7 @@ impl FromArgMatches for FieldCommand {
     }
 }
 
-/// Describes how a verb is typed.
+/// The subcommand for `verb`.
 fn subcommand(verb: Verb) -> clap::Command {
     let field = Arg::new("field").value_name("FIELD").help("The field, as X,Y").required(true);
     let command = clap::Command::new(verb.word()).about(verb.about());
@@ -102,7 +102,7 @@ fn subcommand(verb: Verb) -> clap::Command {
     }
 }
 
-/// Describes how a verb's argument is typed: behind the field, or as an option if it has a usual value.
+/// A verb's argument: positional, or an option if it has a default.
 fn argument_of(argument: Argument) -> Arg {
     let positional = |value_name, help| Arg::new(argument.name()).value_name(value_name).help(help).required(true);
     match argument {
@@ -125,9 +125,8 @@ fn argument_of(argument: Argument) -> Arg {
 
 /// The most fields that one command may name.
 const MAX_FIELDS: usize = 256;
-/// How much longer than its first command a player's entrance may take.
+/// How long to wait for a new player's registration after the command has finished.
 const REGISTER_GRACE: Duration = Duration::from_secs(1);
-/// How many of the fields on which nothing was done are listed.
 const MAX_LISTED_FAILURES: usize = 10;
 
 /// A price, or none.
@@ -148,7 +147,7 @@ fn parse_price(text: &str) -> Result<Price, String> {
         .map_err(|_| "write a whole number of acorns, up to the highest price in `icefarm rules`, or none".into())
 }
 
-/// Gives the command to the cluster, and reports the result.
+/// Submits the command, and prints the result.
 pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Failure> {
     let FieldCommand { verb, field, mut arguments, size } = typed.clone();
     let fields = fields_of(field, size)?;
@@ -159,13 +158,13 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
     let prices = if asks_prices { current_prices(session, field, size).await? } else { BTreeMap::new() };
     let mut rules = session.rules();
     if !asks_prices && arguments.command(verb, field, &rules).is_err() {
-        // The word may be a new one.
+        // The name may come from a newer rule book.
         rules = session.latest_rules().await;
     }
     let command = |field| {
         let mut arguments = arguments.clone();
         if asks_prices {
-            // Without a price nothing is for sale, and the shard says so in its own words.
+            // A field without a price is not for sale, which its shard will report.
             arguments.at_most = Some(prices.get(&field).copied().unwrap_or(0));
         }
         let command = arguments.command(verb, field, &rules);
@@ -179,11 +178,11 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
     }
     let explain = |error: &Error| session.explain(&action, error);
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
-    // A new player enters the world with the first command. The two requests are sent together, unless the command needs the wallet.
+    // The first command registers a new player. Both requests run concurrently, unless the command needs the wallet.
     let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
     let purchase = commands.first().and_then(|command| arguments.purchase(*command));
     let mut outcomes = if commands.iter().any(|command| command.funds().is_some()) {
-        // (If nobody answers for the wallet, nobody could pay from it either.)
+        // If the wallet's shard is unavailable, the payment would fail too.
         register(&player).await.map_err(|error| explain(&error))?;
         match purchase {
             Some(purchase) => vec![player.answer_purchase(purchase, None).await.result],
@@ -209,7 +208,7 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
     stdout::text(&format!("{}\n", describe_outcome(session, name, &done)))
 }
 
-/// Has the player enter the world.
+/// Registers the player, and welcomes a new one.
 async fn register(player: &Player) -> Result<(), Error> {
     let registered = player.register().await?;
     if registered.new {
@@ -218,7 +217,7 @@ async fn register(player: &Player) -> Result<(), Error> {
     Ok(())
 }
 
-/// Has the player enter the world beside what it does there, which is not held up for long if nobody answers for the player's wallet.
+/// Registers the player while `work` runs. An unavailable wallet delays the result by at most [`REGISTER_GRACE`].
 async fn register_during<T>(player: &Player, work: impl Future<Output = T>) -> T {
     let registration = async {
         if let Err(error) = register(player).await {
@@ -247,7 +246,7 @@ fn fields_of(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, 
     Ok(rect.fields().collect())
 }
 
-/// What came of the same command on many fields. It has failed if nothing was done.
+/// Prints the results for many fields. Fails if the command succeeded on none.
 fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
     let explain = |(field, outcome): (&FieldId, &Result<Done, Error>)| {
         outcome.as_ref().err().map(|error| session.explain(&field.to_string(), error))
@@ -258,7 +257,7 @@ fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Don
         stdout::json(&json::Each::new(outcomes, &session.rules()))?;
         return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };
     }
-    // (If nothing was done, the first reason is told last.)
+    // If all failed, the first failure becomes the exit error, and is printed last.
     let first = if done == 0 { failures.next() } else { None };
     let failures: Vec<Failure> = failures.collect();
     failures.iter().take(MAX_LISTED_FAILURES).for_each(|failure| eprintln!("{failure}"));
@@ -300,7 +299,7 @@ fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> Str
     }
 }
 
-/// What the owners ask for their fields at this moment. Whoever names no price agrees to these and to no others.
+/// The current prices. A purchase without `--at-most` uses them as its limits.
 async fn current_prices(
     session: &Session<'_>,
     corner: FieldId,

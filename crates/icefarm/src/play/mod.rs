@@ -22,7 +22,7 @@ use world::{FieldId, PlayerName};
 
 #[derive(Clone, Debug, PartialEq, Subcommand)]
 pub enum PlayVerb {
-    /// What players do with a field
+    /// Commands on fields
     #[command(flatten)]
     Command(FieldCommand),
     /// Trade fields and acorns with other players

@@ -1,4 +1,4 @@
-//! The commands with which players look at the world.
+//! `icefarm field`, `view`, `player` and `rules`: the players' reads.
 
 use crate::output::failure::Failure;
 use crate::output::{map, stdout, text};

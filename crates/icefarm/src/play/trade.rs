@@ -1,4 +1,4 @@
-//! `icefarm trade`: offers from player to player.
+//! `icefarm trade`: offers, accepts, declines and lists trades.
 
 use crate::args::parse_time;
 use crate::output::failure::Failure;
@@ -89,7 +89,6 @@ fn goods(items: &[Item]) -> Goods {
     Goods { fields: fields.collect(), acorns: Acorns(acorns.fold(0, u64::saturating_add)) }
 }
 
-/// Carries out one of the verbs.
 pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure> {
     let (action, wanted) = match verb {
         TradeVerb::List => return list(session).await,
@@ -130,13 +129,13 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
     })
 }
 
-/// Refuses to offer what belongs to somebody else: otherwise only the other player would hear of it, after accepting.
+/// Refuses to offer another player's field. Otherwise only the recipient would see the error, on accepting.
 async fn check_owned(session: &Session<'_>, name: PlayerName, action: &str, gives: &Goods) -> Result<(), Failure> {
     let read_field = |&field: &FieldId| {
         let client = session.client.clone();
         async move { client.field(field, ReadOptions::strong()).await }
     };
-    // All at once: the fields may be far away.
+    // Read concurrently: the shards may be far away.
     let reads: JoinSet<_> = gives.fields.iter().map(read_field).collect();
     for read in reads.join_all().await {
         let read = read.map_err(|error| refused(session, action, &error))?;
@@ -149,7 +148,7 @@ async fn check_owned(session: &Session<'_>, name: PlayerName, action: &str, give
     Ok(())
 }
 
-/// Why a trade did not come about. Scripts hear also which of its fields is in the way.
+/// The failure of a trade. Its JSON names the field that blocks it.
 fn refused(session: &Session<'_>, action: &str, error: &Error) -> Failure {
     session.explain(action, error).with_refusal(json::Refusal::of_trade(error, &session.client.rules()))
 }

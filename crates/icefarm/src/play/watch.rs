@@ -10,7 +10,7 @@ use json::{building_name, character_name, crop_name};
 use std::collections::{BTreeMap, BTreeSet};
 use world::{FieldId, FieldView, Millis, Rect, RuleBook};
 
-/// Watches until somebody has had enough: Ctrl-C, SIGTERM, or nobody reads any more.
+/// Runs until SIGINT, SIGTERM, or stdout is closed.
 pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> Result<(), Failure> {
     let rect = Rect::new(corner, w, h).map_err(Failure::usage)?;
     let mut stop = StopSignals::install()?;
@@ -63,11 +63,11 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     }
 }
 
-/// What has become of a field, in a sentence.
+/// Describes the difference between two states of a field.
 fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook, time: Millis) -> String {
     let mut changes = Vec::new();
     let owner_before = before.and_then(|before| before.owner);
-    // Whoever buys or trades a field gets it with everything on it. But somebody may have given it up in between.
+    // A sold or traded field keeps its crop and buildings, but a new owner may also have claimed it after it was abandoned.
     let (last, before) = (before, before.filter(|_| owner_before == now.owner));
     match (owner_before, now.owner) {
         (None, Some(owner)) => {
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn a_change_is_told_by_what_is_new() {
+    fn a_change_is_described_by_its_differences() {
         let rules = test_data::rules();
         let describe_change =
             |before: Option<&FieldView>, now: &FieldView| describe_change(before, now, &rules, Millis(1_000));
@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_on_a_field_before_it_was_sold_is_no_news() {
+    fn a_sale_does_not_report_what_was_already_on_the_field() {
         let rules = test_data::rules();
         let huts = |count| vec![world::BuildingId(0); count];
         let before = FieldView { crop: Some(crop(0, 500)), structures: huts(1), ..field(Some("scrat"), 1) };
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_new_on_the_field_of_a_new_owner_is_news() {
+    fn a_new_owners_changes_are_reported() {
         let rules = test_data::rules();
         let before = FieldView { price: Some(Acorns(5)), ..field(Some("scrat"), 1) };
         let now = FieldView { crop: Some(crop(0, 500)), ..field(Some("manny"), 4) };

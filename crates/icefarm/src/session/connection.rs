@@ -15,21 +15,18 @@ use std::time::Duration;
 use wire::Level;
 use world::{PlayerName, RuleBook};
 
-/// How long the client may take to say goodbye: enough for the message to leave.
+/// How long to wait for the close message to leave.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 
-/// A connection to the cluster, and what is needed to put its answers into words.
+/// A connection to the cluster, with the options and the player of this invocation.
 pub struct Session<'a> {
-    /// The cluster.
     pub client: Client,
-    /// The options that were typed for every verb.
     pub globals: &'a Globals,
     /// From `--as`, or else the profile.
     pub player: Option<PlayerName>,
 }
 
-/// Connects, does the work, and says goodbye. If the work needs a player and none is named, it is refused before any
-/// node is asked.
+/// Connects, runs `work`, and closes. If `needs_player` is set and no player is named, it fails before connecting.
 pub fn with_session(
     globals: &Globals,
     needs_player: bool,
@@ -62,21 +59,20 @@ pub fn with_session(
             load_session(&session.client, path, cluster).await?;
         }
         let result = work(&session).await;
-        // The next command finds the cluster even if all the nodes that the profile names have left. (Without a place to write, it
-        // may have to look for longer.)
+        // Save the known nodes, so that the next invocation finds the cluster even after all original nodes have left. Best effort.
         let _ = named.remember(&globals.cluster, &session.client.known_nodes());
-        // What the client has seen counts, whatever the result was.
+        // Save the session even if the work failed.
         let result = match &globals.session {
             Some(path) => result.and(save_session(&session.client, path, cluster).await),
             None => result,
         };
-        // A node that is down would not hear the goodbye, however long we wait.
+        // A node that is down never acknowledges the close.
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, session.client.close()).await;
         result
     })
 }
 
-/// A place in a region of the cluster, which must have distances that are emulated.
+/// A position in `region` of the cluster's emulated network.
 fn emulated_region(globals: &Globals, region: &str) -> Result<Far, Failure> {
     let usage = |error: String| {
         Failure::usage(format!("--region {region}: {error}"))
@@ -85,9 +81,8 @@ fn emulated_region(globals: &Globals, region: &str) -> Result<Far, Failure> {
     Far::new(&wan::file_of(&globals.cluster), region).map_err(|error| usage(error.to_string()))
 }
 
-/// Resumes the session that the file remembers, if there is one yet: the file holds a token, and in the next line the
-/// cluster that the token belongs to. (Another cluster's slots mean nothing here: the client would wait for slots that
-/// never come.)
+/// Resumes the session in `path`, if the file exists. Its first line is the session token, and its second the cluster's id. With another
+/// cluster's token, reads would wait for slots that never come.
 async fn load_session(client: &Client, path: &Path, cluster: ClusterId) -> Result<(), Failure> {
     let text = match std::fs::read_to_string(path) {
         Ok(text) => text,
@@ -133,20 +128,19 @@ fn load_profile(path: &Path) -> Result<Profile, Failure> {
 }
 
 impl Session<'_> {
-    /// The rule book, which has the names: the latest that a node has sent. After an answer it is that of the land.
+    /// The latest rule book that a node has sent. After an answer, it is at least as new as that answer.
     pub fn rules(&self) -> Arc<RuleBook> {
         self.client.rules()
     }
 
-    /// The rule book that is in force. A node that holds no land greets with the one that the world was founded with, so all nodes are
-    /// heard first.
+    /// The rule book in force. A node without replicas announces the initial one, so this contacts all nodes first.
     pub async fn latest_rules(&self) -> Arc<RuleBook> {
-        // Whatever they answer: by then each has greeted, or cannot be reached.
+        // Only the handshakes matter, not the answers.
         let _ = self.client.nodes().await;
         self.client.rules()
     }
 
-    /// The read options, as they were typed.
+    /// The read options from the command line.
     pub fn read_options(&self) -> ReadOptions {
         let session = self.globals.session.is_some().then_some(Level::Session);
         ReadOptions { level: self.globals.read.or(session), from: self.globals.from }

@@ -1,4 +1,4 @@
-//! Turns the SDK's errors into a [`Failure`]: status, sentence, hint, and the object for scripts.
+//! Turns the SDK's errors into a [`Failure`] with a message, a hint and an exit status.
 
 use crate::cluster::files;
 use crate::output::failure::{Exit, Failure};
@@ -10,24 +10,23 @@ use std::path::Path;
 use wire::Level;
 use world::{Millis, PlayerName, Rejection, RuleBook, TradeState};
 
-/// What is needed to put an error into words.
+/// What an error message needs to know of the invocation.
 #[derive(Clone, Copy, Debug)]
 pub struct Context<'a> {
     /// What was tried, for example `claim 31000,8200`.
     pub action: &'a str,
-    /// Names.
+    /// For the names of crops and buildings.
     pub rules: &'a RuleBook,
     /// The cluster's time.
     pub now: Millis,
     /// The level that was asked for, if it was a read.
     pub level: Option<Level>,
-    /// Who plays.
     pub player: Option<PlayerName>,
     /// The cluster's profile.
     pub cluster: &'a Path,
 }
 
-/// An operation failed.
+/// The failure for an operation's error.
 pub fn failure(error: &Error, context: Context<'_>) -> Failure {
     let action = context.action;
     match error {
@@ -76,7 +75,7 @@ fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], contex
     }
 }
 
-/// What happened, and what to do next.
+/// The message and hint for a rejection. Its own `Display` text is the default.
 fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<String>) {
     let rules = context.rules;
     let own = rejection.to_string();
@@ -138,8 +137,7 @@ pub fn no_such_player(name: &str, receipt: Option<&wire::Receipt>) -> Failure {
         .with_refusal(refusal)
 }
 
-/// How a node is started. Where a cluster was made, all its nodes' files are beside the profile, but a node that runs on another machine has
-/// its data there.
+/// The command that starts `node`. The node is local only if its data is beside the profile: its configuration is there in any case.
 pub fn start_command(cluster: &Path, node: NodeId) -> String {
     let home = cluster.with_file_name(node.to_string());
     let beside = home.join("node.toml");
@@ -150,7 +148,7 @@ pub fn start_command(cluster: &Path, node: NodeId) -> String {
     }
 }
 
-/// No node took us.
+/// The failure for a connection error.
 pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
     if let Some(why) = error.refusal() {
         return Failure::new(Exit::NotAllowed, format!("the nodes refuse the token in {profile}: {why}"))
@@ -242,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn people_hear_how_long_to_wait() {
+    fn an_unripe_crop_is_reported_with_the_time_left() {
         let rejection = Rejection::NotRipe { field: "5,6".parse().unwrap(), at: Millis(62_000) };
         let failure = of(&Error::Rejected(rejection, test_data::receipt()));
         assert_eq!(failure.message, "plant 5,6: the crop on 5,6 is not ripe yet: 1 min 1 s to go");

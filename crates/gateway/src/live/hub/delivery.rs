@@ -1,4 +1,4 @@
-//! Requests from viewers, and what they are told.
+//! Handles the viewers' messages, and delivers frames to their mailboxes.
 
 use super::{
     Cache, Consistency, Cursor, HubMessage, HubState, NEW_BLOCKS_PER_S, Scene, SceneKey, ViewError, Viewer, ViewerId,
@@ -102,7 +102,7 @@ impl HubState {
         Ok(())
     }
 
-    /// Makes room for scenes with these keys: scenes without viewers are dropped, those unseen for the longest time first.
+    /// Makes room for the scenes `keys` by evicting scenes without viewers, least recently used first.
     async fn make_room(&mut self, keys: Vec<SceneKey>) -> Result<(), ViewError> {
         let new = keys.iter().filter(|key| !self.scenes.contains_key(key)).count();
         if self.scenes.len() + new <= self.max_scenes {
@@ -120,7 +120,7 @@ impl HubState {
         if self.scenes.len() + new <= self.max_scenes { Ok(()) } else { Err(ViewError::TooMuch) }
     }
 
-    /// A viewer holds a block from another node: it is told what has changed since.
+    /// Sends a delta to a viewer that holds the block from an earlier connection.
     pub(super) fn resume(&mut self, id: ViewerId, key: SceneKey, Have(_, _, shard, slot): Have) {
         let (shard, slot) = (ShardId(shard), Slot(slot));
         let Some(scene) = self.scenes.get_mut(&key) else { return };
@@ -158,7 +158,7 @@ impl HubState {
         }
     }
 
-    /// Tells a viewer everything new in a scene, as far as its mailbox has room.
+    /// Sends a viewer what it lacks of a scene, as far as its mailbox has room.
     pub(super) fn deliver(&mut self, id: ViewerId, key: SceneKey) {
         let (Some(viewer), Some(scene)) = (self.viewers.get_mut(&id), self.scenes.get_mut(&key)) else { return };
         let Some(seen) = viewer.view.get_mut(&key.block) else { return };
@@ -207,7 +207,7 @@ impl HubState {
             return;
         }
         let Some(scene) = self.scenes.get_mut(&key) else { return };
-        // (If the viewer was waiting already, its waiting time goes on.)
+        // An earlier wait keeps its start time.
         scene.waiting_since.get_or_insert(self.ticks);
         scene.waiting.insert(id);
         if scene.retries > 0 {
@@ -235,7 +235,7 @@ impl HubState {
         }
     }
 
-    /// Tells the viewers that have waited, if that is possible now.
+    /// Retries the delivery to the viewers that wait for the scene.
     pub(super) fn wake_waiting(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         for id in std::mem::take(&mut scene.waiting) {

@@ -1,4 +1,4 @@
-//! Input from the cluster: answers to requests, and the changes that this node's own replicas apply.
+//! Feeds the scenes with the results of reads, and with the changes that local replicas apply.
 
 use super::{Cache, Cursor, HubState, MAX_RETRIES, Scene, SceneKey, worst};
 use crate::live::fetcher::{Fetched, Query};
@@ -68,7 +68,7 @@ impl HubState {
                 scene.last_fetched = Instant::now();
                 let Cache::Land(land) = &mut scene.cache else { return };
                 if land.is_moved_to(receipt.shard) {
-                    // It is followed anew from where it is read next.
+                    // The next read starts a new long poll.
                     scene.stop_polling();
                     self.on_shard_changed(key);
                     return;
@@ -81,7 +81,7 @@ impl HubState {
                 }
             }
             Fetched::PollFailed(key, error) => {
-                tracing::debug!(block = ?key.block, %error, "land cannot be followed just now");
+                tracing::debug!(block = ?key.block, %error, "a long poll failed");
             }
             Fetched::Counted(Query { key, .. }, Ok(read)) => {
                 let me = self.node;
@@ -101,7 +101,7 @@ impl HubState {
                     self.retry.insert(key);
                     return;
                 }
-                // (Under a load that does not end, counts that lack a little are better than none. The next ones replace them.)
+                // Under sustained load, slightly incomplete counts are better than none. The next recount replaces them.
                 scene.recount = key.level.is_some() || incomplete || !bounds.is_empty();
                 scene.retries = 0;
                 tiles.read(&read.cells, slots, worst(bounds));
@@ -111,7 +111,7 @@ impl HubState {
         }
     }
 
-    /// The land has moved to another shard: answers that are on their way may show it as it was before.
+    /// The chunk has moved to another shard, so reads in flight may be outdated.
     fn on_shard_changed(&mut self, key: SceneKey) {
         self.loss_epoch.0 += 1;
         if let Some(scene) = self.scenes.get_mut(&key) {
@@ -120,7 +120,7 @@ impl HubState {
         }
     }
 
-    /// Handles an answer that was requested before some changes were lost, and so may not contain them.
+    /// Discards a result that may lack lost changes, and reads again.
     fn on_outdated(&mut self, fetched: &Fetched) {
         match *fetched {
             Fetched::Snapshot(Query { key, .. }, _) | Fetched::Counted(Query { key, .. }, _) => {
@@ -135,8 +135,8 @@ impl HubState {
         }
     }
 
-    /// Makes sure that changes in a chunk of the receipt's shard are heard from now on. Returns `false` if the chunk must be read again
-    /// first.
+    /// Ensures that later changes in the chunk arrive, from the local replica or a long poll. Returns `false` if the result must not be
+    /// used.
     pub(super) fn ensure_subscribed(&mut self, key: SceneKey, receipt: Receipt) -> bool {
         let here = self.local.contains_key(&receipt.shard);
         let Some(scene) = self.scenes.get_mut(&key) else { return false };
@@ -158,7 +158,7 @@ impl HubState {
         if scene.poller.is_none() {
             scene.poller = Some(self.fetcher.long_poll(key, receipt.shard, receipt.slot));
             if let Cache::Land(land) = &mut scene.cache {
-                // What this node has yet to report from before that slot will not be told any more.
+                // Local changes from before that slot no longer arrive.
                 land.lost();
                 self.dirty.insert(key);
             }
@@ -167,7 +167,7 @@ impl HubState {
     }
 
     pub(super) fn failed(&mut self, key: SceneKey, error: &client::Error) {
-        tracing::debug!(block = ?key.block, %error, "land cannot be read just now");
+        tracing::debug!(block = ?key.block, %error, "cannot read a block");
         if let Some(scene) = self.scenes.get_mut(&key) {
             scene.reading = false;
             if !scene.viewers.is_empty() {
@@ -178,7 +178,7 @@ impl HubState {
 
     pub(super) fn on_tap_event(&mut self, TapEvent { at, news }: TapEvent) {
         let Some(news) = news else {
-            tracing::warn!("the gateway cannot keep up with its node: it reads the visible land again");
+            tracing::warn!("the gateway missed changes from its node, and reads all watched blocks again");
             return self.on_loss(|_| true);
         };
         self.oldest_unsent.get_or_insert(at);

@@ -1,4 +1,4 @@
-//! Periodic work: telling viewers how fresh their land is, and forgetting what is no longer needed.
+//! The hub's periodic work: freshness reports to viewers, and eviction of idle scenes and oversized caches.
 
 use super::{
     Cache, FRESHNESS_TICKS, HubState, IDLE_SCENE_TICKS, MAX_ENCODED_BYTES, MAX_FIELD_HISTORY, MAX_OWNER_HISTORY, Scene,
@@ -11,8 +11,7 @@ use std::collections::BTreeMap;
 use wire::Receipt;
 
 impl HubState {
-    /// These are the node's own replicas now. Of one that has left the node nothing more is told: what is seen of it is read
-    /// again, and then followed.
+    /// Replaces the set of local replicas. Scenes of a replica that has left are read again, and then long-polled.
     pub(super) fn set_local_replicas(&mut self, receipts: Vec<Receipt>) {
         let now = receipts.into_iter().map(|receipt| (receipt.shard, receipt)).collect();
         let mut left = std::mem::replace(&mut self.local, now);
@@ -22,7 +21,7 @@ impl HubState {
         }
     }
 
-    /// Tells each viewer how fresh the land is that it sees.
+    /// Sends each viewer the staleness bounds of its view.
     pub(super) fn send_freshness(&mut self) {
         let Some(time) = self.fetcher.link.try_client().map(|client| client.time()) else { return };
         for (id, viewer) in self.up_to_date() {
@@ -33,12 +32,12 @@ impl HubState {
         }
     }
 
-    /// All viewers except those that are behind: they still have older frames to read, and do not see yet what this would be about.
+    /// The viewers whose mailbox is not full. The others lag more than a freshness report would say.
     pub(super) fn up_to_date(&self) -> impl Iterator<Item = (&ViewerId, &Viewer)> {
         self.viewers.iter().filter(|(_, viewer)| !viewer.full)
     }
 
-    /// How fresh the land is that a viewer sees: a receipt for each shard, and one for blocks that span many.
+    /// The staleness bounds of a view: a receipt for each shard, and one for all zoomed-out blocks.
     pub(super) fn freshness(&self, id: ViewerId, viewer: &Viewer) -> Vec<messages::Receipt> {
         let local = worst(self.local.values().map(|receipt| receipt.bound_ms));
         let mut receipts = BTreeMap::<ShardId, Receipt>::new();
@@ -74,7 +73,7 @@ impl HubState {
         receipts.values().map(Into::into).chain(of_many).collect()
     }
 
-    /// Forgets scenes that have had no viewer for a while, and trims caches and remembered changes that have grown too large.
+    /// Evicts idle scenes, and trims the caches if they exceed their limits.
     pub(super) async fn evict(&mut self) {
         let old = |scene: &Scene| {
             scene.is_droppable() && scene.idle_since.is_some_and(|left| self.ticks - left >= IDLE_SCENE_TICKS)
@@ -103,7 +102,7 @@ impl HubState {
         }
     }
 
-    /// Drops a scene; changes there need no longer be reported.
+    /// Drops a scene, and ends its subscription.
     pub(super) async fn drop_scene(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.remove(&key) else { return };
         if let Some(poller) = scene.poller {

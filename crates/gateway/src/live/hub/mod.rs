@@ -1,8 +1,7 @@
-//! Which viewer sees what, and the order in which things are handled.
+//! The hub: one task that tracks what each viewer sees, and fans changes out to the viewers.
 //!
-//! A block that has a viewer is a *scene*. A scene is *near* if this node's own replicas report the changes in it. Otherwise it is
-//! followed by requests that wait at another node, or (for coarse blocks) read again from time to time. A viewer's view records, for each
-//! block, up to where the viewer was told.
+//! A *scene* is a block at a read level, with its cache and its viewers. Local replicas push the changes in a scene if they can. Otherwise
+//! a chunk is long-polled, and a zoomed-out block is recounted periodically. Each viewer has a cursor in each of its blocks.
 
 mod delivery;
 mod ingest;
@@ -32,36 +31,34 @@ use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use wire::{Level, Receipt};
 use world::Block;
 
-/// How many requests of viewers may wait.
 const MAX_QUEUED_MESSAGES: usize = 4_096;
-/// How many answers from the cluster may wait; beyond that, the tasks that deliver them wait too.
+/// Beyond this, the fetch tasks wait.
 const MAX_QUEUED_FETCHES: usize = 1_024;
 /// Changes within this time are combined into one frame.
 const COALESCE_WINDOW: Duration = Duration::from_millis(33);
 /// The interval between two rounds of periodic work.
 const TICK: Duration = Duration::from_millis(250);
-/// How many ticks there are between two reports to viewers of how fresh their land is.
+/// Ticks between two freshness reports to viewers.
 const FRESHNESS_TICKS: u64 = 4;
-/// How many ticks there are between two reads of scenes whose changes are not reported.
+/// Ticks between two recounts of a block that spans remote shards.
 const RECOUNT_TICKS: u64 = 4;
-/// How many ticks a scene without viewers is kept, for a viewer that turns back.
+/// How long a scene without viewers is kept, in case one scrolls back.
 const IDLE_SCENE_TICKS: u64 = 40;
 /// How many blocks may be in view at a time, for all viewers together.
 const MAX_SCENES: usize = 65_536;
 /// How many bytes of encoded blocks may be cached.
 const MAX_ENCODED_BYTES: usize = 64 << 20;
-/// How many changes may be remembered, for all scenes together.
+/// The most field changes in all histories together.
 const MAX_FIELD_HISTORY: usize = 262_144;
-/// How many changes of owners may be remembered, for all scenes together; each takes 24 bytes.
+/// The most changes of owner in all histories together; each takes 24 bytes.
 const MAX_OWNER_HISTORY: usize = 1 << 20;
-/// How much new land a viewer may turn to in a second, and twice as much in a burst. Each block that is new in its view costs one, and
-/// each view costs one and a sixteenth of its blocks.
+/// The rate limit for changing a view. Each new block costs one, and each view costs one plus a sixteenth of its blocks.
 const NEW_BLOCKS_PER_S: u32 = 512;
-/// How many ticks a viewer that has seen newer land elsewhere waits for this node to catch up.
+/// How long a viewer whose session is ahead waits for this node to catch up.
 const CATCH_UP_TICKS: u64 = 12;
-/// For how many shards the hub remembers what a viewer has seen elsewhere.
+/// The most shards in a viewer's session.
 const MAX_SESSION_SHARDS: usize = 4_096;
-/// How often a block is read again if another node answered although this one has a replica, or if changes since were forgotten.
+/// How often a read is retried if a remote node answered despite a local replica, or if it lacks dropped changes.
 const MAX_RETRIES: u32 = 3;
 
 /// The consistency that a viewer wants.
@@ -71,7 +68,7 @@ pub enum Consistency {
     Session,
     /// Whatever the nearest replica has.
     Eventual,
-    /// Everything that the viewer is told was read at this level.
+    /// Every update is read at this level.
     At(Level),
 }
 
@@ -87,7 +84,7 @@ pub enum ViewError {
     /// All viewers together would see more blocks than a node allows.
     #[error("this node already shows as many blocks as it may ({MAX_SCENES}): use another node, or try again later")]
     TooMuch,
-    /// This viewer turns to new land more often than it may.
+    /// The viewer has exceeded its rate limit.
     #[error("this viewer asks for new land faster than a node allows ({NEW_BLOCKS_PER_S} blocks a second)")]
     TooFast {
         /// When it may try again, in milliseconds.
@@ -119,7 +116,7 @@ impl Hub {
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
         let Tap { tap_requests, events } = tap;
         let state = HubState::new(node, Fetcher { link, tap_requests, fetched: fetched_tx }, meters);
-        // (Boxed, it is compiled once, and not for each way in which tokio can run it.)
+        // Boxed, so that tokio does not instantiate it several times, which saves build time.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(state.run(messages, fetched, events));
         tokio::spawn(work);
         Self(sender)
@@ -164,12 +161,12 @@ impl Hub {
     }
 }
 
-/// Up to where a viewer was told of a block.
+/// How far a viewer has received a block.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Cursor {
-    /// Of fields.
+    /// A position in a chunk.
     Land(chunk_cache::Position),
-    /// Of coarser cells: a version.
+    /// A version of a zoomed-out block.
     Tiles(u64),
 }
 
@@ -177,12 +174,12 @@ struct Viewer {
     mailbox: Arc<Mailbox>,
     looks: RateLimit,
     consistency: Consistency,
-    /// The blocks in view, and up to where the viewer was told of each.
+    /// The blocks in view, each with its cursor.
     view: BTreeMap<Block, Option<Cursor>>,
     /// Whether its mailbox is full; the blocks in `behind` have more for it.
     full: bool,
     behind: BTreeSet<Block>,
-    /// The slots up to which it has seen shards elsewhere.
+    /// The slots that it has seen through commands, reads or other gateways.
     session_slots: BTreeMap<ShardId, Slot>,
 }
 
@@ -195,7 +192,7 @@ impl Viewer {
         self.view.contains_key(&key.block) && self.key(key.block) == key
     }
 
-    /// The viewer says that it has seen `shard` up to `slot`. (Since it may say anything, only a limited number of shards is remembered.)
+    /// Adds a slot to the session. The client controls the input, so the number of shards is bounded.
     fn has_seen(&mut self, shard: ShardId, slot: Slot) {
         if self.session_slots.len() < MAX_SESSION_SHARDS || self.session_slots.contains_key(&shard) {
             let seen = self.session_slots.entry(shard).or_default();
@@ -212,26 +209,25 @@ enum Cache {
 struct Scene {
     cache: Cache,
     viewers: BTreeSet<ViewerId>,
-    /// Viewers that can be told nothing before the scene has been read.
+    /// Viewers that wait for a read of the scene.
     waiting: BTreeSet<ViewerId>,
     reading: bool,
-    /// Requests for it that have no answer yet. The scene is kept until they have, since one of them may be about to subscribe to its
-    /// changes.
+    /// Reads in flight. The scene is kept until they end, because one may be about to subscribe to it.
     in_flight: u32,
     /// Whether the node's own replicas report the changes in it.
     subscribed: bool,
-    /// How often it was read in vain.
+    /// Consecutive reads whose result was unusable.
     retries: u32,
     /// The tick since which a viewer waits, if any does.
     waiting_since: Option<u64>,
-    /// Whether the land's leader is asked, because this node has been behind for long.
+    /// Set when the local replica has been behind a viewer's session for too long.
     read_from_leader: bool,
-    /// Answers to requests made before these losses may lack changes.
+    /// Results of queries from earlier epochs may lack changes.
     min_epoch: LossEpoch,
     poller: Option<AbortHandle>,
     /// Whether parts of it must be read again from time to time.
     recount: bool,
-    /// When another node last sent anything about it.
+    /// When the last read or long poll returned.
     last_fetched: Instant,
     /// The tick since which it has no viewers.
     idle_since: Option<u64>,
@@ -241,18 +237,17 @@ struct HubState {
     node: NodeId,
     fetcher: Fetcher,
     meters: Meters,
-    /// How many scenes there may be.
     max_scenes: usize,
     viewers: HashMap<ViewerId, Viewer>,
     scenes: HashMap<SceneKey, Scene>,
     /// The shards of which this node has a replica, and how fresh each replica is.
     local: BTreeMap<ShardId, Receipt>,
-    /// Scenes with changes that viewers have yet to be told.
+    /// Scenes with changes that are not delivered yet.
     dirty: BTreeSet<SceneKey>,
-    /// Scenes that must be read again.
+    /// Scenes to read again at the next tick.
     retry: BTreeSet<SceneKey>,
     loss_epoch: LossEpoch,
-    /// When the oldest change was applied that viewers have not been told.
+    /// When the oldest undelivered change was applied.
     oldest_unsent: Option<Instant>,
     flushed: Instant,
     ticks: u64,
@@ -356,8 +351,8 @@ impl HubState {
         self.evict().await;
     }
 
-    /// If viewers that have seen newer land elsewhere have waited long enough, its leader will be asked. If that does not help, they will be
-    /// shown what there is.
+    /// When viewers whose sessions are ahead have waited for [`CATCH_UP_TICKS`], reads from the leader. If that fails too, gives up their
+    /// session guarantee for this shard.
     fn escalate(&mut self, key: SceneKey) {
         let Some(scene) = self.scenes.get_mut(&key) else { return };
         if scene.waiting_since.is_none_or(|since| self.ticks - since < CATCH_UP_TICKS) {
@@ -367,7 +362,7 @@ impl HubState {
             && let Some(shard) = land.shard()
         {
             if key.level.is_none() && !std::mem::replace(&mut scene.read_from_leader, true) {
-                // From then on the land is followed there.
+                // Accept a remote answer, and long-poll from then on.
                 scene.retries = MAX_RETRIES;
                 return;
             }
@@ -415,7 +410,7 @@ impl Scene {
         self.idle_since.is_some() && self.in_flight == 0
     }
 
-    /// The scene has no viewers now: it is no longer followed, and is read again when a viewer comes back.
+    /// Stops the long poll. The scene must be read again before it is shown.
     fn stop_polling(&mut self) {
         if let Some(poller) = self.poller.take() {
             poller.abort();

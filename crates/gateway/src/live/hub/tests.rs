@@ -1,4 +1,4 @@
-//! The hub without a cluster: its requests go nowhere, and the tests make up the answers.
+//! Tests the hub without a cluster: the tests supply the results of its reads.
 
 use super::*;
 use crate::live::fetcher::Query;
@@ -17,7 +17,7 @@ struct Harness {
     mailboxes: Vec<Arc<Mailbox>>,
 }
 
-/// What a viewer was told of one chunk: whether it was the whole chunk or only changes, up to which slot, and how many fields.
+/// A decoded frame: whether it is a snapshot, its slot, and its number of fields.
 type Frame = (bool, u64, usize);
 
 impl Harness {
@@ -151,7 +151,7 @@ fn fields(count: u32, version: u32) -> Vec<FieldView> {
 }
 
 #[tokio::test]
-async fn a_block_is_read_once_however_many_see_it_and_then_all_hear_what_changes() {
+async fn a_block_is_read_once_and_its_changes_reach_all_viewers() {
     let mut hub = Harness::with(3).await;
     for viewer in 0..3 {
         hub.look(viewer, 0..1).await.unwrap();
@@ -169,18 +169,18 @@ async fn a_block_is_read_once_however_many_see_it_and_then_all_hear_what_changes
 }
 
 #[tokio::test]
-async fn changes_during_a_read_are_told_after_it() {
+async fn changes_during_a_read_are_delivered_after_it() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     assert_eq!(hub.queries().await, 1);
     hub.change(11, fields(1, 2));
-    assert_eq!(hub.taken(0).await, [], "nobody knows yet what was before");
+    assert_eq!(hub.taken(0).await, [], "there is no snapshot yet");
     hub.answer(10, &fields(5, 1));
     assert_eq!(hub.taken(0).await, [(true, 10, 5), (false, 11, 1)]);
 }
 
 #[tokio::test]
-async fn a_viewer_that_falls_behind_is_told_of_each_field_once_or_shown_everything_if_that_is_too_much() {
+async fn a_slow_viewer_gets_one_delta_or_else_a_snapshot() {
     let mut hub = Harness::with(2).await;
     hub.look(0, 0..1).await.unwrap();
     hub.look(1, 0..1).await.unwrap();
@@ -210,7 +210,7 @@ async fn a_viewer_that_falls_behind_is_told_of_each_field_once_or_shown_everythi
 }
 
 #[tokio::test]
-async fn news_that_were_lost_are_made_good_by_reading_again() {
+async fn lost_changes_cause_a_new_read() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     hub.queries().await;
@@ -224,7 +224,7 @@ async fn news_that_were_lost_are_made_good_by_reading_again() {
 }
 
 #[tokio::test]
-async fn a_viewer_that_has_seen_more_elsewhere_waits_for_it_but_not_for_ever() {
+async fn a_viewer_whose_session_is_ahead_waits_for_a_bounded_time() {
     // The leader of the land answers, or does not.
     for (leads, shown_then) in [(true, (true, 12, 5)), (false, (true, 10, 5))] {
         let mut hub = Harness::with(1).await;
@@ -264,7 +264,7 @@ async fn a_viewer_that_has_seen_more_elsewhere_waits_for_it_but_not_for_ever() {
 }
 
 #[tokio::test]
-async fn an_answer_that_may_miss_what_was_lost_is_asked_for_again() {
+async fn a_read_from_before_a_loss_is_repeated() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     assert_eq!(hub.queries().await, 1);
@@ -288,13 +288,13 @@ async fn an_answer_that_may_miss_what_was_lost_is_asked_for_again() {
 }
 
 #[tokio::test]
-async fn land_whose_replica_leaves_the_node_is_read_again_and_followed() {
+async fn a_chunk_whose_replica_leaves_is_read_again_and_polled() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     hub.queries().await;
     hub.answer(10, &fields(5, 1));
     hub.taken(0).await;
-    assert!(hub.scene(key(0)).poller.is_none(), "its own replica tells");
+    assert!(hub.scene(key(0)).poller.is_none(), "the local replica pushes changes");
     hub.state.set_local_replicas(vec![receipt(10)]);
     hub.state.flush();
     assert_eq!(hub.queries().await, 0);
@@ -337,7 +337,7 @@ async fn land_whose_shard_was_merged_into_one_with_lower_slots_goes_on_being_sho
 }
 
 #[tokio::test]
-async fn land_that_is_followed_elsewhere_is_read_anew_when_it_moves_to_another_shard() {
+async fn a_polled_chunk_is_read_again_when_it_moves_to_another_shard() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     hub.queries().await;
@@ -354,7 +354,7 @@ async fn land_that_is_followed_elsewhere_is_read_anew_when_it_moves_to_another_s
 }
 
 #[tokio::test]
-async fn a_scene_that_nobody_sees_is_not_followed_and_is_read_again_when_a_viewer_returns() {
+async fn an_idle_scene_is_not_polled_and_is_read_again_when_a_viewer_returns() {
     let mut hub = Harness::with(1).await;
     let strong = SceneKey { block: block(0), level: Some(Level::Strong) };
     let look = |blocks: Vec<u32>| blocks.into_iter().map(|column| (block(column), None)).collect::<Vec<_>>();
@@ -379,7 +379,7 @@ async fn a_scene_that_nobody_sees_is_not_followed_and_is_read_again_when_a_viewe
 }
 
 #[tokio::test]
-async fn a_viewer_that_is_behind_is_not_told_that_its_view_is_fresh() {
+async fn a_viewer_with_a_full_mailbox_gets_no_freshness_report() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..2).await.unwrap();
     hub.queries().await;
@@ -416,7 +416,7 @@ async fn a_block_without_an_answer_is_of_unknown_age_and_one_with_an_answer_is_n
 }
 
 #[tokio::test]
-async fn a_viewer_that_turns_to_new_land_too_fast_is_told_when_to_retry_and_keeps_its_old_view() {
+async fn a_viewer_above_its_rate_limit_keeps_its_old_view() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..1).await.unwrap();
     hub.queries().await;
@@ -439,7 +439,7 @@ async fn a_viewer_that_turns_to_new_land_too_fast_is_told_when_to_retry_and_keep
 }
 
 #[tokio::test]
-async fn scenes_that_nobody_sees_give_way_to_new_ones_and_scenes_in_view_do_not() {
+async fn only_idle_scenes_are_evicted_for_new_ones() {
     let mut hub = Harness::with(3).await;
     hub.state.max_scenes = 20;
     hub.look(0, 0..10).await.unwrap();
@@ -458,11 +458,11 @@ async fn scenes_that_nobody_sees_give_way_to_new_ones_and_scenes_in_view_do_not(
     while let Ok(sight) = hub.tap_requests.try_recv() {
         away += usize::from(matches!(sight, TapRequest::Unsubscribe(_)));
     }
-    assert_eq!(away, 4, "the node is told that nobody looks there");
+    assert_eq!(away, 4, "evicted scenes are unsubscribed");
 }
 
 #[tokio::test]
-async fn a_scene_that_nobody_has_seen_for_a_while_is_forgotten() {
+async fn an_idle_scene_expires() {
     let mut hub = Harness::with(1).await;
     hub.look(0, 0..2).await.unwrap();
     assert_eq!(hub.queries().await, 2);
@@ -472,14 +472,14 @@ async fn a_scene_that_nobody_has_seen_for_a_while_is_forgotten() {
     hub.look(0, 0..1).await.unwrap();
     hub.state.ticks += IDLE_SCENE_TICKS - 1;
     hub.state.evict().await;
-    assert_eq!(hub.state.scenes.len(), 2, "whoever turns back finds it");
+    assert_eq!(hub.state.scenes.len(), 2, "it has not expired yet");
     hub.state.ticks += 1;
     hub.state.evict().await;
     assert_eq!(hub.state.scenes.len(), 1);
 }
 
 #[tokio::test]
-async fn the_changes_remembered_of_all_scenes_together_are_bounded() {
+async fn the_total_history_is_bounded() {
     let mut hub = Harness::with(1).await;
     let busy = u32::try_from(MAX_FIELD_HISTORY / 4_096 + 10).unwrap();
     hub.look(0, 0..busy).await.unwrap();
@@ -495,7 +495,7 @@ async fn the_changes_remembered_of_all_scenes_together_are_bounded() {
 }
 
 #[tokio::test]
-async fn a_count_that_lacks_forgotten_changes_is_made_again_but_not_for_ever() {
+async fn an_incomplete_count_is_retried_a_bounded_number_of_times() {
     let mut hub = Harness::with(1).await;
     let far = SceneKey { block: Block::new(Zoom::try_from(1).unwrap(), 0, 0).unwrap(), level: None };
     hub.state.look(ViewerId(0), Consistency::Session, vec![(far.block, None)]).await.unwrap();

@@ -1,7 +1,6 @@
-//! What operators have the cluster do: jobs, the plan behind them, and who leads a shard.
+//! The operators' routes under `/v1/cluster`: jobs, plans, regions, and moving leaders and replicas.
 //!
-//! Looking is the gateway's own affair. Changes are ordered with the caller's token, so the cluster itself decides whether the caller may
-//! make them: a gateway has no such rights.
+//! Reads use the gateway's token. Changes use the caller's token, because a gateway has no right to make them.
 
 use super::extract::{Body, PathParam};
 use super::responses::{AdminReadErrors, AdminWriteErrors, CommonErrors, no_store};
@@ -21,21 +20,21 @@ use std::sync::Arc;
 use utoipa::ToSchema;
 use wire::{Change, DirectoryAnswer, DirectoryAsk};
 
-/// What to do.
+/// The kind of job.
 #[derive(Clone, Copy, Debug, Deserialize, ToSchema)]
 #[serde(rename_all = "kebab-case")]
 pub enum Kind {
-    /// Other nodes shall lead what this one leads; its replicas stay.
+    /// Transfer the node's leaderships; its replicas stay.
     DrainLeaders,
-    /// The node shall hold nothing.
+    /// Move all replicas off the node.
     Drain,
-    /// The node shall hold nothing, and leave the cluster for good.
+    /// Move all replicas off the node, and remove it from the cluster.
     RemoveNode,
-    /// Every node shall hold and lead its share.
+    /// Balance replicas and leaders across the nodes.
     Rebalance,
-    /// The shard shall become two.
+    /// Split the shard in two.
     Split,
-    /// The shard and its neighbour shall become one. The second of the two must have been split off.
+    /// Merge the shard with its neighbour. The second of the two must have been split off.
     Merge,
 }
 
@@ -81,7 +80,7 @@ impl NewJob {
     }
 }
 
-/// Who shall lead.
+/// The new leader.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct NewLeader {
@@ -90,7 +89,7 @@ pub struct NewLeader {
     node: String,
 }
 
-/// Which replica shall move, and where to.
+/// The source and the target of a replica's move.
 #[derive(Clone, Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 #[schema(as = NewPlace)]
@@ -103,7 +102,7 @@ pub struct MoveRequest {
     to: String,
 }
 
-/// It is done.
+/// The change was accepted.
 #[derive(Clone, Copy, Debug, Serialize, ToSchema)]
 #[schema(as = Ordered)]
 pub struct Acknowledged {
@@ -277,7 +276,7 @@ pub async fn lead(
     post, path = "/v1/cluster/shards/{shard}/move", tag = "operators", request_body = MoveRequest, security(("token" = [])),
     params(("shard" = String, Path, pattern = "^[0-9]{1,9}$", description = "Its number.")),
     responses(
-        (status = 200, description = "It has set out; the route `why` says when it is there.", body = Acknowledged),
+        (status = 200, description = "The move has begun; the route `why` reports when it has ended.", body = Acknowledged),
         (status = 400, description = "It cannot be done; `detail` says why.", body = Details, content_type = "application/problem+json"),
         AdminWriteErrors,
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
@@ -294,7 +293,7 @@ pub async fn place(
     execute(&app, &headers, DirectoryAsk::Move(ShardId(number("shard", &shard)?), from, to)).await
 }
 
-/// Begins a job, and looks at it.
+/// Starts a job, and returns its first report.
 async fn start_job(operator: &Client, request: DirectoryAsk) -> Result<json::Job, Problem> {
     let DirectoryAnswer::Done(Some(job)) = operator.directory(request).await? else {
         return Err(Problem::unexpected_answer());
@@ -305,7 +304,7 @@ async fn start_job(operator: &Client, request: DirectoryAsk) -> Result<json::Job
     jobs.iter().find(|report| report.id == job).map(json::Job::from).ok_or_else(Problem::unexpected_answer)
 }
 
-/// Gives an order that is carried out at once.
+/// Makes a change that needs no job.
 async fn execute(app: &AppState, headers: &HeaderMap, request: DirectoryAsk) -> Result<Response, Problem> {
     let operator = operator_auth::client(app, headers).await?;
     let done = operator.directory(request).await;

@@ -1,4 +1,4 @@
-//! The commands about fields: two routes for each verb of the world, for one field and for many, and their description.
+//! `POST /v1/fields/...`: two routes for each verb, for one field and for many, and their OpenAPI descriptions.
 
 use super::extract::{Body, Field, IdempotencyKey, invalid_body};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
@@ -23,7 +23,7 @@ use utoipa::openapi::{Content, OpenApi, Ref, RefOr, Required};
 use wire::RequestNo;
 use world::{FieldId, PlayerName, Verb};
 
-/// What stands in the description for all verbs, until [`Verbs`] puts each in its place.
+/// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
 const VERB_PLACEHOLDER: &str = "{verb}";
 
 /// A route for each verb.
@@ -149,7 +149,7 @@ fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
     Ok(pairs.into_iter().map(|pair| pair.0).collect())
 }
 
-/// What the body says. A misspelt name must not count as one that was left out.
+/// Parses the verb's argument. A misspelt key is refused, so that it does not pass for an omitted one.
 fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Result<Arguments, Problem> {
     let takes = Argument::of(verb).map(Argument::name);
     let is_taken = |name: &str| Some(name) == takes || takes_version && name == Arguments::VERSION;
@@ -160,7 +160,7 @@ fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Resul
     serde_json::from_value(Value::Object(body)).map_err(|error| invalid_body(&error))
 }
 
-/// Describes each verb as [`give`] is described, with a name and a body of its own.
+/// Copies the descriptions of [`submit`] and [`submit_each`] for each verb, with its own operation id and body.
 pub struct Verbs;
 
 impl Modify for Verbs {
@@ -187,7 +187,7 @@ impl Modify for Verbs {
     }
 }
 
-/// The body of one command; its schema is called as the verb is, with a capital.
+/// The request body for one field. Its schema has the verb's name, capitalized.
 fn describe_body(verb: Verb, argument: Argument, document: &mut OpenApi) -> RequestBody {
     let required = if argument.is_required() { Required::True } else { Required::False };
     let mut body = argument.schema();
@@ -200,7 +200,7 @@ fn describe_body(verb: Verb, argument: Argument, document: &mut OpenApi) -> Requ
     register_body(capitalized(verb), body, required, document)
 }
 
-/// The same for many fields.
+/// The request body for many fields.
 fn describe_many(verb: Verb, document: &mut OpenApi) -> RequestBody {
     let pair = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
     let fields = ArrayBuilder::new()

@@ -1,4 +1,4 @@
-//! Extracts and checks what a request contains; mistakes are reported as problems.
+//! Request extractors for paths, queries, headers and bodies. They report malformed input as problem details.
 
 use crate::protocol::problem::{Kind, Problem};
 use axum::body::Bytes;
@@ -37,7 +37,7 @@ pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
     })
 }
 
-/// The last part of a path.
+/// The only parameter of a path.
 #[derive(Clone, Debug)]
 pub struct PathParam(pub String);
 
@@ -50,7 +50,7 @@ impl<S: Send + Sync> FromRequestParts<S> for PathParam {
     }
 }
 
-/// A query, of which every key is known.
+/// A query string.
 #[derive(Clone, Debug)]
 pub struct QueryParams<T>(pub T);
 
@@ -67,7 +67,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for QueryParams<T>
     }
 }
 
-/// A body of JSON; nothing at all, and `null`, are an empty object.
+/// A JSON body. An empty body and `null` count as `{}`.
 #[derive(Clone, Debug)]
 pub struct Body<T>(pub T);
 
@@ -97,7 +97,7 @@ impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
     }
 }
 
-/// The body is JSON, but not what was asked for.
+/// Rewrites an error of serde for API users.
 pub fn invalid_body(error: &serde_json::Error) -> Problem {
     let text = error.to_string();
     let at = format!(" at line {} column {}", error.line(), error.column());
@@ -113,16 +113,16 @@ pub fn invalid_body(error: &serde_json::Error) -> Problem {
                 "u32" => "a whole number from 0 to 4294967295",
                 other => other,
             };
-            // Only the place tells which member it is.
+            // Only the position identifies the member.
             let at = if error.line() > 0 { at.as_str() } else { "" };
             format!("the body has {found}{at}, where {expected} belongs")
         }
-        // It names the member, or the value.
+        // The message already names the member or the value.
         None => format!("the body: {what}"),
     })
 }
 
-/// What Windows puts before UTF-8.
+/// Some Windows tools put it before UTF-8.
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// `Idempotency-Key`, if there is one.
@@ -144,7 +144,7 @@ impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
     }
 }
 
-/// How sure the answer is to be.
+/// The consistency level of a read.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -160,7 +160,7 @@ impl ReadParams {
     }
 }
 
-/// How sure a read is to be.
+/// Parses a consistency level; `None` means the shard's default.
 pub fn level(read: Option<&str>) -> Result<ReadOptions, Problem> {
     let Some(read) = read else { return Ok(ReadOptions::usual()) };
     let level = read.parse().map_err(|error: wire::NotALevel| Problem::bad_request(format!("read={read}: {error}")))?;

@@ -1,4 +1,4 @@
-//! The route that shows a field.
+//! `GET /v1/fields/{x}/{y}`: reads one field.
 
 use super::extract::ReadParams;
 use super::extract::{Field, QueryParams};

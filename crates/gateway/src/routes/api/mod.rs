@@ -34,7 +34,7 @@ use std::sync::Arc;
 pub use openapi::document;
 pub use session::SESSION;
 
-/// All of it but the WebSocket.
+/// All routes of the API.
 pub fn routes(app: Arc<AppState>) -> Router {
     let admin_reads = Router::new()
         .route("/v1/cluster", get(world::cluster))

@@ -1,4 +1,4 @@
-//! The OpenAPI document, made from the handlers' own declarations.
+//! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
 use super::{admin, fields, players, trades, view, world};
@@ -40,7 +40,7 @@ use utoipa::{Modify, OpenApi};
 )]
 struct Document;
 
-/// Adds the token that commands need.
+/// Adds the bearer scheme, and the program's version.
 struct Tokens;
 
 impl Modify for Tokens {
@@ -48,12 +48,11 @@ impl Modify for Tokens {
         let bearer =
             HttpBuilder::new().scheme(HttpAuthScheme::Bearer).description(Some("From `POST /v1/players`.")).build();
         document.components.get_or_insert_default().add_security_scheme("token", SecurityScheme::Http(bearer));
-        // It is served by whoever serves it.
         env!("CARGO_PKG_VERSION").clone_into(&mut document.info.version);
     }
 }
 
-/// Adds the header that carries what a caller has seen, wherever it is taken and told.
+/// Adds `Icefarm-Session` to the requests and responses that carry it.
 struct Sessions;
 
 impl Modify for Sessions {
@@ -103,7 +102,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_session_goes_both_ways() {
+    fn the_session_header_is_described_for_requests_and_responses() {
         let document: serde_json::Value = serde_json::from_str(document()).unwrap();
         for (path, verb, status) in [("/v1/players/{name}", "get", "200"), ("/v1/fields/claim", "post", "200")] {
             let operation = &document["paths"][path][verb];

@@ -1,4 +1,4 @@
-//! Entering the world; wallets and land.
+//! `/v1/players`: registration, token recovery, wallets and land holdings.
 
 use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, level};
 use super::responses::{CommonErrors, no_store, refused};
@@ -20,10 +20,9 @@ use utoipa::{IntoParams, ToSchema};
 use wire::RequestNo;
 use world::{Command, PlayerName};
 
-/// Asking every shard costs as much as so many more requests.
+/// What a query to all shards adds to a request's cost in the rate limit.
 const FAN_OUT_COST: u32 = 4;
 
-/// Chunks in one answer.
 const CHUNKS_PER_PAGE: usize = 1_000;
 
 /// Who wants to enter the world.
@@ -40,7 +39,7 @@ pub struct NewPlayer {
     recovery_code: Option<String>,
 }
 
-/// Where to go on.
+/// Pagination.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -96,7 +95,7 @@ pub async fn enter(
     }
 }
 
-/// The player who asks, if it is shown to be the one that it names.
+/// The existing player named in `body`, if the request proves the right to act as that player.
 async fn authenticated_player(
     app: &AppState,
     client: &Client,
@@ -104,7 +103,7 @@ async fn authenticated_player(
     body: &NewPlayer,
 ) -> Result<Option<PlayerName>, Problem> {
     let subject = app.auth.subject_of(headers)?;
-    // A keyboard may write a name in another way than it was taken down, such as with wide letters.
+    // The input may differ from the registered name until it is normalized, for example by full-width letters.
     let mut names: Vec<PlayerName> = [PlayerName::new(body.name.trim()).ok(), player_names::validate(&body.name).ok()]
         .into_iter()
         .flatten()
@@ -134,7 +133,7 @@ async fn authenticated_player(
     }
 }
 
-/// The first of these names that a player has.
+/// The first of `names` that is registered.
 async fn first_player(client: &Client, names: &[PlayerName]) -> Result<Option<PlayerName>, Problem> {
     for name in names {
         if is_player(client, *name).await? {
@@ -155,18 +154,18 @@ async fn register(client: &Client, name: PlayerName, key: Option<&str>) -> Resul
     }
 }
 
-/// Whether somebody is called like that, or nearly so. Otherwise nobody else will be from now on.
+/// Whether a lookalike of `name` is taken. If not, this reserves the name's placeholder.
 async fn is_name_taken(client: &Client, name: PlayerName) -> Result<bool, Problem> {
     for lookalike in player_names::lookalikes(name) {
         if is_player(client, lookalike).await? {
             return Ok(true);
         }
     }
-    // If the name's own shard cannot answer, the player could not enter, and the stand-in must not either.
+    // Ask the name's own shard first: if it is unavailable, the registration fails, and must not reserve the placeholder.
     let is_known = is_player(client, name).await?;
     let (placeholder, (number, given)) = reservation(name);
     let reserved = client.player(placeholder.as_str())?.register_given(number, given).await?;
-    // (Whether the caller is the player who has this very name is for the player's shard to say.)
+    // If exactly this name exists, the registration in its own shard decides.
     Ok(!reserved.new && !is_known)
 }
 
@@ -174,8 +173,8 @@ async fn is_player(client: &Client, name: PlayerName) -> Result<bool, Problem> {
     Ok(client.player(name.as_str())?.wallet(client::ReadOptions::strong()).await?.0.is_some())
 }
 
-/// The stand-in of a new name, and the number under which it is registered. It is the same for all who ask for this name: if the
-/// player could not enter after all, the next attempt finds the name free. Of several at a time, only one enters.
+/// The placeholder of `name`, and the request number that registers it. The number is the same for all who ask for exactly this name, so
+/// that a failed registration can be retried.
 fn reservation(name: PlayerName) -> (PlayerName, (RequestNo, Given)) {
     let placeholder = player_names::placeholder(name);
     (placeholder, idempotency::for_key(placeholder, name.as_str(), &Command::Register))
@@ -255,11 +254,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whoever_asks_for_the_same_name_again_finds_it_free_and_whoever_asks_for_one_like_it_does_not() {
+    fn a_retry_repeats_the_reservation_and_a_lookalike_does_not() {
         let of = |name: &str| reservation(name.parse().unwrap());
         let (placeholder, number) = of("scrat");
         assert_eq!(of("scrat"), (placeholder, number));
         let (same, other) = of("Scrat");
-        assert!(same == placeholder && other != number, "the second one hears that the stand-in is there already");
+        assert!(same == placeholder && other != number, "the placeholder already exists for the second name");
     }
 }

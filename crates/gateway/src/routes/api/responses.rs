@@ -8,9 +8,9 @@ use client::Error;
 use serde::Serialize;
 use utoipa::IntoResponses;
 
-/// How any request may be refused.
+/// Errors of every route.
 #[derive(IntoResponses)]
-#[expect(dead_code, reason = "it speaks for the document alone")]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum CommonErrors {
     #[response(
         status = 429,
@@ -26,9 +26,9 @@ pub enum CommonErrors {
     Unavailable(Details),
 }
 
-/// How a player's command may be refused.
+/// Errors of players' commands.
 #[derive(IntoResponses)]
-#[expect(dead_code, clippy::large_enum_variant, reason = "it speaks for the document alone")]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
 pub enum PlayerErrors {
     #[response(
         status = 401,
@@ -48,9 +48,9 @@ pub enum PlayerErrors {
     KeyReused(Details),
 }
 
-/// How a request is refused that only operators may look at.
+/// Errors of reads that may be restricted to operators.
 #[derive(IntoResponses)]
-#[expect(dead_code, reason = "it speaks for the document alone")]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum AdminReadErrors {
     #[response(
         status = 401,
@@ -66,9 +66,9 @@ pub enum AdminReadErrors {
     Other(Details),
 }
 
-/// How an order is refused that only operators may give.
+/// Errors of operators' changes.
 #[derive(IntoResponses)]
-#[expect(dead_code, reason = "it speaks for the document alone")]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
 pub enum AdminWriteErrors {
     #[response(
         status = 401,
@@ -80,7 +80,7 @@ pub enum AdminWriteErrors {
     Other(Details),
 }
 
-/// What changes with every command is kept by nobody.
+/// A JSON response that must not be cached.
 pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
     (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
 }

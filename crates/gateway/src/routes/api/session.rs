@@ -1,4 +1,4 @@
-//! `Icefarm-Session`: what a caller has seen and written. The caller carries it from node to node.
+//! The `Icefarm-Session` header: the slots that a client has read or written. It gives session consistency across gateways.
 
 use crate::protocol::problem::Problem;
 use axum::extract::FromRequestParts;
@@ -8,14 +8,14 @@ use axum::response::Response;
 use client::{Client, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
 use wire::{Level, Receipt, Session};
 
-/// The header's name, both ways.
+/// The header's name, in requests and responses.
 pub static SESSION: HeaderName = HeaderName::from_static("icefarm-session");
 
-/// A header has room for so many shards. If a caller has seen more, the session forgets some of the others: what was seen there a while ago has
-/// nearly always reached all replicas. An answer from more shards than that leaves the session as it was.
+/// The most shards in the header. Beyond it, shards that the current response does not involve are dropped: older writes have nearly always
+/// reached all replicas. A response from more shards leaves the session unchanged.
 const MAX_SHARDS: usize = 256;
 
-/// What the caller brings.
+/// The session in a request, if it has one.
 #[derive(Clone, Debug, Default)]
 pub struct ClientSession(Option<Session>);
 
@@ -31,7 +31,7 @@ impl<S: Send + Sync> FromRequestParts<S> for ClientSession {
     }
 }
 
-/// What was read, and what it is worth.
+/// A read result with receipts.
 pub trait HasReceipts {
     fn receipts(&mut self) -> &mut [Receipt];
 }
@@ -61,9 +61,8 @@ impl HasReceipts for EstateRead {
 }
 
 impl ClientSession {
-    /// Reads what is `asked` as sure as `options` say. At `session` that is what the caller has seen, wherever it was: the nearest replica
-    /// has it mostly, and a strong read always does. A caller who brings nothing sees what went through this gateway, and hears of no more
-    /// than an eventual read.
+    /// Runs `read` with `options`. At level `session` it tries the nearest replica, and falls back to a strong read if that replica is
+    /// behind the client's session. Without the header, the gateway's own session is used, and the receipts claim only `eventual`.
     pub async fn read<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
         &self,
         client: &Client,
@@ -90,7 +89,7 @@ impl ClientSession {
         Ok(found)
     }
 
-    /// Tells the caller what it has seen with this answer too.
+    /// Adds `receipts` to the session, and attaches it to `response`.
     pub fn attach(self, mut response: Response, receipts: &[Receipt]) -> Response {
         let mut session = self.0.unwrap_or_default();
         if receipts.len() <= MAX_SHARDS {

@@ -1,4 +1,4 @@
-//! Trades between players: offering, accepting, declining, and the player's own.
+//! `/v1/trades`: offers, accepts, declines and lists trades between players.
 
 use super::extract::{Body, IdempotencyKey, PathParam};
 use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
@@ -16,9 +16,9 @@ use utoipa::ToSchema;
 use world::trade::{LONGEST_MS, Odd};
 use world::{Bargain, PlayerName, Rejection};
 
-/// What a trade costs of a player's allowance: it concerns several shards.
+/// A trade involves several shards, so it counts as this many commands in the rate limit.
 const TRADE_COST: usize = 4;
-/// How long an offer stands if it does not say so: a day.
+/// One day.
 const DEFAULT_LIFETIME_MS: u64 = 24 * 3_600_000;
 
 /// An offer to another player.
@@ -155,7 +155,7 @@ async fn bargain(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     if wanted.is_too_much() {
-        // (A node would not even read it.)
+        // A node would refuse to decode a request of this size.
         let refusal = json::Refusal::rejected(&Rejection::OddTrade(Odd::TooMuch), None, &client.rules());
         return Ok(no_store(StatusCode::CONFLICT, &refusal));
     }

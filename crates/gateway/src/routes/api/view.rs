@@ -1,4 +1,4 @@
-//! Reading a rectangle of land.
+//! `GET /v1/view`: reads a rectangle of fields.
 
 use super::extract::{QueryParams, field, level};
 use super::responses::{CommonErrors, no_store};
@@ -16,10 +16,10 @@ use utoipa::IntoParams;
 use world::Rect;
 use world::grid::GridError;
 
-/// Looking at so many fields costs as much as another request.
+/// This many fields count as one more request in the rate limit.
 const FIELDS_PER_REQUEST: u32 = 1_024;
 
-/// Which rectangle. Its numbers are text here, so that a wrong one can be refused in plain words.
+/// The rectangle. Its numbers are parsed by hand, for better error messages.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -72,7 +72,7 @@ pub async fn view(
     Ok(session.attach(answer, &read.receipts))
 }
 
-/// How many fields `text` says, or as many as usual.
+/// Parses a width or height.
 fn side(name: &str, text: Option<&str>, default: u32) -> Result<u32, Problem> {
     let Some(text) = text else { return Ok(default) };
     let wrong = |_| Problem::bad_request(format!("{name}={text}: a side has a whole number of fields, 1 to 65536"));

@@ -1,4 +1,4 @@
-//! The rule book; nodes and shards.
+//! `GET /v1/rules` and `GET /v1/cluster`: the rule book, and the status of nodes and shards.
 
 use super::responses::{AdminReadErrors, CommonErrors, no_store};
 use crate::protocol::problem::Problem;

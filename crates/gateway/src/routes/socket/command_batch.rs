@@ -1,4 +1,4 @@
-//! The commands of one message, on their way to the cluster and back.
+//! Submits the commands of one WebSocket message, and passes their answers back to the session.
 
 use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
@@ -11,10 +11,10 @@ use wire::Receipt;
 use wire::{ClientId, RequestNo};
 use world::{Command, PlayerName, Purchase, RuleBook, Verb};
 
-/// The result of a task that ran beside the session.
+/// The result of a command or read that ran in its own task.
 pub struct Completion {
     pub answer: FromGateway,
-    /// What the client has seen with it: a later view shows at least that.
+    /// The client's view must not fall behind these receipts.
     pub seen: Vec<Receipt>,
 }
 
@@ -30,14 +30,14 @@ pub struct CommandBatch {
     pub floor: RequestNo,
     /// Whether the message holds one command only.
     pub is_single: bool,
-    /// The form in which that command is sent, if it buys a field at a named version.
+    /// Set if that command buys a field at a given version.
     pub purchase: Option<Purchase>,
     /// Where the answers go.
     pub answers: mpsc::Sender<Completion>,
 }
 
 impl CommandBatch {
-    /// Gives the commands, each in a task of its own. The message and its answers are told apart by ids from `id` on.
+    /// Submits each command in its own task. The answers get consecutive ids, starting at `id`.
     pub fn spawn(self, id: u32, all: Vec<(RequestNo, Command)>) {
         if all.len() > 1 && all.iter().all(|(_, command)| command.verb() == Some(Verb::Buy)) {
             tokio::spawn(self.run_purchases(id, all));
@@ -48,7 +48,7 @@ impl CommandBatch {
         }
     }
 
-    /// One wallet pays for them all.
+    /// Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
     async fn run_purchases(self, id: u32, all: Vec<(RequestNo, Command)>) {
         let (numbers, mut command): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         let rounds = match self.sdk.player(self.player.as_str()) {
@@ -89,14 +89,14 @@ impl CommandBatch {
                 if self.is_single {
                     FromGateway::Problem { id: Some(id), problem }
                 } else {
-                    // (A problem would speak of all fields that the message names.)
+                    // A `problem` message would refer to all fields of the request.
                     answered(Outcome::Refused(json::Refusal::Invalid { message: problem.sentence() }))
                 }
             }
             Ok(done) => answered(Outcome::Done(json::Done::new(&done, &self.rules))),
             Err(error) => answered(Outcome::Refused(json::Refusal::of_command(&error, self.purchase, &self.rules))),
         };
-        // The client may have gone; it will ask again.
+        // If the client has disconnected, it will retry.
         let _ = self.answers.send(Completion { answer, seen: given.receipts }).await;
     }
 }

@@ -24,7 +24,7 @@ use axum::routing::get;
 use std::sync::Arc;
 pub use viewport::{MAX_BLOCKS, MAX_SIDE};
 
-/// The read buffer of each client: clients send little. (The library's default is 128 KiB.)
+/// The read buffer of each client: clients send little. The library's default is 128 KiB.
 const READ_BUFFER: usize = 4 << 10;
 /// Unsent data is buffered up to this size; a single message may be larger.
 const WRITE_BUFFER: usize = 64 << 10;
@@ -63,7 +63,7 @@ async fn open(
     Ok(upgrade.on_upgrade(move |socket| session::run(socket, app, permit)).into_response())
 }
 
-/// Whether pages from the request's origin may connect. (Other programs are not bound by this: they can name any origin.)
+/// Whether the request's origin may connect. This binds only browsers: other programs can claim any origin.
 fn is_origin_allowed(app: &AppState, headers: &HeaderMap) -> bool {
     let (Some(allowed), Some(origin)) = (&app.origins, headers.get(header::ORIGIN)) else { return true };
     let own = headers.get(header::HOST).and_then(|host| host.to_str().ok());

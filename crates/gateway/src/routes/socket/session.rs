@@ -1,8 +1,7 @@
-//! One connection, from hello to bye.
+//! One WebSocket connection, from `hello` to `bye`.
 //!
-//! One task does all of it: it handles the client's messages, and sends the contents of the client's mailbox and the answers to its
-//! commands, which run in tasks of their own. While the network does not take what it sends, it does not read either: a client that does
-//! not read is not heard.
+//! One task reads the client's messages, and writes its frames and answers. Commands and reads run in their own tasks. While a write
+//! blocks, the task does not read, which applies backpressure to the client.
 
 use super::command_batch::{CommandBatch, Completion};
 use super::viewport;
@@ -30,16 +29,15 @@ use world::{FieldId, PlayerName};
 
 /// A connection without a hello after this long is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
-/// A client that takes no data for this long counts as gone.
+/// The connection is closed when a write blocks for this long.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
-/// A client that is silent for this long counts as gone, so clients must ping. Browsers let a page in the background do so only once a
-/// minute.
+/// A silent client is disconnected after this long, so clients must ping. Browsers let a background tab do so only once a minute.
 const IDLE_TIMEOUT: Duration = Duration::from_mins(3);
 /// How many commands and reads of one client may be in progress at a time.
 const MAX_IN_FLIGHT: usize = 512;
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
-/// How many bytes a close frame has for the reason.
+/// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// After this many malformed messages the connection is closed.
 const MAX_MALFORMED: u32 = 16;
@@ -75,7 +73,7 @@ pub async fn run(mut socket: WebSocket, app: Arc<AppState>, permit: OwnedSemapho
         }
         Err(end) => end,
     };
-    // A client that has gone gets no reason.
+    // Best effort: the client may be gone.
     let _ = timeout(Duration::from_secs(2), close(&mut socket, end)).await;
     drop(permit);
 }
@@ -97,14 +95,14 @@ struct Session {
     /// The player, and the client id under which its commands are numbered. `None` without a token.
     player: Option<(PlayerName, ClientId)>,
     seen: Vec<(u32, u64)>,
-    /// The same: what the client had seen when it came.
+    /// `seen` as a session.
     initial_session: Arc<wire::Session>,
     /// The version of the rules in the welcome.
     rules: u32,
     mailbox: Arc<Mailbox>,
 }
 
-/// Reads the first message, and answers it.
+/// Reads `hello`, and answers with `welcome`.
 async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Session, Close> {
     let first = timeout(HELLO_TIMEOUT, next(socket)).await.map_err(|_| {
         let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
@@ -285,7 +283,7 @@ impl Session {
         self.each(&each, answers, in_flight)
     }
 
-    /// Gives the same command for every field that it names; all are admitted, or none.
+    /// Submits the command for every field. All are admitted, or none.
     fn each(&self, each: &Each, answers: &mpsc::Sender<Completion>, in_flight: &mut usize) -> Result<(), Problem> {
         let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
         let (player, client) = self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))?;
@@ -346,7 +344,7 @@ impl Session {
         tokio::spawn(async move {
             let rules = sdk.rules();
             let mut read = sdk.field(field, options).await;
-            // The SDK knows what has gone through this gateway. What the client saw before it came, a strong read always shows.
+            // The SDK's session covers only this gateway. If the replica is behind what the client saw elsewhere, read strongly.
             if let Ok(FieldRead { receipt, .. }) = &read
                 && receipt.level == Level::Session
                 && !sdk.shows_all(&initial_session, client::Read::Field(field), &[*receipt])
@@ -365,12 +363,12 @@ impl Session {
     }
 }
 
-/// What is said at once of a request that was begun, or was not.
+/// The immediate reply to a request: a problem if it was refused, and otherwise none.
 fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
     begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
 }
 
-/// Counts so many more requests in progress, if there is room.
+/// Adds `count` requests in flight, if the limit allows it.
 fn reserve(in_flight: &mut usize, count: usize) -> Result<(), Problem> {
     if *in_flight + count > MAX_IN_FLIGHT {
         return Err(Problem::too_many("this connection", 50));
@@ -388,7 +386,7 @@ async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, Close> {
                 let text = Problem::bad_request("messages are binary: MessagePack, not text");
                 return Err(Close::with(close_code::UNSUPPORTED, text));
             }
-            // (The library answers pings itself.)
+            // The library answers pings itself.
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
             Some(Ok(Message::Close(_))) | None => return Err(Close::gone()),
             Some(Err(error)) => {

@@ -1,4 +1,4 @@
-//! Finds the blocks that a rectangle touches.
+//! Validates a `look` message, and converts its rectangle into blocks.
 
 use crate::live::Consistency;
 use crate::protocol::messages::{Have, Look};
@@ -38,7 +38,7 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
             format!("a view that touches {count} blocks is refused: at most {MAX_BLOCKS}; look from a coarser level");
         return Err(Problem::new(Kind::TooLarge, most));
     }
-    let block = |bx, by| Block::new(zoom, bx, by).expect("cut at the world's edge just now");
+    let block = |bx, by| Block::new(zoom, bx, by).expect("the range is clipped to the grid");
     let have = |bx, by| look.have.iter().find(|have| (have.0, have.1) == (bx, by)).copied();
     Ok(rows
         .flat_map(|by| columns.clone().map(move |bx| (bx, by)))
@@ -46,7 +46,7 @@ pub fn blocks(look: &Look) -> Result<Vec<(Block, Option<Have>)>, Problem> {
         .collect())
 }
 
-/// The consistency that a client wants.
+/// The consistency of a view; `session` by default.
 pub fn consistency(read: Option<&str>) -> Result<Consistency, Problem> {
     Ok(match level(read)? {
         None | Some(Level::Session) => Consistency::Session,
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn levels_of_reading_are_words() {
+    fn read_levels_are_parsed() {
         assert_eq!(consistency(None), Ok(Consistency::Session));
         assert_eq!(consistency(Some("eventual")), Ok(Consistency::Eventual));
         assert_eq!(consistency(Some("bounded:500")), Ok(Consistency::At(Level::Bounded(500))));
