@@ -39,7 +39,7 @@ pub struct Settings {
     /// The file descriptors available for connections. If they are too few, `sockets` and `connections` are lowered.
     pub files: usize,
     /// Time-outs of HTTP connections.
-    pub times: Timeouts,
+    pub timeouts: Timeouts,
 }
 
 /// The settings that may change while a gateway runs.

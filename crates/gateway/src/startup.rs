@@ -41,7 +41,7 @@ pub struct LocalNode {
     /// The node's readiness.
     pub readiness: Arc<dyn Readiness>,
     /// The node's metrics.
-    pub figures: Arc<dyn MetricsSource>,
+    pub metrics: Arc<dyn MetricsSource>,
     /// The changes that the node's replicas apply.
     pub tap: Tap,
     /// The gateway's own metrics, which the node publishes.
@@ -123,7 +123,7 @@ async fn run(
     let system = |doing| move |source| StartError::System { doing, source };
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
     let admin = listeners.admin.map(tokio::net::TcpListener::from_std).transpose().map_err(system("listen"))?;
-    let LocalNode { readiness, figures, tap, meters } = node;
+    let LocalNode { readiness, metrics, tap, meters } = node;
     let link = Link::connect(LinkConfig {
         cluster: settings.tokens.cluster,
         node: settings.node,
@@ -164,7 +164,7 @@ async fn run(
     app.auth.set_operators_only(settings.live.borrow().operators_only);
     let (tls, certificate) = tls.unzip();
     tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
-    let service = routes::service(&app, readiness, figures, cors);
+    let service = routes::service(&app, readiness, metrics, cors);
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
     let shutdown = || {
         let mut stopping = stopping.clone();
@@ -173,10 +173,10 @@ async fn run(
     let operators = async {
         let Some(admin) = admin else { return Ok(()) };
         let routes = service.routes.clone().layer(Extension(AdminListener));
-        serve(admin, Service { routes, ..service.clone() }, None, settings.times, limiter(ADMIN_LIMITS), shutdown())
+        serve(admin, Service { routes, ..service.clone() }, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown())
             .await
     };
-    let public = serve(listener, service.clone(), tls, settings.times, limiter(limits), shutdown());
+    let public = serve(listener, service.clone(), tls, settings.timeouts, limiter(limits), shutdown());
     tokio::try_join!(public, operators).map_err(system("accept connections"))?;
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
@@ -191,12 +191,12 @@ async fn apply_reloads(
 ) {
     let mut watcher = certificate.map(CertificateWatcher::new);
     loop {
-        let now = live.borrow_and_update().clone();
-        if let (Some(watcher), Some(files)) = (&mut watcher, &now.certificate) {
+        let settings = live.borrow_and_update().clone();
+        if let (Some(watcher), Some(files)) = (&mut watcher, &settings.certificate) {
             app.meters.certificate.set(watcher.reload(files).as_secs_f64());
         }
-        app.auth.set_operators_only(now.operators_only);
-        app.limits.set(now);
+        app.auth.set_operators_only(settings.operators_only);
+        app.limits.set(settings);
         // An error means that there will be no more changes.
         if let Ok(Err(_)) = timeout(CERTIFICATE_POLL_INTERVAL, live.changed()).await {
             return;

@@ -1,6 +1,6 @@
 //! The options and value parsers that all subcommands share.
 
-use clap::{Args, FromArgMatches, Parser};
+use clap::Args;
 use paxos::NodeId;
 use placement::ShardId;
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};

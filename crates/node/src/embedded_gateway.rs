@@ -36,7 +36,7 @@ pub fn settings(
         sockets: public.sockets,
         connections: public.connections,
         files,
-        times: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
+        timeouts: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
     }
 }
 

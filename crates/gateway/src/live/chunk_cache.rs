@@ -114,7 +114,7 @@ impl ChunkCache {
     }
 
     /// Some changes were lost: the chunk must be read again.
-    pub fn lost(&mut self) {
+    pub fn invalidate(&mut self) {
         let chunk = self.chunk;
         *self = Self { receipt: self.receipt, ..Self::new(chunk) };
     }
@@ -280,7 +280,7 @@ mod tests {
         }
         assert!(matches!(land.update(Some(seen(11)), Slot::ZERO), Update::Frames(_)));
         assert_eq!(land.update(Some(seen(10)), Slot::ZERO), Update::Unknown, "one change is forgotten");
-        land.lost();
+        land.invalidate();
         assert_eq!((land.update(Some(seen(11)), Slot::ZERO), land.shard()), (Update::Unknown, Some(ShardId(4))));
         land.read(receipt(20), &[]);
         assert_eq!(decode(land.update(None, Slot::ZERO)).len(), 1);
@@ -338,7 +338,7 @@ mod tests {
         assert_eq!(decode(land.update(Some(seen(12)), Slot::ZERO)), [(false, 15, vec![(2, 1)])]);
         assert_eq!(land.update(Some(seen(20)), Slot::ZERO), Update::Nothing, "it knows them already");
         // After a loss, a lagging node may answer. The changes that it lacks arrive later.
-        land.lost();
+        land.invalidate();
         land.read(receipt(13), &[field(1, 1)]);
         land.changed(receipt(14), vec![field(3, 1)]);
         assert_eq!(decode(land.update(Some(seen(13)), Slot::ZERO)), [(false, 14, vec![(3, 1)])]);

@@ -161,7 +161,7 @@ impl TileCache {
     }
 
     /// Changes were lost, so the block must be read again. Viewers then get the difference.
-    pub fn lost(&mut self) {
+    pub fn invalidate(&mut self) {
         self.slots.clear();
         self.forget(self.shifts.len());
     }
@@ -344,7 +344,7 @@ mod tests {
     fn after_a_loss_viewers_get_only_the_difference() {
         let mut tiles = tiles();
         tiles.read(&[(0, census(1)), (9, census(2))], [(A, Slot(1))], None);
-        tiles.lost();
+        tiles.invalidate();
         assert!(!tiles.shifted(A, Slot(7), &[claim(0)]), "until it has been read again");
         tiles.read(&[(0, census(3)), (9, census(2))], [(A, Slot(6))], None);
         tiles.commit_version();

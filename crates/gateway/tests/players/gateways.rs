@@ -17,8 +17,7 @@ use tokio::sync::watch;
 use tokio::time::timeout;
 use world::{Bucket, Millis};
 
-/// How long a test waits for what must come.
-const SOON: Duration = Duration::from_secs(20);
+const TIMEOUT: Duration = Duration::from_secs(20);
 
 /// A node that is always ready.
 struct Ready;
@@ -40,7 +39,7 @@ pub struct Gateways {
     cluster: Cluster,
     players: TokenKey,
     addrs: Vec<SocketAddr>,
-    /// What they run on ends with them.
+    /// Dropping these ends the gateways.
     _running: Vec<(Running, NodeTap, watch::Sender<ReloadableSettings>)>,
 }
 
@@ -78,16 +77,16 @@ impl Gateways {
                 sockets: 16,
                 connections: 16,
                 files: 64,
-                times: Timeouts::default(),
+                timeouts: Timeouts::default(),
             };
             let (tap, end) = tap();
-            let own = LocalNode { readiness: Arc::new(Ready), figures: Arc::new(Ready), tap, meters: Meters::noop() };
+            let own = LocalNode { readiness: Arc::new(Ready), metrics: Arc::new(Ready), tap, meters: Meters::noop() };
             running.push((gateway::start(Listeners { public, admin: None }, settings, own).unwrap(), end, live_in));
         }
         let gateways = Self { cluster, players, addrs, _running: running };
         for nth in 0..gateways.addrs.len() {
-            let found = async { while gateways.ask(nth, "GET /v1/rules", "", "").await.0 != 200 {} };
-            timeout(SOON, found).await.expect("the gateway finds its cluster");
+            let found = async { while gateways.request(nth, "GET /v1/rules", "", "").await.0 != 200 {} };
+            timeout(TIMEOUT, found).await.expect("the gateway finds its cluster");
         }
         gateways
     }
@@ -100,7 +99,7 @@ impl Gateways {
     }
 
     /// Sends a request to a gateway; returns the status and the object that it answers.
-    pub async fn ask(&self, gateway: usize, what: &str, token: &str, body: &str) -> (u16, Value) {
+    pub async fn request(&self, gateway: usize, what: &str, token: &str, body: &str) -> (u16, Value) {
         let mut stream = TcpStream::connect(self.addrs[gateway]).await.unwrap();
         let bearer = if token.is_empty() { String::new() } else { format!("Authorization: Bearer {token}\r\n") };
         let length = body.len();
@@ -108,7 +107,7 @@ impl Gateways {
             format!("{what} HTTP/1.1\r\nHost: test\r\nConnection: close\r\n{bearer}Content-Length: {length}\r\n");
         stream.write_all(format!("{head}\r\n{body}").as_bytes()).await.unwrap();
         let mut text = String::new();
-        timeout(SOON, stream.read_to_string(&mut text)).await.expect("there is an answer").unwrap();
+        timeout(TIMEOUT, stream.read_to_string(&mut text)).await.expect("there is an answer").unwrap();
         let (head, body) = text.split_once("\r\n\r\n").unwrap();
         // A long answer comes in chunks, and no test reads one.
         (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
@@ -122,11 +121,11 @@ impl Gateways {
         stream.write_all(head.as_bytes()).await.unwrap();
         let mut answer = Vec::new();
         while !answer.ends_with(b"\r\n\r\n") {
-            answer.push(timeout(SOON, stream.read_u8()).await.expect("there is an answer").unwrap());
+            answer.push(timeout(TIMEOUT, stream.read_u8()).await.expect("there is an answer").unwrap());
         }
         let mut socket = Socket(stream);
-        socket.say(&serde_json::json!({"type": "hello", "protocol": 1, "client": client, "token": token})).await;
-        socket.hear("welcome").await;
+        socket.send(&serde_json::json!({"type": "hello", "protocol": 1, "client": client, "token": token})).await;
+        socket.expect_message("welcome").await;
         socket
     }
 }
@@ -143,7 +142,7 @@ pub struct Socket(TcpStream);
 
 impl Socket {
     /// Sends a message.
-    pub async fn say(&mut self, message: &Value) {
+    pub async fn send(&mut self, message: &Value) {
         let bytes = rmp_serde::to_vec_named(message).unwrap();
         // A whole binary message with a length of 16 bits and a mask of zeros.
         let mut frame = vec![0x82, 0xfe];
@@ -153,9 +152,9 @@ impl Socket {
     }
 
     /// The next control message, which must be of this type. Frames are skipped.
-    pub async fn hear(&mut self, kind: &str) -> Value {
+    pub async fn expect_message(&mut self, kind: &str) -> Value {
         loop {
-            let bytes = timeout(SOON, self.next()).await.expect("there is a message");
+            let bytes = timeout(TIMEOUT, self.next()).await.expect("there is a message");
             let message: Value = rmp_serde::from_slice(&bytes).unwrap();
             if message.is_object() {
                 assert_eq!(message["type"], kind, "{message}");

@@ -13,45 +13,45 @@ use transport::ClusterId;
 use world::Millis;
 
 #[tokio::test]
-async fn a_number_that_another_command_has_is_refused_on_every_node_and_a_repetition_gets_the_first_answer() {
+async fn a_reused_number_is_refused_on_every_gateway_and_a_retry_gets_the_first_answer() {
     let gateways = Gateways::start().await;
     let token = gateways.token("scrat");
     // Both fields are on one shard, which remembers one answer for each number.
     let (here, there) = two_fields_of_a_shard();
     let claim = |id: u32, (x, y): (u32, u32)| json!({"type": "command", "id": id, "number": 1, "floor": 1, "do": "claim", "x": x, "y": y});
     let mut first = gateways.socket(0, "one-client-of-two-programs", &token).await;
-    first.say(&claim(1, here)).await;
-    let claimed = first.hear("answer").await;
+    first.send(&claim(1, here)).await;
+    let claimed = first.expect_message("answer").await;
     assert_eq!(claimed["result"]["outcome"], "claimed", "{claimed}");
     for gateway in [0, 1] {
         let mut second = gateways.socket(gateway, "one-client-of-two-programs", &token).await;
-        second.say(&claim(2, there)).await;
-        let refused = second.hear("problem").await;
+        second.send(&claim(2, there)).await;
+        let refused = second.expect_message("problem").await;
         assert_eq!(
             (&refused["id"], &refused["problem"]["type"]),
             (&json!(2), &json!("urn:icefarm:problem:key-reused"))
         );
-        second.say(&claim(3, here)).await;
-        let again = second.hear("answer").await;
+        second.send(&claim(3, here)).await;
+        let again = second.expect_message("answer").await;
         assert_eq!((&again["id"], &again["result"]["outcome"]), (&json!(3), &json!("claimed")));
         assert_eq!(again["result"]["field"], claimed["result"]["field"]);
     }
-    // The second gateway has no note of the number 2. Of an `each`, every field has an answer of its own.
+    // The second gateway has no record of the number 2. Of an `each`, every field has an answer of its own.
     first
-        .say(&json!({"type": "command", "id": 4, "number": 2, "floor": 1, "do": "claim", "x": here.0, "y": here.1}))
+        .send(&json!({"type": "command", "id": 4, "number": 2, "floor": 1, "do": "claim", "x": here.0, "y": here.1}))
         .await;
-    assert_eq!(first.hear("answer").await["result"]["reason"], "already_owned");
+    assert_eq!(first.expect_message("answer").await["result"]["reason"], "already_owned");
     let mut third = gateways.socket(1, "one-client-of-two-programs", &token).await;
     let each = json!({"type": "each", "id": 5, "number": 2, "floor": 1, "do": "claim", "fields": [there, there]});
-    third.say(&each).await;
-    let mut outcomes = [third.hear("answer").await, third.hear("answer").await];
+    third.send(&each).await;
+    let mut outcomes = [third.expect_message("answer").await, third.expect_message("answer").await];
     outcomes.sort_by_key(|answer| answer["id"].as_u64());
     let outcomes = outcomes.map(|answer| answer["result"]["outcome"].clone());
     assert_eq!(outcomes, [json!("invalid"), json!("claimed")]);
 }
 
 #[tokio::test]
-async fn what_cannot_be_a_field_is_refused_in_a_sentence_with_the_value_and_the_range() {
+async fn invalid_coordinates_are_refused_with_the_value_and_the_range() {
     let gateways = Gateways::start().await;
     let token = gateways.token("scrat");
     let range = "0 to 999999";
@@ -64,7 +64,7 @@ async fn what_cannot_be_a_field_is_refused_in_a_sentence_with_the_value_and_the_
         ("POST /v1/trades", r#"{"with": "sid", "want": {"fields": [[-1, 5]]}}"#, ["[-1,5] is not a field", range]),
         ("POST /v1/fields/tend", r#"{"fields": [[-1, 5]]}"#, ["[-1,5] is not a field", range]),
     ] {
-        let (status, problem) = gateways.ask(0, what, &token, body).await;
+        let (status, problem) = gateways.request(0, what, &token, body).await;
         let detail = problem["detail"].as_str().unwrap_or_default();
         assert!(status == 400 && words.iter().all(|word| detail.contains(word)), "{what}: {problem}");
         assert!(!detail.contains("digit") && !detail.contains("column"), "the parser's words: {detail}");
@@ -72,7 +72,7 @@ async fn what_cannot_be_a_field_is_refused_in_a_sentence_with_the_value_and_the_
 }
 
 #[tokio::test]
-async fn a_player_whose_token_is_not_valid_hears_that_the_recovery_code_gives_another() {
+async fn an_invalid_token_is_refused_with_a_hint_to_the_recovery_code() {
     let gateways = Gateways::start().await;
     let others = TokenKey::create().unwrap().issue(&Token {
         cluster: ClusterId(7),
@@ -81,7 +81,7 @@ async fn a_player_whose_token_is_not_valid_hears_that_the_recovery_code_gives_an
         expires: None,
     });
     for token in ["12", &others.to_hex()] {
-        let (status, problem) = gateways.ask(0, "GET /v1/trades", token, "").await;
+        let (status, problem) = gateways.request(0, "GET /v1/trades", token, "").await;
         assert_eq!((status, &problem["type"]), (401, &json!("urn:icefarm:problem:bad-token")));
         let detail = problem["detail"].as_str().unwrap_or_default();
         assert!(detail.contains("`POST /v1/players`") && detail.contains("`recovery_code`"), "{problem}");

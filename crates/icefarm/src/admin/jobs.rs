@@ -119,9 +119,9 @@ pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<()
 
 /// Lists the jobs.
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
-    const DOING: &str = "admin jobs";
-    let DirectoryAnswer::Jobs(jobs) = query_directory(session, DOING, DirectoryAsk::Jobs).await? else {
-        return Err(unexpected_answer(DOING));
+    const ACTION: &str = "admin jobs";
+    let DirectoryAnswer::Jobs(jobs) = query_directory(session, ACTION, DirectoryAsk::Jobs).await? else {
+        return Err(unexpected_answer(ACTION));
     };
     if session.globals.json {
         return stdout::json(&Jobs::from(&jobs[..]));
@@ -139,9 +139,9 @@ pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
 
 /// Shows what a rebalance would do.
 pub async fn plan(session: &Session<'_>) -> Result<(), Failure> {
-    const DOING: &str = "admin rebalance";
-    let DirectoryAnswer::Plan(plan) = query_directory(session, DOING, DirectoryAsk::Plan).await? else {
-        return Err(unexpected_answer(DOING));
+    const ACTION: &str = "admin rebalance";
+    let DirectoryAnswer::Plan(plan) = query_directory(session, ACTION, DirectoryAsk::Plan).await? else {
+        return Err(unexpected_answer(ACTION));
     };
     if session.globals.json {
         return stdout::json(&PlanAnswer::from(&plan));

@@ -57,12 +57,12 @@ async fn request(session: &Session<'_>, action: &str, order: UpgradeOrder) -> Re
 
 /// Raises the feature level, and waits until the cluster has reached it. The cluster continues if this is interrupted.
 async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
-    const DOING: &str = "admin upgrade finalize";
-    let before = request(session, DOING, UpgradeOrder::Status).await?;
+    const ACTION: &str = "admin upgrade finalize";
+    let before = request(session, ACTION, UpgradeOrder::Status).await?;
     if let Some(failure) = obstacle(&before) {
         return Err(failure);
     }
-    let mut report = request(session, DOING, UpgradeOrder::Finalize).await?;
+    let mut report = request(session, ACTION, UpgradeOrder::Finalize).await?;
     let target = report.target;
     let mut printed = String::new();
     while !detach && !is_done(&report, target) {
@@ -81,7 +81,7 @@ async fn finalize(session: &Session<'_>, detach: bool) -> Result<(), Failure> {
         printed = now;
         tokio::time::sleep(POLL_INTERVAL).await;
         // If a node goes down in the meantime, wait for it: the others cannot continue without its report.
-        report = request(session, DOING, UpgradeOrder::Status).await?;
+        report = request(session, ACTION, UpgradeOrder::Status).await?;
     }
     if session.globals.json {
         return stdout::json(&as_json(&report));

@@ -39,22 +39,22 @@ impl Compared {
 struct Difference {
     shard: ShardId,
     found: Compared,
-    /// The first fields that show it.
+    /// The first fields that differ.
     fields: Vec<(FieldId, Owners)>,
 }
 
 /// Compares the replicas, and says which differ, and in which fields.
 pub async fn run(session: &Session<'_>) -> Result<(), Failure> {
-    const DOING: &str = "admin verify --cluster";
+    const ACTION: &str = "admin verify --cluster";
     let begin = Instant::now();
     let (mut compared, mut silent, mut behind) = (BTreeMap::new(), Vec::new(), Vec::new());
     while begin.elapsed() < session.globals.timeout {
-        let answers = session.client.checksums().await.map_err(|error| session.explain(DOING, &error))?;
+        let answers = session.client.checksums().await.map_err(|error| session.explain(ACTION, &error))?;
         let (reports, failed): (Vec<_>, Vec<_>) = answers.into_iter().partition(|(_, answer)| answer.is_ok());
         if let Some((node, Err(error @ Error::Invalid { .. }))) =
             failed.iter().find(|(_, answer)| matches!(answer, Err(Error::Invalid { .. })))
         {
-            return Err(session.explain(&format!("{DOING}: {node}"), error));
+            return Err(session.explain(&format!("{ACTION}: {node}"), error));
         }
         silent = failed.into_iter().map(|(node, _)| node).collect();
         let reports: BTreeMap<_, _> =

@@ -19,9 +19,9 @@ use wire::{DirectoryAnswer, DirectoryAsk, Why};
 use world::{Bucket, Millis};
 
 pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
-    const DOING: &str = "admin why";
-    let DirectoryAnswer::Why(why) = query_directory(session, DOING, DirectoryAsk::Why(shard)).await? else {
-        return Err(unexpected_answer(DOING));
+    const ACTION: &str = "admin why";
+    let DirectoryAnswer::Why(why) = query_directory(session, ACTION, DirectoryAsk::Why(shard)).await? else {
+        return Err(unexpected_answer(ACTION));
     };
     let (nodes, shards) = tokio::join!(session.client.nodes(), session.client.shards());
     let state = VoterState::of(shard, &why, &nodes.unwrap_or_default(), &shards.unwrap_or_default().shards);

@@ -135,7 +135,7 @@ impl Bot {
                 Err(Error::Rejected(rejection, _)) => self.learn(command, rejection),
                 Err(Error::Closed) => return,
                 Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => {
-                    sleep(RETRY_INTERVAL).await
+                    sleep(RETRY_INTERVAL).await;
                 }
             }
         }

@@ -32,11 +32,11 @@ pub const REMOVED: &str = "removed";
 pub struct ClusterFile {
     /// The cluster's id.
     pub cluster: String,
-    /// How many nodes.
+    /// The number of nodes at creation.
     pub nodes: u32,
     /// Voters of each shard.
     pub voters: usize,
-    /// Shards.
+    /// The number of shards at creation.
     pub shards: u32,
     /// The name of the world.
     pub world: String,

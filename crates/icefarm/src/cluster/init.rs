@@ -51,7 +51,7 @@ pub struct Plan {
     pub addresses: Vec<NodeAddress>,
     /// Voters of each shard.
     pub voters: usize,
-    /// Shards.
+    /// The number of shards.
     pub shards: u32,
     /// The world's text, checked.
     pub world: WorldText,

@@ -90,7 +90,7 @@ pub fn create(dir: &Path, regions: &RegionsText, addresses: &[NodeAddress]) -> R
     write(&dir.join(REGIONS), &regions.text)?;
     let mut file = WanFile { regions: REGIONS.into(), nodes: BTreeMap::new(), troubles: Vec::new() };
     for address in addresses {
-        add_node(&mut file, address)?;
+        insert_node(&mut file, address)?;
     }
     save(&dir.join(FILE), &file)
 }
@@ -103,13 +103,13 @@ pub fn add(dir: &Path, address: &NodeAddress) -> Result<(), Failure> {
     }
     let wan = load(&path)?;
     let mut file = wan.file().clone();
-    add_node(&mut file, address)?;
+    insert_node(&mut file, address)?;
     // Validate before saving: with an unknown region, no node could read the file.
     let changed = Wan::new(wan.regions().clone(), file).map_err(Failure::usage)?;
     save(&path, changed.file())
 }
 
-fn add_node(file: &mut WanFile, address: &NodeAddress) -> Result<(), Failure> {
+fn insert_node(file: &mut WanFile, address: &NodeAddress) -> Result<(), Failure> {
     let region = address.region.parse().map_err(Failure::usage)?;
     file.nodes.insert(address.quic.listen(), region);
     Ok(())

@@ -11,7 +11,7 @@ pub fn text(text: &str) -> Result<(), Failure> {
     try_text(text).map(|_| ())
 }
 
-/// Like the function above, and returns `false` if the reader has closed the pipe.
+/// Like [`text`], and returns `false` if the reader has closed the pipe.
 pub fn try_text(text: &str) -> Result<bool, Failure> {
     check_write(write_to(&mut io::stdout().lock(), text.as_bytes()))
 }
@@ -21,7 +21,7 @@ pub fn json(object: &impl Serialize) -> Result<(), Failure> {
     try_json(object).map(|_| ())
 }
 
-/// Like the function above, and returns `false` if the reader has closed the pipe.
+/// Like [`json`], and returns `false` if the reader has closed the pipe.
 pub fn try_json(object: &impl Serialize) -> Result<bool, Failure> {
     let mut line = serde_json::to_string(object).expect("our objects have a JSON form");
     line.push('\n');

@@ -215,7 +215,7 @@ impl Node {
             settings: embedded_gateway::settings(&config, far, live, open_file_limit::for_connections(files)),
             node: LocalNode {
                 readiness: ready.clone(),
-                figures: Arc::new(figures),
+                metrics: Arc::new(figures),
                 tap: gateways_tap,
                 meters: telemetry.meters(),
             },

@@ -159,7 +159,7 @@ impl HubState {
             scene.poller = Some(self.fetcher.long_poll(key, receipt.shard, receipt.slot));
             if let Cache::Land(land) = &mut scene.cache {
                 // Local changes from before that slot no longer arrive.
-                land.lost();
+                land.invalidate();
                 self.dirty.insert(key);
             }
         }
@@ -228,12 +228,12 @@ impl HubState {
             match &mut scene.cache {
                 Cache::Land(land) if scene.poller.is_none() && land.shard().is_none_or(&of) => {
                     scene.min_epoch = self.loss_epoch;
-                    land.lost();
+                    land.invalidate();
                     self.dirty.insert(*key);
                 }
                 Cache::Tiles(tiles) => {
                     scene.min_epoch = self.loss_epoch;
-                    tiles.lost();
+                    tiles.invalidate();
                     again.push(*key);
                 }
                 Cache::Land(_) => {}

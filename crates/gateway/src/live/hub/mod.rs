@@ -415,7 +415,7 @@ impl Scene {
         if let Some(poller) = self.poller.take() {
             poller.abort();
             if let Cache::Land(land) = &mut self.cache {
-                land.lost();
+                land.invalidate();
             }
         }
     }

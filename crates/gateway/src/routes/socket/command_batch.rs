@@ -50,15 +50,15 @@ impl CommandBatch {
 
     /// Purchases draw on one wallet, so they are submitted in the rounds that the SDK plans.
     async fn run_purchases(self, id: u32, all: Vec<(RequestNo, Command)>) {
-        let (numbers, mut command): (Vec<_>, Vec<_>) = all.into_iter().unzip();
+        let (numbers, mut commands): (Vec<_>, Vec<_>) = all.into_iter().unzip();
         let rounds = match self.sdk.player(self.player.as_str()) {
-            Ok(player) => player.share_out(&mut command).await,
-            Err(_) => [(0..command.len()).collect(), Vec::new()],
+            Ok(player) => player.share_out(&mut commands).await,
+            Err(_) => [(0..commands.len()).collect(), Vec::new()],
         };
         for round in rounds {
             let purchase = |nth: usize| {
                 let id = id.wrapping_add(u32::try_from(nth).unwrap_or(u32::MAX));
-                self.clone().run(id, numbers[nth], command[nth])
+                self.clone().run(id, numbers[nth], commands[nth])
             };
             round.into_iter().map(purchase).collect::<JoinSet<()>>().join_all().await;
         }

@@ -96,7 +96,7 @@ struct Session {
     player: Option<(PlayerName, ClientId)>,
     seen: Vec<(u32, u64)>,
     /// `seen` as a session.
-    initial_session: Arc<wire::Session>,
+    seen_at_hello: Arc<wire::Session>,
     /// The version of the rules in the welcome.
     rules: u32,
     mailbox: Arc<Mailbox>,
@@ -142,13 +142,13 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
     send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
     let player = player.map(|player| (player, idempotency::for_instance(player, &instance)));
     let rules = rules.version;
-    let mut initial_session = wire::Session::default();
+    let mut seen_at_hello = wire::Session::default();
     seen.truncate(MAX_SEEN);
     for (shard, slot) in &seen {
-        initial_session.saw(ShardId(*shard), Slot(*slot));
+        seen_at_hello.saw(ShardId(*shard), Slot(*slot));
     }
-    let initial_session = Arc::new(initial_session);
-    Ok(Session { app: app.clone(), client, player, seen, initial_session, rules, mailbox: Arc::default() })
+    let seen_at_hello = Arc::new(seen_at_hello);
+    Ok(Session { app: app.clone(), client, player, seen, seen_at_hello, rules, mailbox: Arc::default() })
 }
 
 impl Session {
@@ -181,7 +181,7 @@ impl Session {
                             return Close::refused(Problem::new(Kind::Late, silent));
                         }
                     };
-                    let decoded = match decode(&bytes) {
+                    let reply = match decode(&bytes) {
                         Ok(decoded) => self.handle(decoded, viewer, &answers_in, &mut in_flight).await,
                         Err(problem) => {
                             malformed += 1;
@@ -191,7 +191,7 @@ impl Session {
                             Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
                         }
                     };
-                    match decoded {
+                    match reply {
                         Some(answer) => send(socket, encode(&answer)).await,
                         None => Ok(()),
                     }
@@ -339,15 +339,15 @@ impl Session {
         let field = FieldId::new(request.x, request.y).map_err(Problem::bad_request)?;
         let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
         reserve(in_flight, 1)?;
-        let (sdk, answers, id, initial_session) =
-            (self.client.clone(), answers.clone(), request.id, self.initial_session.clone());
+        let (sdk, answers, id, seen_at_hello) =
+            (self.client.clone(), answers.clone(), request.id, self.seen_at_hello.clone());
         tokio::spawn(async move {
             let rules = sdk.rules();
             let mut read = sdk.field(field, options).await;
             // The SDK's session covers only this gateway. If the replica is behind what the client saw elsewhere, read strongly.
             if let Ok(FieldRead { receipt, .. }) = &read
                 && receipt.level == Level::Session
-                && !sdk.shows_all(&initial_session, client::Read::Field(field), &[*receipt])
+                && !sdk.shows_all(&seen_at_hello, client::Read::Field(field), &[*receipt])
             {
                 read = sdk.field(field, ReadOptions::strong()).await;
             }
