@@ -2,7 +2,7 @@
 
 use paxos::NodeId;
 use primitives::Millis;
-pub use shard::Mono;
+pub use shard::{MS, Micros, Mono};
 use std::collections::BTreeSet;
 
 /// One moment, as both clocks show it.
@@ -15,7 +15,7 @@ pub struct Now {
 }
 
 /// How far one machine's two clocks may diverge between two looks, in milliseconds.
-const APART_MS: u64 = 250;
+const MAX_DIVERGENCE_MS: u64 = 250;
 
 /// Watches whether both clocks advance together. If the wall clock jumps, because somebody set it or because a virtual machine was
 /// suspended and has noticed, nothing tells how much time has really passed.
@@ -28,15 +28,15 @@ impl Concord {
     /// Whether the clocks have diverged since the last look.
     fn is_broken(&mut self, now: Now) -> bool {
         let Some(last) = self.last.replace(now) else { return false };
-        let passed = Millis(last.wall.0.saturating_add(now.mono.since(last.mono) / 1_000));
-        now.wall.0.abs_diff(passed.0) > APART_MS
+        let passed = Millis(last.wall.0.saturating_add(now.mono.since(last.mono) / MS));
+        now.wall.0.abs_diff(passed.0) > MAX_DIVERGENCE_MS
     }
 }
 
 /// If the cluster's clocks jump by more than this, in milliseconds, log time follows them gradually.
-const SET_MS: u64 = 1_000;
+const MAX_STEP_MS: u64 = 1_000;
 /// While catching up, log time runs faster or slower than real time by one part in this many.
-const BENT: u64 = 16;
+const SLEW_DIVISOR: u64 = 16;
 
 /// Log time. It follows the clocks, but if most of them are set to another time at once, crops must neither ripen in that moment nor wait
 /// a day longer. (A node that has just started believes the clocks; no log's time goes back for it: see `shard::pace`.)
@@ -55,10 +55,10 @@ impl Steady {
         let same = self.heard == *heard;
         if let Some((at, before)) = self.last {
             let passed = now.since(at);
-            let bend = i64::try_from(passed / BENT).unwrap_or(i64::MAX);
+            let bend = i64::try_from(passed.0 / SLEW_DIVISOR).unwrap_or(i64::MAX);
             self.ahead -= self.ahead.clamp(-bend, bend);
-            let expected = before.plus(passed / 1_000);
-            if same && wall.0.abs_diff(expected.0) > SET_MS {
+            let expected = before.plus(passed / MS);
+            if same && wall.0.abs_diff(expected.0) > MAX_STEP_MS {
                 let set = wall.0.cast_signed().saturating_sub(expected.0.cast_signed());
                 self.ahead = self.ahead.saturating_add(set.saturating_mul(1_000));
             }
@@ -72,7 +72,7 @@ impl Steady {
     /// The log time now; `None` before the first look.
     fn shows(&self, now: Mono) -> Option<Millis> {
         let (at, wall) = self.last?;
-        let wall = wall.plus(now.since(at) / 1_000).0;
+        let wall = wall.plus(now.since(at) / MS).0;
         Some(Millis(wall.saturating_add_signed(-(self.ahead / 1_000))))
     }
 }

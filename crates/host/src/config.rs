@@ -1,5 +1,6 @@
 //! What a node starts from: its settings, and what its disk remembers.
 
+use crate::clock::Micros;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
 use placement::{Founding, KeyId, Lives, Past, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
@@ -48,25 +49,25 @@ pub struct HostConfig {
     pub map: ShardMap,
     /// The rule book that a shard with an empty log starts with.
     pub rules: RuleBook,
-    /// The interval between two probes of a peer, in microseconds.
-    pub probe_every: u64,
-    /// A peer that has not answered for this long is suspected, in microseconds.
-    pub election_timeout: u64,
-    /// A node supports another for this long at a time, in microseconds: a leader may answer alone for as long after it was last heard. It
+    /// The interval between two probes of a peer.
+    pub probe_every: Micros,
+    /// A peer that has not answered for this long is suspected.
+    pub election_timeout: Micros,
+    /// A node supports another for this long at a time: a leader may answer alone for as long after it was last heard. It
     /// should not be longer than the election time-out, or failover waits for both.
-    pub support: u64,
+    pub support: Micros,
     /// Whether leaders here may answer alone while they are supported. Without this every strong read asks a quorum, and nothing rests on
     /// clocks.
     pub leases: bool,
     /// No clock of the cluster runs fast or slow by more than this, in parts per million.
     pub clock_drift_ppm: u64,
-    /// How long after its start the node may still be bound by promises that it made before, in microseconds.
-    pub quarantine: u64,
+    /// How long after its start the node may still be bound by promises that it made before.
+    pub quarantine: Micros,
     /// The most bytes a second at which checkpoints are fetched from other nodes.
     pub snapshot_rate: u64,
-    /// How long after its last request, in microseconds, a checkpoint and the log behind it are kept for the node that fetches it: the
+    /// How long after its last request, a checkpoint and the log behind it are kept for the node that fetches it: the
     /// node may be cut off for a while, and a large checkpoint takes a while to install.
-    pub snapshot_kept: u64,
+    pub snapshot_kept: Micros,
     /// A shard is checkpointed after this many bytes of log.
     pub checkpoint_bytes: usize,
     /// The memory budget for the chunks of all replicas together, in bytes; cold chunks are evicted.
@@ -119,6 +120,6 @@ pub struct UpgradeConfig {
     pub born: FeatureLevel,
     /// Whether an operator holds the cluster at its level, as far as this node has heard.
     pub hold: Hold,
-    /// The cluster raises its level by itself once every node was heard and able for this long, in microseconds.
-    pub finalize_after: u64,
+    /// The cluster raises its level by itself once every node was heard and able for this long.
+    pub finalize_after: Micros,
 }

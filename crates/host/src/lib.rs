@@ -50,7 +50,7 @@ mod snapshots;
 #[cfg(test)]
 mod tests;
 
-pub use clock::{Mono, Now};
+pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
 pub use config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
 pub use effect::{Effect, LogRead, PartRead, StoredLevels, Write};

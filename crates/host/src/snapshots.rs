@@ -7,7 +7,7 @@
 //!
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::effect::{Effect, PartRead};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
@@ -25,12 +25,12 @@ pub(crate) const MAX_READS: usize = 8;
 /// How many checkpoints are given to other nodes at a time; a node that asks beyond that begins later. A store must be able to hold this
 /// many: if it dropped one for another before it was read to its end, the transfer would start over for ever.
 pub const MAX_SERVED: usize = 4;
-/// A node that has not asked for the next part for this long, in microseconds, no longer blocks others.
-const SERVED_FOR: u64 = 3 * PATIENCE;
-/// A part that has not arrived after this is asked for again, in microseconds.
-pub(crate) const PATIENCE: u64 = 2_000_000;
-/// If a part cannot be stored yet, it is tried again after this, in microseconds.
-pub(crate) const BUSY: u64 = 10_000;
+/// A node that has not asked for the next part for this long, no longer blocks others.
+const FETCHER_IDLE_TIMEOUT: Micros = Micros(3 * PART_TIMEOUT.0);
+/// A part that has not arrived after this is asked for again.
+pub(crate) const PART_TIMEOUT: Micros = Micros::from_secs(2);
+/// If a part cannot be stored yet, it is tried again after this.
+pub(crate) const STORE_RETRY_DELAY: Micros = Micros::from_ms(10);
 /// A part is asked for this many times; then another checkpoint may take this one's place until the replica asks again.
 pub(crate) const ATTEMPTS: u32 = 3;
 
@@ -125,8 +125,8 @@ pub(crate) struct Snapshots {
     reading: usize,
     /// The checkpoints given to other nodes, by shard and receiver.
     served: BTreeMap<(ShardId, NodeId), Served>,
-    /// How long a checkpoint is held after it was last asked for, in microseconds.
-    kept_for: u64,
+    /// How long a checkpoint is held after it was last asked for.
+    kept_for: Micros,
     /// The most bytes a second at which checkpoints are fetched.
     rate: u64,
     /// When the next part may be asked for.
@@ -138,7 +138,7 @@ pub(crate) struct Snapshots {
 
 impl Snapshots {
     /// `staged` is what the stores hold of partly fetched checkpoints; for `rate` and `kept_for`, see the fields.
-    pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: u64) -> Self {
+    pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: Micros) -> Self {
         let staged = staged.into_iter().map(|(shard, (slot, after))| (shard, Staged { slot, after, from: None }));
         Self { staged: staged.collect(), rate, kept_for, ..Self::default() }
     }
@@ -147,7 +147,7 @@ impl Snapshots {
     pub fn next_tick(&self) -> Option<Mono> {
         let ask = |pull: &Pull| match pull.step {
             Step::Due => Some(pull.at),
-            Step::Asked => Some(pull.at.plus(PATIENCE)),
+            Step::Asked => Some(pull.at.plus(PART_TIMEOUT)),
             Step::Enough => None,
         };
         if self.pulls.len() < MAX_PULLS && !self.waiting.is_empty() {
@@ -227,7 +227,7 @@ impl Snapshots {
                     let ask = PeerMessage::Pull { shard, slot: pull.slot, after: pull.after.clone() };
                     outbox.send(pull.from, ask);
                 }
-                Step::Asked if now >= pull.at.plus(PATIENCE) => {
+                Step::Asked if now >= pull.at.plus(PART_TIMEOUT) => {
                     pull.attempts += 1;
                     pull.step = Step::Due;
                     pull.at = now;
@@ -263,7 +263,8 @@ impl Snapshots {
     /// Node `to` asks for the next part of a checkpoint of `shard`, of which this node may have a replica.
     pub fn asked(&mut self, now: Mono, read: PartRead, has_replica: bool, outbox: &mut Outbox) {
         let PartRead { shard, to, slot, .. } = read;
-        let busy = self.served.values().filter(|served| !served.done && now.since(served.last) < SERVED_FOR).count();
+        let busy =
+            self.served.values().filter(|served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT).count();
         let is_new = !self.served.contains_key(&(shard, to));
         // (Two nodes' checkpoints of one slot may divide the same data into different pages, so nobody goes on where another node stopped.)
         let has_place = !is_new || slot.is_none() && busy < MAX_SERVED;
@@ -312,7 +313,7 @@ impl Snapshots {
         pull.after = part.pages.last().map(|(key, _)| key.clone()).or_else(|| part.after.clone());
         let bytes: usize = part.pages.iter().map(|(key, page)| key.len() + page.len()).sum();
         let takes = (bytes as u64).saturating_mul(1_000_000) / self.rate.max(1);
-        self.free_at = self.free_at.max(now).plus(takes);
+        self.free_at = self.free_at.max(now).plus(Micros(takes));
         pull.arrived = Some(part);
         pull.step = Step::Enough;
         if !pull.storing {
@@ -328,7 +329,7 @@ impl Snapshots {
         if part.last && !replicas.get_mut(shard).is_some_and(Replica::begin_install) {
             // The replica's own checkpoint is being written.
             pull.arrived = Some(part);
-            pull.store_at = now.plus(BUSY);
+            pull.store_at = now.plus(STORE_RETRY_DELAY);
             return;
         }
         debug_assert!(!pull.storing, "{shard}: parts are stored one by one");

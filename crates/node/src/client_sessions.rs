@@ -285,9 +285,9 @@ mod tests {
         let overdue = |clients: &mut ClientSessions, now| -> Vec<ConnId> {
             clients.overdue(Mono(now)).into_iter().map(|(conn, ..)| conn).collect()
         };
-        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT) - 1), []);
-        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT)), [silent]);
-        assert_eq!(overdue(&mut clients, 2 * micros(HELLO_TIMEOUT)), [late]);
-        assert_eq!(overdue(&mut clients, 9 * micros(HELLO_TIMEOUT)), []);
+        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT).0 - 1), []);
+        assert_eq!(overdue(&mut clients, micros(HELLO_TIMEOUT).0), [silent]);
+        assert_eq!(overdue(&mut clients, 2 * micros(HELLO_TIMEOUT).0), [late]);
+        assert_eq!(overdue(&mut clients, 9 * micros(HELLO_TIMEOUT).0), []);
     }
 }

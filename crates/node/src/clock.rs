@@ -1,6 +1,6 @@
 //! Reads the system's clocks, which the pure crates receive as values.
 
-use host::{Mono, Now};
+use host::{Micros, Mono, Now};
 use rustix::time::{ClockId, clock_gettime};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use world::Millis;
@@ -19,6 +19,6 @@ fn wall() -> Millis {
 }
 
 /// Converts to the unit of [`Mono`].
-pub fn micros(duration: Duration) -> u64 {
-    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+pub fn micros(duration: Duration) -> Micros {
+    Micros(u64::try_from(duration.as_micros()).unwrap_or(u64::MAX))
 }

@@ -171,10 +171,10 @@ mod tests {
                 return None;
             }
             assert_eq!(
-                (legacy.take_due(Mono(micros(POLL_DELAY) - 1)), legacy.next_due()),
-                (None, Some(Mono(micros(POLL_DELAY))))
+                (legacy.take_due(Mono(micros(POLL_DELAY).0 - 1)), legacy.next_due()),
+                (None, Some(Mono(micros(POLL_DELAY).0)))
             );
-            let (_, Request { id, body }) = legacy.take_due(Mono(micros(POLL_DELAY)))?;
+            let (_, Request { id, body }) = legacy.take_due(Mono(micros(POLL_DELAY).0))?;
             let (shard, _, level) = body.read()?;
             let receipt = Receipt { shard, node: NodeId(1), slot: applied, level, bound_ms: None };
             let mut answers = [Answer { id, body: AnswerBody::Read { reply: Reply::Player(None), receipt } }];

@@ -44,7 +44,7 @@ pub mod state;
 mod tests;
 
 pub use checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RestoreError, StoredCheckpoint, stored_genesis};
-pub use clock::Mono;
+pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::StepContext;
 pub use cross_shard::{Destination, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};

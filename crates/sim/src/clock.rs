@@ -1,48 +1,12 @@
 //! Virtual time, and each machine's drifting monotonic and wall clocks.
 
 use host::{Mono, Now};
+pub use shard::{MS, Micros, SECOND};
 use world::Millis;
 
 /// True simulated time since the run began. Nodes and clients see only their own [`Clock`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Time(pub Micros);
-
-/// A duration in microseconds.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Micros(pub u64);
-
-/// One millisecond.
-pub const MS: Micros = Micros(1_000);
-/// One second.
-pub const SECOND: Micros = Micros(1_000_000);
-
-impl Micros {
-    /// A number of milliseconds, for constants.
-    pub const fn from_ms(ms: u64) -> Self {
-        Self(ms * MS.0)
-    }
-}
-
-macro_rules! operators {
-    ($($trait:ident::$method:ident($a:ident: $left:ty, $b:ident: $right:ty) -> $output:ty = $result:expr;)*) => {$(
-        impl std::ops::$trait<$right> for $left {
-            type Output = $output;
-
-            fn $method(self, $b: $right) -> $output {
-                let $a = self;
-                $result
-            }
-        }
-    )*};
-}
-
-operators! {
-    Add::add(a: Micros, b: Micros) -> Micros = Micros(a.0 + b.0);
-    Sub::sub(a: Micros, b: Micros) -> Micros = Micros(a.0 - b.0);
-    Mul::mul(a: u64, b: Micros) -> Micros = Micros(a * b.0);
-    Div::div(a: Micros, b: u64) -> Micros = Micros(a.0 / b);
-    Div::div(a: Micros, b: Micros) -> u64 = a.0 / b.0;
-}
 
 /// About 12 days. Up to here the drift arithmetic does not overflow.
 const MAX_RUN_TIME: u64 = 1 << 40;

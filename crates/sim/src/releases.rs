@@ -72,7 +72,7 @@ impl LevelState {
         let founded_by = if releases == Releases::Newest { FeatureLevel::NEWEST } else { FeatureLevel::FIRST };
         let born = *self.founded_at.get_or_insert(founded_by);
         let hold = if releases == Releases::Held { Hold { number: 1, on: true } } else { self.hold };
-        let finalize_after = if let Releases::Mixed(after) = releases { after.0 } else { u64::MAX };
+        let finalize_after = if let Releases::Mixed(after) = releases { after } else { Micros::MAX };
         UpgradeConfig { program: reads.first_version().to_owned(), reads, data: self.data, born, hold, finalize_after }
     }
 

@@ -160,7 +160,7 @@ mod tests {
         let mut nodes = Nodes::serving(1, 1);
         let host = nodes.host(N1);
         let watch = Query::Changes { rect: rect(), seen: Some(Slot(u64::MAX)), wait_ms: 1_000 };
-        let now = at(crate::clock::Mono(3 * SECOND));
+        let now = at(crate::clock::Mono(3 * SECOND.0));
         for id in 1..=WAITING as u64 {
             let query = if id == 2 { watch.clone() } else { Query::View(rect()) };
             host.handle_request(now, CONN, Request { id, body: read(query) });

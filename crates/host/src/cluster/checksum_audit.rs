@@ -4,7 +4,7 @@
 //!
 //! Invariant: a difference is reported once, and stands until that node's checksums and this node's agree again.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use paxos::{NodeId, Slot};
@@ -14,8 +14,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::PeerMessage;
 use wire::{Checksum, ReplicaChecksums};
 
-/// How often checksums are sent, in microseconds.
-const EVERY: u64 = 10_000_000;
+/// How often checksums are sent.
+const AUDIT_INTERVAL: Micros = Micros::from_secs(10);
 /// How many checksums are sent for each shard: a member that has not applied the last slot can compare an earlier one.
 const TOLD: usize = 2;
 
@@ -39,7 +39,7 @@ impl ChecksumAudit {
         if now < self.next {
             return;
         }
-        self.next = now.plus(EVERY);
+        self.next = now.plus(AUDIT_INTERVAL);
         let mut told: BTreeMap<NodeId, Vec<(ShardId, Checksum)>> = BTreeMap::new();
         for &shard in leads {
             let Some(replica) = replicas.get(shard) else { continue };

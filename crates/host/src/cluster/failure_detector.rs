@@ -7,14 +7,14 @@
 //!
 //! Nothing in this module is needed for safety. The same probes also carry the messages of [`crate::leadership::lease_grants`] and [`crate::leadership::freshness`].
 
-use crate::clock::{Mono, Now};
+use crate::clock::{MS, Micros, Mono, Now};
 use paxos::{Incarnation, NodeId, QuorumSystem};
 use primitives::Millis;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::Word;
 
-/// The shortest time between a probe of a node and an extra one out of turn, in microseconds.
-const ASK_EVERY: u64 = 5_000;
+/// The shortest time between a probe of a node and an extra one out of turn.
+const MIN_PROBE_GAP: Micros = Micros::from_ms(5);
 
 /// What this node knows of another.
 #[derive(Debug, Default)]
@@ -31,7 +31,7 @@ struct Peer {
     /// Its wall clock, and when that reading arrived.
     wall: Option<(Millis, Mono)>,
     /// The time from the last probe that it answered to its answer.
-    round_trip: Option<u64>,
+    round_trip: Option<Micros>,
     /// When it was last probed.
     asked: Option<Mono>,
     /// The incarnation of its disk.
@@ -44,8 +44,8 @@ pub(crate) struct FailureDetector {
     me: NodeId,
     boot: u64,
     started: Mono,
-    probe_every: u64,
-    timeout: u64,
+    probe_every: Micros,
+    timeout: Micros,
     peers: BTreeMap<NodeId, Peer>,
     seq: u64,
     words: u64,
@@ -68,14 +68,14 @@ pub(crate) struct Changes {
 }
 
 impl FailureDetector {
-    /// The detector of node `me`, at its start number `boot`. Times are in microseconds. Probe numbers start after `first_probe`, which is
+    /// The detector of node `me`, at its start number `boot`. Probe numbers start after `first_probe`, which is
     /// random, so that no number is ever used twice, not even after the disk was replaced and starts count from one again. An answer to a
     /// probe from before a restart must not pass for an answer to a new one.
     pub fn new(
         me: NodeId,
         boot: u64,
         peers: impl IntoIterator<Item = NodeId>,
-        (probe_every, timeout): (u64, u64),
+        (probe_every, timeout): (Micros, Micros),
         first_probe: u64,
         now: Mono,
     ) -> Self {
@@ -125,7 +125,7 @@ impl FailureDetector {
     /// The number of an extra probe to send to `node`, unless it was probed a moment ago.
     pub fn ask(&mut self, now: Mono, node: NodeId) -> Option<u64> {
         let asked = self.peers.get(&node)?.asked;
-        if asked.is_some_and(|at| now.since(at) < ASK_EVERY) { None } else { self.insist(now, node) }
+        if asked.is_some_and(|at| now.since(at) < MIN_PROBE_GAP) { None } else { self.insist(now, node) }
     }
 
     /// The number of an extra probe to send to `node`, however recent the last one is.
@@ -201,7 +201,7 @@ impl FailureDetector {
     /// The median of the clocks of this node and of those it hears; the lower of the middle two if their number is even.
     pub fn median_wall(&self, now: Now) -> Millis {
         let heard = self.peers.iter().filter(|(node, _)| self.hears.contains(node));
-        let walls = heard.filter_map(|(_, peer)| peer.wall.map(|(wall, at)| wall.plus(now.mono.since(at) / 1_000)));
+        let walls = heard.filter_map(|(_, peer)| peer.wall.map(|(wall, at)| wall.plus(now.mono.since(at) / MS)));
         let mut walls: Vec<Millis> = walls.chain([now.wall]).collect();
         walls.sort_unstable();
         walls[(walls.len() - 1) / 2]
@@ -224,8 +224,8 @@ impl FailureDetector {
         self.peers.get(&node)?.boot
     }
 
-    /// The round-trip time of the last probe that `node` answered, in microseconds.
-    pub fn round_trip(&self, node: NodeId) -> Option<u64> {
+    /// The round-trip time of the last probe that `node` answered.
+    pub fn round_trip(&self, node: NodeId) -> Option<Micros> {
         self.peers.get(&node)?.round_trip
     }
 
@@ -255,7 +255,7 @@ impl FailureDetector {
     /// When the detector next needs to look at the clock.
     pub fn next_tick(&self) -> Mono {
         let silent = self.hears.iter().filter_map(|node| self.peers.get(node)?.heard).min();
-        silent.map_or(self.next_probe, |at| self.next_probe.min(at.plus(self.timeout + 1)))
+        silent.map_or(self.next_probe, |at| self.next_probe.min(at.plus(self.timeout + Micros(1))))
     }
 
     fn number(&mut self, now: Mono) -> u64 {
@@ -300,7 +300,14 @@ mod tests {
     const SECOND: u64 = 1_000_000;
 
     fn fabric(me: u32, boot: u64) -> FailureDetector {
-        FailureDetector::new(NodeId(me), boot, (1..=3).map(NodeId), (SECOND / 4, SECOND), boot * 1_000, Mono(0))
+        FailureDetector::new(
+            NodeId(me),
+            boot,
+            (1..=3).map(NodeId),
+            (Micros(SECOND / 4), Micros(SECOND)),
+            boot * 1_000,
+            Mono(0),
+        )
     }
 
     fn at(micros: u64, wall: u64) -> Now {
@@ -390,9 +397,9 @@ mod tests {
     fn a_node_is_asked_out_of_turn_only_now_and_then() {
         let mut one = fabric(1, 1);
         let first = one.ask(Mono(0), NodeId(2)).expect("nobody has asked it");
-        assert_eq!(one.ask(Mono(ASK_EVERY - 1), NodeId(2)), None);
-        assert_eq!(one.ask(Mono(ASK_EVERY), NodeId(2)), Some(first + 1));
-        assert_eq!(one.ask(Mono(ASK_EVERY), NodeId(9)), None, "a stranger");
+        assert_eq!(one.ask(Mono(MIN_PROBE_GAP.0 - 1), NodeId(2)), None);
+        assert_eq!(one.ask(Mono(MIN_PROBE_GAP.0), NodeId(2)), Some(first + 1));
+        assert_eq!(one.ask(Mono(MIN_PROBE_GAP.0), NodeId(9)), None, "a stranger");
     }
 
     #[test]
@@ -450,7 +457,10 @@ mod tests {
         let second = one.poll_probe(Mono(SECOND)).unwrap();
         assert_eq!((first, second), (1_001, 1_002));
         let (sent, changes) = one.on_heard(Mono(SECOND), NodeId(2), first, &two.word(at(0, 0)));
-        assert_eq!((sent, changes.back, one.round_trip(NodeId(2))), (Some(Mono(0)), vec![NodeId(2)], Some(SECOND)));
+        assert_eq!(
+            (sent, changes.back, one.round_trip(NodeId(2))),
+            (Some(Mono(0)), vec![NodeId(2)], Some(Micros(SECOND)))
+        );
         assert_eq!((one.boot(NodeId(2)), one.boot(NodeId(3)), one.heard().len()), (Some(1), None, 1));
         // An older answer does not make it silent.
         one.on_heard(Mono(SECOND), NodeId(2), second, &two.word(at(0, 0)));

@@ -4,7 +4,7 @@
 //! proposed must be applied in time. With each round of probes it tells the other nodes the result, so that every node knows what its
 //! clients would experience. Nothing in this module is needed for safety.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::BTreeMap;
@@ -24,7 +24,7 @@ struct Peer {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Health {
-    election_timeout: u64,
+    election_timeout: Micros,
     /// For each leader here that has work to do: a slot that it had to apply, and since when.
     busy: BTreeMap<ShardId, (Slot, Mono)>,
     /// The followers here whose leader does not list their shard as served: that leader, and since when.
@@ -37,7 +37,7 @@ pub(crate) struct Health {
 
 impl Health {
     /// `first_version` is random, so that no version is repeated after a restart.
-    pub fn new(election_timeout: u64, first_version: u64) -> Self {
+    pub fn new(election_timeout: Micros, first_version: u64) -> Self {
         Self {
             election_timeout,
             busy: BTreeMap::new(),
@@ -70,7 +70,7 @@ impl Health {
 
     /// Whether the leader of `shard`, which has applied this much, has been at one slot for two election time-outs.
     pub fn is_stuck(&self, now: Mono, shard: ShardId, applied: Slot) -> bool {
-        let patience = self.election_timeout.saturating_mul(2);
+        let patience = Micros(self.election_timeout.0.saturating_mul(2));
         self.busy.get(&shard).is_some_and(|(slot, since)| applied < *slot && now.since(*since) > patience)
     }
 

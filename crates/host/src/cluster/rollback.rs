@@ -15,7 +15,7 @@
 //!
 //! Invariant: a node votes only while no node that it can hear remembers a start that its disk has forgotten.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::config::BootRecords;
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
@@ -73,7 +73,7 @@ impl RollbackDetector {
     pub fn new(
         peers: BTreeSet<NodeId>,
         mut memories: BootRecords,
-        (now, patience): (Mono, u64),
+        (now, patience): (Mono, Micros),
         fallback: Start,
     ) -> Self {
         if memories.past.starts().is_empty() {

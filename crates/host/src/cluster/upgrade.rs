@@ -13,7 +13,7 @@
 //! Invariants: a node's data never goes back to an earlier level; the cluster's level is at most that of any node's data; data is at most
 //! at the level that its own program reads.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::config::UpgradeConfig;
 use crate::effect::StoredLevels;
 use crate::error::HostError;
@@ -52,7 +52,7 @@ pub(crate) struct Upgrade {
     me: NodeId,
     own: Standing,
     peers: BTreeMap<NodeId, Peer>,
-    finalize_after: u64,
+    finalize_after: Micros,
     /// The level to which every node could move, and since when all were heard and able.
     able: Option<(FeatureLevel, Mono)>,
     /// What the disk must remember.
@@ -172,7 +172,7 @@ impl Upgrade {
             _ => (target, now),
         });
         if let Some((target, _)) = self.able
-            && self.due_in(now) == Some(0)
+            && self.due_in(now) == Some(Micros::ZERO)
         {
             self.raise_data(target);
         }
@@ -232,7 +232,7 @@ impl Upgrade {
             cluster: self.own.cluster,
             target: readable.unwrap_or(self.own.reads).min(self.own.reads).max(self.wanted.data),
             held: self.wanted.hold.on,
-            due_ms: self.due_in(now).map(|micros| micros.div_ceil(1_000)),
+            due_ms: self.due_in(now).map(Micros::ceil_ms),
             nodes,
             behind,
         }
@@ -278,12 +278,12 @@ impl Upgrade {
         Ok(target)
     }
 
-    /// In how many microseconds the cluster will raise its level by itself; `None` if it will not as things are.
-    fn due_in(&self, now: Mono) -> Option<u64> {
+    /// The time until the cluster will raise its level by itself; `None` if it will not as things are.
+    fn due_in(&self, now: Mono) -> Option<Micros> {
         let (target, since) = self.able.filter(|_| !self.wanted.hold.on)?;
         // If no earlier program has ever run in the cluster, there is nothing to go back to.
         let new = self.wanted.born >= target && self.peers.values().all(|peer| peer.born() >= target);
-        Some(if new { 0 } else { self.finalize_after.saturating_sub(now.since(since)) })
+        Some(if new { Micros::ZERO } else { self.finalize_after - now.since(since).min(self.finalize_after) })
     }
 
     fn raise_data(&mut self, level: FeatureLevel) {

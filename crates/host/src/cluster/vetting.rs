@@ -6,15 +6,15 @@
 //!
 //! Invariant: only introductions and refusals pass over a connection that is not accepted.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use paxos::{Incarnation, NodeId};
 use placement::{KeyId, Past, WorldId};
 use primitives::FeatureLevel;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Introduction, PeerRefusal, Roster};
 
-/// A working controller surveys every node within this time, in microseconds, and sends it the latest roster.
-const SURVEYED_WITHIN: u64 = 3_000_000;
+/// A working controller surveys every node within this time, and sends it the latest roster.
+const MAX_POLL_GAP: Micros = Micros::from_secs(3);
 
 /// What this node knows, against which a peer is judged.
 pub(crate) struct Evidence<'a> {
@@ -165,11 +165,11 @@ impl Vetting {
         }
         // A node that joined while this one was down is in the controller's roster. Without a controller it gets the benefit of the
         // doubt: all the nodes that this one knows may have been replaced.
-        let has_steward = now.since(self.surveyed_at) <= SURVEYED_WITHIN;
+        let has_steward = now.since(self.surveyed_at) <= MAX_POLL_GAP;
         if !said.listed || !roster.nodes.contains_key(&me) || !has_steward {
             return accepted;
         }
-        if self.surveyed_at.since(*since) > SURVEYED_WITHIN {
+        if self.surveyed_at.since(*since) > MAX_POLL_GAP {
             Verdict::Refused(PeerRefusal::Stray)
         } else {
             Verdict::Pending

@@ -11,7 +11,7 @@ use wire::peer::ShardChange;
 use wire::{Change, Directory, DirectoryAnswer, JobReport, JobState, Order};
 
 /// What operators do by hand is known after this, in milliseconds, and nodes' clocks may differ by a part of it.
-const LATE: u64 = 5_000;
+const MANUAL_PLACEMENT_LAG_MS: u64 = 5_000;
 /// The most replicas that move at a time.
 const MOVES: usize = 256;
 /// The most fields in the shards that move at a time: until a replica has arrived, one node more does all the work of its shard.
@@ -242,7 +242,7 @@ impl ClusterView<'_> {
     /// late.)
     fn is_overruled(&self, job: &Job) -> bool {
         let placed = self.directory.is_left_alone().then(|| self.directory.by_hand());
-        job.task == Task::Rebalance && placed.is_some_and(|at| at.0 > job.begun.0 + LATE)
+        job.task == Task::Rebalance && placed.is_some_and(|at| at.0 > job.begun.0 + MANUAL_PLACEMENT_LAG_MS)
     }
 
     /// Plans what can begin now.

@@ -1,7 +1,7 @@
 //! Where the players are, and what follows from that and from the policy: from where a shard is led, and where its replicas are.
 
 use super::{Act, ClusterView, change};
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::directory::{Duty, Task};
 use placement::homes::{Chosen, Distances, better};
@@ -13,8 +13,8 @@ use wire::{Change, Directory, RegionReport};
 
 /// The most shards that get another home, a standby or a vote at a time.
 const AT_ONCE: usize = 16;
-/// A home that follows the players stays for at least this long, in microseconds.
-const SETTLED: u64 = 10_000_000;
+/// A home that follows the players stays for at least this long.
+const MIN_HOME_TENURE: Micros = Micros::from_secs(10);
 /// Where fewer requests than this came lately, nobody can tell where the players are.
 const EVIDENCE: u64 = 10;
 /// A request counts for this much at first.
@@ -22,8 +22,8 @@ const WEIGHT: u64 = 64;
 /// With every second it counts for less by this part.
 const FADING: u64 = 32;
 
-/// How busy a shard is follows from about so many microseconds.
-const LATELY: u64 = 60_000_000;
+/// How busy a shard is follows from about this much time.
+const RATE_WINDOW: Micros = Micros::from_secs(60);
 
 /// How much each shard was asked for lately, by region.
 type Weights = BTreeMap<ShardId, BTreeMap<String, u64>>;
@@ -39,7 +39,7 @@ struct Busy {
     at: Mono,
     /// When this controller first heard of it.
     since: Mono,
-    /// Commands in a thousand seconds, over as long as it is known, but at most [`LATELY`]. This outlasts a change of the leader, which
+    /// Commands in a thousand seconds, over as long as it is known, but at most [`RATE_WINDOW`]. This outlasts a change of the leader, which
     /// begins to count anew.
     pace: u64,
 }
@@ -103,13 +103,13 @@ impl Locality {
         let (leader, commands) = (view.leader, view.commands);
         let busy = self.busy.entry(view.shard).or_insert(Busy { leader, commands, at: now, since: now, pace: 0 });
         if busy.leader == leader && commands >= busy.commands {
-            let known = now.since(busy.since).min(LATELY);
+            let known = now.since(busy.since).min(RATE_WINDOW);
             let passed = now.since(busy.at).min(known);
-            if passed < LATELY / 60 {
+            if passed < RATE_WINDOW / 60 {
                 return;
             }
-            let pace = (commands - busy.commands).saturating_mul(1_000_000_000) / now.since(busy.at);
-            busy.pace = (busy.pace * (known - passed) + pace * passed) / known;
+            let pace = (commands - busy.commands).saturating_mul(1_000_000_000) / now.since(busy.at).0;
+            busy.pace = (busy.pace * (known - passed).0 + pace * passed.0) / known.0;
         }
         *busy = Busy { leader, commands, at: now, ..*busy };
     }
@@ -166,7 +166,7 @@ impl Locality {
             let view = cluster.shards.get(shard)?;
             let is_free = self.policies.of(*shard).home == Seat::Players
                 && homes.get(shard).is_none_or(|home| home.chosen != Chosen::Operator)
-                && self.settled.get(shard).is_none_or(|at| now.since(*at) >= SETTLED)
+                && self.settled.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
                 && !cluster.moves.contains_key(shard);
             if !is_free || from.values().sum::<u64>() < EVIDENCE * WEIGHT {
                 return None;

@@ -40,7 +40,7 @@ mod status_report;
 pub(crate) use requests::Reply;
 pub(crate) use status_report::status_report;
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
 use crate::replicas::Replicas;
 use crate::routing::RoutingTable;
@@ -58,23 +58,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, Surveyed};
 use wire::{Directory, Order, Roster, Unmet};
 
-/// A node's report counts for this long, in microseconds.
-const FRESH: u64 = 2_500_000;
-/// How often the nodes are asked while nothing is under way, in microseconds.
-const ASK_EVERY: u64 = 1_000_000;
-/// The time between two questions while one step leads to the next, in microseconds.
-const AGAIN: u64 = 50_000;
-/// Nodes are evened out only after the same ones have been up for this long, in microseconds.
-const CALM: u64 = 10_000_000;
-/// The time between two plans, in microseconds. (Nodes are asked that often while nothing is under way, and take longer to answer some times
+/// A node's report counts for this long.
+const REPORT_TTL: Micros = Micros::from_ms(2_500);
+/// How often the nodes are asked while nothing is under way.
+const IDLE_POLL_INTERVAL: Micros = Micros::from_secs(1);
+/// The time between two questions while one step leads to the next.
+const MIN_POLL_GAP: Micros = Micros::from_ms(50);
+/// Nodes are evened out only after the same ones have been up for this long.
+const STABLE_PERIOD: Micros = Micros::from_secs(10);
+/// The time between two plans. (Nodes are asked that often while nothing is under way, and take longer to answer some times
 /// than others.)
-const PLAN_EVERY: u64 = ASK_EVERY - 100_000;
-/// The time after a plan that found nothing to do, in microseconds: in a large cluster a plan takes long enough to hold up claims.
-const REST: u64 = 10_000_000;
+const PLAN_INTERVAL: Micros = Micros(IDLE_POLL_INTERVAL.0 - 100_000);
+/// The time after a plan that found nothing to do: in a large cluster a plan takes long enough to hold up claims.
+const IDLE_PLAN_INTERVAL: Micros = Micros::from_secs(10);
 /// With no more shards than this, the next step does not wait for the next heartbeat, nor the next move for the next regular plan.
 const FEW: usize = 1_024;
-/// A move to a node that is silent for this long, in microseconds, is given up.
-const PATIENCE: u64 = 30_000_000;
+/// A move to a node that is silent for this long, is given up.
+const MOVE_TARGET_TIMEOUT: Micros = Micros::from_secs(30);
 
 /// The state of the directory's shard, if this node leads that shard and so runs the controller.
 pub(crate) fn led_directory<'a>(routing: &RoutingTable, replicas: &'a Replicas) -> Option<&'a State> {
@@ -178,11 +178,11 @@ impl Controller {
         self.view(now, directory).unmet(self.players.policies(), self.founded.1)
     }
 
-    /// The replicas of a node that is silent for this long are replaced, in microseconds.
-    fn replace_after(&self) -> u64 {
+    /// The replicas of a node that is silent for this long are replaced.
+    fn replace_after(&self) -> Micros {
         match self.policy.replace_after_s.unwrap_or(ClusterPolicy::REPLACE_AFTER_S) {
-            0 => u64::MAX,
-            seconds => seconds.saturating_mul(1_000_000),
+            0 => Micros::MAX,
+            seconds => Micros::from_secs(seconds),
         }
     }
 
@@ -196,9 +196,9 @@ impl Controller {
 
     /// Whether to ask the nodes again: at each heartbeat while something is under way, and otherwise now and then.
     pub fn is_due(&self, now: Mono, busy: bool) -> bool {
-        let is_early = !self.awaited.is_empty() && now < self.asked_at.plus(AGAIN);
+        let is_early = !self.awaited.is_empty() && now < self.asked_at.plus(MIN_POLL_GAP);
         let is_next = self.next_ask().is_some_and(|at| now >= at);
-        !is_early && (busy || is_next || now >= self.asked_at.plus(ASK_EVERY))
+        !is_early && (busy || is_next || now >= self.asked_at.plus(IDLE_POLL_INTERVAL))
     }
 
     /// When to ask the nodes again without waiting for a heartbeat.
@@ -252,7 +252,7 @@ impl Controller {
         if acts != self.last.0 {
             self.last = (acts.clone(), now);
         }
-        let pause = AGAIN.max(now.since(self.last.1) / 2);
+        let pause = MIN_POLL_GAP.max(now.since(self.last.1) / 2);
         self.again_at = (!acts.is_empty() && self.shards.len() <= FEW).then(|| now.plus(pause));
         acts
     }
@@ -260,12 +260,12 @@ impl Controller {
     fn next_acts(&mut self, now: Mono, directory: &Directory) -> Vec<Act> {
         self.look(now, directory);
         let mut acts = self.tell(directory);
-        let is_gone = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > PATIENCE);
+        let is_gone = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > MOVE_TARGET_TIMEOUT);
         let (cluster, next) = self.view(now, directory).carry_on(is_gone);
         acts.extend(next);
         acts.extend(cluster.reshape());
-        let calm = now.since(self.calm_since) > CALM;
-        if now < self.planned_at.plus(PLAN_EVERY) {
+        let calm = now.since(self.calm_since) > STABLE_PERIOD;
+        if now < self.planned_at.plus(PLAN_INTERVAL) {
             if cluster.moves.len() < directory.moves().len() && cluster.shards.len() <= FEW {
                 acts.extend(cluster.begin_moves(calm));
             }
@@ -278,17 +278,17 @@ impl Controller {
         acts.extend((!homes.is_empty()).then(|| Act::Order(Order::Homes(homes.clone()))));
         acts.extend(self.players.add_readers(&cluster));
         acts.extend(self.players.fit_voters(&cluster));
-        let is_down = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > FRESH);
+        let is_down = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
         let (fits, fitting) = self.players.fit_quorums(&cluster, (calm, self.policy.book.is_some()), is_down);
         acts.extend(fits);
-        let is_due = cluster.shards.len() <= FEW || now >= self.unmet.0.plus(REST);
+        let is_due = cluster.shards.len() <= FEW || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);
         let unmet = is_due.then(|| cluster.unmet(self.players.policies(), self.founded.1));
         let homes_at = directory.homes().values().map(|home| home.since).max().unwrap_or_default();
         if directory.is_busy() || now >= self.rests_until || homes_at > self.homes_at {
             let begun = cluster.begin_moves(calm);
             self.homes_at = homes_at;
             // (What changes once it is calm need not wait for longer.)
-            let rest = if calm { now.plus(REST) } else { self.calm_since.plus(CALM) };
+            let rest = if calm { now.plus(IDLE_PLAN_INTERVAL) } else { self.calm_since.plus(STABLE_PERIOD) };
             self.rests_until = if begun.is_empty() { rest } else { now };
             acts.extend(begun);
         }
@@ -303,18 +303,18 @@ impl Controller {
 
     /// Notices which nodes are up.
     fn look(&mut self, now: Mono, directory: &Directory) {
-        self.reports.retain(|_, (at, _)| now.since(*at) <= FRESH);
-        self.shards.retain(|_, (at, _)| now.since(*at) <= FRESH);
+        self.reports.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
+        self.shards.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         let up: BTreeSet<NodeId> = self.reports.keys().copied().filter(|node| !directory.was_removed(*node)).collect();
         self.silent.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
         for &node in directory.nodes().keys().filter(|node| !up.contains(node)) {
             self.silent.entry(node).or_insert(now);
         }
         // (At first, nodes come up only because nobody has asked them before.)
-        if self.since.is_some_and(|since| now.since(since) > FRESH) {
+        if self.since.is_some_and(|since| now.since(since) > REPORT_TTL) {
             self.back.extend(up.difference(&self.up).map(|node| (*node, now)));
         }
-        self.back.retain(|node, at| up.contains(node) && now.since(*at) <= CALM);
+        self.back.retain(|node, at| up.contains(node) && now.since(*at) <= STABLE_PERIOD);
         if up != self.up {
             (self.up, self.calm_since) = (up, now);
         }

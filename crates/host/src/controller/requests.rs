@@ -1,7 +1,7 @@
 //! Answers operators' requests about jobs, placement and the policy, or turns them into orders for the directory.
 
 use super::{Controller, record, split_merge};
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
 use placement::directory::{Ending, Job, Task};
 use placement::planner::{Limits, Plan};
@@ -11,8 +11,8 @@ use shard::game::check_rules_version;
 use shard::state::State;
 use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet, Why};
 
-/// A new controller has heard of every leader after this, in microseconds, if there is one in each shard.
-const GATHERING: u64 = 5_000_000;
+/// A new controller has heard of every leader after this, if there is one in each shard.
+const WARM_UP_PERIOD: Micros = Micros::from_secs(5);
 /// The refusal of a request that will be possible in a moment.
 const RETRY_SOON: Refusal = Refusal::Overloaded { retry_after_ms: 100 };
 
@@ -69,7 +69,7 @@ impl Controller {
             ask,
             DirectoryAsk::Begin(_) | DirectoryAsk::Move(..) | DirectoryAsk::Home(..) | DirectoryAsk::ApplyPolicy { .. }
         );
-        let is_new = self.since.is_none_or(|since| now.since(since) < GATHERING);
+        let is_new = self.since.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =
             self.reports.keys().all(|node| directory.nodes().contains_key(node) || directory.was_removed(*node));
         concerns_shards

@@ -1,6 +1,6 @@
 //! Builds a node's answer to the controller's status poll. Every node does this, whether or not it runs the controller.
 
-use crate::clock::Mono;
+use crate::clock::{MS, Mono};
 use crate::cluster::Cluster;
 use crate::leadership::Leadership;
 use crate::replicas::Replicas;
@@ -39,10 +39,10 @@ pub(crate) fn status_report(now: Mono, cluster: &Cluster, replicas: &Replicas, l
         .roster()
         .nodes
         .keys()
-        .filter_map(|&node| Some((other_region(node)?, cluster.detector().round_trip(node)?)));
+        .filter_map(|&node| Some((other_region(node)?, cluster.detector().round_trip(node)?.0)));
     let ages = replicas.iter().take(STALENESS_SAMPLE).filter_map(|(shard, replica)| {
         let region = other_region(replica.leader()?)?;
-        Some((region, now.since(leadership.freshness().proven(shard, replica.applied())?) / 1_000))
+        Some((region, now.since(leadership.freshness().proven(shard, replica.applied())?) / MS))
     });
     Surveyed {
         location: cluster.location().clone(),

@@ -7,11 +7,10 @@ use placement::directory::{Job, Move, Reason, Task};
 use placement::policy::PolicyEntry;
 use placement::{Deciding, JobId, Location, PolicyBook, Survive};
 use primitives::Bucket;
+use shard::SECOND;
 use wire::peer::Asked;
 use wire::{Change, JobReport, JobState};
 use wire::{DirectoryAnswer, DirectoryAsk};
-
-const SECOND: u64 = 1_000_000;
 
 /// A directory, its controller, and the shards as their leaders would report them.
 struct World {
@@ -748,7 +747,7 @@ fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
     assert_eq!(world.controller.next_ask(), None, "nothing is under way");
     world.begin(Task::Drain(NodeId(1)));
     world.pass(1);
-    let soon = Some(world.now.plus(AGAIN));
+    let soon = Some(world.now.plus(MIN_POLL_GAP));
     assert_eq!(world.controller.next_ask(), soon);
     world.controller.orders = 1;
     assert_eq!(world.controller.next_ask(), None, "the next step would not know of that order");
@@ -759,5 +758,5 @@ fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
         world.controller.next_ask().is_none() && !world.controller.is_due(world.now, true),
         "it is about to answer"
     );
-    assert!(world.controller.is_due(world.now.plus(AGAIN), true));
+    assert!(world.controller.is_due(world.now.plus(MIN_POLL_GAP), true));
 }

@@ -3,16 +3,16 @@
 //! Invariants: a checkpoint is never ahead of its durable log, or a crash would leave a hole in the log (slots that the replica has
 //! applied but cannot send to a peer that lacks them); the part that the log may forget only grows.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::replicas::Replicas;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use shard::{CheckpointDelta, Replica};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A shard is checkpointed no more often than this, in microseconds: a busy shard changes the same chunks over and over, and each
+/// A shard is checkpointed no more often than this: a busy shard changes the same chunks over and over, and each
 /// checkpoint is a durable write.
-const CUT_EVERY: u64 = 1_000_000;
+const MIN_CHECKPOINT_INTERVAL: Micros = Micros::from_secs(1);
 /// The interval is ignored once this many times the usual amount of log has built up: a restart would have to replay it.
 const MUCH: usize = 8;
 /// This many checkpoints may be under way whatever their size: while one is written, the next is made.
@@ -87,7 +87,7 @@ impl Checkpoints {
     /// `replica` has been stepped. If `needed` is set, other nodes still need its log after that slot.
     pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
         let (uncut, enough) = (replica.bytes_since_delta(), self.enough(shard));
-        let rested = || self.cut_at.get(&shard).is_none_or(|at| now.since(*at) >= CUT_EVERY);
+        let rested = || self.cut_at.get(&shard).is_none_or(|at| now.since(*at) >= MIN_CHECKPOINT_INTERVAL);
         if uncut >= enough && (uncut / MUCH >= enough || rested()) || replica.has_unstored_range_change() {
             self.due.insert(shard);
         }

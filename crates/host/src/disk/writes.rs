@@ -2,7 +2,7 @@
 //!
 //! Invariants: writes become durable in the order of their ids; a message that waits for a write leaves only after it.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::effect::Write;
 use crate::outbox::Outbox;
 use paxos::{Message, NodeId, Record, Token};
@@ -35,8 +35,8 @@ struct Writing {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Writes {
-    /// A disk that has not finished a write after this long counts as stuck, in microseconds.
-    patience: u64,
+    /// A disk that has not finished a write after this long counts as stuck.
+    patience: Micros,
     under_way: VecDeque<Writing>,
     /// The records that this turn adds.
     records: Vec<(ShardId, Record)>,
@@ -49,7 +49,7 @@ pub(crate) struct Writes {
 
 impl Writes {
     /// No writes yet; for `patience`, see the field.
-    pub fn new(patience: u64) -> Self {
+    pub fn new(patience: Micros) -> Self {
         Self {
             patience,
             under_way: VecDeque::new(),

@@ -1,7 +1,7 @@
 //! Read-only answers to the driver's questions: readiness, why the node does not serve, and the figures for its metrics.
 
 use super::Host;
-use crate::clock::{Mono, Now};
+use crate::clock::{Micros, Mono, Now};
 use crate::cluster::DiskDoubt;
 use paxos::{NodeId, Slot};
 use placement::{Founding, Lives, ReadLevels, ShardId, WorldId};
@@ -10,8 +10,8 @@ use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{PeerRefusal, Receipt, UpgradeReport};
 
-/// How long clients wait for a node that does not know for certain how the cluster was founded, in microseconds.
-const PATIENCE: u64 = 10_000_000;
+/// How long clients wait for a node that does not know for certain how the cluster was founded.
+const FOUNDING_WAIT: Micros = Micros::from_secs(10);
 
 /// The state of a node at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -65,12 +65,12 @@ pub struct PeerStatus {
     pub node: NodeId,
     /// Whether it has answered recently.
     pub heard: bool,
-    /// The round-trip time of its last answer, in microseconds.
-    pub round_trip: Option<u64>,
+    /// The round-trip time of its last answer.
+    pub round_trip: Option<Micros>,
     /// How many slots it lacks, in the shard led here in which it lacks most.
     pub lag: u64,
-    /// How much longer its promise supports leaders here, in microseconds.
-    pub support: u64,
+    /// How much longer its promise supports leaders here.
+    pub support: Micros,
 }
 
 /// The state of one replica.
@@ -98,8 +98,8 @@ pub struct ReplicaStatus {
     pub waiting_reads: usize,
     /// Watchers waiting for a change.
     pub watchers: usize,
-    /// How much longer it may answer strong reads alone, in microseconds; 0 if it may not.
-    pub lease: u64,
+    /// How much longer it may answer strong reads alone; zero if it may not.
+    pub lease: Micros,
     /// How many slots its slowest voter lacks, if it leads.
     pub lag: u64,
 }
@@ -233,7 +233,7 @@ impl Host {
     /// Whether clients may be welcomed: they believe the first node that tells them which world this is. (With nodes of the first release
     /// the founding never becomes certain, so clients are welcomed after a while in any case.)
     pub fn may_welcome(&self, now: Mono) -> bool {
-        self.cluster.agreement().is_certain() || now.since(self.cluster.detector().started()) >= PATIENCE
+        self.cluster.agreement().is_certain() || now.since(self.cluster.detector().started()) >= FOUNDING_WAIT
     }
 
     /// What this node remembers of the others' starts.
@@ -378,7 +378,7 @@ impl Host {
                 .groups()
                 .map(|groups| groups.first().is_some_and(|most| !most.contains(&self.cluster.me()))),
             short: self.replicas.iter().filter(|(_, replica)| is_short(replica)).count(),
-            leases: shards.iter().filter(|shard| shard.lease > 0).count(),
+            leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
             writes: self.disk.writes().len(),
             cuts: self.disk.checkpoints().len(),
@@ -400,7 +400,7 @@ impl Host {
             heard: self.cluster.detector().hears(now.mono, node),
             round_trip: self.cluster.detector().round_trip(node),
             lag: led.filter_map(|replica| replica.paxos().lag(node)).max().unwrap_or(0),
-            support: self.leadership.grants().held(node).map_or(0, |(_, until)| until.since(now.mono)),
+            support: self.leadership.grants().held(node).map_or(Micros::ZERO, |(_, until)| until.since(now.mono)),
         }
     }
 
@@ -418,7 +418,7 @@ impl Host {
             queued: replica.queued(),
             waiting_reads: replica.waiting_reads(),
             watchers: replica.watchers(),
-            lease: self.lease_until(shard).map_or(0, |until| until.since(now.mono)),
+            lease: self.lease_until(shard).map_or(Micros::ZERO, |until| until.since(now.mono)),
             lag: paxos.quorum().voters().iter().filter_map(|voter| paxos.lag(*voter)).max().unwrap_or(0),
         }
     }

@@ -13,6 +13,7 @@ mod stepping;
 mod subscription;
 
 use super::*;
+use crate::clock::Micros;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at};
 use paxos::{NodeId, Slot};
 use wire::{AnswerBody, Level, Query, RequestBody};
@@ -64,7 +65,7 @@ fn messages_that_nobody_has_heard_are_repeated_after_as_long_as_between_two_prob
     assert_eq!(nodes.host(leader).restless(), Some(SHARD));
     assert_eq!(nodes.host(leader).next_tick(), asked.plus(250 * MS));
     nodes.cut_off.clear();
-    nodes.pass(100 * MS - 1);
+    nodes.pass(100 * MS - Micros(1));
     assert!(nodes.host(leader).restless().is_some());
     nodes.pass(SECOND);
     assert_eq!((nodes.host(leader).restless(), nodes.answer(1).is_some()), (None, true));
@@ -79,9 +80,9 @@ fn a_watermark_that_nothing_carries_along_leaves_after_a_moment() {
     let slot = applied(&mut nodes, leader);
     assert_eq!(applied(&mut nodes, follower), slot.prev());
     assert_eq!(nodes.host(leader).next_tick(), nodes.now.plus(5 * MS));
-    nodes.pass(5 * MS - 1);
+    nodes.pass(5 * MS - Micros(1));
     assert_eq!(applied(&mut nodes, follower), slot.prev());
-    nodes.pass(1);
+    nodes.pass(Micros(1));
     assert_eq!(applied(&mut nodes, follower), slot);
 }
 
@@ -97,9 +98,9 @@ fn waiting_reads_and_watchers_are_looked_at_in_time() {
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "whatever else it was woken for");
     nodes.pass(25 * MS);
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "it waits on");
-    nodes.pass(225 * MS - 1);
+    nodes.pass(225 * MS - Micros(1));
     assert_eq!(nodes.answer(bounded), None);
-    nodes.pass(1);
+    nodes.pass(Micros(1));
     assert!(matches!(nodes.answer(bounded), Some(AnswerBody::Refused(_))), "{:?}", nodes.answers);
 
     let (mut nodes, _, follower) = one_shard();
@@ -123,9 +124,9 @@ fn a_disk_that_stands_still_for_a_time_out_costs_the_leadership() {
     nodes.register(leader, SHARD);
     nodes.settle();
     let since = nodes.now;
-    nodes.pass(SECOND - 1);
+    nodes.pass(SECOND - Micros(1));
     assert_eq!((nodes.host(leader).leads(), nodes.host(leader).next_tick()), (1, since.plus(SECOND)));
-    nodes.pass(1);
+    nodes.pass(Micros(1));
     assert_eq!(nodes.host(leader).leads(), 0);
     nodes.pass(SECOND);
     assert!(nodes.leader(SHARD).is_some_and(|next| next != leader));

@@ -4,7 +4,7 @@
 //! shards that lose their leader at one moment stand at one moment, so a dead node's shards move in one coalesced round instead of a duel
 //! each. A failed attempt is repeated after a random delay that doubles each time, which ends the duels that happen all the same.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use placement::ShardId;
 use rand_core::Rng;
 use rand_xoshiro::Xoshiro256PlusPlus;
@@ -16,7 +16,7 @@ const MAX_DOUBLINGS: u32 = 3;
 /// The leaderless shards, and when each may stand for election.
 #[derive(Debug)]
 pub(crate) struct ElectionTimers {
-    timeout: u64,
+    timeout: Micros,
     rng: Xoshiro256PlusPlus,
     /// The last random number, and the moment for which it was drawn.
     drawn: Option<(Mono, u64)>,
@@ -31,8 +31,8 @@ struct Waiting {
 }
 
 impl ElectionTimers {
-    /// No shard waits yet; `timeout` is in microseconds.
-    pub fn new(timeout: u64, rng: Xoshiro256PlusPlus) -> Self {
+    /// No shard waits yet.
+    pub fn new(timeout: Micros, rng: Xoshiro256PlusPlus) -> Self {
         Self { timeout, rng, drawn: None, waiting: BTreeMap::new(), due: BTreeSet::new() }
     }
 
@@ -85,7 +85,7 @@ impl ElectionTimers {
             && due <= now
         {
             let attempts = self.waiting.get(&shard).map_or(0, |waiting| waiting.attempts) + 1;
-            let longest = self.timeout << attempts.min(MAX_DOUBLINGS);
+            let longest = Micros(self.timeout.0 << attempts.min(MAX_DOUBLINGS));
             let delay = longest / 4 + self.random(now, longest / 2);
             self.schedule(shard, now.plus(delay), attempts);
             shards.push(shard);
@@ -103,12 +103,12 @@ impl ElectionTimers {
         self.due.first().map(|&(due, _)| due)
     }
 
-    fn delay(&mut self, now: Mono, rank: usize) -> u64 {
+    fn delay(&mut self, now: Mono, rank: usize) -> Micros {
         let rank = u64::try_from(rank).unwrap_or(u64::MAX);
         match rank {
             // This leaves time for a candidate that has this node's promise to announce that it leads.
             0 => self.random(now, self.timeout / 16),
-            _ => rank.saturating_mul(self.timeout / 2) + self.random(now, self.timeout / 8),
+            _ => Micros(rank.saturating_mul(self.timeout.0 / 2)) + self.random(now, self.timeout / 8),
         }
     }
 
@@ -120,13 +120,13 @@ impl ElectionTimers {
     }
 
     /// A random number below `below`, from bits that are the same for everything decided at one moment.
-    fn random(&mut self, now: Mono, below: u64) -> u64 {
+    fn random(&mut self, now: Mono, below: Micros) -> Micros {
         let bits = match self.drawn {
             Some((moment, bits)) if moment == now => bits,
             _ => self.rng.next_u64(),
         };
         self.drawn = Some((now, bits));
-        bits.checked_rem(below).unwrap_or(0)
+        Micros(bits.checked_rem(below.0).unwrap_or(0))
     }
 }
 
@@ -139,7 +139,7 @@ mod tests {
     const SHARD: ShardId = ShardId(1);
 
     fn elections() -> ElectionTimers {
-        ElectionTimers::new(SECOND, Xoshiro256PlusPlus::seed_from_u64(7))
+        ElectionTimers::new(Micros(SECOND), Xoshiro256PlusPlus::seed_from_u64(7))
     }
 
     #[test]
@@ -164,7 +164,7 @@ mod tests {
             }
             for _ in 0..3 {
                 let due = elections.next_tick().expect("they wait");
-                dues.insert(due.since(now));
+                dues.insert(due.since(now).0);
                 assert_eq!(elections.poll_due(due), shards);
             }
             for shard in &shards {
@@ -181,7 +181,7 @@ mod tests {
         let (mut now, mut waits) = (Mono(0), Vec::new());
         for _ in 0..12 {
             let due = elections.next_tick().expect("it waits until it has a leader");
-            waits.push(due.since(now));
+            waits.push(due.since(now).0);
             now = due;
             assert_eq!(elections.poll_due(now), [SHARD]);
         }
@@ -203,7 +203,7 @@ mod tests {
             range(|elections, now| {
                 elections.found(SHARD);
                 elections.lost(now, SHARD, rank);
-                elections.next_tick().unwrap().since(now)
+                elections.next_tick().unwrap().since(now).0
             })
         };
         assert_eq!([wait(0), wait(1), wait(2), wait(4)], [(0, 3), (32, 39), (64, 71), (128, 135)]);
@@ -219,7 +219,7 @@ mod tests {
                     now = elections.next_tick().unwrap();
                     assert_eq!(elections.poll_due(now), [SHARD]);
                 }
-                elections.next_tick().unwrap().since(now)
+                elections.next_tick().unwrap().since(now).0
             })
         };
         assert_eq!([wait(1), wait(2), wait(3), wait(4)], [(32, 95), (64, 191), (128, 383), (128, 383)]);
@@ -263,6 +263,6 @@ mod tests {
             elections.poll_due(now);
         }
         elections.forgive(now, SHARD, 0);
-        assert_eq!(elections.poll_due(now.plus(SECOND / 16)), [SHARD]);
+        assert_eq!(elections.poll_due(now.plus(Micros(SECOND / 16))), [SHARD]);
     }
 }

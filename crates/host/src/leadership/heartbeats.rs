@@ -2,7 +2,7 @@
 //! watermarks of all shards that the answering node leads.
 
 use super::Leadership;
-use crate::clock::{Mono, Now};
+use crate::clock::{Micros, Mono, Now};
 use crate::cluster::Cluster;
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
@@ -32,7 +32,7 @@ impl Leadership {
 
     /// `from` answers a probe that was sent at `sent`.
     pub fn handle_probe_answer(&mut self, from: NodeId, sent: Mono, answer: &Heard, replicas: &mut Replicas) {
-        if self.grants.got(from, (answer.epoch, answer.length), sent) {
+        if self.grants.got(from, (answer.epoch, Micros(answer.length)), sent) {
             // Acknowledgements under the earlier epoch are void, so the leaders here must ask for new ones.
             replicas.wake(self.leads().iter().copied());
         }
@@ -81,7 +81,7 @@ impl Leadership {
             let is_member =
                 |shard| replicas.get(shard).is_none_or(|replica| replica.paxos().configuration().contains(node));
             let cover = watermarks.since(node, known, is_member);
-            let (epoch, length) = grants.give(now.mono, node);
+            let (epoch, Micros(length)) = grants.give(now.mono, node);
             outbox.send(
                 node,
                 PeerMessage::Heard(Heard { seq, word: cluster.heartbeat_header(now), epoch, length, cover }),

@@ -18,7 +18,7 @@
 //! The idea of supporting nodes instead of holding a lease per group is `CockroachDB`'s (leader leases on store liveness, 2024). There the
 //! supported store counts the epoch. Here the supporting node does, so ending one costs one pair of nodes their leases and no other.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use std::collections::BTreeMap;
 use wire::peer::Epoch;
@@ -37,7 +37,7 @@ struct Given {
 #[derive(Debug)]
 pub(crate) struct LeaseGrants {
     first: Epoch,
-    length: u64,
+    length: Micros,
     /// The greatest error of any clock; `None` if no promise is relied on.
     drift_ppm: Option<u64>,
     /// Until then a promise from before the restart may stand.
@@ -50,16 +50,16 @@ pub(crate) struct LeaseGrants {
 }
 
 /// How much of a promise is safe to use if the clocks of both nodes may be off by up to `drift_ppm`.
-pub fn usable(length: u64, drift_ppm: u64) -> u64 {
+pub fn usable(length: Micros, drift_ppm: u64) -> Micros {
     let wide =
-        u128::from(length) * u128::from(1_000_000_u64.saturating_sub(drift_ppm)) / u128::from(1_000_000 + drift_ppm);
-    u64::try_from(wide).expect("not more than the length")
+        u128::from(length.0) * u128::from(1_000_000_u64.saturating_sub(drift_ppm)) / u128::from(1_000_000 + drift_ppm);
+    Micros(u64::try_from(wide).expect("not more than the length"))
 }
 
 impl LeaseGrants {
     /// A node at its start number `boot` that gives support for `length` at a time and trusts all clocks to within `drift_ppm`. It may
     /// have given promises before that stand until `quarantine`.
-    pub fn new(boot: u64, length: u64, drift_ppm: u64, quarantine: Mono) -> Self {
+    pub fn new(boot: u64, length: Micros, drift_ppm: u64, quarantine: Mono) -> Self {
         Self {
             first: Epoch(boot << 32),
             length,
@@ -77,7 +77,7 @@ impl LeaseGrants {
     }
 
     /// Promises `node` support from `now` on; returns the epoch and the length to name.
-    pub fn give(&mut self, now: Mono, node: NodeId) -> (Epoch, u64) {
+    pub fn give(&mut self, now: Mono, node: NodeId) -> (Epoch, Micros) {
         let (length, until) = (self.length, now.plus(self.length));
         let given = self.given(now, node);
         given.until = given.until.max(until);
@@ -123,11 +123,11 @@ impl LeaseGrants {
 
     /// `node` promises this node support for `length` under `epoch`, in its answer to a probe sent at `sent`. Returns whether the epoch
     /// has changed.
-    pub fn got(&mut self, node: NodeId, (epoch, length): (Epoch, u64), sent: Mono) -> bool {
+    pub fn got(&mut self, node: NodeId, (epoch, length): (Epoch, Micros), sent: Mono) -> bool {
         if sent < self.trusted_from {
             return false;
         }
-        let until = sent.plus(self.drift_ppm.map_or(0, |drift_ppm| usable(length, drift_ppm)));
+        let until = sent.plus(self.drift_ppm.map_or(Micros::ZERO, |drift_ppm| usable(length, drift_ppm)));
         let before = self.got.get(&node).copied();
         self.got.insert(node, before.map_or((epoch, until), |before| before.max((epoch, until))));
         before.is_none_or(|(before, _)| epoch > before)
@@ -158,11 +158,12 @@ impl LeaseGrants {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use shard::MS;
 
     const N2: NodeId = NodeId(2);
 
     fn support() -> LeaseGrants {
-        LeaseGrants::new(3, 1_000, 10_000, Mono(0))
+        LeaseGrants::new(3, MS, 10_000, Mono(0))
     }
 
     #[test]
@@ -183,7 +184,7 @@ mod tests {
         let (second, _) = support.give(Mono(1_011), N2);
         assert!(second > first);
         assert_eq!(support.epoch(N2), second);
-        assert!(LeaseGrants::new(4, 1_000, 0, Mono(0)).epoch(N2) > second);
+        assert!(LeaseGrants::new(4, MS, 0, Mono(0)).epoch(N2) > second);
     }
 
     #[test]
@@ -228,7 +229,7 @@ mod tests {
 
     #[test]
     fn a_node_that_has_started_anew_leaves_nobody_before_its_old_promises_have_run_out() {
-        let support = LeaseGrants::new(2, 1_000, 0, Mono(5_000));
+        let support = LeaseGrants::new(2, MS, 0, Mono(5_000));
         assert!(support.protects(Mono(4_999), N2, false));
         assert!(!support.protects(Mono(5_000), N2, false));
     }
@@ -236,15 +237,15 @@ mod tests {
     #[test]
     fn support_is_relied_on_from_the_question_for_less_than_was_promised() {
         let mut support = support();
-        assert!(support.got(N2, (Epoch(7), 1_000), Mono(100)));
-        assert!(!support.got(N2, (Epoch(7), 1_000), Mono(400)));
+        assert!(support.got(N2, (Epoch(7), MS), Mono(100)));
+        assert!(!support.got(N2, (Epoch(7), MS), Mono(400)));
         assert_eq!(support.held(N2), Some((Epoch(7), Mono(400 + 980))));
         // A late answer to an early question changes nothing, nor does an old epoch.
-        support.got(N2, (Epoch(7), 1_000), Mono(200));
-        support.got(N2, (Epoch(6), 1_000), Mono(900));
+        support.got(N2, (Epoch(7), MS), Mono(200));
+        support.got(N2, (Epoch(6), MS), Mono(900));
         assert_eq!(support.held(N2), Some((Epoch(7), Mono(400 + 980))));
         // n2 has come back with a shorter length than this node's own.
-        assert!(support.got(N2, (Epoch(8), 100), Mono(500)));
+        assert!(support.got(N2, (Epoch(8), Micros(100)), Mono(500)));
         assert_eq!(support.held(N2), Some((Epoch(8), Mono(500 + 98))));
     }
 
@@ -252,17 +253,17 @@ mod tests {
     fn nothing_is_relied_on_where_clocks_are_not_trusted() {
         let mut support = support();
         support.rely_on_none();
-        support.got(N2, (Epoch(7), 1_000), Mono(100));
+        support.got(N2, (Epoch(7), MS), Mono(100));
         assert_eq!(support.held(N2), Some((Epoch(7), Mono(100))));
     }
 
     #[test]
     fn a_node_with_another_disk_counts_for_leases_again_though_it_counts_its_epochs_anew() {
         let mut support = support();
-        support.got(N2, (Epoch(5 << 32), 1_000), Mono(100));
+        support.got(N2, (Epoch(5 << 32), MS), Mono(100));
         support.forget(N2);
         assert_eq!(support.held(N2), None);
-        assert!(support.got(N2, (Epoch(1 << 32), 1_000), Mono(200)));
+        assert!(support.got(N2, (Epoch(1 << 32), MS), Mono(200)));
         assert_eq!(support.held(N2), Some((Epoch(1 << 32), Mono(200 + 980))));
     }
 
@@ -271,7 +272,7 @@ mod tests {
         let (length, ppm) = (1_000_000, 10_000);
         // The supporting node's clock runs fast, so its promise ends early; the other's runs slow.
         let promised_for = length * 1_000_000 / (1_000_000 + ppm);
-        let used_for = usable(length, ppm) * 1_000_000 / (1_000_000 - ppm);
+        let used_for = usable(Micros(length), ppm).0 * 1_000_000 / (1_000_000 - ppm);
         assert!(used_for <= promised_for, "{used_for} {promised_for}");
         assert!(used_for > promised_for - 10, "no more is given away than needed: {used_for} {promised_for}");
     }

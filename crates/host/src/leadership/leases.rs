@@ -88,6 +88,7 @@ impl Leases {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use shard::MS;
 
     const SHARD: ShardId = ShardId(1);
     const ME: NodeId = NodeId(1);
@@ -99,9 +100,9 @@ mod tests {
 
     /// n2 and n3 support n1 until 1,100, and have acknowledged this ballot.
     fn pledged(ballot: Ballot) -> (Leases, LeaseGrants) {
-        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, 1_000, 0, Mono(0)));
+        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, MS, 0, Mono(0)));
         for node in [2, 3] {
-            support.got(NodeId(node), (Epoch(9), 1_000), Mono(100));
+            support.got(NodeId(node), (Epoch(9), MS), Mono(100));
             leases.pledge(SHARD, ballot, NodeId(node), Epoch(9));
         }
         (leases, support)
@@ -109,9 +110,9 @@ mod tests {
 
     #[test]
     fn a_lease_lasts_as_long_as_a_quorum_that_has_pledged_supports() {
-        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, 1_000, 0, Mono(0)));
+        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, MS, 0, Mono(0)));
         for (node, sent) in [(2, 100), (3, 300), (4, 200)] {
-            support.got(NodeId(node), (Epoch(9), 1_000), Mono(sent));
+            support.got(NodeId(node), (Epoch(9), MS), Mono(sent));
         }
         leases.pledge(SHARD, BALLOT, NodeId(2), Epoch(9));
         assert_eq!(until(&leases, &support), None, "two of five");
@@ -124,12 +125,12 @@ mod tests {
     #[test]
     fn an_ended_epoch_voids_the_pledge_until_it_is_given_again() {
         let quorum = QuorumSystem::majority((1..=3).map(NodeId)).unwrap();
-        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, 1_000, 0, Mono(0)));
-        support.got(NodeId(2), (Epoch(9), 1_000), Mono(100));
+        let (mut leases, mut support) = (Leases::default(), LeaseGrants::new(1, MS, 0, Mono(0)));
+        support.got(NodeId(2), (Epoch(9), MS), Mono(100));
         leases.pledge(SHARD, BALLOT, NodeId(2), Epoch(9));
         let until = |leases: &Leases, support: &LeaseGrants| leases.until(SHARD, BALLOT, &quorum, ME, support);
         assert!(until(&leases, &support).is_some());
-        support.got(NodeId(2), (Epoch(10), 1_000), Mono(200));
+        support.got(NodeId(2), (Epoch(10), MS), Mono(200));
         assert_eq!(until(&leases, &support), None);
         assert!(leases.lacks(SHARD, BALLOT, NodeId(2), &support));
         leases.pledge(SHARD, BALLOT, NodeId(2), Epoch(9));

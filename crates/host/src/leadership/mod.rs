@@ -20,7 +20,7 @@ mod watermarks;
 
 pub(crate) use elector::{Elector, Sender};
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
 use crate::config::HostConfig;
 use election_timers::ElectionTimers;
@@ -38,7 +38,7 @@ use watermarks::Watermarks;
 
 #[derive(Debug)]
 pub(crate) struct Leadership {
-    election_timeout: u64,
+    election_timeout: Micros,
     led: LedShards,
     timers: ElectionTimers,
     grants: LeaseGrants,

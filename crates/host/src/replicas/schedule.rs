@@ -3,16 +3,16 @@
 //! Invariant: once a replica has been stepped, only the reasons that still hold remain here; so an idle cluster sets no timer.
 
 use super::timers::Timers;
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::ShardId;
 use shard::Replica;
 use std::collections::BTreeSet;
 
-/// A watermark that no Accept has carried is sent by itself after this, in microseconds.
-const FLUSH_AFTER: u64 = 5_000;
-/// How often reads that wait for news from other nodes are tried again, in microseconds.
-const AWAIT_EVERY: u64 = 25_000;
+/// A watermark that no Accept has carried is sent by itself after this.
+const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
+/// How often reads that wait for news from other nodes are tried again.
+const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
 
 /// Shards that share one timer, which the first of them sets.
 #[derive(Debug, Default)]
@@ -50,7 +50,7 @@ impl Together {
 /// See the module.
 #[derive(Debug)]
 pub(crate) struct Schedule {
-    retry_every: u64,
+    retry_every: Micros,
     read_budget: usize,
     /// How many rounds of retries there were; this makes retries try the voters in turn.
     rounds: usize,
@@ -70,8 +70,8 @@ pub(crate) struct Schedule {
 }
 
 impl Schedule {
-    /// Messages that are not acknowledged are repeated after this many microseconds.
-    pub fn new(retry_every: u64, read_budget: usize) -> Self {
+    /// Messages that are not acknowledged are repeated after this interval.
+    pub fn new(retry_every: Micros, read_budget: usize) -> Self {
         Self {
             retry_every,
             read_budget,
@@ -94,10 +94,10 @@ impl Schedule {
         unsettled: bool,
         hears: &dyn Fn(NodeId) -> bool,
     ) {
-        self.proofs.set(shard, replica.awaits_proof(), now.plus(AWAIT_EVERY));
+        self.proofs.set(shard, replica.awaits_proof(), now.plus(PROOF_RETRY_INTERVAL));
         self.watches.set(shard, replica.next_step(now));
         self.retries.set(shard, unsettled || replica.wants_retry(hears), now.plus(self.retry_every));
-        self.flushes.set(shard, replica.wants_flush(hears), now.plus(FLUSH_AFTER));
+        self.flushes.set(shard, replica.wants_flush(hears), now.plus(WATERMARK_FLUSH_DELAY));
     }
 
     /// About how many fields reads may return in one turn.
@@ -157,7 +157,7 @@ impl Schedule {
     pub fn take_looks(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut due = BTreeSet::new();
         if self.proofs.is_due(now) {
-            self.proofs.at = now.plus(AWAIT_EVERY);
+            self.proofs.at = now.plus(PROOF_RETRY_INTERVAL);
             due.clone_from(&self.proofs.shards);
         }
         due.extend(std::iter::from_fn(|| self.watches.poll_due(now)));

@@ -4,13 +4,14 @@ mod turn;
 
 pub(crate) use turn::Turn;
 
-use crate::clock::{Mono, Now};
+use crate::clock::{Micros, Mono, Now};
 use crate::config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
 use crate::effect::Write;
 use crate::host::Host;
 use paxos::{Incarnation, NodeId, Record, Recovered, Slot, Value};
 use placement::{Founding, KeyId, PolicyBook, ShardId, ShardInfo, ShardMap};
 use shard::ConnId;
+pub(crate) use shard::{MS, SECOND};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::Frame;
 use wire::{Answer, AnswerBody, ClientId, Envelope, Level, NodeFigures, NodeReport, Query, Request, Roster};
@@ -18,8 +19,6 @@ use wire::{Hold, RequestBody, RequestNo};
 use world::rules::World;
 use world::{CharacterId, Command, FeatureLevel, FieldId, Millis, PlayerName, TerrainMap, WorldSeed};
 
-pub(crate) const MS: u64 = 1_000;
-pub(crate) const SECOND: u64 = 1_000 * MS;
 pub(crate) const N1: NodeId = NodeId(1);
 pub(crate) const N2: NodeId = NodeId(2);
 pub(crate) const N3: NodeId = NodeId(3);
@@ -56,7 +55,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         support: SECOND,
         leases: true,
         clock_drift_ppm: 10_000,
-        quarantine: 0,
+        quarantine: Micros::ZERO,
         snapshot_rate: 1_000_000,
         snapshot_kept: 12 * SECOND,
         checkpoint_bytes: 1 << 20,
@@ -82,7 +81,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
             data: FeatureLevel::FIRST,
             born: FeatureLevel::FIRST,
             hold: Hold::default(),
-            finalize_after: u64::MAX,
+            finalize_after: Micros::MAX,
         },
     }
 }
@@ -282,8 +281,8 @@ impl Nodes {
     }
 
     /// Advances the time: each node is woken when it wants to be.
-    pub fn pass(&mut self, micros: u64) {
-        let end = self.now.plus(micros);
+    pub fn pass(&mut self, duration: Micros) {
+        let end = self.now.plus(duration);
         for _ in 0..5_000 {
             self.settle();
             let due = self.hosts.iter().map(Host::next_tick).min().unwrap().max(self.now);
@@ -377,7 +376,7 @@ fn start(config: HostConfig, now: Mono) -> Host {
 
 /// Both clocks show the same time.
 pub(crate) fn at(mono: Mono) -> Now {
-    Now { mono, wall: Millis(1_000_000 + mono.0 / MS) }
+    Now { mono, wall: Millis(1_000_000 + mono.0 / MS.0) }
 }
 
 /// A player whose wallet is in `shard`.

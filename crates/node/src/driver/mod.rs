@@ -190,7 +190,7 @@ impl Node {
         }
         let effects = self.host.finish_turn(now);
         let took = clock::now().mono.since(now.mono);
-        self.telemetry.turn(Duration::from_micros(took));
+        self.telemetry.turn(Duration::from_micros(took.0));
         self.carry_out(effects)?;
         if !self.pending_welcomes.is_empty() && self.host.may_welcome(now.mono) {
             for conn in std::mem::take(&mut self.pending_welcomes) {
@@ -259,7 +259,7 @@ impl Node {
     fn until_tick(&self) -> Instant {
         let tick = self.host.next_tick();
         let wait = self.legacy_clients.next_due().map_or(tick, |due| due.min(tick)).since(clock::now().mono);
-        Instant::now() + Duration::from_micros(wait)
+        Instant::now() + Duration::from_micros(wait.0)
     }
 
     /// Gives up leadership, disconnects the clients, and writes checkpoints to shorten the next boot.

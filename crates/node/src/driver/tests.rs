@@ -106,7 +106,7 @@ fn boot_peer(node: &mut Node, now: Now, boot: u64) {
 
 /// Runs the next round of heartbeats, and returns the messages for n2.
 fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
-    now.mono = now.mono.plus(250_000);
+    now.mono = now.mono.plus(host::Micros::from_ms(250));
     node.host.handle_tick(*now);
     let turn = node.host.finish_turn(*now);
     let to_n2 = |effect: &host::Effect| {

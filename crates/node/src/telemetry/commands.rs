@@ -61,7 +61,7 @@ impl Commands {
         if answer.id.is_multiple_of(SAMPLE_EVERY)
             && let Some((verb, since)) = self.timed.remove(&(conn, answer.id))
         {
-            self.verbs[verb].1.record(Duration::from_micros(now.since(since)));
+            self.verbs[verb].1.record(Duration::from_micros(now.since(since).0));
         }
     }
 }

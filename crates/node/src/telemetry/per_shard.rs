@@ -34,7 +34,7 @@ pub fn render(status: &NodeStatus) -> String {
             set(of("icefarm_shard_queued_commands"), replica.queued as u64);
             set(of("icefarm_shard_waiting_reads"), replica.waiting_reads as u64);
             set(of("icefarm_shard_watchers"), replica.watchers as u64);
-            of("icefarm_shard_lease_seconds").set(float(replica.lease) / 1e6);
+            of("icefarm_shard_lease_seconds").set(float(replica.lease.0) / 1e6);
             set(of("icefarm_shard_voter_lag_slots"), replica.lag);
         }
     });

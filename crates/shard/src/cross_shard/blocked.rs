@@ -4,15 +4,15 @@
 //! A transaction waits only for an earlier one that gives its player the field. In any other conflict the later transaction is refused,
 //! so there are no deadlocks.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::game::Input;
 use crate::log::Item;
 use crate::log::proposals::Waiter;
 
-/// How long a command waits, in microseconds; then the rules refuse it. An outcome that was lost is sent again every quarter of a second.
-const COMMAND_WAIT: u64 = 600_000;
+/// How long a command waits; then the rules refuse it. An outcome that was lost is sent again every quarter of a second.
+const COMMAND_WAIT: Micros = Micros::from_ms(600);
 /// How long a trade waits for another: long enough to elect a leader, but it must not be given up meanwhile.
-const TRANSACTION_WAIT: u64 = 2_000_000;
+const TRANSACTION_WAIT: Micros = Micros::from_secs(2);
 /// The most items that wait; the rules refuse others at once.
 const ROOM: usize = 1_024;
 
@@ -94,12 +94,12 @@ mod tests {
         for item in all.clone() {
             blocked.add(item, Waiter::Nobody);
         }
-        assert_eq!((due(&mut blocked, 5, &all), blocked.next_deadline()), (vec![], Some(Mono(5 + COMMAND_WAIT))));
+        assert_eq!((due(&mut blocked, 5, &all), blocked.next_deadline()), (vec![], Some(Mono(5 + COMMAND_WAIT.0))));
         assert_eq!(due(&mut blocked, 6, &[a.clone(), c.clone()]), [b]);
-        assert_eq!(due(&mut blocked, 4 + COMMAND_WAIT, &all), []);
-        assert_eq!(due(&mut blocked, 5 + COMMAND_WAIT, &all), [a]);
-        assert_eq!(due(&mut blocked, 4 + TRANSACTION_WAIT, &all), []);
-        assert_eq!(due(&mut blocked, 5 + TRANSACTION_WAIT, &all), [c]);
+        assert_eq!(due(&mut blocked, 4 + COMMAND_WAIT.0, &all), []);
+        assert_eq!(due(&mut blocked, 5 + COMMAND_WAIT.0, &all), [a]);
+        assert_eq!(due(&mut blocked, 4 + TRANSACTION_WAIT.0, &all), []);
+        assert_eq!(due(&mut blocked, 5 + TRANSACTION_WAIT.0, &all), [c]);
         assert_eq!((blocked.len(), blocked.next_deadline()), (0, None));
     }
 }

@@ -4,7 +4,7 @@
 //! corrected, the log stays ahead of every clock. It then runs on by itself, a little slower than real time, until the
 //! clocks have caught up: crops go on ripening, and no player sees a jump.
 
-use crate::clock::Mono;
+use crate::clock::{MS, Mono};
 use primitives::Millis;
 
 /// A log that is ahead loses one part in this many of the time that passes.
@@ -20,7 +20,7 @@ pub(crate) struct LogClock {
 impl LogClock {
     /// What the log's clock shows now if no wall clock is ahead of it.
     fn shows(self, now: Mono) -> Millis {
-        let passed = now.since(self.at) / 1_000;
+        let passed = now.since(self.at) / MS;
         self.time.plus(passed - passed / SLOWER)
     }
 

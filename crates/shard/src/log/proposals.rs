@@ -1,7 +1,7 @@
 //! A leader's proposals: the items that wait for a batch, the batches in flight, and who waits for each item's result.
 
 use super::Item;
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::effect::{Effects, Origin, ReplicaAddress};
 use bytes::Bytes;
 use paxos::Slot;
@@ -17,9 +17,9 @@ const WINDOW: usize = 32;
 const OPEN_BYTES: usize = 4 << 20;
 /// The most items in one batch.
 const BATCH_ITEMS: usize = 1_024;
-/// How long an item that can wait is put off so that it shares a batch with others, in microseconds. (With many shards, most batches have few
+/// How long an item that can wait is put off so that it shares a batch with others. (With many shards, most batches have few
 /// items, and each costs about as much as many.)
-pub(crate) const MAX_DEFERRAL: u64 = 10_000;
+pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(10);
 
 /// The client or node to tell when an item is applied.
 #[derive(Clone, Copy, Debug)]

@@ -28,7 +28,7 @@ mod watchers;
 
 pub use subscription::SubscribedBlocks;
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::effect::{Effect, Effects, Origin};
 use crate::game::{self, Event};
@@ -46,14 +46,14 @@ use wire::{AnswerBody, Level, News, Query, Refusal, Reply};
 
 /// The most reads that wait for a confirmation, a proof or a chunk.
 const READS: usize = 16_384;
-/// How long a bounded or a session read waits for what it needs, in microseconds.
-pub const MAX_WAIT: u64 = 250_000;
+/// How long a bounded or a session read waits for what it needs.
+pub const MAX_WAIT: Micros = Micros::from_ms(250);
 /// This many fields of a packed view count as one that must be packed: packing a field takes 200 instructions
 /// (`load/instructions.toml` has 1,024 of them), copying its handful of bytes next to none, and sending them is what is
 /// left.
 const COPIED: usize = 32;
 /// The longest that a watcher waits for a change, in milliseconds, whatever it asks for.
-const WATCH_MS: u64 = 10_000;
+const MAX_WATCH_MS: u64 = 10_000;
 
 /// A client's question.
 #[derive(Debug)]
@@ -127,7 +127,7 @@ impl Reads {
             return Err(OVERLOADED);
         }
         let Read { origin, level, after, since, last, .. } = read;
-        let until = since.plus(wait_ms.min(WATCH_MS) * 1_000);
+        let until = since.plus(Micros::from_ms(wait_ms.min(MAX_WATCH_MS)));
         let here = |chunk: &ChunkId| machine.state().holds(Bucket::of_chunk(machine.seed(), *chunk));
         self.watchers.park(Watcher { origin, rect, seen, level, after, until, last }, rect.chunks().filter(here));
         Ok(())
@@ -364,11 +364,11 @@ impl Reads {
                 // What a quorum has confirmed since the read came was true when it came.
                 let confirmed = self.is_confirmed(read, applied).then(|| now.since(read.since));
                 let best = bound.into_iter().chain(confirmed).min();
-                let bound_ms = best.map(|micros| micros.div_ceil(1_000));
+                let bound_ms = best.map(Micros::ceil_ms);
                 match (best, until) {
-                    (Some(0), until) => Verdict::Answer(Some(0), until),
-                    (Some(micros), _) if micros <= ms.saturating_mul(1_000) => {
-                        Verdict::Answer(bound_ms, Some(now.plus(ms.saturating_mul(1_000) - micros + 1)))
+                    (Some(Micros::ZERO), until) => Verdict::Answer(Some(0), until),
+                    (Some(age), _) if age <= Micros::from_ms(ms) => {
+                        Verdict::Answer(bound_ms, Some(now.plus(Micros::from_ms(ms) - age + Micros(1))))
                     }
                     _ if !patient => Verdict::Refuse(Refusal::TooStale { bound_ms }),
                     _ if read.ticket.is_some() || ask_quorum(read, paxos) => Verdict::Wait,
@@ -377,7 +377,7 @@ impl Reads {
             }
             Level::Session | Level::Eventual => {
                 let (bound, _) = proven_age(paxos, applied, context);
-                Verdict::Answer(bound.map(|micros| micros.div_ceil(1_000)), None)
+                Verdict::Answer(bound.map(Micros::ceil_ms), None)
             }
         }
     }
@@ -411,17 +411,17 @@ fn ask_quorum(read: &mut Read, paxos: &mut paxos::Replica) -> bool {
     read.ticket.is_some()
 }
 
-/// The greatest age that the applied state can have, in microseconds, if that can be proven; and, if a lease proves it,
+/// The greatest age that the applied state can have, if that can be proven; and, if a lease proves it,
 /// until when.
 pub(crate) fn proven_age(
     paxos: &paxos::Replica,
     applied: Slot,
     context: &StepContext<'_>,
-) -> (Option<u64>, Option<Mono>) {
+) -> (Option<Micros>, Option<Mono>) {
     if let (lease @ Some(_), Some(index)) = (context.valid_lease(), paxos.read_index())
         && index <= applied
     {
-        return (Some(0), lease);
+        return (Some(Micros::ZERO), lease);
     }
     ((context.proven)(applied).map(|at| context.now.since(at)), None)
 }

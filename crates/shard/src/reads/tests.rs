@@ -1,6 +1,7 @@
 //! What each read waits for, and how long.
 
 use super::*;
+use crate::clock::Micros;
 use crate::tests::{Alone, Pair, SEED, answers, claimable, origin, register};
 use std::collections::BTreeMap;
 use world::{Banner, Block, Census, CharacterId, Command, FieldId, Millis, PlayerName, Rect, Zoom};
@@ -36,8 +37,8 @@ fn a_bounded_read_is_answered_by_what_is_proven_and_refused_when_its_patience_is
     assert_eq!(turn(&mut pair, came, Some(Mono(899_999))), []);
     assert!(matches!(pair.wanted[1][..], [Effect::WantFresh]), "{:?}", pair.wanted[1]);
     assert!(pair.replicas[1].awaits_proof());
-    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - 1), None), []);
-    let refused = turn(&mut pair, came.plus(MAX_WAIT), Some(came.plus(MAX_WAIT - 100_001)));
+    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - Micros(1)), None), []);
+    let refused = turn(&mut pair, came.plus(MAX_WAIT), Some(came.plus(MAX_WAIT - Micros(100_001))));
     assert_eq!(refused, [(1, AnswerBody::Refused(Refusal::TooStale { bound_ms: Some(101) }))]);
     assert!(!pair.replicas[1].awaits_proof());
 }
@@ -53,7 +54,7 @@ fn a_session_waits_for_what_it_has_seen_and_not_for_ever() {
     pair.replicas[1].handle_read(came, origin(2), one(), Level::Session, seen.next());
     assert_eq!(turn(&mut pair, came, None), []);
     assert!(pair.replicas[1].awaits_proof(), "only time or another node can answer it");
-    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - 1), None), []);
+    assert_eq!(turn(&mut pair, came.plus(MAX_WAIT - Micros(1)), None), []);
     let refused = turn(&mut pair, came.plus(MAX_WAIT), None);
     assert_eq!(refused, [(2, AnswerBody::Refused(Refusal::Behind { applied: seen }))]);
 }
@@ -64,7 +65,7 @@ fn a_strong_read_waits_for_its_quorum_and_is_nobodys_proof() {
     pair.replicas[0].handle_read(Mono(0), origin(1), one(), Level::Strong, Slot::ZERO);
     pair.step(0, Mono(0));
     assert_eq!((pair.replicas[0].waiting_reads(), pair.replicas[0].awaits_proof()), (1, false));
-    pair.settle_at(Mono(MAX_WAIT * 2));
+    pair.settle_at(Mono(MAX_WAIT.0 * 2));
     assert!(matches!(pair.answers()[..], [(1, AnswerBody::Read { .. })]), "{:?}", pair.answers());
 }
 

@@ -1,7 +1,7 @@
 //! A replica's leadership: campaigning, handing over, being deposed, and proposing batches while it leads.
 
 use super::Replica;
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::effect::Effect;
 use crate::game::RuleBook;
 use crate::log::proposals::Waiter;
@@ -12,8 +12,8 @@ use paxos::{Ballot, Liveness, NodeId, Value};
 use primitives::{FeatureLevel, Millis};
 use wire::Refusal;
 
-/// A successor that has not caught up in time is not waited for again for this long, in microseconds: nothing is proposed meanwhile.
-const HANDOVER_BACKOFF: u64 = 10_000_000;
+/// A successor that has not caught up in time is not waited for again for this long: nothing is proposed meanwhile.
+const HANDOVER_BACKOFF: Micros = Micros::from_secs(10);
 
 /// The leadership of this replica, or what it remembers of it.
 #[derive(Debug, Default)]

@@ -1,7 +1,7 @@
 //! Read-only views of a replica, for the host's scheduling, its reports and its metrics.
 
 use super::Replica;
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::game::Game;
 use crate::reads::{SubscribedBlocks, proven_age};
@@ -102,7 +102,7 @@ impl Replica {
     /// The receipt that an eventual read would get now.
     pub fn freshness(&self, context: &StepContext<'_>) -> Receipt {
         let (age, _) = proven_age(&self.paxos, self.applied(), context);
-        self.machine.receipt(Level::Eventual, age.map(|micros| micros.div_ceil(1_000)))
+        self.machine.receipt(Level::Eventual, age.map(Micros::ceil_ms))
     }
 
     /// The changes to `blocks` after slot `after`; `None` if there are none.

@@ -22,7 +22,7 @@ fn answer_after(cluster: &mut Cluster, node: NodeId, level: Level, delay: Micros
     let body = RequestBody::Read { shard: SHARD, query, level, after: paxos::Slot::ZERO, past: Vec::new() };
     host.handle_request(now, ConnId(77), Request { id: 5, body });
     host.finish_turn(now);
-    let answers = host.take_answers(now.mono.plus(delay.0));
+    let answers = host.take_answers(now.mono.plus(delay));
     let (_, answers) = answers.into_iter().find(|(conn, _)| *conn == ConnId(77)).expect("it is answered");
     assert_eq!(answers.len(), 1);
     answers.into_iter().next().expect("one").body
@@ -60,17 +60,17 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     assert_eq!(nodes, [N2, N3]);
     for peer in &leader.peers {
         assert!(peer.heard && peer.lag == 0, "{peer:?}");
-        assert!(peer.round_trip.is_some_and(|micros| (100..50_000).contains(&micros)), "{peer:?}");
-        assert!((500 * MS..SECOND).contains(&Micros(peer.support)), "{peer:?}");
+        assert!(peer.round_trip.is_some_and(|micros| (100..50_000).contains(&micros.0)), "{peer:?}");
+        assert!((500 * MS..SECOND).contains(&peer.support), "{peer:?}");
     }
     let [shard] = leader.shards[..] else { panic!("{:?}", leader.shards) };
     assert_eq!((shard.shard, shard.leader), (SHARD, Some(N1)));
     assert_eq!((shard.chosen, shard.applied), (applied(&cluster, N1), shard.chosen));
     assert_eq!((shard.in_flight, shard.queued, shard.waiting_reads, shard.watchers, shard.lag), (0, 0, 0, 0, 0));
     assert!(shard.batches > 0 && shard.batched >= shard.batches);
-    assert!((500 * MS..SECOND).contains(&Micros(shard.lease)), "{shard:?}");
+    assert!((500 * MS..SECOND).contains(&shard.lease), "{shard:?}");
     let [shard] = follower.shards[..] else { panic!("{:?}", follower.shards) };
-    assert_eq!((shard.leader, shard.lease, shard.lag, shard.batches), (Some(N1), 0, 0, 0));
+    assert_eq!((shard.leader, shard.lease, shard.lag, shard.batches), (Some(N1), Micros::ZERO, 0, 0));
 
     cluster.crash(N3);
     cluster.partition(&Partition::Sides(vec![N3]));
@@ -78,7 +78,7 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     cluster.run_for(3 * SECOND);
     let leader = survey(&cluster, N1);
     let [heard, silent] = leader.peers[..] else { panic!("{:?}", leader.peers) };
-    assert!(heard.heard && !silent.heard && silent.support == 0 && silent.lag > 0 && heard.lag == 0, "{leader:?}");
+    assert!(heard.heard && !silent.heard && silent.support.0 == 0 && silent.lag > 0 && heard.lag == 0, "{leader:?}");
     assert_eq!(leader.shards[0].lag, silent.lag);
     cluster.start(N3);
     recover_and_check(&mut cluster);

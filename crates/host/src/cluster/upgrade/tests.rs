@@ -12,7 +12,7 @@ impl Cluster {
         let ids = || (1..=3).map(NodeId);
         let node = |(id, reads)| {
             let (program, hold) = (format!("{reads}.0"), Hold::default());
-            let config = UpgradeConfig { program, reads, data: FIRST, born, hold, finalize_after: DAY };
+            let config = UpgradeConfig { program, reads, data: FIRST, born, hold, finalize_after: Micros(DAY) };
             Upgrade::new(id, ids(), &config)
         };
         let mut cluster = Self(ids().zip(reads).map(node).collect());
@@ -137,7 +137,7 @@ fn a_cluster_waits_for_a_day_although_every_disk_was_replaced_since_the_first_pr
             data: FIRST,
             born: NEXT,
             hold: Hold::default(),
-            finalize_after: DAY,
+            finalize_after: Micros(DAY),
         };
         *cluster.node(node) = Upgrade::new(NodeId(node), (1..=3).map(NodeId), &config);
         for other in (1..=3).filter(|other| *other != node) {

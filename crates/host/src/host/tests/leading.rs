@@ -1,6 +1,6 @@
 //! Which node leads next, how soon, and which nodes are told.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::cluster::failure_detector::Changes;
 use crate::host::Host;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn, at};
@@ -152,7 +152,7 @@ fn a_leader_that_hears_no_quorum_leaves_and_comes_back_to_nothing() {
     nodes.cut_off = [leader].into();
     nodes.pass(SECOND);
     assert_eq!(nodes.host(leader).leads(), 1, "somebody may still answer");
-    nodes.pass(1);
+    nodes.pass(Micros(1));
     assert_eq!((nodes.host(leader).leads(), nodes.host(leader).leaderless()), (0, 1));
     nodes.cut_off.clear();
     nodes.pass(SECOND);
@@ -201,8 +201,8 @@ fn a_leader_that_is_cut_off_knows_how_old_its_state_is_from_then_on() {
 #[test]
 fn quarantine_ends() {
     let mut nodes = Nodes::tuned((3, 1, 3), |config| config.quarantine = 2 * SECOND);
-    nodes.pass(2 * SECOND - 1);
-    let end = nodes.now.plus(1);
+    nodes.pass(2 * SECOND - Micros(1));
+    let end = nodes.now.plus(Micros(1));
     let now = nodes.now;
     assert!(nodes.host(N1).in_quarantine(now) && !nodes.host(N1).in_quarantine(end));
 }

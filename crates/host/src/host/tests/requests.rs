@@ -1,6 +1,6 @@
 //! Which node answers a request, and which one it names instead.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at, of_many};
 use paxos::NodeId;
 use placement::ShardId;
@@ -35,7 +35,7 @@ fn only_a_leader_decides_and_the_others_say_why_they_cannot() {
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NotLeader { leader: Some(leader) }));
 
     nodes.cut_off = [leader].into();
-    nodes.pass(SECOND + 250_000);
+    nodes.pass(SECOND + Micros(250_000));
     let id = nodes.register(leader, SHARD);
     let missing = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing }));
@@ -49,7 +49,7 @@ fn only_a_leader_decides_and_the_others_say_why_they_cannot() {
 fn while_an_election_is_due_nobody_is_named() {
     let mut nodes = Nodes::serving(3, 1);
     // The nodes were probed a moment ago: without this wait, stepping down would send them no extra probe.
-    nodes.pass(100_000);
+    nodes.pass(Micros(100_000));
     let leader = nodes.leader(SHARD).unwrap();
     let follower = if leader == N3 { N2 } else { N3 };
     let now = nodes.now();
@@ -83,7 +83,7 @@ fn a_node_that_is_cut_off_refuses_what_needs_a_leader_also_where_it_has_no_repli
     let map = nodes.host(N1).routing.map().clone();
     let elsewhere = map.shards().iter().find(|info| !info.voters.contains(&N1)).unwrap();
     nodes.cut_off = [N1].into();
-    nodes.pass(SECOND + 250_000);
+    nodes.pass(SECOND + Micros(250_000));
     let id = nodes.look(N1, elsewhere.shard, Level::Strong);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing: elsewhere.voters.clone() }));
     // A replica that is near may still show the land.

@@ -1,9 +1,9 @@
 //! A checkpoint on its way from a giver to a taker, part by part.
 
-use crate::clock::Mono;
+use crate::clock::{Micros, Mono};
 use crate::effect::PartRead;
 use crate::host::Host;
-use crate::snapshots::{ATTEMPTS, BUSY, MAX_PULLS, MAX_READS, MAX_SERVED, PATIENCE};
+use crate::snapshots::{ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
 use crate::tests::Turn;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
 use bytes::Bytes;
@@ -38,8 +38,8 @@ impl Taker {
     }
 
     /// Advances the time; returns what the node wants done.
-    fn tick(&mut self, micros: u64) -> Turn {
-        self.now = self.now.plus(micros);
+    fn tick(&mut self, duration: Micros) -> Turn {
+        self.now = self.now.plus(duration);
         let (now, silent) = (self.now, self.silent);
         let Host { snapshots, replicas, outbox, .. } = self.host();
         snapshots.tick(now, &|node| Some(node) != silent, replicas, outbox);
@@ -82,7 +82,7 @@ impl Taker {
     fn asking() -> Self {
         let mut taker = Self::new();
         taker.host().snapshots.want(SHARD, N1);
-        assert_eq!(pulls(&taker.tick(0)), [(N1, SHARD, None, None)]);
+        assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
         taker
     }
 }
@@ -119,16 +119,16 @@ fn a_part_is_asked_for_again_and_in_the_end_no_more() {
     taker.host().snapshots.want(SHARD, N2);
     assert_eq!((taker.next_tick(), taker.host().incoming_snapshots()), (Some(Mono(0)), 1));
     let again = vec![(N1, SHARD, None, None)];
-    assert_eq!(pulls(&taker.tick(0)), again);
+    assert_eq!(pulls(&taker.tick(Micros::ZERO)), again);
     for _ in 1..ATTEMPTS {
         let asked = taker.now;
-        assert_eq!(taker.next_tick(), Some(asked.plus(PATIENCE)));
-        assert_eq!(pulls(&taker.tick(PATIENCE - 1)), []);
-        taker.tick(1);
+        assert_eq!(taker.next_tick(), Some(asked.plus(PART_TIMEOUT)));
+        assert_eq!(pulls(&taker.tick(PART_TIMEOUT - Micros(1))), []);
+        taker.tick(Micros(1));
         assert_eq!(taker.next_tick(), Some(taker.now));
-        assert_eq!(pulls(&taker.tick(0)), again);
+        assert_eq!(pulls(&taker.tick(Micros::ZERO)), again);
     }
-    taker.tick(PATIENCE);
+    taker.tick(PART_TIMEOUT);
     assert_eq!((taker.host().incoming_snapshots(), taker.next_tick()), (0, None));
 }
 
@@ -141,7 +141,7 @@ fn a_node_that_falls_silent_before_the_first_part_is_not_waited_for() {
     // Once something of its checkpoint is here, it gets the time to come back.
     taker.silent = None;
     taker.host().snapshots.want(SHARD, N1);
-    taker.tick(0);
+    taker.tick(Micros::ZERO);
     taker.part(N1, 10, None, b"a", false);
     taker.silent = Some(N1);
     taker.tick(MS);
@@ -156,15 +156,15 @@ fn one_part_is_asked_for_while_another_is_stored_and_no_faster_than_allowed() {
     assert_eq!(stored(&first), [b"a".as_slice()]);
     // A thousand bytes, at a million bytes a second.
     assert_eq!(taker.next_tick(), Some(taker.now.plus(MS)));
-    assert_eq!(pulls(&taker.tick(MS - 1)), []);
-    assert_eq!(pulls(&taker.tick(1)), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
+    assert_eq!(pulls(&taker.tick(MS - Micros(1))), []);
+    assert_eq!(pulls(&taker.tick(Micros(1))), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
     let second = taker.part(N1, 10, Some(b"a"), b"b", false);
     assert!(stored(&second).is_empty(), "the first is being stored");
     assert_eq!((pulls(&taker.tick(SECOND)), taker.next_tick()), (vec![], None), "and one waits");
     taker.host().handle_staged(SHARD, true);
     assert_eq!(taker.next_tick(), Some(Mono(0)));
-    assert_eq!(stored(&taker.tick(0)), [b"b".as_slice()]);
-    assert_eq!(pulls(&taker.tick(0)), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"b")))]);
+    assert_eq!(stored(&taker.tick(Micros::ZERO)), [b"b".as_slice()]);
+    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"b")))]);
     taker.host().handle_staged(SHARD, true);
     let last = taker.part(N1, 10, Some(b"b"), b"c", true);
     assert_eq!(stored(&last), [b"c".as_slice()]);
@@ -204,12 +204,12 @@ fn a_checkpoint_that_is_gone_or_does_not_fit_is_begun_anew_and_one_that_never_wa
     taker.host().handle_staged(SHARD, true);
     taker.tick(MS);
     taker.no_part(N1, Some(slot));
-    assert_eq!(pulls(&taker.tick(0)), [(N1, SHARD, None, None)]);
+    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
     taker.part(N1, 12, None, b"a", false);
     taker.host().handle_staged(SHARD, false);
     assert_eq!(pulls(&taker.tick(MS)), [(N1, SHARD, None, None)]);
     taker.no_part(N1, None);
-    assert_eq!((taker.host().incoming_snapshots(), pulls(&taker.tick(PATIENCE))), (0, vec![]));
+    assert_eq!((taker.host().incoming_snapshots(), pulls(&taker.tick(PART_TIMEOUT))), (0, vec![]));
 }
 
 #[test]
@@ -219,24 +219,24 @@ fn parts_of_a_checkpoint_need_not_come_again_and_the_node_that_gave_them_is_aske
     taker.part(N1, 10, None, b"a", false);
     taker.host().handle_staged(SHARD, true);
     for _ in 0..ATTEMPTS {
-        taker.tick(PATIENCE);
-        taker.tick(PATIENCE);
+        taker.tick(PART_TIMEOUT);
+        taker.tick(PART_TIMEOUT);
     }
     assert_eq!(taker.host().incoming_snapshots(), 0);
     taker.nodes.now = taker.now;
     taker.nodes.pass(SECOND);
     taker.now = taker.nodes.now;
     taker.host().snapshots.want(SHARD, N2);
-    let asked = taker.tick(0);
+    let asked = taker.tick(Micros::ZERO);
     assert_eq!(pulls(&asked), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
     // The giver sends nothing this time, so the next attempt does not prefer it.
     for _ in 0..ATTEMPTS {
-        taker.tick(PATIENCE);
-        taker.tick(0);
+        taker.tick(PART_TIMEOUT);
+        taker.tick(Micros::ZERO);
     }
     assert_eq!(taker.host().incoming_snapshots(), 0);
     taker.host().snapshots.want(SHARD, N2);
-    assert_eq!(pulls(&taker.tick(0)), [(N2, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
+    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N2, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
 }
 
 #[test]
@@ -246,13 +246,13 @@ fn so_many_come_in_at_a_time_and_what_is_left_does_not() {
     for shard in &shards {
         taker.host().snapshots.want(*shard, N1);
     }
-    let asked: Vec<ShardId> = pulls(&taker.tick(0)).into_iter().map(|(_, shard, ..)| shard).collect();
+    let asked: Vec<ShardId> = pulls(&taker.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
     assert_eq!((asked, taker.host().incoming_snapshots()), (shards[..MAX_PULLS].to_vec(), shards.len()));
     assert_ne!(taker.next_tick(), Some(Mono(0)), "the others wait");
     taker.host().snapshots.forget(shards[0]);
     taker.host().snapshots.forget(shards[MAX_PULLS]);
     assert_eq!(taker.host().incoming_snapshots(), shards.len() - 2);
-    let asked: Vec<ShardId> = pulls(&taker.tick(0)).into_iter().map(|(_, shard, ..)| shard).collect();
+    let asked: Vec<ShardId> = pulls(&taker.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
     assert_eq!(asked, [shards[MAX_PULLS + 1]]);
 }
 
@@ -263,11 +263,11 @@ fn a_checkpoint_is_not_put_in_place_while_ones_own_is_being_written() {
     let cuts = (0..8).flat_map(|_| taker.turn().cuts).find(|(shard, _)| *shard == SHARD);
     let (_, cut) = cuts.unwrap();
     assert!(stored(&taker.part(N1, 10, None, b"a", true)).is_empty());
-    assert_eq!(taker.next_tick(), Some(taker.now.plus(BUSY)));
-    assert!(stored(&taker.tick(BUSY)).is_empty());
+    assert_eq!(taker.next_tick(), Some(taker.now.plus(STORE_RETRY_DELAY)));
+    assert!(stored(&taker.tick(STORE_RETRY_DELAY)).is_empty());
     taker.host().handle_checkpointed(SHARD, cut.slot);
-    assert!(stored(&taker.tick(BUSY - 1)).is_empty());
-    assert_eq!(stored(&taker.tick(1)), [b"a".as_slice()]);
+    assert!(stored(&taker.tick(STORE_RETRY_DELAY - Micros(1))).is_empty());
+    assert_eq!(stored(&taker.tick(Micros(1))), [b"a".as_slice()]);
 }
 
 /// n1 is asked for this at the moment `now`; returns what it does then.
@@ -316,7 +316,7 @@ fn a_part_is_read_and_sent_beside_everything_else_and_kept_for_whoever_takes_it(
         Turn::of(nodes.host(N1), now).let_go
     };
     assert_eq!(let_go(&mut nodes, began.plus(kept)), [], "one of two is gone");
-    assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND - 1)), []);
+    assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND - Micros(1))), []);
     assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND)), [SHARD]);
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None);
 }
@@ -360,7 +360,7 @@ fn so_many_checkpoints_are_given_at_a_time() {
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), []);
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), [(N2, ShardId(7), None)]);
     // Takers that have not asked for a while no longer block others.
-    nodes.now = now.plus(6 * SECOND - 1);
+    nodes.now = now.plus(6 * SECOND - Micros(1));
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), [(N2, ShardId(7), None)]);
     nodes.now = now.plus(6 * SECOND);
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), []);

@@ -1,6 +1,6 @@
 //! What leaves at the end of a turn, and what waits.
 
-use crate::clock::{Mono, Now};
+use crate::clock::{Micros, Mono, Now};
 use crate::disk::checkpoints::Checkpoints;
 use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn};
 use paxos::Slot;
@@ -90,9 +90,9 @@ fn a_shard_is_checkpointed_after_so_much_log_once_a_second_or_after_much_more() 
     nodes.pass(SECOND);
     assert_eq!(after(&mut nodes, 1), 1, "the second");
     assert_eq!(after(&mut nodes, 4), 0, "it was only just cut");
-    nodes.pass(SECOND - 1);
+    nodes.pass(SECOND - Micros(1));
     assert_eq!(after(&mut nodes, 1), 0);
-    nodes.pass(1);
+    nodes.pass(Micros(1));
     assert_eq!(after(&mut nodes, 1), 1);
     assert!((8..=12).contains(&(1..=16).find(|_| after(&mut nodes, 1) == 1).unwrap()), "eight times as much");
 }
