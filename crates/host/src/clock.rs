@@ -90,7 +90,7 @@ pub(crate) struct LogClock {
 
 impl LogClock {
     /// Whether this machine's two clocks have diverged since the last look.
-    pub fn has_parted(&mut self, now: Now) -> bool {
+    pub fn has_diverged(&mut self, now: Now) -> bool {
         self.concord.is_broken(now)
     }
 
@@ -103,7 +103,7 @@ impl LogClock {
     }
 
     /// The log time now, going by the last look at the clocks.
-    pub fn shows(&self, now: Now) -> Millis {
+    pub fn current(&self, now: Now) -> Millis {
         self.steady.shows(now.mono).unwrap_or(now.wall)
     }
 }

@@ -34,15 +34,15 @@ pub struct HostConfig {
     /// The incarnation of this node's disk.
     pub incarnation: Incarnation,
     /// For each other node, the incarnation of its disk that this node met first.
-    pub met: BTreeMap<NodeId, Incarnation>,
+    pub first_incarnations: BTreeMap<NodeId, Incarnation>,
     /// What this node's disk remembers of its own starts and of the others'.
     pub boots: BootRecords,
     /// The shards that this node has left, and the configuration in which it left each.
-    pub left: BTreeMap<ShardId, u64>,
+    pub departed: BTreeMap<ShardId, u64>,
     /// How the cluster was founded, as far as this node knows.
     pub founding: Founding,
     /// Whether `founding` comes from the disk, where it is kept once it is certain; otherwise it comes from a file.
-    pub certain: bool,
+    pub is_founding_final: bool,
     /// The shard map that the cluster was founded with.
     pub first_map: ShardMap,
     /// The shard map as this node last knew it.
@@ -50,12 +50,12 @@ pub struct HostConfig {
     /// The rule book that a shard with an empty log starts with.
     pub rules: RuleBook,
     /// The interval between two probes of a peer.
-    pub probe_every: Micros,
+    pub probe_interval: Micros,
     /// A peer that has not answered for this long is suspected.
     pub election_timeout: Micros,
     /// A node supports another for this long at a time: a leader may answer alone for as long after it was last heard. It
     /// should not be longer than the election time-out, or failover waits for both.
-    pub support: Micros,
+    pub lease_grant: Micros,
     /// Whether leaders here may answer alone while they are supported. Without this every strong read asks a quorum, and nothing rests on
     /// clocks.
     pub leases: bool,
@@ -67,7 +67,7 @@ pub struct HostConfig {
     pub snapshot_rate: u64,
     /// How long after its last request, a checkpoint and the log behind it are kept for the node that fetches it: the
     /// node may be cut off for a while, and a large checkpoint takes a while to install.
-    pub snapshot_kept: Micros,
+    pub snapshot_retention: Micros,
     /// A shard is checkpointed after this many bytes of log.
     pub checkpoint_bytes: usize,
     /// The memory budget for the chunks of all replicas together, in bytes; cold chunks are evicted.
@@ -77,7 +77,7 @@ pub struct HostConfig {
     /// The seed for random back-off.
     pub random_seed: u64,
     /// The answer to [`wire::RequestBody::Node`]; the host fills in what it knows better.
-    pub about: NodeReport,
+    pub report: NodeReport,
     /// The node's program and the feature level of its data.
     pub upgrade: UpgradeConfig,
 }
@@ -99,11 +99,11 @@ pub struct RecoveredShard {
 #[derive(Clone, Debug, Default)]
 pub struct BootRecords {
     /// This node's own starts, including the present one.
-    pub past: Past,
+    pub history: Past,
     /// The files are copies, and no operator or node has confirmed that they are the newest.
     pub copied: bool,
     /// The other nodes' starts.
-    pub lives: BTreeMap<NodeId, Lives>,
+    pub peer_boots: BTreeMap<NodeId, Lives>,
 }
 
 /// What a node starts with.
@@ -117,7 +117,7 @@ pub struct UpgradeConfig {
     pub data: FeatureLevel,
     /// The lowest level that a program which ran in the cluster read, as far as this disk remembers: to begin with, what the program read
     /// that created the data directory.
-    pub born: FeatureLevel,
+    pub oldest: FeatureLevel,
     /// Whether an operator holds the cluster at its level, as far as this node has heard.
     pub hold: Hold,
     /// The cluster raises its level by itself once every node was heard and able for this long.

@@ -109,7 +109,7 @@ pub struct StoredLevels {
     /// The level of the data directory.
     pub data: FeatureLevel,
     /// The lowest level of any program that is known to have run in the cluster.
-    pub born: FeatureLevel,
+    pub oldest: FeatureLevel,
     /// Whether an operator holds the cluster at its level.
     pub hold: Hold,
 }

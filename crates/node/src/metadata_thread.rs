@@ -51,9 +51,9 @@ impl MetadataBatch {
         for &(node, incarnation) in &self.meetings {
             data.meet(node, incarnation)?;
         }
-        if let Some(StoredLevels { data: level, born, hold }) = self.levels {
+        if let Some(StoredLevels { data: level, oldest, hold }) = self.levels {
             data.raise_level(level)?;
-            data.keep_upgrade(Upgrade { born, hold: (hold.number, hold.on) })?;
+            data.keep_upgrade(Upgrade { born: oldest, hold: (hold.number, hold.on) })?;
         }
         if let Some(roster) = self.roster.take() {
             unless_full(data.keep_roster(&roster), "cannot store the roster")?;

@@ -121,7 +121,7 @@ impl NodeReadiness {
             missing.push(Missing { what: "incarnation", detail });
         }
         match host.doubt() {
-            Some(DiskDoubt::Unheard(nodes)) if data.copied => {
+            Some(DiskDoubt::Unconfirmed(nodes)) if data.copied => {
                 let nodes: Vec<String> = nodes.iter().map(ToString::to_string).collect();
                 let detail = format!(
                     "{} was copied: this node votes once {} has said that it knows of nothing newer. Start it, or if this is the newest \
@@ -132,7 +132,7 @@ impl NodeReadiness {
                 );
                 missing.push(Missing { what: "copy", detail });
             }
-            Some(DiskDoubt::RolledBack { by, start }) => {
+            Some(DiskDoubt::RolledBack { by, boot: start }) => {
                 let detail = format!(
                     "{} was set back to an older copy: {by} remembers start {} of this node, which is not in it. So this node does not \
                      vote. If the other nodes are sound, empty the directory and add the node again (icefarm admin repair {}); if the \
@@ -144,7 +144,7 @@ impl NodeReadiness {
                 );
                 missing.push(Missing { what: "copy", detail });
             }
-            Some(DiskDoubt::Unheard(_)) | None => {}
+            Some(DiskDoubt::Unconfirmed(_)) | None => {}
         }
         if let Some(detail) = founding_problem(host, data, missing.is_empty()) {
             // While nodes start together, they all wait for each other for a moment.

@@ -70,16 +70,23 @@ impl LevelState {
     pub fn start(&mut self, releases: Releases, reads: FeatureLevel) -> UpgradeConfig {
         self.reads = reads;
         let founded_by = if releases == Releases::Newest { FeatureLevel::NEWEST } else { FeatureLevel::FIRST };
-        let born = *self.founded_at.get_or_insert(founded_by);
+        let oldest = *self.founded_at.get_or_insert(founded_by);
         let hold = if releases == Releases::Held { Hold { number: 1, on: true } } else { self.hold };
         let finalize_after = if let Releases::Mixed(after) = releases { after } else { Micros::MAX };
-        UpgradeConfig { program: reads.first_version().to_owned(), reads, data: self.data, born, hold, finalize_after }
+        UpgradeConfig {
+            program: reads.first_version().to_owned(),
+            reads,
+            data: self.data,
+            oldest,
+            hold,
+            finalize_after,
+        }
     }
 
     /// Stores the node's feature-level state. Returns whether the data's level was raised.
     pub fn keep(&mut self, kept: StoredLevels) -> bool {
         let raised = kept.data > self.data;
-        (self.data, self.founded_at, self.hold) = (kept.data, Some(kept.born), kept.hold);
+        (self.data, self.founded_at, self.hold) = (kept.data, Some(kept.oldest), kept.hold);
         raised
     }
 }

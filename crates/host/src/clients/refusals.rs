@@ -54,8 +54,8 @@ impl Router<'_> {
         if self.is_disk_full {
             return Some(Refusal::DiskFull);
         }
-        let is_unheeded = |node: NodeId| cluster.is_unheeded(replica.paxos().configuration(), node);
-        let may_answer = |node: NodeId| !cluster.detector().suspects(now, node) && !is_unheeded(node);
+        let has_stale_incarnation = |node: NodeId| cluster.has_stale_incarnation(replica.paxos().configuration(), node);
+        let may_answer = |node: NodeId| !cluster.detector().suspects(now, node) && !has_stale_incarnation(node);
         if quorum.accept_quorum_where(may_answer) && quorum.prepare_quorum_where(may_answer) {
             // An election is due, or this node has only just started and has not heard its peers yet.
             return Some(Refusal::NotLeader { leader: None });
@@ -64,7 +64,7 @@ impl Router<'_> {
         if let Some(server) = self.service.reported_server(shard) {
             return Some(Refusal::NotLeader { leader: Some(server) });
         }
-        let is_missing = |node: &NodeId| !cluster.hears(now, *node) || is_unheeded(*node);
+        let is_missing = |node: &NodeId| !cluster.is_reachable(now, *node) || has_stale_incarnation(*node);
         Some(Refusal::NoQuorum { missing: quorum.voters().iter().copied().filter(is_missing).collect() })
     }
 

@@ -33,12 +33,12 @@ impl Cluster {
     /// A founder whose file has other rules than this node's. That prevents the founding, since each shard would begin with the rules
     /// of its first leader.
     pub fn disputes_rules(&self) -> Option<NodeId> {
-        let is_founding = !self.is_founded() && !self.agreement.is_certain();
+        let is_founding = !self.is_founded() && !self.agreement.is_final();
         self.peers.iter().copied().find(|node| is_founding && self.policy_files.has_other_rules(*node))
     }
 
     /// The nodes that must still meet this one before it is founded.
-    pub fn unmet(&self) -> Vec<NodeId> {
+    pub fn awaited_founders(&self) -> Vec<NodeId> {
         let has_met = |node: &NodeId| self.incarnations.know_each_other(*node) && self.agrees(*node);
         self.peers.iter().copied().filter(|node| !self.is_founded() && !has_met(node)).collect()
     }
@@ -50,7 +50,7 @@ impl Cluster {
 
     pub(super) fn consider_founding(&mut self) {
         if !self.is_founded()
-            && self.unmet().is_empty()
+            && self.awaited_founders().is_empty()
             && self.disputes_rules().is_none()
             && !self.suspects_earlier_world()
             && self.incarnations.found()
@@ -86,7 +86,7 @@ impl Cluster {
     /// the founding's shard map if so.
     pub fn join_founded(&mut self, theirs: &Founding) -> Option<ShardMap> {
         let ours = self.founding();
-        let joins = !self.agreement.is_certain()
+        let joins = !self.agreement.is_final()
             && !theirs.nodes.contains(&self.me)
             && (theirs.seed, theirs.shards, theirs.voters) == (ours.seed, ours.shards, ours.voters);
         let first_map = joins.then(|| theirs.map())?.ok()?;
@@ -95,7 +95,7 @@ impl Cluster {
     }
 
     /// The first incarnation of `node` is stored. This node's own incarnation is stored when it is founded.
-    pub fn handle_met(&mut self, node: NodeId, incarnation: Incarnation, outbox: &mut Outbox) {
+    pub fn handle_incarnation_stored(&mut self, node: NodeId, incarnation: Incarnation, outbox: &mut Outbox) {
         self.incarnations.remember(node, incarnation);
         if node == self.me {
             self.agreement.make_certain();

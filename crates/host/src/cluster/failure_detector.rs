@@ -44,7 +44,7 @@ pub(crate) struct FailureDetector {
     me: NodeId,
     boot: u64,
     started: Mono,
-    probe_every: Micros,
+    probe_interval: Micros,
     timeout: Micros,
     peers: BTreeMap<NodeId, Peer>,
     seq: u64,
@@ -64,7 +64,7 @@ pub(crate) struct Changes {
     /// Nodes that have restarted.
     pub restarted: Vec<NodeId>,
     /// Nodes that are heard again.
-    pub back: Vec<NodeId>,
+    pub recovered: Vec<NodeId>,
 }
 
 impl FailureDetector {
@@ -75,7 +75,7 @@ impl FailureDetector {
         me: NodeId,
         boot: u64,
         peers: impl IntoIterator<Item = NodeId>,
-        (probe_every, timeout): (Micros, Micros),
+        (probe_interval, timeout): (Micros, Micros),
         first_probe: u64,
         now: Mono,
     ) -> Self {
@@ -83,7 +83,7 @@ impl FailureDetector {
             me,
             boot,
             started: now,
-            probe_every,
+            probe_interval,
             timeout,
             peers: peers.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             seq: first_probe,
@@ -115,7 +115,7 @@ impl FailureDetector {
         if now < self.next_probe {
             return None;
         }
-        self.next_probe = now.plus(self.probe_every);
+        self.next_probe = now.plus(self.probe_interval);
         for peer in self.peers.values_mut() {
             peer.asked = Some(now);
         }
@@ -161,15 +161,15 @@ impl FailureDetector {
 
     /// Notices which peers have fallen silent or are heard again.
     pub fn look(&mut self, now: Mono) -> Changes {
-        let hears: BTreeSet<NodeId> = self.peers.keys().copied().filter(|&node| self.hears(now, node)).collect();
-        let back: Vec<NodeId> = hears.difference(&self.hears).copied().collect();
+        let hears: BTreeSet<NodeId> = self.peers.keys().copied().filter(|&node| self.is_reachable(now, node)).collect();
+        let recovered: Vec<NodeId> = hears.difference(&self.hears).copied().collect();
         let view = hears != self.hears;
         self.hears = hears;
-        Changes { view, restarted: Vec::new(), back }
+        Changes { view, restarted: Vec::new(), recovered }
     }
 
     /// Whether `node` has answered recently. A node always hears itself.
-    pub fn hears(&self, now: Mono, node: NodeId) -> bool {
+    pub fn is_reachable(&self, now: Mono, node: NodeId) -> bool {
         node == self.me || self.peers.get(&node).and_then(|p| p.heard).is_some_and(|at| now.since(at) <= self.timeout)
     }
 
@@ -182,10 +182,10 @@ impl FailureDetector {
     /// Whether `node` is fit to lead: it is heard here, and hears a quorum of `quorum`.
     pub fn healthy(&self, now: Mono, node: NodeId, quorum: &QuorumSystem) -> bool {
         if node == self.me {
-            return quorum.accept_quorum_where(|voter| self.hears(now, voter))
-                && quorum.prepare_quorum_where(|voter| self.hears(now, voter));
+            return quorum.accept_quorum_where(|voter| self.is_reachable(now, voter))
+                && quorum.prepare_quorum_where(|voter| self.is_reachable(now, voter));
         }
-        self.hears(now, node)
+        self.is_reachable(now, node)
             && self
                 .peers
                 .get(&node)
@@ -244,11 +244,11 @@ impl FailureDetector {
         }
         (peer.boot, peer.word) = (None, 0);
         peer.hears.clear();
-        Changes { view: true, restarted: vec![node], back: Vec::new() }
+        Changes { view: true, restarted: vec![node], recovered: Vec::new() }
     }
 
     /// The peers heard at the last look.
-    pub fn heard(&self) -> &BTreeSet<NodeId> {
+    pub fn reachable(&self) -> &BTreeSet<NodeId> {
         &self.hears
     }
 
@@ -280,7 +280,7 @@ impl FailureDetector {
         let hears: BTreeSet<NodeId> = word.hears.iter().copied().collect();
         let view = hears != peer.hears || restarted;
         peer.hears = hears;
-        Changes { view, restarted: if restarted { vec![from] } else { Vec::new() }, back: Vec::new() }
+        Changes { view, restarted: if restarted { vec![from] } else { Vec::new() }, recovered: Vec::new() }
     }
 }
 
@@ -288,7 +288,7 @@ impl Changes {
     fn and(mut self, later: Self) -> Self {
         self.view |= later.view;
         self.restarted.extend(later.restarted);
-        self.back.extend(later.back);
+        self.recovered.extend(later.recovered);
         self
     }
 }
@@ -332,10 +332,10 @@ mod tests {
     fn only_an_answer_proves_that_a_node_hears_another() {
         let (mut one, mut two) = (fabric(1, 1), fabric(2, 1));
         let (here, _) = exchange(&mut one, &mut two, 0);
-        assert_eq!((here.view, here.back), (true, vec![NodeId(2)]));
-        assert!(one.hears(Mono(SECOND), NodeId(2)));
+        assert_eq!((here.view, here.recovered), (true, vec![NodeId(2)]));
+        assert!(one.is_reachable(Mono(SECOND), NodeId(2)));
         // n2 was probed, but has probed no node: it hears none.
-        assert!(!two.hears(Mono(0), NodeId(1)));
+        assert!(!two.is_reachable(Mono(0), NodeId(1)));
     }
 
     #[test]
@@ -429,13 +429,16 @@ mod tests {
     #[test]
     fn a_node_is_heard_for_a_time_out_and_suspected_behind_it() {
         let (mut one, mut two) = (fabric(1, 1), fabric(2, 1));
-        assert!(one.hears(Mono(0), NodeId(1)) && !one.suspects(Mono(u64::MAX), NodeId(1)), "nobody doubts himself");
+        assert!(
+            one.is_reachable(Mono(0), NodeId(1)) && !one.suspects(Mono(u64::MAX), NodeId(1)),
+            "nobody doubts himself"
+        );
         assert!(!one.suspects(Mono(SECOND), NodeId(2)), "it may still speak");
         assert!(one.suspects(Mono(SECOND + 1), NodeId(2)));
         exchange(&mut one, &mut two, 3 * SECOND);
-        assert!(one.hears(Mono(4 * SECOND), NodeId(2)) && !one.suspects(Mono(4 * SECOND), NodeId(2)));
-        assert!(!one.hears(Mono(4 * SECOND + 1), NodeId(2)) && one.suspects(Mono(4 * SECOND + 1), NodeId(2)));
-        assert!(!one.hears(Mono(4 * SECOND), NodeId(9)), "a stranger");
+        assert!(one.is_reachable(Mono(4 * SECOND), NodeId(2)) && !one.suspects(Mono(4 * SECOND), NodeId(2)));
+        assert!(!one.is_reachable(Mono(4 * SECOND + 1), NodeId(2)) && one.suspects(Mono(4 * SECOND + 1), NodeId(2)));
+        assert!(!one.is_reachable(Mono(4 * SECOND), NodeId(9)), "a stranger");
     }
 
     #[test]
@@ -458,14 +461,14 @@ mod tests {
         assert_eq!((first, second), (1_001, 1_002));
         let (sent, changes) = one.on_heard(Mono(SECOND), NodeId(2), first, &two.word(at(0, 0)));
         assert_eq!(
-            (sent, changes.back, one.round_trip(NodeId(2))),
+            (sent, changes.recovered, one.round_trip(NodeId(2))),
             (Some(Mono(0)), vec![NodeId(2)], Some(Micros(SECOND)))
         );
-        assert_eq!((one.boot(NodeId(2)), one.boot(NodeId(3)), one.heard().len()), (Some(1), None, 1));
+        assert_eq!((one.boot(NodeId(2)), one.boot(NodeId(3)), one.reachable().len()), (Some(1), None, 1));
         // An older answer does not make it silent.
         one.on_heard(Mono(SECOND), NodeId(2), second, &two.word(at(0, 0)));
         one.on_heard(Mono(SECOND), NodeId(2), first, &two.word(at(0, 0)));
-        assert!(one.hears(Mono(2 * SECOND), NodeId(2)));
+        assert!(one.is_reachable(Mono(2 * SECOND), NodeId(2)));
         one.poll_probe(Mono(SECOND + 1 + SECOND / 4)).unwrap();
         assert_eq!(one.on_heard(Mono(SECOND), NodeId(2), first, &two.word(at(0, 0))).0, None, "it is forgotten");
         assert!(one.on_heard(Mono(SECOND), NodeId(2), second, &two.word(at(0, 0))).0.is_some());

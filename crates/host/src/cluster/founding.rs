@@ -42,7 +42,7 @@ impl FoundingAgreement {
     }
 
     /// Whether the founding can no longer change.
-    pub fn is_certain(&self) -> bool {
+    pub fn is_final(&self) -> bool {
         self.certain
     }
 
@@ -80,7 +80,7 @@ impl FoundingAgreement {
     }
 
     /// A new node that disagrees, and its founding.
-    pub fn contradicted(&self) -> Option<(NodeId, &Founding)> {
+    pub fn mismatch(&self) -> Option<(NodeId, &Founding)> {
         self.differ.first_key_value().map(|(node, founding)| (*node, founding))
     }
 

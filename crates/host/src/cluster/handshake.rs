@@ -100,7 +100,7 @@ impl Cluster {
         }
         // This node or its disk may be new in an old cluster, in which case the peers have said so.
         let is_established = self.is_founded()
-            || self.agreement.is_certain()
+            || self.agreement.is_final()
             || !self.incarnations.may_found()
             || self.vetting.world().is_some();
         let admits = is_established && !self.roster.removed.contains(&node);
@@ -150,7 +150,7 @@ impl Cluster {
             founded: self.incarnations.is_founded(),
             emptied: !self.incarnations.may_found(),
             listed: self.roster.nodes.contains_key(&self.me),
-            lives: self.rollback.lives().get(&to).cloned().unwrap_or_default(),
+            lives: self.rollback.peer_boots().get(&to).cloned().unwrap_or_default(),
             files: self.policy_files.digests(),
             asks: self.vetting.awaits(to),
         };
@@ -179,7 +179,7 @@ impl Cluster {
             disk: (self.incarnations.own(), self.rollback.past()),
             founded: self.incarnations.is_founded(),
             founders: &self.agreement.founding().nodes,
-            met: self.incarnations.met(),
+            met: self.incarnations.first_seen(),
             roster: &self.roster,
         };
         match self.vetting.judge(now, node, &evidence) {

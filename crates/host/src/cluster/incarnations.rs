@@ -59,7 +59,7 @@ impl Incarnations {
     }
 
     /// The incarnations met first.
-    pub fn met(&self) -> &BTreeMap<NodeId, Incarnation> {
+    pub fn first_seen(&self) -> &BTreeMap<NodeId, Incarnation> {
         &self.met
     }
 
@@ -120,13 +120,13 @@ impl Incarnations {
     }
 
     /// Whether any node knew this one by another incarnation.
-    pub fn is_disowned(&self) -> bool {
+    pub fn is_rejected(&self) -> bool {
         !self.disowned_by.is_empty()
     }
 
     /// A member of this configuration with which this node's votes do not count: it knew the node by another incarnation, whose promises
     /// are lost.
-    pub fn disowned_in(&self, configuration: &Configuration) -> Option<NodeId> {
+    pub fn rejected_in(&self, configuration: &Configuration) -> Option<NodeId> {
         let named = configuration.incarnations.get(&self.me) == Some(&self.own);
         self.disowned_by.iter().copied().find(|&by| !named && configuration.contains(by))
     }

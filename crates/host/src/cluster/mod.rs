@@ -87,8 +87,8 @@ impl Cluster {
         let witnesses = peers.iter().copied().filter(|_| remembers_boots).collect();
         let this_boot = Start { boot, name: random_seed, reached: 0 };
         // The data takes precedence over the mark, since the data may be a copy from before the world had an id.
-        let world = config.roster.record.world.or(config.former_world.filter(|_| !config.certain));
-        let about = &config.about;
+        let world = config.roster.record.world.or(config.former_world.filter(|_| !config.is_founding_final));
+        let about = &config.report;
         let mut cluster = Self {
             me,
             boot,
@@ -102,15 +102,19 @@ impl Cluster {
                 me,
                 boot,
                 peers.clone(),
-                (config.probe_every, election_timeout),
+                (config.probe_interval, election_timeout),
                 first_probe,
                 now,
             ),
             peers,
             vetting: Vetting::new(world, now),
-            incarnations: Incarnations::new((me, config.incarnation), config.met.clone(), config.may_found),
+            incarnations: Incarnations::new(
+                (me, config.incarnation),
+                config.first_incarnations.clone(),
+                config.may_found,
+            ),
             rollback: RollbackDetector::new(witnesses, config.boots.clone(), (now, election_timeout), this_boot),
-            agreement: FoundingAgreement::new(config.founding.clone(), config.certain),
+            agreement: FoundingAgreement::new(config.founding.clone(), config.is_founding_final),
             upgrade,
             policy_files: PolicyFiles::new(me, &config.rules, config.policies.clone(), config.replace_after_s),
             health: Health::new(election_timeout, first_probe),
@@ -191,24 +195,24 @@ impl Cluster {
         if node == self.me { Some(self.key) } else { Some(self.vetting.accepted(node)?.0) }
     }
 
-    pub fn hears(&self, now: Mono, node: NodeId) -> bool {
-        self.detector.hears(now, node)
+    pub fn is_reachable(&self, now: Mono, node: NodeId) -> bool {
+        self.detector.is_reachable(now, node)
     }
 
     /// Whether `member` is heard with an incarnation that may not vote in `configuration`.
-    pub fn is_unheeded(&self, configuration: &Configuration, member: NodeId) -> bool {
+    pub fn has_stale_incarnation(&self, configuration: &Configuration, member: NodeId) -> bool {
         let incarnation = self.detector.incarnation(member);
         incarnation.is_some_and(|incarnation| !self.incarnations.is_genuine(configuration, member, incarnation))
     }
 
     /// The members of which that is true.
-    pub fn unheeded(&self, configuration: &Configuration) -> Vec<NodeId> {
-        configuration.members().filter(|member| self.is_unheeded(configuration, *member)).collect()
+    pub fn stale_members(&self, configuration: &Configuration) -> Vec<NodeId> {
+        configuration.members().filter(|member| self.has_stale_incarnation(configuration, *member)).collect()
     }
 
     /// Whether this node hears enough voters, in the right incarnations, to be elected in `configuration` and to decide.
     pub fn reaches_quorum(&self, now: Mono, configuration: &Configuration) -> bool {
-        let counts = |voter| self.hears(now, voter) && !self.is_unheeded(configuration, voter);
+        let counts = |voter| self.is_reachable(now, voter) && !self.has_stale_incarnation(configuration, voter);
         configuration.quorum.accept_quorum_where(counts) && configuration.quorum.prepare_quorum_where(counts)
     }
 
@@ -264,7 +268,7 @@ impl Cluster {
     pub fn begin_probe_round(&mut self, now: Mono, outbox: &mut Outbox) -> Option<u64> {
         let seq = self.detector.poll_probe(now)?;
         self.vet_pending(now, outbox);
-        self.upgrade.look(now, self.detector.heard());
+        self.upgrade.look(now, self.detector.reachable());
         Some(seq)
     }
 
@@ -297,12 +301,12 @@ impl Cluster {
 
 /// Feature levels.
 impl Cluster {
-    pub fn handle_standing(&mut self, from: NodeId, standing: Standing, outbox: &mut Outbox) {
+    pub fn handle_version(&mut self, from: NodeId, standing: Standing, outbox: &mut Outbox) {
         outbox.emit_all(self.upgrade.hear(from, standing).err().map(Effect::Fail));
     }
 
     pub fn handle_upgrade_order(&mut self, order: UpgradeOrder) -> Result<(), String> {
-        self.upgrade.order(order, self.detector.heard())
+        self.upgrade.order(order, self.detector.reachable())
     }
 
     pub fn handle_levels_stored(&mut self, levels: StoredLevels) {
@@ -323,7 +327,7 @@ impl Cluster {
     }
 
     /// `from` reports the boots of this node that it remembers, and whether its own disk is beyond doubt.
-    pub fn handle_remembered_boots(&mut self, from: NodeId, boots: &Lives, is_sound: bool) {
+    pub fn handle_known_boots(&mut self, from: NodeId, boots: &Lives, is_sound: bool) {
         self.rollback.hear_lives(from, self.incarnations.own(), (boots, is_sound));
     }
 

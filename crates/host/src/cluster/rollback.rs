@@ -30,13 +30,13 @@ use wire::peer::PeerMessage;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum DiskDoubt {
     /// These nodes have yet to say whether they know of a later start.
-    Unheard(Vec<NodeId>),
+    Unconfirmed(Vec<NodeId>),
     /// Another node knows of a start that this disk does not explain.
     RolledBack {
         /// The node that remembers the start.
         by: NodeId,
         /// The start that it remembers, and the disk does not.
-        start: Start,
+        boot: Start,
     },
 }
 
@@ -76,11 +76,11 @@ impl RollbackDetector {
         (now, patience): (Mono, Micros),
         fallback: Start,
     ) -> Self {
-        if memories.past.starts().is_empty() {
-            memories.past.begin(fallback);
+        if memories.history.starts().is_empty() {
+            memories.history.begin(fallback);
         }
         // A new disk has forgotten nothing, whatever the others may say.
-        let is_new = matches!(memories.past.starts(), [Start { boot: 1, .. }]);
+        let is_new = matches!(memories.history.starts(), [Start { boot: 1, .. }]);
         let silent = if is_new && !memories.copied { BTreeSet::new() } else { peers };
         let sure = !memories.copied && silent.is_empty();
         Self {
@@ -102,12 +102,12 @@ impl RollbackDetector {
     }
 
     /// Whether this node may vote.
-    pub fn is_sure(&self) -> bool {
+    pub fn may_vote(&self) -> bool {
         self.sure
     }
 
     /// Whether the present start of `node` is durably remembered here.
-    pub fn is_noted(&self, node: NodeId) -> bool {
+    pub fn is_boot_stored(&self, node: NodeId) -> bool {
         !self.unnoted.contains(&node)
     }
 
@@ -164,7 +164,7 @@ impl RollbackDetector {
         } else {
             self.sound.remove(&from);
         }
-        match lives.contradicts(me, &self.memories.past) {
+        match lives.contradicts(me, &self.memories.history) {
             Some(start) => _ = self.against.insert(from, start),
             None => _ = self.against.remove(&from),
         }
@@ -172,7 +172,7 @@ impl RollbackDetector {
 
     /// `from` reports its present start. Returns whether this node had heard of none like it.
     pub fn hear_start(&mut self, from: NodeId, life: Incarnation, start: Start) -> bool {
-        let is_new = self.memories.lives.entry(from).or_default().note(life, start);
+        let is_new = self.memories.peer_boots.entry(from).or_default().note(life, start);
         if is_new {
             self.noting.insert(from);
         } else if !self.noting.contains(&from) {
@@ -184,7 +184,7 @@ impl RollbackDetector {
 
     /// Takes what must be durably remembered of the others, if there is anything new.
     pub fn take_lives(&mut self) -> Option<BTreeMap<NodeId, Lives>> {
-        std::mem::take(&mut self.unkept).then(|| self.memories.lives.clone())
+        std::mem::take(&mut self.unkept).then(|| self.memories.peer_boots.clone())
     }
 
     /// What was taken last is durable.
@@ -196,17 +196,17 @@ impl RollbackDetector {
 
     /// What this node's disk remembers of its own starts.
     pub fn past(&self) -> &Past {
-        &self.memories.past
+        &self.memories.history
     }
 
     /// What this node remembers of the others' starts.
-    pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
-        &self.memories.lives
+    pub fn peer_boots(&self) -> &BTreeMap<NodeId, Lives> {
+        &self.memories.peer_boots
     }
 
     /// This node's log is durable up to here.
     pub fn note_reached(&mut self, reached: u64) {
-        self.memories.past.grow(reached);
+        self.memories.history.grow(reached);
     }
 
     /// Checks again whether this node may vote; returns whether that has changed.
@@ -234,8 +234,8 @@ impl RollbackDetector {
         }
         let against = self.against.first_key_value();
         Some(against.map_or_else(
-            || DiskDoubt::Unheard(self.silent.iter().copied().collect()),
-            |(&by, &start)| DiskDoubt::RolledBack { by, start },
+            || DiskDoubt::Unconfirmed(self.silent.iter().copied().collect()),
+            |(&by, &start)| DiskDoubt::RolledBack { by, boot: start },
         ))
     }
 
@@ -259,7 +259,7 @@ impl RollbackDetector {
 
     /// With each round of probes: tells `peers` what they have not heard yet, and how far the log has come.
     pub fn tell_all(&mut self, peers: &[NodeId], outbox: &mut Outbox) {
-        let reached = self.memories.past.starts().last().map_or(0, |start| start.reached);
+        let reached = self.memories.history.starts().last().map_or(0, |start| start.reached);
         let grown = std::mem::replace(&mut self.told, reached) != reached;
         for &peer in peers.iter().filter(|peer| grown || self.unnoted.contains(peer)) {
             self.tell(peer, outbox);
@@ -269,16 +269,16 @@ impl RollbackDetector {
     /// Tells `node` what is remembered of it, and this node's present start.
     fn tell(&self, node: NodeId, outbox: &mut Outbox) {
         if self.unnoted.contains(&node) {
-            let lives = self.memories.lives.get(&node).cloned().unwrap_or_default();
+            let lives = self.memories.peer_boots.get(&node).cloned().unwrap_or_default();
             outbox.send(node, PeerMessage::Remembered { lives, sure: self.is_beyond_doubt() });
         }
-        self.tell_start(node, outbox);
+        self.announce_boot(node, outbox);
     }
 
     /// Tells `to` this node's present start, once it is known what `to` remembers: the report replaces that.
-    pub fn tell_start(&self, to: NodeId, outbox: &mut Outbox) {
+    pub fn announce_boot(&self, to: NodeId, outbox: &mut Outbox) {
         let known = self.sure && self.remember.contains(&to) && !self.silent.contains(&to);
-        let start = self.memories.past.starts().last().copied().filter(|_| known);
+        let start = self.memories.history.starts().last().copied().filter(|_| known);
         outbox.greet(to, start.map(PeerMessage::Started));
     }
 }

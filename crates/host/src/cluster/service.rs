@@ -59,7 +59,7 @@ impl Service<'_> {
 
     /// The shards that each reachable peer reports serving.
     fn reports(&self) -> impl Iterator<Item = (NodeId, &[ShardId])> {
-        self.cluster.detector.heard().iter().filter_map(|node| Some((*node, self.cluster.health.served_by(*node)?)))
+        self.cluster.detector.reachable().iter().filter_map(|node| Some((*node, self.cluster.health.served_by(*node)?)))
     }
 
     fn knows_served(self, row: &ShardInfo) -> bool {
@@ -68,16 +68,18 @@ impl Service<'_> {
         }
         // Programs below feature level 3 send no reports.
         let Cluster { detector, upgrade, .. } = self.cluster;
-        row.voters.iter().any(|voter| detector.heard().contains(voter) && upgrade.reads(*voter) < FeatureLevel::THIRD)
+        row.voters
+            .iter()
+            .any(|voter| detector.reachable().contains(voter) && upgrade.reads(*voter) < FeatureLevel::THIRD)
     }
 
     /// Whether the replica leads, and a write to it would be chosen now.
     fn serves(self, shard: ShardId, replica: &Replica) -> bool {
         let (cluster, configuration) = (self.cluster, replica.paxos().configuration());
         let votes = |voter| {
-            cluster.hears(self.now, voter)
-                && cluster.rollback.is_noted(voter)
-                && !cluster.is_unheeded(configuration, voter)
+            cluster.is_reachable(self.now, voter)
+                && cluster.rollback.is_boot_stored(voter)
+                && !cluster.has_stale_incarnation(configuration, voter)
                 && cluster.health.would_vote(voter, configuration.number)
         };
         replica.paxos().is_leader()

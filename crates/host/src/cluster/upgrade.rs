@@ -63,15 +63,15 @@ pub(crate) struct Upgrade {
 
 impl Upgrade {
     pub fn new(me: NodeId, nodes: impl IntoIterator<Item = NodeId>, config: &UpgradeConfig) -> Self {
-        let UpgradeConfig { program, reads, data, born, hold, finalize_after } = config.clone();
+        let UpgradeConfig { program, reads, data, oldest, hold, finalize_after } = config.clone();
         assert!(
             data <= reads,
             "data of level {data} is opened only by programs that read it, not by one that reads {reads}"
         );
-        let kept = StoredLevels { data, born, hold };
+        let kept = StoredLevels { data, oldest, hold };
         let mut upgrade = Self {
             me,
-            own: Standing { program, reads, data, born, cluster: FeatureLevel::FIRST, hold },
+            own: Standing { program, reads, data, born: oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             finalize_after,
             able: None,
@@ -104,7 +104,7 @@ impl Upgrade {
             peer.reads().is_none_or(|reads| reads >= level)
                 && peer.standing.as_ref().is_none_or(|standing| standing.born >= level)
         };
-        self.own.cluster >= level || !self.wanted.hold.on && self.wanted.born >= level && self.peers.values().all(new)
+        self.own.cluster >= level || !self.wanted.hold.on && self.wanted.oldest >= level && self.peers.values().all(new)
     }
 
     /// What this node reports of itself; `None` if its program is too old for that.
@@ -206,7 +206,7 @@ impl Upgrade {
     /// A program that reads no more than `level` has run in the cluster: somebody may want to go back to it. This is kept, since the disks
     /// that know it may all be replaced, one after the other.
     fn ran(&mut self, level: FeatureLevel) {
-        self.wanted.born = self.wanted.born.min(level);
+        self.wanted.oldest = self.wanted.oldest.min(level);
     }
 
     /// Reports what is known. `behind` is how many logs of this node are below the cluster's level.
@@ -249,7 +249,7 @@ impl Upgrade {
     /// `kept` is durable.
     pub fn kept(&mut self, kept: StoredLevels) {
         debug_assert!(kept.data >= self.own.data, "data never goes back to an earlier level");
-        (self.own.data, self.own.born, self.own.hold) = (kept.data, kept.born, kept.hold);
+        (self.own.data, self.own.born, self.own.hold) = (kept.data, kept.oldest, kept.hold);
         self.raise_cluster();
     }
 
@@ -282,7 +282,7 @@ impl Upgrade {
     fn due_in(&self, now: Mono) -> Option<Micros> {
         let (target, since) = self.able.filter(|_| !self.wanted.hold.on)?;
         // If no earlier program has ever run in the cluster, there is nothing to go back to.
-        let new = self.wanted.born >= target && self.peers.values().all(|peer| peer.born() >= target);
+        let new = self.wanted.oldest >= target && self.peers.values().all(|peer| peer.born() >= target);
         Some(if new { Micros::ZERO } else { self.finalize_after - now.since(since).min(self.finalize_after) })
     }
 

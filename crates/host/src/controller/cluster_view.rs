@@ -1,6 +1,6 @@
 //! The cluster at one moment, and what follows from it.
 
-use super::Act;
+use super::Action;
 use paxos::NodeId;
 use placement::directory::{Duty, Ending, Job, Move, Reason, Task};
 use placement::planner::{Evens, Handover, Limits, NodeView, Plan, ShardView, plan};
@@ -96,7 +96,7 @@ impl ClusterView<'_> {
     }
 
     /// Takes the next step of every move, and ends those that have arrived or cannot: the cluster no longer has them.
-    pub(super) fn carry_on(mut self, is_gone: impl Fn(NodeId) -> bool) -> (Self, Vec<Act>) {
+    pub(super) fn carry_on(mut self, is_gone: impl Fn(NodeId) -> bool) -> (Self, Vec<Action>) {
         let (mut acts, mut ended) = (Vec::new(), Vec::new());
         for (&shard, moving) in &self.moves {
             let Some(view) = self.shards.get(&shard) else { continue };
@@ -131,7 +131,7 @@ impl ClusterView<'_> {
             for (shard, _) in &ended {
                 self.moves.remove(shard);
             }
-            acts.push(Act::Order(Order::Moved(ended)));
+            acts.push(Action::Order(Order::Moved(ended)));
         }
         (self, acts)
     }
@@ -172,12 +172,12 @@ impl ClusterView<'_> {
     }
 
     /// Begins jobs for the nodes that have been silent for too long.
-    pub(super) fn replace_lost(&self) -> Vec<Act> {
+    pub(super) fn replace_lost(&self) -> Vec<Action> {
         let lost = self.nodes.iter().filter(|node| node.lost && node.duty != Duty::Nothing).map(|node| node.node);
         let lost = lost.filter(|&node| !self.directory.jobs_under_way().any(|(_, job)| job.task.node() == Some(node)));
         let begin = |node| {
             let (task, of) = (Task::Replace(node), self.held(node));
-            (of > 0).then_some(Act::Order(Order::Begin { task, of }))
+            (of > 0).then_some(Action::Order(Order::Begin { task, of }))
         };
         lost.filter_map(begin).collect()
     }
@@ -194,7 +194,7 @@ impl ClusterView<'_> {
     }
 
     /// Has standbys leave the nodes that are to hold nothing, and those that are lost. (Voters leave them by the planner's moves.)
-    pub(super) fn let_standbys_go(&self) -> Vec<Act> {
+    pub(super) fn let_standbys_go(&self) -> Vec<Action> {
         let empties = |node| self.holds_nothing(node) || self.is_lost(node);
         let goes = |node: &NodeId| empties(*node) && !self.is_paused(*node, Reason::Drained);
         let is_carried = |moving: &Move| !self.is_paused(moving.from, moving.reason);
@@ -204,7 +204,7 @@ impl ClusterView<'_> {
     }
 
     /// Ends the jobs that have nothing left to do. `reported` is how many replicas a node says it has.
-    pub(super) fn end_jobs(&self, reported: impl Fn(NodeId) -> u32) -> Vec<Act> {
+    pub(super) fn end_jobs(&self, reported: impl Fn(NodeId) -> u32) -> Vec<Action> {
         let is_done = |job: &Job| {
             let gone = match job.task {
                 Task::Drain(node) | Task::Remove(node) => reported(node) == 0,
@@ -233,7 +233,7 @@ impl ClusterView<'_> {
             } else {
                 return None;
             };
-            Some(Act::Order(Order::End(id, ending)))
+            Some(Action::Order(Order::End(id, ending)))
         };
         self.directory.jobs_under_way().filter_map(ending).collect()
     }
@@ -246,7 +246,7 @@ impl ClusterView<'_> {
     }
 
     /// Plans what can begin now.
-    pub(super) fn begin_moves(&self, calm: bool) -> Vec<Act> {
+    pub(super) fn begin_moves(&self, calm: bool) -> Vec<Action> {
         let mut rebalances = self.directory.jobs_under_way().filter(|(_, job)| job.task == Task::Rebalance);
         let evens = match rebalances.next() {
             Some((_, job)) if job.paused || self.is_overruled(job) => Evens::Nothing,
@@ -264,7 +264,7 @@ impl ClusterView<'_> {
         if evens == Evens::Large && plan.moves.iter().any(|begun| begun.reason == Reason::Uneven) {
             // It is a job of its own, so that operators see it and can pause it.
             let of = self.left(Task::Rebalance);
-            return vec![Act::Order(Order::Begin { task: Task::Rebalance, of })];
+            return vec![Action::Order(Order::Begin { task: Task::Rebalance, of })];
         }
         // (As long as the directory lists a move, what ends it would end the next one too.)
         let mut seen: BTreeSet<ShardId> = self.directory.moves().keys().copied().collect();
@@ -290,7 +290,7 @@ impl ClusterView<'_> {
             }
         }
         if !begun.is_empty() {
-            acts.push(Act::Order(Order::Moves(begun)));
+            acts.push(Action::Order(Order::Moves(begun)));
         }
         acts
     }
@@ -414,6 +414,6 @@ impl ClusterView<'_> {
     }
 }
 
-pub(super) fn change(view: &ShardView, change: impl Into<ShardChange>) -> Act {
-    Act::Change { leader: view.leader, shard: view.shard, configuration: view.configuration, change: change.into() }
+pub(super) fn change(view: &ShardView, change: impl Into<ShardChange>) -> Action {
+    Action::Change { leader: view.leader, shard: view.shard, configuration: view.configuration, change: change.into() }
 }

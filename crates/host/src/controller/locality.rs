@@ -1,6 +1,6 @@
 //! Where the players are, and what follows from that and from the policy: from where a shard is led, and where its replicas are.
 
-use super::{Act, ClusterView, change};
+use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::directory::{Duty, Task};
@@ -185,7 +185,7 @@ impl Locality {
     }
 
     /// Gives shards a standby in the regions from where people look at them, and where no replica is.
-    pub fn add_readers(&self, cluster: &ClusterView<'_>) -> Vec<Act> {
+    pub fn add_readers(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
         let wanted = self.looks.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard).filter(|_| !cluster.moves.contains_key(shard))?;
             let has = |region: &str| {
@@ -212,7 +212,7 @@ impl Locality {
     }
 
     /// Gives shards as many voters as the policy says, one step at a time.
-    pub fn fit_voters(&self, cluster: &ClusterView<'_>) -> Vec<Act> {
+    pub fn fit_voters(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
         let fit = |view: &&ShardView| {
             let replicas =
                 self.policies.of(view.shard).replicas.filter(|_| !cluster.moves.contains_key(&view.shard))?;
@@ -234,7 +234,7 @@ impl Locality {
         cluster: &ClusterView<'_>,
         (calm, has_policy): (bool, bool),
         is_down: impl Fn(NodeId) -> bool,
-    ) -> (Vec<Act>, Fitting) {
+    ) -> (Vec<Action>, Fitting) {
         let up: BTreeSet<NodeId> = cluster.nodes.iter().filter(|view| view.up).map(|view| view.node).collect();
         let (mut acts, mut fitting) = (Vec::new(), Fitting::new());
         for view in cluster.shards.values() {

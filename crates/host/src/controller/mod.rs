@@ -84,13 +84,13 @@ pub(crate) fn led_directory<'a>(routing: &RoutingTable, replicas: &'a Replicas) 
 
 /// What the controller wants done.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Act {
+pub(crate) enum Action {
     /// Propose this to the directory.
     Order(Order),
     /// Ask the shard's leader for this change.
     Change { leader: NodeId, shard: ShardId, configuration: u64, change: ShardChange },
     /// Tell this node who belongs to the cluster.
-    Tell(NodeId, Box<Roster>),
+    SendRoster(NodeId, Box<Roster>),
 }
 
 /// See the module.
@@ -123,7 +123,7 @@ pub(crate) struct Controller {
     /// The nodes whose answers the next step waits for.
     awaited: BTreeSet<NodeId>,
     /// The last step, and since when it has been the same: then something takes its time.
-    last: (Vec<Act>, Mono),
+    last: (Vec<Action>, Mono),
     /// How many orders of the last step the directory has yet to take.
     orders: usize,
     /// When to ask the nodes again, if that need not wait for a heartbeat.
@@ -187,7 +187,7 @@ impl Controller {
     }
 
     /// This node does not look after the directory.
-    pub fn rest(&mut self) {
+    pub fn deactivate(&mut self) {
         self.again_at = None;
         if !self.reports.is_empty() {
             *self = Self::new(self.me, self.founded);
@@ -195,14 +195,14 @@ impl Controller {
     }
 
     /// Whether to ask the nodes again: at each heartbeat while something is under way, and otherwise now and then.
-    pub fn is_due(&self, now: Mono, busy: bool) -> bool {
+    pub fn is_poll_due(&self, now: Mono, busy: bool) -> bool {
         let is_early = !self.awaited.is_empty() && now < self.asked_at.plus(MIN_POLL_GAP);
-        let is_next = self.next_ask().is_some_and(|at| now >= at);
+        let is_next = self.next_poll().is_some_and(|at| now >= at);
         !is_early && (busy || is_next || now >= self.asked_at.plus(IDLE_POLL_INTERVAL))
     }
 
     /// When to ask the nodes again without waiting for a heartbeat.
-    pub fn next_ask(&self) -> Option<Mono> {
+    pub fn next_poll(&self) -> Option<Mono> {
         self.again_at.filter(|_| self.orders == 0 && self.awaited.is_empty())
     }
 
@@ -213,7 +213,7 @@ impl Controller {
 
     /// All nodes are asked now, and these are heard. Returns whether some have not answered the last time: then the step that waited for them
     /// is due.
-    pub fn ask_all(&mut self, now: Mono, heard: impl Iterator<Item = NodeId>) -> bool {
+    pub fn begin_poll(&mut self, now: Mono, heard: impl Iterator<Item = NodeId>) -> bool {
         self.asked_at = now;
         self.again_at = None;
         self.since.get_or_insert(now);
@@ -223,7 +223,7 @@ impl Controller {
     }
 
     /// `node` has answered a survey. Returns whether it was the last one to do so.
-    pub fn hear(&mut self, now: Mono, node: NodeId, mut report: Surveyed) -> bool {
+    pub fn handle_report(&mut self, now: Mono, node: NodeId, mut report: Surveyed) -> bool {
         for view in std::mem::take(&mut report.leads) {
             self.players.count(now, &view);
             let known = self.shards.get(&view.shard);
@@ -239,16 +239,16 @@ impl Controller {
     }
 
     /// Takes the next steps, and completes the cluster record. `state` is that of the directory's shard.
-    pub fn reconcile(&mut self, now: Mono, cluster: &Cluster, state: &State) -> Vec<Act> {
+    pub fn reconcile(&mut self, now: Mono, cluster: &Cluster, state: &State) -> Vec<Action> {
         self.follow(record::policy_in_force(now, cluster, state));
         let mut acts = self.step(now, state.directory());
-        acts.extend(record::missing_orders(now, cluster, state).into_iter().map(Act::Order));
+        acts.extend(record::missing_orders(now, cluster, state).into_iter().map(Action::Order));
         acts
     }
 
-    fn step(&mut self, now: Mono, directory: &Directory) -> Vec<Act> {
+    fn step(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
         let acts = self.next_acts(now, directory);
-        self.orders = acts.iter().filter(|act| matches!(act, Act::Order(_))).count();
+        self.orders = acts.iter().filter(|act| matches!(act, Action::Order(_))).count();
         if acts != self.last.0 {
             self.last = (acts.clone(), now);
         }
@@ -257,7 +257,7 @@ impl Controller {
         acts
     }
 
-    fn next_acts(&mut self, now: Mono, directory: &Directory) -> Vec<Act> {
+    fn next_acts(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
         self.look(now, directory);
         let mut acts = self.tell(directory);
         let is_gone = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > MOVE_TARGET_TIMEOUT);
@@ -275,7 +275,7 @@ impl Controller {
         acts.extend(cluster.let_standbys_go());
         acts.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(0, |(_, report)| report.replicas)));
         let homes = self.players.choose_homes(now, &cluster);
-        acts.extend((!homes.is_empty()).then(|| Act::Order(Order::Homes(homes.clone()))));
+        acts.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
         acts.extend(self.players.add_readers(&cluster));
         acts.extend(self.players.fit_voters(&cluster));
         let is_down = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
@@ -322,19 +322,19 @@ impl Controller {
 
     /// Lists the nodes where they say they are, and tells them of each other. This node comes last: once it knows that a node was removed,
     /// it can no longer tell it.
-    fn tell(&self, directory: &Directory) -> Vec<Act> {
+    fn tell(&self, directory: &Directory) -> Vec<Action> {
         let mut acts = Vec::new();
         for (&node, (_, report)) in &self.reports {
             let listed = directory.nodes().get(&node);
             if listed.is_none_or(|listed| listed.location != report.location) && !directory.was_removed(node) {
-                acts.push(Act::Order(Order::List(node, report.location.clone())));
+                acts.push(Action::Order(Order::List(node, report.location.clone())));
             }
         }
         // Before there was a directory, only operators could change the members of a shard.
         let has_changed = directory.is_empty() && self.shards.values().any(|(_, view)| view.configuration > 0);
         let at_least = if has_changed { Millis(1) } else { Millis(0) };
         let placed = self.reports.values().map(|(_, report)| report.by_hand.max(at_least));
-        acts.extend(placed.max().filter(|at| *at > directory.by_hand()).map(|at| Act::Order(Order::ByHand(at))));
+        acts.extend(placed.max().filter(|at| *at > directory.by_hand()).map(|at| Action::Order(Order::ByHand(at))));
         let behind = |(&node, (_, report)): (&NodeId, &(Mono, Surveyed))| {
             Some((node, Box::new(directory.roster_after(report.roster)?)))
         };
@@ -342,7 +342,7 @@ impl Controller {
         if behind.len() > 1 {
             behind.retain(|(node, _)| *node != self.me);
         }
-        acts.extend(behind.into_iter().map(|(node, roster)| Act::Tell(node, roster)));
+        acts.extend(behind.into_iter().map(|(node, roster)| Action::SendRoster(node, roster)));
         acts
     }
 

@@ -17,7 +17,7 @@ pub(super) fn missing_orders(now: Mono, cluster: &Cluster, state: &State) -> Vec
         orders.push(Order::Identify(cluster.world_or_new(), Box::new(game.rules().clone())));
     }
     let unrecorded =
-        directory.nodes().keys().filter(|node| !record.keys.contains_key(node) && cluster.hears(now, **node));
+        directory.nodes().keys().filter(|node| !record.keys.contains_key(node) && cluster.is_reachable(now, **node));
     let keys: Vec<_> = unrecorded.filter_map(|node| Some((*node, cluster.key_of(*node)?))).collect();
     if !keys.is_empty() {
         orders.push(Order::Keys(keys));
@@ -48,7 +48,7 @@ pub(super) fn policy_in_force(now: Mono, cluster: &Cluster, state: &State) -> Cl
 fn unanimous_files(now: Mono, cluster: &Cluster, directory: &Directory) -> ClusterPolicy {
     let members =
         cluster.founding().nodes.iter().chain(directory.nodes().keys()).filter(|node| !directory.was_removed(**node));
-    cluster.policy_files().unanimous(members.map(|node| (*node, cluster.hears(now, *node))))
+    cluster.policy_files().unanimous(members.map(|node| (*node, cluster.is_reachable(now, *node))))
 }
 
 /// The answer to [`wire::DirectoryAsk::Policy`].

@@ -3,7 +3,7 @@
 //! A split is a single step: the shard's leader writes it into the log. For a merge, the shard that is to end first gets the voters of the
 //! one before it. Then it freezes, and from there on the two shards finish by themselves, whoever looks after the directory.
 
-use super::{Act, ClusterView, change};
+use super::{Action, ClusterView, change};
 use paxos::NodeId;
 use placement::directory::{Job, Move, Reason, Task};
 use placement::planner::ShardView;
@@ -23,7 +23,7 @@ pub(super) fn is_whole(shards: impl Iterator<Item = (Bucket, Bucket)>) -> bool {
 
 impl ClusterView<'_> {
     /// Takes the next steps of splits and merges.
-    pub(super) fn reshape(&self) -> Vec<Act> {
+    pub(super) fn reshape(&self) -> Vec<Action> {
         let next = |(_, job): (JobId, &Job)| match job.task {
             Task::Split { at, .. } if !job.paused => {
                 // (The shard may have been split elsewhere since, or merged.)

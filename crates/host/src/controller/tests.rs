@@ -99,7 +99,7 @@ impl World {
     fn pass(&mut self, seconds: u64) {
         for _ in 0..4 * seconds {
             self.now = self.now.plus(SECOND / 4);
-            self.controller.ask_all(self.now, self.up.iter().copied().map(NodeId));
+            self.controller.begin_poll(self.now, self.up.iter().copied().map(NodeId));
             for &node in &self.up {
                 let node = NodeId(node);
                 let holds = |view: &&ShardView| view.voters.contains(&node) || view.standbys.contains(&node);
@@ -118,18 +118,18 @@ impl World {
                     demand: self.demand(node),
                     ages: Vec::new(),
                 };
-                self.controller.hear(self.now, node, report);
+                self.controller.handle_report(self.now, node, report);
             }
             let moving: Vec<ShardId> = self.directory.moves().keys().copied().collect();
             for act in self.controller.step(self.now, &self.directory) {
                 match act {
-                    Act::Order(order) => {
+                    Action::Order(order) => {
                         let begins = |shard| matches!(&order, Order::Moves(begun) if begun.iter().any(|begun| begun.shard == shard));
                         assert!(!moving.iter().any(|shard| begins(*shard)), "{order:?} while {moving:?} are listed");
                         self.order(order);
                         self.controller.note_ordered();
                     }
-                    Act::Change { leader, shard, configuration, change } => {
+                    Action::Change { leader, shard, configuration, change } => {
                         let view = self.shards.iter_mut().find(|view| view.shard == shard).unwrap();
                         assert_eq!((leader, configuration), (view.leader, view.configuration));
                         self.changes.push((shard, change.clone()));
@@ -139,7 +139,7 @@ impl World {
                             change => make(view, change),
                         }
                     }
-                    Act::Tell(..) => {}
+                    Action::SendRoster(..) => {}
                 }
             }
         }
@@ -287,14 +287,14 @@ fn a_replica_that_an_operator_moves_goes_there_and_stays() {
 fn shards_that_are_being_handed_over_are_in_the_picture_and_those_without_a_leader_are_not() {
     let mut world = World::new(4, 12);
     let drain = DirectoryAsk::Begin(Task::Drain(NodeId(1)));
-    world.controller.hear(world.now, NodeId(2), Surveyed::default());
+    world.controller.handle_report(world.now, NodeId(2), Surveyed::default());
     assert!(world.ask(drain.clone()).is_ok(), "the next leaders have yet to report");
     for _ in 0..12 {
         world.now = world.now.plus(SECOND / 4);
         for node in [1, 2, 3, 4].map(NodeId) {
             let view = |view: &&ShardView| view.leader == node && node != NodeId(2);
             let leads = world.shards.iter().filter(view).cloned().collect();
-            world.controller.hear(world.now, node, Surveyed { leads, ..Surveyed::default() });
+            world.controller.handle_report(world.now, node, Surveyed { leads, ..Surveyed::default() });
         }
         world.controller.step(world.now, &world.directory);
     }
@@ -369,7 +369,7 @@ fn a_new_steward_asks_operators_to_wait_until_it_has_heard_of_every_shard() {
     assert!(!early(&world, &drain));
     world.controller = controller(None);
     assert!(early(&world, &drain) && !early(&world, &jobs));
-    world.controller.ask_all(world.now, [].into_iter());
+    world.controller.begin_poll(world.now, [].into_iter());
     world.now = world.now.plus(4 * SECOND);
     assert!(early(&world, &drain));
     world.now = world.now.plus(SECOND);
@@ -722,8 +722,8 @@ fn quorums_are_near_home_again_after_a_voter_has_moved_and_gone_once_the_map_fil
 fn a_step_is_due_once_all_have_answered_and_waits_for_none_that_is_silent() {
     let mut world = World::new(4, 8);
     let mut survey = |answering: &[u32]| {
-        let overdue = world.controller.ask_all(world.now, [2, 3, 4].map(NodeId).into_iter());
-        let hear = |&node: &u32| world.controller.hear(world.now, NodeId(node), Surveyed::default());
+        let overdue = world.controller.begin_poll(world.now, [2, 3, 4].map(NodeId).into_iter());
+        let hear = |&node: &u32| world.controller.handle_report(world.now, NodeId(node), Surveyed::default());
         (overdue, answering.iter().map(hear).collect::<Vec<_>>())
     };
     assert_eq!(survey(&[1, 2, 3, 4]), (false, vec![false, false, false, true]));
@@ -744,19 +744,19 @@ fn large_replicas_follow_each_other_without_a_pause() {
 #[test]
 fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
     let mut world = World::new(4, 8);
-    assert_eq!(world.controller.next_ask(), None, "nothing is under way");
+    assert_eq!(world.controller.next_poll(), None, "nothing is under way");
     world.begin(Task::Drain(NodeId(1)));
     world.pass(1);
     let soon = Some(world.now.plus(MIN_POLL_GAP));
-    assert_eq!(world.controller.next_ask(), soon);
+    assert_eq!(world.controller.next_poll(), soon);
     world.controller.orders = 1;
-    assert_eq!(world.controller.next_ask(), None, "the next step would not know of that order");
+    assert_eq!(world.controller.next_poll(), None, "the next step would not know of that order");
     world.controller.note_ordered();
-    assert_eq!(world.controller.next_ask(), soon);
-    world.controller.ask_all(world.now, [NodeId(2)].into_iter());
+    assert_eq!(world.controller.next_poll(), soon);
+    world.controller.begin_poll(world.now, [NodeId(2)].into_iter());
     assert!(
-        world.controller.next_ask().is_none() && !world.controller.is_due(world.now, true),
+        world.controller.next_poll().is_none() && !world.controller.is_poll_due(world.now, true),
         "it is about to answer"
     );
-    assert!(world.controller.is_due(world.now.plus(MIN_POLL_GAP), true));
+    assert!(world.controller.is_poll_due(world.now.plus(MIN_POLL_GAP), true));
 }

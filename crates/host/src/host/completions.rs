@@ -80,7 +80,7 @@ impl Host {
 
     /// The first incarnation of `node` is durable. This node's own incarnation marks it as founded.
     pub fn handle_met(&mut self, node: NodeId, incarnation: Incarnation) {
-        self.cluster.handle_met(node, incarnation, &mut self.outbox);
+        self.cluster.handle_incarnation_stored(node, incarnation, &mut self.outbox);
         if node == self.cluster.me() {
             self.replicas.wake_all();
         }

@@ -2,7 +2,7 @@
 
 use super::Host;
 use crate::clock::{Mono, Now};
-use crate::controller::{Act, led_directory, status_report};
+use crate::controller::{Action, led_directory, status_report};
 use paxos::NodeId;
 use wire::Roster;
 use wire::peer::{PeerMessage, Surveyed};
@@ -10,12 +10,12 @@ use wire::peer::{PeerMessage, Surveyed};
 impl Host {
     /// Polls all nodes for their status, if this node runs the controller and a poll is due.
     pub(super) fn poll_status(&mut self, now: Now) {
-        let Some(state) = led_directory(&self.routing, &self.replicas) else { return self.controller.rest() };
-        if !self.controller.is_due(now.mono, state.directory().is_busy()) {
+        let Some(state) = led_directory(&self.routing, &self.replicas) else { return self.controller.deactivate() };
+        if !self.controller.is_poll_due(now.mono, state.directory().is_busy()) {
             return;
         }
-        let heard = self.cluster.peers().iter().copied().filter(|peer| self.cluster.hears(now.mono, *peer));
-        if self.controller.ask_all(now.mono, heard) {
+        let heard = self.cluster.peers().iter().copied().filter(|peer| self.cluster.is_reachable(now.mono, *peer));
+        if self.controller.begin_poll(now.mono, heard) {
             self.step_controller(now);
         }
         for &peer in self.cluster.peers() {
@@ -27,7 +27,7 @@ impl Host {
 
     pub(super) fn answer_status_poll(&mut self, now: Mono, from: NodeId) {
         self.cluster.note_polled(now);
-        let report = if self.cluster.rollback().is_sure() {
+        let report = if self.cluster.rollback().may_vote() {
             self.status_report(now)
         } else {
             Surveyed { roster: self.cluster.roster().version, in_doubt: true, ..Surveyed::default() }
@@ -47,7 +47,7 @@ impl Host {
             if let Some(roster) = state.and_then(|state| state.directory().roster_after(report.roster)) {
                 self.outbox.send(from, PeerMessage::Roster(Box::new(roster)));
             }
-        } else if self.controller.hear(now.mono, from, report) {
+        } else if self.controller.handle_report(now.mono, from, report) {
             self.step_controller(now);
         }
     }
@@ -57,20 +57,20 @@ impl Host {
         self.cluster.note_polled(now.mono);
         for act in self.controller.reconcile(now.mono, &self.cluster, state) {
             match act {
-                Act::Order(order) => {
+                Action::Order(order) => {
                     if let Some(replica) = self.replicas.touch(self.routing.directory_shard()) {
                         replica.handle_order(None, order);
                     }
                 }
-                Act::Change { leader, shard, configuration, change } if leader == me => {
+                Action::Change { leader, shard, configuration, change } if leader == me => {
                     let (membership, mut cx) = self.membership();
                     membership.follow_plan(now, shard, configuration, change, &mut cx);
                 }
-                Act::Change { leader, shard, configuration, change } => {
+                Action::Change { leader, shard, configuration, change } => {
                     self.outbox.send(leader, PeerMessage::Change { shard, configuration, change });
                 }
-                Act::Tell(node, roster) if node == me => self.handle_roster(now.mono, *roster),
-                Act::Tell(node, roster) => self.outbox.send(node, PeerMessage::Roster(roster)),
+                Action::SendRoster(node, roster) if node == me => self.handle_roster(now.mono, *roster),
+                Action::SendRoster(node, roster) => self.outbox.send(node, PeerMessage::Roster(roster)),
             }
         }
     }

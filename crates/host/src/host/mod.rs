@@ -72,14 +72,14 @@ impl Host {
         let mut host = Self {
             clock: LogClock::default(),
             outbox: Outbox::default(),
-            schedule: Schedule::new(config.probe_every, config.turn_fields),
+            schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),
-            snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_kept),
+            snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention),
             cluster: Cluster::new(now.mono, &config, &replicas),
             leadership: Leadership::new(now.mono, &config),
             controller: Controller::new(config.me, (config.founding.shards, config.founding.voters)),
             routing: RoutingTable::new(config.map),
-            clients: Clients::new(config.about),
+            clients: Clients::new(config.report),
             membership,
             replicas,
         };

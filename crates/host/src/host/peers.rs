@@ -119,7 +119,7 @@ impl Host {
                 self.cluster.handle_founding(from, founding, (certain, asks), &mut self.outbox);
             }
             PeerMessage::Standing(standing) => {
-                cluster.handle_standing(from, *standing, outbox);
+                cluster.handle_version(from, *standing, outbox);
                 self.wake_outdated_leaders();
             }
             PeerMessage::Started(boot) => {
@@ -128,9 +128,9 @@ impl Host {
                 }
             }
             PeerMessage::Remembered { lives, sure } => {
-                cluster.handle_remembered_boots(from, &lives, sure);
+                cluster.handle_known_boots(from, &lives, sure);
                 self.check_rollback(now);
-                self.cluster.rollback().tell_start(from, &mut self.outbox);
+                self.cluster.rollback().announce_boot(from, &mut self.outbox);
             }
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),

@@ -31,7 +31,7 @@ impl Host {
             seed: founding.seed,
             map: if is_long { map.without_rows() } else { map.clone() },
             rules: latest.unwrap_or(rules).clone(),
-            time: self.clock.shows(now),
+            time: self.clock.current(now),
             reads: self.cluster.upgrade().own_reads(),
             nodes: Vec::new(),
             removed: roster.removed.iter().copied().collect(),
@@ -145,7 +145,7 @@ impl Host {
 
     fn replica_reports(&self, now: Mono) -> Vec<ReplicaReport> {
         let report = |(shard, replica): (ShardId, &Replica)| ReplicaReport {
-            unheeded: self.cluster.unheeded(replica.paxos().configuration()),
+            unheeded: self.cluster.stale_members(replica.paxos().configuration()),
             // Operators take a shard with a leader to be served, so a leader that does not serve is not reported.
             leader: self.service(now).serving_leader(shard, replica),
             ..replica.report()

@@ -120,7 +120,7 @@ impl Host {
             && self.leaderless() == lost
             && (lost == 0 || lost < self.replicas.len())
             && self.disowned().is_none()
-            && self.cluster.rollback().is_sure()
+            && self.cluster.rollback().may_vote()
             && self.takes_part_in_all()
             && self.leadership.leads().iter().all(serves)
     }
@@ -136,7 +136,7 @@ impl Host {
             self.replicas.get(*shard).map(|replica| replica.paxos().configuration()).is_some_and(|configuration| {
                 let is_there = |node| {
                     node == self.cluster.me()
-                        || self.heard().contains(&node) && !self.cluster.is_unheeded(configuration, node)
+                        || self.heard().contains(&node) && !self.cluster.has_stale_incarnation(configuration, node)
                 };
                 !configuration.quorum.accept_quorum_where(is_there)
                     || !configuration.quorum.prepare_quorum_where(is_there)
@@ -162,7 +162,7 @@ impl Host {
 
     /// The peers that answer.
     pub fn heard(&self) -> &BTreeSet<NodeId> {
-        self.cluster.detector().heard()
+        self.cluster.detector().reachable()
     }
 
     /// Whether the disk is behind.
@@ -227,18 +227,18 @@ impl Host {
 
     /// A new node that was given another founding than this one, and that founding.
     pub fn contradicted(&self) -> Option<(NodeId, &Founding)> {
-        self.cluster.agreement().contradicted()
+        self.cluster.agreement().mismatch()
     }
 
     /// Whether clients may be welcomed: they believe the first node that tells them which world this is. (With nodes of the first release
     /// the founding never becomes certain, so clients are welcomed after a while in any case.)
     pub fn may_welcome(&self, now: Mono) -> bool {
-        self.cluster.agreement().is_certain() || now.since(self.cluster.detector().started()) >= FOUNDING_WAIT
+        self.cluster.agreement().is_final() || now.since(self.cluster.detector().started()) >= FOUNDING_WAIT
     }
 
     /// What this node remembers of the others' starts.
     pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
-        self.cluster.rollback().lives()
+        self.cluster.rollback().peer_boots()
     }
 
     /// Why this node does not vote, if it does not.
@@ -310,15 +310,15 @@ impl Host {
 
     /// The nodes that must still meet this one before it is founded.
     pub fn unmet(&self) -> Vec<NodeId> {
-        self.cluster.unmet()
+        self.cluster.awaited_founders()
     }
 
     /// In how many shards another member ignores this node's votes because it knew another incarnation, and the first such member. That
     /// lasts until the node is added again.
     pub fn disowned(&self) -> Option<(usize, NodeId)> {
-        let incarnations = Some(self.cluster.incarnations()).filter(|incarnations| incarnations.is_disowned())?;
+        let incarnations = Some(self.cluster.incarnations()).filter(|incarnations| incarnations.is_rejected())?;
         let mut shards =
-            self.replicas.iter().filter_map(|(_, replica)| incarnations.disowned_in(replica.paxos().configuration()));
+            self.replicas.iter().filter_map(|(_, replica)| incarnations.rejected_in(replica.paxos().configuration()));
         let by = shards.next()?;
         Some((1 + shards.count(), by))
     }
@@ -361,8 +361,8 @@ impl Host {
         let stands_by = |replica: &Replica| !replica.paxos().quorum().voters().contains(&self.cluster.me());
         let is_short = |replica: &Replica| {
             let mut others = replica.paxos().configuration().members().filter(|&member| member != self.cluster.me());
-            others.any(|member| !self.cluster.detector().hears(now.mono, member))
-                || !self.cluster.unheeded(replica.paxos().configuration()).is_empty()
+            others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
+                || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
         let middle = self.cluster.detector().median_wall(now);
         NodeStatus {
@@ -397,10 +397,10 @@ impl Host {
         let led = self.leadership.leads().iter().filter_map(|shard| self.replicas.get(*shard));
         PeerStatus {
             node,
-            heard: self.cluster.detector().hears(now.mono, node),
+            heard: self.cluster.detector().is_reachable(now.mono, node),
             round_trip: self.cluster.detector().round_trip(node),
             lag: led.filter_map(|replica| replica.paxos().lag(node)).max().unwrap_or(0),
-            support: self.leadership.grants().held(node).map_or(Micros::ZERO, |(_, until)| until.since(now.mono)),
+            support: self.leadership.grants().received(node).map_or(Micros::ZERO, |(_, until)| until.since(now.mono)),
         }
     }
 

@@ -17,7 +17,7 @@ impl Host {
             self.leadership.timers().next_tick(),
             self.schedule.next_tick(),
             self.snapshots.next_tick(),
-            self.controller.next_ask(),
+            self.controller.next_poll(),
             self.disk.writes().stuck_at().filter(|_| self.leads() > 0),
         ];
         timers.into_iter().flatten().fold(self.cluster.next_tick(), Mono::min)
@@ -31,10 +31,15 @@ impl Host {
         if let Some(seq) = self.cluster.begin_probe_round(now.mono, &mut self.outbox) {
             self.probe_round(now, seq);
         }
-        if self.controller.next_ask().is_some_and(|at| now.mono >= at) {
+        if self.controller.next_poll().is_some_and(|at| now.mono >= at) {
             self.poll_status(now);
         }
-        self.snapshots.tick(now.mono, &|node| self.cluster.hears(now.mono, node), &mut self.replicas, &mut self.outbox);
+        self.snapshots.tick(
+            now.mono,
+            &|node| self.cluster.is_reachable(now.mono, node),
+            &mut self.replicas,
+            &mut self.outbox,
+        );
         let is_writable = self.disk.is_writable(now.mono);
         if self.leads() > 0 && !is_writable {
             self.step_down(now);
@@ -46,7 +51,7 @@ impl Host {
         }
         for shard in self.schedule.take_flushes(now.mono) {
             if let Some(replica) = self.replicas.touch(shard) {
-                replica.flush_watermark(&|node| self.cluster.hears(now.mono, node));
+                replica.flush_watermark(&|node| self.cluster.is_reachable(now.mono, node));
             }
         }
     }
@@ -70,7 +75,7 @@ impl Host {
 
     /// Acts on what the failure detector has found.
     pub(super) fn handle_liveness(&mut self, now: Mono, changes: &Changes) {
-        for &node in changes.restarted.iter().chain(&changes.back) {
+        for &node in changes.restarted.iter().chain(&changes.recovered) {
             for (shard, replica) in self.replicas.among(self.leadership.leads()) {
                 self.routing.tell_again(node, shard, replica.paxos().configuration());
             }
@@ -81,7 +86,7 @@ impl Host {
     /// Starts or stops voting, if the peers' word on this node's disk has changed.
     pub(super) fn check_rollback(&mut self, now: Now) {
         if self.cluster.check_rollback(now.mono, &self.replicas, &mut self.outbox) {
-            if !self.cluster.rollback().is_sure() {
+            if !self.cluster.rollback().may_vote() {
                 self.step_down(now);
             }
             for shard in self.replicas.ids() {
@@ -97,7 +102,7 @@ impl Host {
         leadership.probe_all(now, seq, cluster, outbox);
         cluster.gossip(now.mono, leadership.leads(), replicas, outbox);
         for (shard, replica) in routing.untold().filter_map(|shard| Some((shard, replicas.get(shard)?))) {
-            routing.tell(shard, replica.paxos().configuration(), &|node| cluster.hears(now.mono, node), outbox);
+            routing.tell(shard, replica.paxos().configuration(), &|node| cluster.is_reachable(now.mono, node), outbox);
         }
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
         self.poll_status(now);
@@ -106,7 +111,7 @@ impl Host {
     /// Resends what `shard` has not had acknowledged, and asks for the acknowledgements that its lease lacks.
     fn retry(&mut self, now: Mono, shard: ShardId) {
         let Some(replica) = self.replicas.touch(shard) else { return };
-        replica.handle_retry(&|node| self.cluster.hears(now, node));
+        replica.handle_retry(&|node| self.cluster.is_reachable(now, node));
         if let Some(frozen) = replica.awaited_merge() {
             return self.recover_merge(now, shard, frozen);
         }
@@ -120,7 +125,7 @@ impl Host {
     fn recover_merge(&mut self, now: Mono, shard: ShardId, frozen: ShardId) {
         let is_here = self.replicas.get(frozen).is_some_and(|replica| replica.state().frozen().is_some());
         let Some(replica) = self.replicas.get(shard).filter(|_| !is_here) else { return };
-        let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.hears(now, *node);
+        let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.is_reachable(now, *node);
         let sources: Vec<NodeId> = replica.paxos().configuration().members().filter(is_source).collect();
         if let Some(&source) = sources.get(self.schedule.rounds() % sources.len().max(1)) {
             self.snapshots.want(shard, source);

@@ -22,11 +22,11 @@ impl Host {
     /// Steps every replica that has new input. Returns what the driver must do, in order.
     pub fn finish_turn(&mut self, now: Now) -> Vec<Effect> {
         self.clients.begin_turn();
-        if self.clock.has_parted(now) {
+        if self.clock.has_diverged(now) {
             self.leadership.distrust_clock(now.mono);
         }
         self.disk.begin_turn(&mut self.replicas);
-        let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().heard());
+        let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().reachable());
         let mut budget = self.schedule.read_budget();
         for shard in self.schedule.take_unread() {
             self.replicas.settle(shard);
@@ -121,7 +121,8 @@ impl Host {
         self.clients.note_step(shard, replica);
         let needs_retry = replica.is_handing_over()
             || !self.leadership.missing_acks(now.mono, shard, replica, &self.cluster).is_empty();
-        self.schedule.note_step(now.mono, (shard, replica), needs_retry, &|node| self.cluster.hears(now.mono, node));
+        self.schedule
+            .note_step(now.mono, (shard, replica), needs_retry, &|node| self.cluster.is_reachable(now.mono, node));
         self.disk.note_step(now.mono, shard, replica, self.snapshots.needed(shard));
         let (membership, mut cx) = self.membership();
         membership.collect_children(shard, &mut cx);

@@ -49,8 +49,8 @@ impl<'a> Elector<'a> {
         let counts = || {
             cluster.incarnations().is_genuine(configuration, sender.node, sender.incarnation)
                 && cluster.takes_part(replica)
-                && cluster.rollback().is_sure()
-                && cluster.rollback().is_noted(sender.node)
+                && cluster.rollback().may_vote()
+                && cluster.rollback().is_boot_stored(sender.node)
         };
         // A replica in another configuration is only told, or asked for, what was missed.
         if number == configuration.number && !is_catch_up(&message) && !counts() {
@@ -70,7 +70,7 @@ impl<'a> Elector<'a> {
             self.state.grants.restarted(self.now, node, followed);
             self.state.freshness.forget(node, |shard| self.replicas.applied(shard));
         }
-        if !changes.view && changes.restarted.is_empty() && changes.back.is_empty() {
+        if !changes.view && changes.restarted.is_empty() && changes.recovered.is_empty() {
             return;
         }
         for shard in self.replicas.ids() {
@@ -79,7 +79,7 @@ impl<'a> Elector<'a> {
                 self.resign(shard);
             }
             self.check_leader(shard);
-            if !changes.back.is_empty() {
+            if !changes.recovered.is_empty() {
                 self.reset_backoff(shard);
                 // The node that is back may have missed messages.
                 self.replicas.wake([shard]);
@@ -92,7 +92,7 @@ impl<'a> Elector<'a> {
         let Some(replica) = self.replicas.get(shard) else { return };
         let paxos = replica.paxos();
         self.state.led.note(shard, paxos.is_leader());
-        let votes = paxos.is_member() && self.cluster.takes_part(replica) && self.cluster.rollback().is_sure();
+        let votes = paxos.is_member() && self.cluster.takes_part(replica) && self.cluster.rollback().may_vote();
         let is_led =
             || replica.leader().is_some_and(|leader| self.cluster.detector().healthy(self.now, leader, paxos.quorum()));
         let rank = (votes && !is_led()).then(|| self.rank(shard));

@@ -57,14 +57,14 @@ impl Leadership {
 
     fn probe(&mut self, now: Now, node: NodeId, seq: u64, cluster: &mut Cluster, outbox: &mut Outbox) {
         let (released, known) = (self.led.releases_for(node, seq), self.freshness.known(node));
-        let you = cluster.incarnations().met().get(&node).copied();
+        let you = cluster.incarnations().first_seen().get(&node).copied();
         outbox.send(node, PeerMessage::Probe(Probe { seq, word: cluster.heartbeat_header(now), known, released, you }));
     }
 
     /// Answers this turn's probes. A node whose disk is in doubt stays silent: its boot number may repeat that of a boot in which it
     /// led, and the other nodes would then wait for that leader.
     pub fn answer_probes(&mut self, now: Now, cluster: &mut Cluster, replicas: &Replicas, outbox: &mut Outbox) {
-        if self.probes.of_peers.is_empty() && !self.probes.own || !cluster.rollback().is_sure() {
+        if self.probes.of_peers.is_empty() && !self.probes.own || !cluster.rollback().may_vote() {
             return;
         }
         let Self { watermarks, led, grants, freshness, probes, .. } = self;

@@ -134,7 +134,7 @@ impl LeaseGrants {
     }
 
     /// The epoch of the last promise of `node`, and until when it can be relied on.
-    pub fn held(&self, node: NodeId) -> Option<(Epoch, Mono)> {
+    pub fn received(&self, node: NodeId) -> Option<(Epoch, Mono)> {
         self.got.get(&node).copied()
     }
 
@@ -239,14 +239,14 @@ mod tests {
         let mut support = support();
         assert!(support.got(N2, (Epoch(7), MS), Mono(100)));
         assert!(!support.got(N2, (Epoch(7), MS), Mono(400)));
-        assert_eq!(support.held(N2), Some((Epoch(7), Mono(400 + 980))));
+        assert_eq!(support.received(N2), Some((Epoch(7), Mono(400 + 980))));
         // A late answer to an early question changes nothing, nor does an old epoch.
         support.got(N2, (Epoch(7), MS), Mono(200));
         support.got(N2, (Epoch(6), MS), Mono(900));
-        assert_eq!(support.held(N2), Some((Epoch(7), Mono(400 + 980))));
+        assert_eq!(support.received(N2), Some((Epoch(7), Mono(400 + 980))));
         // n2 has come back with a shorter length than this node's own.
         assert!(support.got(N2, (Epoch(8), Micros(100)), Mono(500)));
-        assert_eq!(support.held(N2), Some((Epoch(8), Mono(500 + 98))));
+        assert_eq!(support.received(N2), Some((Epoch(8), Mono(500 + 98))));
     }
 
     #[test]
@@ -254,7 +254,7 @@ mod tests {
         let mut support = support();
         support.rely_on_none();
         support.got(N2, (Epoch(7), MS), Mono(100));
-        assert_eq!(support.held(N2), Some((Epoch(7), Mono(100))));
+        assert_eq!(support.received(N2), Some((Epoch(7), Mono(100))));
     }
 
     #[test]
@@ -262,9 +262,9 @@ mod tests {
         let mut support = support();
         support.got(N2, (Epoch(5 << 32), MS), Mono(100));
         support.forget(N2);
-        assert_eq!(support.held(N2), None);
+        assert_eq!(support.received(N2), None);
         assert!(support.got(N2, (Epoch(1 << 32), MS), Mono(200)));
-        assert_eq!(support.held(N2), Some((Epoch(1 << 32), Mono(200 + 980))));
+        assert_eq!(support.received(N2), Some((Epoch(1 << 32), Mono(200 + 980))));
     }
 
     #[test]

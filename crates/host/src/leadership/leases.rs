@@ -75,13 +75,13 @@ impl Leases {
 
     /// Whether the pledge of `voter` is missing, or was given under an epoch that has ended.
     pub fn lacks(&self, shard: ShardId, ballot: Ballot, voter: NodeId, support: &LeaseGrants) -> bool {
-        support.held(voter).is_some() && self.counted(shard, ballot, voter, support).is_none()
+        support.received(voter).is_some() && self.counted(shard, ballot, voter, support).is_none()
     }
 
     fn counted(&self, shard: ShardId, ballot: Ballot, voter: NodeId, support: &LeaseGrants) -> Option<Mono> {
         let pledges = self.pledges.get(&shard).filter(|pledges| pledges.ballot == ballot)?;
         let (_, pledged) = pledges.by.iter().find(|(node, _)| *node == voter)?;
-        support.held(voter).filter(|(epoch, _)| epoch == pledged).map(|(_, until)| until)
+        support.received(voter).filter(|(epoch, _)| epoch == pledged).map(|(_, until)| until)
     }
 }
 

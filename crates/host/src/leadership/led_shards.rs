@@ -81,7 +81,7 @@ impl LedShards {
         }
         let lacks = |voter: &NodeId| {
             *voter != self.me
-                && detector.hears(now, *voter)
+                && detector.is_reachable(now, *voter)
                 && self.leases.lacks(shard, paxos.promised(), *voter, support)
         };
         paxos.quorum().voters().iter().copied().filter(lacks).collect()

@@ -50,7 +50,7 @@ pub(crate) struct Leadership {
 impl Leadership {
     pub fn new(now: Mono, config: &HostConfig) -> Self {
         let mut grants =
-            LeaseGrants::new(config.boot, config.support, config.clock_drift_ppm, now.plus(config.quarantine));
+            LeaseGrants::new(config.boot, config.lease_grant, config.clock_drift_ppm, now.plus(config.quarantine));
         if !config.leases {
             grants.rely_on_none();
         }

@@ -22,7 +22,7 @@ impl Membership {
         let campaigns = matches!(message, Message::PreVote { .. }) && shard.begins().is_some();
         let proposes = campaigns || matches!(message, Message::Accept { .. } | Message::Watermark { .. });
         if !proposes
-            || !cx.cluster.rollback().is_sure()
+            || !cx.cluster.rollback().may_vote()
             || !cx.cluster.agrees(from)
             || self.will_split_off(shard, cx.replicas)
         {
@@ -100,7 +100,7 @@ impl Membership {
         }
         if cx.routing.note_step(shard, paxos, cx.cluster.peers().iter().copied()) {
             cx.leadership.note_reconfigured(shard);
-            cx.routing.tell(shard, paxos.configuration(), &|node| cx.cluster.hears(now, node), cx.outbox);
+            cx.routing.tell(shard, paxos.configuration(), &|node| cx.cluster.is_reachable(now, node), cx.outbox);
         }
     }
 

@@ -67,7 +67,7 @@ impl Membership {
         Self {
             first_map: config.first_map.clone(),
             first_rules: config.rules.clone(),
-            transitions: Transitions::new(config.left.clone()),
+            transitions: Transitions::new(config.departed.clone()),
             children: BTreeMap::new(),
             departures: BTreeMap::new(),
             placed_by_hand: Millis(0),

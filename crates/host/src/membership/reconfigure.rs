@@ -29,7 +29,7 @@ impl Membership {
         // After a handover to a node that loses the election, the shard would have no leader until a time-out.
         if let ShardChange::Members(Change::Lead(to)) = change
             && to != cluster.me()
-            && cluster.hears(now.mono, to)
+            && cluster.is_reachable(now.mono, to)
             && !cluster.detector().can_win(now.mono, to, paxos.quorum())
         {
             if let Some(origin) = origin {
@@ -38,15 +38,16 @@ impl Membership {
             }
             return;
         }
-        let mut incarnations = cluster.incarnations().met().clone();
+        let mut incarnations = cluster.incarnations().first_seen().clone();
         if let ShardChange::Members(Change::Add(node)) = change {
             // A joining node counts with its current incarnation, not with the first that was met.
             incarnations.remove(&node);
             incarnations.extend(cluster.detector().incarnation(node).map(|incarnation| (node, incarnation)));
         }
-        let unheeded = cluster.unheeded(paxos.configuration());
-        let votes =
-            |node| cluster.hears(now.mono, node) && cluster.rollback().is_noted(node) && !unheeded.contains(&node);
+        let unheeded = cluster.stale_members(paxos.configuration());
+        let votes = |node| {
+            cluster.is_reachable(now.mono, node) && cluster.rollback().is_boot_stored(node) && !unheeded.contains(&node)
+        };
         let is_by_hand = origin.is_some() && is_placement(&change, paxos.configuration());
         let deadline = cx.leadership.handover_deadline(now.mono);
         if let Some(replica) = cx.replicas.touch(shard)

@@ -75,7 +75,7 @@ impl Membership {
 
     /// Hands the replica of `frozen` to that of `shard`, whose next batch merges it in.
     fn supply_frozen(&mut self, now: Mono, shard: ShardId, frozen: ShardId, cx: &mut Context<'_>) {
-        let hears = |node| cx.cluster.hears(now, node);
+        let hears = |node| cx.cluster.is_reachable(now, node);
         if let Some(replica) = cx.replicas.touch_if(frozen, |replica| replica.wants_flush(&hears)) {
             // Without its leader's last watermark, the frozen shard's followers would need a whole snapshot.
             return replica.flush_watermark(&hears);

@@ -30,7 +30,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         me,
         boot: 1,
         incarnation: Incarnation(u64::from(me.0) * 100),
-        met: nodes.iter().map(|node| (*node, Incarnation(u64::from(node.0) * 100))).collect(),
+        first_incarnations: nodes.iter().map(|node| (*node, Incarnation(u64::from(node.0) * 100))).collect(),
         nodes: nodes.clone(),
         boots: BootRecords::default(),
         roster: Roster::default(),
@@ -39,30 +39,30 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         key: KeyId(me.0.into()),
         may_found: true,
         former_world: None,
-        left: [].into(),
+        departed: [].into(),
         founding: Founding {
             seed: WorldSeed(7),
             shards: u32::try_from(map.shards().len()).unwrap(),
             voters: map.shards()[0].voters.len(),
             nodes: nodes.clone(),
         },
-        certain: false,
+        is_founding_final: false,
         first_map: map.clone(),
         map: map.clone(),
         rules: World::ice_age().rules,
-        probe_every: 250 * MS,
+        probe_interval: 250 * MS,
         election_timeout: SECOND,
-        support: SECOND,
+        lease_grant: SECOND,
         leases: true,
         clock_drift_ppm: 10_000,
         quarantine: Micros::ZERO,
         snapshot_rate: 1_000_000,
-        snapshot_kept: 12 * SECOND,
+        snapshot_retention: 12 * SECOND,
         checkpoint_bytes: 1 << 20,
         memory_bytes: 1 << 30,
         turn_fields: 65_536,
         random_seed: 5 + u64::from(me.0),
-        about: NodeReport {
+        report: NodeReport {
             node: me,
             region: String::new(),
             pid: me.0,
@@ -79,7 +79,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
             program: "2.0".into(),
             reads: FeatureLevel::NEWEST,
             data: FeatureLevel::FIRST,
-            born: FeatureLevel::FIRST,
+            oldest: FeatureLevel::FIRST,
             hold: Hold::default(),
             finalize_after: Micros::MAX,
         },
@@ -145,7 +145,7 @@ impl Nodes {
 
     /// Three nodes that have reached the newest level, with one shard.
     pub fn levelled() -> Self {
-        let mut nodes = Self::tuned((3, 1, 3), |config| config.upgrade.born = FeatureLevel::NEWEST);
+        let mut nodes = Self::tuned((3, 1, 3), |config| config.upgrade.oldest = FeatureLevel::NEWEST);
         for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
             nodes.connect(one, other, FeatureLevel::NEWEST);
             nodes.connect(other, one, FeatureLevel::NEWEST);
@@ -180,7 +180,7 @@ impl Nodes {
     pub fn wipe(&mut self, node: NodeId) {
         let config = self.config(node);
         config.incarnation.0 += 1;
-        config.met.clear();
+        config.first_incarnations.clear();
         let config = config.clone();
         *self.host(node) = start(config, self.now);
     }

@@ -97,27 +97,27 @@ impl Machine {
             may_found: mark.is_none_or(|(disk, _)| disk == self.incarnation),
             former_world: mark.and_then(|(_, world)| world),
             incarnation: self.incarnation,
-            met: self.metadata.met.clone(),
+            first_incarnations: self.metadata.met.clone(),
             boots: self.metadata.remember(start, reads),
-            left,
+            departed: left,
             founding,
-            certain: self.founding.is_some(),
+            is_founding_final: self.founding.is_some(),
             first_map: map,
             map: known,
             snapshot_rate: plan.snapshot_rate,
-            snapshot_kept: plan.snapshot_kept,
+            snapshot_retention: plan.snapshot_kept,
             memory_bytes: plan.memory_bytes,
             turn_fields: plan.turn_fields,
             rules: test_world::rules(),
-            probe_every: plan.probe_every,
+            probe_interval: plan.probe_every,
             election_timeout,
-            support: lease_grant,
+            lease_grant,
             leases,
             clock_drift_ppm: plan.clock_drift_ppm,
             quarantine,
             checkpoint_bytes: plan.checkpoint_bytes,
             random_seed: random.bits(),
-            about: about(self.id, plan.regions),
+            report: about(self.id, plan.regions),
             upgrade,
         };
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
@@ -134,8 +134,8 @@ impl Metadata {
         if reads < FeatureLevel::LEVELLED {
             return BootRecords::default();
         }
-        self.boots.copied |= self.boots.past.exceeds(start.reached);
-        self.boots.past.begin(start);
+        self.boots.copied |= self.boots.history.exceeds(start.reached);
+        self.boots.history.begin(start);
         self.boots.clone()
     }
 }

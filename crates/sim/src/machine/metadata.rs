@@ -20,7 +20,7 @@ impl Machine {
 
     /// Stores the recorded boots of the peers.
     pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
-        self.metadata.boots.lives = lives;
+        self.metadata.boots.peer_boots = lives;
         if let Some(host) = self.host_mut() {
             host.handle_boots_stored();
         }

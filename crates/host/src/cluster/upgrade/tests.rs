@@ -8,11 +8,11 @@ const DAY: u64 = 86_400_000_000;
 struct Cluster(Vec<Upgrade>);
 
 impl Cluster {
-    fn of(reads: [FeatureLevel; 3], born: FeatureLevel) -> Self {
+    fn of(reads: [FeatureLevel; 3], oldest: FeatureLevel) -> Self {
         let ids = || (1..=3).map(NodeId);
         let node = |(id, reads)| {
             let (program, hold) = (format!("{reads}.0"), Hold::default());
-            let config = UpgradeConfig { program, reads, data: FIRST, born, hold, finalize_after: Micros(DAY) };
+            let config = UpgradeConfig { program, reads, data: FIRST, oldest, hold, finalize_after: Micros(DAY) };
             Upgrade::new(id, ids(), &config)
         };
         let mut cluster = Self(ids().zip(reads).map(node).collect());
@@ -135,7 +135,7 @@ fn a_cluster_waits_for_a_day_although_every_disk_was_replaced_since_the_first_pr
             program: "2.0".into(),
             reads: NEXT,
             data: FIRST,
-            born: NEXT,
+            oldest: NEXT,
             hold: Hold::default(),
             finalize_after: Micros(DAY),
         };

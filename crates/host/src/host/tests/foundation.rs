@@ -16,7 +16,7 @@ fn nodes() -> Nodes {
 
 fn begin(edit: impl Fn(&mut HostConfig)) -> Nodes {
     let mut nodes = Nodes::tuned((3, 4, 3), |config| {
-        config.met.clear();
+        config.first_incarnations.clear();
         edit(config);
     });
     for one in ALL {
@@ -45,6 +45,6 @@ fn a_new_node_takes_over_how_the_others_began() {
     // The founding as a node with a new disk has it.
     let right = nodes.host(N3).founding().clone();
     let mut foundation = FoundingAgreement::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
-    assert!(!foundation.hear(N1, right.clone(), true) && foundation.contradicted().is_none());
+    assert!(!foundation.hear(N1, right.clone(), true) && foundation.mismatch().is_none());
     assert_eq!(foundation.take_kept(), Some(right));
 }

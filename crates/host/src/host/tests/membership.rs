@@ -22,7 +22,7 @@ fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
 
 /// The shards whose members `node` has yet to tell another node.
 fn unheeded(host: &Host) -> Vec<NodeId> {
-    host.cluster.unheeded(host.replica(SHARD).unwrap().paxos().configuration())
+    host.cluster.stale_members(host.replica(SHARD).unwrap().paxos().configuration())
 }
 
 fn untold(nodes: &mut Nodes, node: NodeId) -> Vec<ShardId> {
@@ -215,7 +215,7 @@ fn an_operator_who_repairs_a_node_has_placed_nothing() {
 
 #[test]
 fn nodes_that_have_never_met_decide_nothing_before_they_have() {
-    let mut nodes = Nodes::tuned((3, 2, 3), |config| config.met.clear());
+    let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     nodes.cut_off = [N3].into();
     nodes.pass(3 * SECOND);
     assert!([1, 2].into_iter().all(|shard| nodes.leader(ShardId(shard)).is_none()), "two empty disks found nothing");
@@ -224,7 +224,7 @@ fn nodes_that_have_never_met_decide_nothing_before_they_have() {
     nodes.cut_off.clear();
     nodes.pass(3 * SECOND);
     assert!(nodes.hosts.iter().all(|host| host.is_founded() && host.unmet().is_empty() && host.is_ready()));
-    let mut again = Nodes::tuned((3, 2, 3), |config| config.met.clear());
+    let mut again = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     while !again.hosts.iter().all(Host::is_founded) {
         again.pass(MS);
     }
@@ -235,7 +235,7 @@ fn nodes_that_have_never_met_decide_nothing_before_they_have() {
         own.flat_map(|(_, turn)| turn.meetings.iter().map(|(met, _)| met.0)).collect::<Vec<_>>()
     };
     assert_eq!(met(&nodes, N1), [2, 3, 1], "each once, and itself when all have met it");
-    let mut alone = Nodes::tuned((1, 1, 1), |config| config.met.clear());
+    let mut alone = Nodes::tuned((1, 1, 1), |config| config.first_incarnations.clear());
     alone.pass(SECOND);
     assert!(alone.host(N1).is_founded() && alone.host(N1).is_ready());
 }
@@ -248,7 +248,7 @@ fn configuration(number: u64, voters: &[NodeId]) -> Configuration {
 
 #[test]
 fn a_node_that_is_founded_looks_at_all_its_shards() {
-    let mut nodes = Nodes::tuned((3, 2, 3), |config| config.met.clear());
+    let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     nodes.settle();
     let host = nodes.host(N1);
     host.handle_met(N2, Incarnation(200));
@@ -291,7 +291,7 @@ fn a_change_of_members_is_told_to_nodes_that_are_not_members() {
     };
     let again = |nodes: &mut Nodes, node| {
         let now = nodes.now;
-        nodes.host(leader).handle_liveness(now, &Changes { back: vec![node], ..Changes::default() });
+        nodes.host(leader).handle_liveness(now, &Changes { recovered: vec![node], ..Changes::default() });
         hush(nodes, leader)
     };
     // As if the members had just changed.

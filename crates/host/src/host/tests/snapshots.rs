@@ -304,7 +304,7 @@ fn a_part_is_read_and_sent_beside_everything_else_and_kept_for_whoever_takes_it(
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), Some(Slot(2)));
     assert_eq!(nodes.host(N1).snapshots.needed(ShardId(2)), None);
     // Another node takes the checkpoint too, and goes on longer.
-    let kept = nodes.config(N1).snapshot_kept;
+    let kept = nodes.config(N1).snapshot_retention;
     let began = nodes.now;
     nodes.pass(SECOND);
     ask(&mut nodes, N3, SHARD, None);

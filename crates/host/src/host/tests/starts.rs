@@ -22,10 +22,10 @@ fn nodes(copied: bool, known: Start) -> Nodes {
         N3 => {
             config.boot = 2;
             config.boots.copied = copied;
-            config.boots.past.begin(start(1, 11));
-            config.boots.past.begin(start(2, 12));
+            config.boots.history.begin(start(1, 11));
+            config.boots.history.begin(start(2, 12));
         }
-        N1 => config.boots.lives = [(N3, Lives::from_iter([(LIFE, known)]))].into(),
+        N1 => config.boots.peer_boots = [(N3, Lives::from_iter([(LIFE, known)]))].into(),
         _ => {}
     });
     for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
@@ -55,7 +55,7 @@ fn a_copy_votes_once_every_other_node_has_said_that_it_knows_of_nothing_later() 
     let mut nodes = nodes(true, start(1, 11));
     nodes.cut_off = [N2].into();
     nodes.pass(5 * SECOND);
-    assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::Unheard(vec![N2])));
+    assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::Unconfirmed(vec![N2])));
     assert_eq!((nodes.leader(SHARD), nodes.host(N3).is_ready()), (None, false), "n1 is alone");
     nodes.cut_off.clear();
     nodes.pass(5 * SECOND);
@@ -71,13 +71,13 @@ fn a_disk_that_was_set_back_votes_for_nothing_and_is_given_up_where_the_others_a
         let mut nodes = nodes(copied, forgotten);
         nodes.cut_off = [N2].into();
         nodes.pass(5 * SECOND);
-        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, start: forgotten }));
+        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, boot: forgotten }));
         assert_eq!((nodes.leader(SHARD), told(&nodes)), (None, (0, vec![])), "n2 may be gone for good");
         nodes.cut_off.clear();
         nodes.pass(5 * SECOND);
         assert!(nodes.leader(SHARD).is_some_and(|leader| leader != N3));
         assert_eq!(told(&nodes), (0, vec![N1]), "once");
-        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, start: forgotten }));
+        assert_eq!(nodes.host(N3).doubt(), Some(DiskDoubt::RolledBack { by: N1, boot: forgotten }));
         assert!(remembers(nodes.host(N1), &forgotten), "the evidence stays");
     }
 }
@@ -102,17 +102,17 @@ fn a_disk_is_not_given_up_for_the_sake_of_one_that_others_may_know_to_be_older()
     let forgotten = start(2, 99);
     let lives = |life| Lives::from_iter([(Incarnation(life), forgotten)]);
     let mut nodes = Nodes::tuned((3, 1, 3), |config: &mut HostConfig| match config.me {
-        N1 => config.boots.lives = [(N2, lives(200)), (N3, lives(300))].into(),
+        N1 => config.boots.peer_boots = [(N2, lives(200)), (N3, lives(300))].into(),
         me => {
             config.boot = 2;
             config.boots.copied = me == N3;
-            config.boots.past.begin(start(1, 11));
-            config.boots.past.begin(start(2, 12));
+            config.boots.history.begin(start(1, 11));
+            config.boots.history.begin(start(2, 12));
         }
     });
     meet(&mut nodes, N2, N3);
     nodes.pass(5 * SECOND);
-    assert_eq!((nodes.host(N2).doubt(), nodes.host(N3).doubt()), (None, Some(DiskDoubt::Unheard(vec![N1]))));
+    assert_eq!((nodes.host(N2).doubt(), nodes.host(N3).doubt()), (None, Some(DiskDoubt::Unconfirmed(vec![N1]))));
     meet(&mut nodes, N1, N3);
     nodes.pass(SECOND);
     meet(&mut nodes, N1, N2);
