@@ -10,20 +10,20 @@ use wire::{Answer, AnswerBody, Order, Refusal};
 /// The replica of a shard on a node.
 pub type ReplicaAddress = (NodeId, ShardId);
 
-/// A client's connection, by the number that the node has given it.
+/// Identifies a client's connection within a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ConnId(pub u64);
 
-/// Where a request came from, and where its answer goes.
+/// The return address of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Origin {
     /// The connection it came on.
     pub conn: ConnId,
-    /// The client's label for the request.
+    /// The client's id for the request.
     pub id: u64,
 }
 
-/// What the host has to do for a replica.
+/// An action that the host performs for a replica.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Effect {
     /// Append this to the log; report the token when it is durable.
@@ -50,37 +50,36 @@ pub enum Effect {
         conn: ConnId,
         /// The answer.
         answer: Answer,
-        /// The answer holds only until then, so it must have left before.
+        /// The deadline for sending the answer; after it, the answer may be stale.
         until: Option<Mono>,
     },
     /// Read chosen values after this slot from the log, for [`crate::Replica::handle_log_read`].
     ReadLog {
         /// The peer that asked.
         to: NodeId,
-        /// The peer holds everything up to here.
+        /// The last slot that the peer has.
         after: Slot,
-        /// What the log holds beyond this is not known to be chosen.
+        /// The last slot that is known to be chosen.
         through: Slot,
     },
-    /// The value chosen for this slot was written by another version of the program, and this one cannot read it. The
-    /// node must end.
+    /// This version cannot decode a chosen value. The node must exit.
     Unreadable {
         /// The slot.
         slot: Slot,
-        /// Why it cannot be read.
+        /// The decoding error.
         why: String,
     },
-    /// Nothing to do: the replica has made a batch of this many items. For the host's counters.
+    /// The replica has proposed a batch. Used only for metrics.
     Proposed {
-        /// How many items.
+        /// The number of items in the batch.
         items: usize,
     },
-    /// `from` no longer has in its log what is missing here: fetch its checkpoint, for [`crate::Replica::install`].
+    /// The missing slots are truncated from the log of `from`. Fetch its snapshot, for [`crate::Replica::install`].
     WantSnapshot {
         /// A node that has a checkpoint.
         from: NodeId,
     },
-    /// A read waits for fresher news from the leader than there is.
+    /// A bounded read needs a newer proof of freshness from the leader.
     WantFresh,
     /// The directory has carried out or refused an order of this node's controller.
     OrderFinished,
@@ -88,10 +87,10 @@ pub enum Effect {
     OrderApplied {
         /// The order.
         order: Box<Order>,
-        /// The job that it began or was about.
+        /// The job that the order started or referred to.
         job: Option<JobId>,
     },
-    /// Read a chunk's page, for [`crate::Replica::handle_chunk`]. Apply waits.
+    /// Read a chunk's page, for [`crate::Replica::handle_chunk`].
     LoadChunk {
         /// The chunk.
         chunk: ChunkId,
@@ -115,7 +114,7 @@ impl Effects {
         self.answer_until(origin, body, None);
     }
 
-    /// Answers a client with something that is true until the given moment.
+    /// Answers a client with a result that is valid only before `until`.
     pub fn answer_until(&mut self, origin: Origin, body: AnswerBody, until: Option<Mono>) {
         self.push(Effect::Answer { conn: origin.conn, answer: Answer { id: origin.id, body }, until });
     }

@@ -1,27 +1,26 @@
-//! Everything that nodes store or send in MessagePack, compared with what releases wrote.
+//! Checks every MessagePack format that nodes store or send against the formats of earlier releases.
 //!
-//! `formats/N.txt` lists what feature level N knows: one line for each struct and for each variant of an enum. Structs
-//! travel as arrays and variants by name, so a line that has changed or gone means data that no node can read any more,
-//! or a message that an older program drops. A new line is a new variant or type. It belongs in the list of the newest
-//! level (the test prints it), and its `since` must name that level, so that no node writes it too early. The list of a
-//! released level never changes.
+//! `formats/N.txt` lists the formats of feature level N, one line per struct and per enum variant. Structs are encoded as arrays and
+//! variants by name, so a changed or missing line means unreadable data, or a message that an older program drops. A new line belongs
+//! in the list of the newest level (the test prints it), and its `since` must name that level, so that no node writes it too early. The
+//! list of a released level never changes.
 
 use crate::checkpoint::Head;
-use crate::exactly_once::Answers;
+use crate::exactly_once::ClientRecord;
 use crate::log::{Batch, Item};
 use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;
 use world::FeatureLevel;
 
-/// Structs whose fields travel by name: they may gain fields.
+/// Structs that are encoded as maps, and may therefore gain fields.
 const NAMED: [&str; 2] = ["Hello", "Welcome"];
-/// Structs that state their own version, and may gain fields after the others.
+/// Structs that carry a version number, and may gain trailing fields.
 const VERSIONED: [&str; 1] = ["Head"];
 
-/// Structs and variants that have gained fields after so many others. Those are left out where they say nothing, so that the first release
-/// reads what it can read.
-const GROWN: [(&str, usize); 5] =
+/// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
+/// defaults, so that the first release can still read such values.
+const EXTENDED: [(&str, usize); 5] =
     [("Answers", 3), ("Building", 4), ("Report", 3), ("RequestBody::Read", 4), ("Roster", 5)];
 
 /// What each feature level added.
@@ -39,10 +38,10 @@ fn formats_of_earlier_levels_are_still_read_and_new_formats_have_a_level() {
     let listed: BTreeSet<String> = LEVELS.iter().flat_map(|(_, text)| text.lines().map(str::to_owned)).collect();
     let lines = |lines: BTreeSet<String>| lines.into_iter().collect::<Vec<_>>().join("\n");
     let (gone, new) = (lines(&listed - &now), lines(&now - &listed));
-    assert!(gone.is_empty(), "no longer as they were written or said, so that nobody can read them:\n{gone}");
+    assert!(gone.is_empty(), "these formats were changed or removed, which breaks compatibility:\n{gone}");
     assert!(
         new.is_empty(),
-        "in no list: if their gate (`since`) says level {newest}, add to formats/{newest}.txt:\n{new}"
+        "unlisted formats; if their `since` is level {newest}, add to formats/{newest}.txt:\n{new}"
     );
 }
 
@@ -50,7 +49,7 @@ fn trace<'de, T: Deserialize<'de>>(tracer: &mut Tracer, samples: &'de Samples) {
     tracer.trace_type::<T>(samples).unwrap_or_else(|error| panic!("{}: {error}", std::any::type_name::<T>()));
 }
 
-/// The lines for what this program knows.
+/// The format lines of this program.
 fn lines() -> BTreeSet<String> {
     // The smallest values that all our types allow.
     let config = TracerConfig::default()
@@ -61,7 +60,7 @@ fn lines() -> BTreeSet<String> {
         .default_u32_value(1)
         .default_u64_value(1);
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
-    // Enums inside other types are seen whole only if they are also traced by themselves.
+    // The tracer finds all variants of a nested enum only if that enum is also traced on its own.
     trace::<wire::Level>(&mut tracer, &samples);
     trace::<world::Terrain>(&mut tracer, &samples);
     trace::<world::Deed>(&mut tracer, &samples);
@@ -102,7 +101,7 @@ fn lines() -> BTreeSet<String> {
     trace::<wire::AnswerBody>(&mut tracer, &samples);
     trace::<Item>(&mut tracer, &samples);
     trace::<Head>(&mut tracer, &samples);
-    trace::<Answers>(&mut tracer, &samples);
+    trace::<ClientRecord>(&mut tracer, &samples);
     trace::<Batch>(&mut tracer, &samples);
     trace::<paxos::Configuration>(&mut tracer, &samples);
     trace::<wire::peer::Frame>(&mut tracer, &samples);
@@ -110,7 +109,7 @@ fn lines() -> BTreeSet<String> {
     trace::<wire::Greeting>(&mut tracer, &samples);
     trace::<Vec<wire::Request>>(&mut tracer, &samples);
     trace::<Vec<wire::Answer>>(&mut tracer, &samples);
-    let registry = tracer.registry().expect("every enum was seen whole");
+    let registry = tracer.registry().expect("every nested enum is traced");
     registry.iter().flat_map(|(name, format)| container(name, format)).collect()
 }
 
@@ -127,22 +126,22 @@ fn container(name: &str, format: &ContainerFormat) -> Vec<String> {
                 |(at, field): (usize, &Named<Format>)| format!("{name}[{at}] {}: {}", field.name, shape(&field.value));
             fields.iter().enumerate().map(field).collect()
         }
-        ContainerFormat::Struct(parts) => grown(name, parts),
+        ContainerFormat::Struct(parts) => extended(name, parts),
         ContainerFormat::Enum(variants) => {
             let variant = |Named { name: variant, value }: &Named<VariantFormat>| match value {
                 VariantFormat::Unit | VariantFormat::Variable(_) => vec![format!("{name}::{variant}")],
                 VariantFormat::NewType(inner) => vec![format!("{name}::{variant} ({})", shape(inner))],
                 VariantFormat::Tuple(parts) => vec![format!("{name}::{variant} ({})", list(parts))],
-                VariantFormat::Struct(parts) => grown(&format!("{name}::{variant}"), parts),
+                VariantFormat::Struct(parts) => extended(&format!("{name}::{variant}"), parts),
             };
             variants.values().flat_map(variant).collect()
         }
     }
 }
 
-/// The fields that a struct or variant began with, and each that it has gained.
-fn grown(name: &str, parts: &[Named<Format>]) -> Vec<String> {
-    let first = GROWN.iter().find(|(grown, _)| *grown == name).map_or(parts.len(), |(_, first)| *first);
+/// One line for the original fields of a struct or variant, and one for each added field.
+fn extended(name: &str, parts: &[Named<Format>]) -> Vec<String> {
+    let first = EXTENDED.iter().find(|(extended, _)| *extended == name).map_or(parts.len(), |(_, first)| *first);
     let added = parts.iter().enumerate().skip(first);
     let added = added.map(|(at, field)| format!("{name}[{at}] {}: {}", field.name, shape(&field.value)));
     std::iter::once(format!("{name} {{ {} }}", fields(&parts[..first]))).chain(added).collect()

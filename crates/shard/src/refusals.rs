@@ -2,10 +2,10 @@
 
 use wire::Refusal;
 
-/// There is no room for one more request; the client should wait a little.
+/// A queue is full; the client should back off.
 pub(crate) const OVERLOADED: Refusal = Refusal::Overloaded { retry_after_ms: 50 };
 
-/// The shard does not hold what was asked for: the client should look for it elsewhere.
+/// The shard does not hold the bucket; the client should refresh its shard map.
 pub(crate) const MOVED: Refusal = Refusal::Moved { hint: None, map_version: 0 };
 
 /// Only a leader can do what was asked. The refusal names the leader, if another node is known to lead.

@@ -1,4 +1,4 @@
-//! What the modules' tests share: a replica that is its shard's only voter, and two that vote together.
+//! Test fixtures: a single-voter shard and a two-voter shard.
 
 use crate::effect::{ConnId, Effect, Origin};
 use crate::log::proposals::MAX_DEFERRAL;
@@ -8,7 +8,10 @@ use placement::{ShardId, ShardInfo};
 use std::collections::VecDeque;
 use wire::{AnswerBody, ClientId, Envelope, RequestNo};
 use world::rules::{Crop, World};
-use world::{Acorns, Bucket, Command, FeatureLevel, FieldId, Millis, PlayerName, RuleBook, Terrain, WorldSeed};
+use world::{
+    Acorns, Bucket, CharacterId, Command, CropId, FeatureLevel, FieldId, Millis, PlayerName, RuleBook, Terrain,
+    WorldSeed,
+};
 
 pub(crate) const ME: NodeId = NodeId(1);
 pub(crate) const N2: NodeId = NodeId(2);
@@ -22,10 +25,8 @@ pub(crate) fn rules() -> RuleBook {
     RuleBook { starting_acorns: Acorns(0), crops: vec![crop], ..World::ice_age().rules }
 }
 
-/// All buckets: the whole world in one shard.
-const ALL: (Bucket, Bucket) = (Bucket(0), Bucket(u16::MAX));
+pub(crate) const ALL: (Bucket, Bucket) = (Bucket(0), Bucket(u16::MAX));
 
-/// A replica on `me`, started from its stores.
 fn replica(me: NodeId, voters: &[NodeId], buckets: (Bucket, Bucket), recovered: Recovered) -> Replica {
     let voters = voters.to_vec();
     let quorum = QuorumSystem::majority(voters.clone()).unwrap();
@@ -35,7 +36,7 @@ fn replica(me: NodeId, voters: &[NodeId], buckets: (Bucket, Bucket), recovered: 
 }
 
 /// For elections: no leader is healthy, so any ballot may be joined.
-pub(crate) fn free(_: NodeId, _: &QuorumSystem) -> bool {
+pub(crate) fn no_healthy_leader(_: NodeId, _: &QuorumSystem) -> bool {
     false
 }
 
@@ -47,25 +48,24 @@ pub(crate) fn origin(id: u64) -> Origin {
     Origin { conn: ConnId(1), id }
 }
 
-/// A client's request with this number.
 pub(crate) fn envelope(number: u64, player: PlayerName, command: Command) -> Envelope {
     let (client, number, deadline) = (ClientId(1), RequestNo(number), Millis(100_000));
     Envelope { client, number, floor: number, deadline, player, command }
 }
 
-/// What was answered to each label, in order.
-pub(crate) fn answers(wanted: &[Effect]) -> Vec<(u64, &AnswerBody)> {
-    let answers = wanted.iter().filter_map(|wanted| match wanted {
+/// The answers with their request ids, in order.
+pub(crate) fn answers(effects: &[Effect]) -> Vec<(u64, &AnswerBody)> {
+    let answers = effects.iter().filter_map(|effect| match effect {
         Effect::Answer { answer, .. } => Some((answer.id, &answer.body)),
         _ => None,
     });
     answers.collect()
 }
 
-/// A replica alone, and the effects it wanted, except writes, which are done at once.
-pub(crate) struct Alone {
+/// A shard's only voter. Writes complete at once, and other effects are collected.
+pub(crate) struct Solo {
     pub(crate) replica: Replica,
-    pub(crate) wanted: Vec<Effect>,
+    pub(crate) effects: Vec<Effect>,
     /// Its messages to other shards.
     pub(crate) sent: Vec<ShardMessage>,
     requests: u64,
@@ -74,44 +74,29 @@ pub(crate) struct Alone {
     pub(crate) cluster: FeatureLevel,
 }
 
-impl Alone {
-    pub(crate) fn recovered(recovered: Recovered) -> Self {
-        Self {
-            replica: replica(ME, &[ME], ALL, recovered),
-            wanted: Vec::new(),
-            sent: Vec::new(),
-            requests: 0,
-            now: Mono(0),
-            cluster: FeatureLevel::FIRST,
-        }
+impl Solo {
+    pub(crate) fn new(buckets: (Bucket, Bucket), recovered: Recovered) -> Self {
+        let (replica, (effects, sent, requests, now, cluster)) =
+            (replica(ME, &[ME], buckets, recovered), Default::default());
+        Self { replica, effects, sent, requests, now, cluster }
     }
 
-    /// A replica that leads, and has the world to itself.
     pub(crate) fn leading() -> Self {
         Self::leading_of(ALL)
     }
 
-    /// A replica that leads a shard of these buckets.
     pub(crate) fn leading_of(buckets: (Bucket, Bucket)) -> Self {
-        let replica = replica(ME, &[ME], buckets, Recovered::fresh());
-        let mut alone = Self {
-            replica,
-            wanted: Vec::new(),
-            sent: Vec::new(),
-            requests: 0,
-            now: Mono(0),
-            cluster: FeatureLevel::FIRST,
-        };
-        alone.replica.campaign(&mut free);
-        alone.settle();
-        assert!(alone.replica.is_serving());
-        alone
+        let mut solo = Self::new(buckets, Recovered::fresh());
+        solo.replica.campaign(&mut no_healthy_leader);
+        solo.run();
+        assert!(solo.replica.is_serving());
+        solo
     }
 
     fn step(&mut self) -> bool {
-        let mut room = usize::MAX;
+        let mut budget = usize::MAX;
         let context = StepContext { cluster: self.cluster, ..StepContext::at(self.now) };
-        self.replica.step(Millis(1_000), true, &context, &mut room);
+        self.replica.step(Millis(1_000), true, &context, &mut budget);
         self.sent.extend(std::iter::from_fn(|| self.replica.poll_shard_message()).map(|(_, message)| message));
         let mut wrote = false;
         while let Some(effect) = self.replica.poll_effect() {
@@ -120,46 +105,64 @@ impl Alone {
                     wrote = true;
                     self.replica.handle_persisted(token);
                 }
-                other => self.wanted.push(other),
+                other => self.effects.push(other),
             }
         }
         wrote
     }
 
-    /// Steps the replica until nothing more happens at this moment.
-    pub(crate) fn settle_now(&mut self) {
+    /// Steps the replica until it is idle, without advancing the clock.
+    pub(crate) fn run_now(&mut self) {
         while self.step() {}
     }
 
-    /// The same, and then again when nothing is put off any longer.
-    pub(crate) fn settle(&mut self) {
-        self.settle_now();
+    /// The same, and again after deferred items have become due.
+    pub(crate) fn run(&mut self) {
+        self.run_now();
         self.now = self.now.plus(MAX_DEFERRAL);
-        self.settle_now();
+        self.run_now();
     }
 
     pub(crate) fn command(&mut self, player: PlayerName, command: Command) {
         self.requests += 1;
         self.replica.handle_command(origin(self.requests), envelope(self.requests, player, command));
-        self.settle();
+        self.run();
+    }
+
+    pub(crate) fn claim(&mut self, player: PlayerName, field: FieldId) {
+        self.command(player, Command::Claim { field, character: CharacterId(0) });
+    }
+
+    /// Claims, plants and harvests a field, which makes a payment due.
+    pub(crate) fn harvest(&mut self, player: PlayerName) {
+        let field = claimable().next().unwrap();
+        self.claim(player, field);
+        self.command(player, Command::Plant { field, crop: CropId(0) });
+        self.command(player, Command::Harvest { field });
+    }
+
+    /// Takes a checkpoint delta and reports it as durable.
+    pub(crate) fn checkpoint(&mut self) -> Slot {
+        let slot = self.replica.take_delta().unwrap().slot;
+        self.replica.handle_checkpointed(slot);
+        slot
     }
 
     pub(crate) fn chosen(&self) -> Slot {
         self.replica.paxos().chosen()
     }
 
-    /// What was answered to each label, in order.
+    /// The answers with their request ids, in order.
     pub(crate) fn answers(&self) -> Vec<(u64, &AnswerBody)> {
-        answers(&self.wanted)
+        answers(&self.effects)
     }
 }
 
-/// Two voters, the effects that each wanted except writes, which are done at once, and the messages on their way
-/// between them.
+/// Two voters and the messages in flight between them. Writes complete at once, and other effects are collected.
 pub(crate) struct Pair {
     pub(crate) replicas: [Replica; 2],
-    pub(crate) wanted: [Vec<Effect>; 2],
-    under_way: VecDeque<(usize, u64, Message)>,
+    pub(crate) effects: [Vec<Effect>; 2],
+    in_flight: VecDeque<(usize, u64, Message)>,
 }
 
 impl Pair {
@@ -168,25 +171,24 @@ impl Pair {
         Self::led_of(ALL)
     }
 
-    /// A pair that n1 leads, of a shard of these buckets.
     pub(crate) fn led_of(buckets: (Bucket, Bucket)) -> Self {
         let replicas = [ME, N2].map(|me| replica(me, &[ME, N2], buckets, Recovered::fresh()));
-        let mut pair = Self { replicas, wanted: [Vec::new(), Vec::new()], under_way: VecDeque::new() };
-        pair.replicas[0].campaign(&mut free);
-        pair.settle();
+        let mut pair = Self { replicas, effects: [Vec::new(), Vec::new()], in_flight: VecDeque::new() };
+        pair.replicas[0].campaign(&mut no_healthy_leader);
+        pair.run();
         assert!(pair.replicas[0].is_serving());
-        pair.tell(0);
+        pair.flush_watermark(0);
         pair
     }
 
-    /// Steps one of them at the moment `now`. Its messages are on their way then.
+    /// Steps one replica; returns whether it wrote to its log.
     pub(crate) fn step(&mut self, nth: usize, now: Mono) -> bool {
         self.step_with(nth, &StepContext::at(now))
     }
 
     pub(crate) fn step_with(&mut self, nth: usize, context: &StepContext<'_>) -> bool {
-        let (replica, mut room, mut busy) = (&mut self.replicas[nth], usize::MAX, false);
-        replica.step(Millis(1_000), true, context, &mut room);
+        let (replica, mut budget, mut busy) = (&mut self.replicas[nth], usize::MAX, false);
+        replica.step(Millis(1_000), true, context, &mut budget);
         while let Some(effect) = replica.poll_effect() {
             match effect {
                 Effect::Persist { token, .. } => {
@@ -194,27 +196,27 @@ impl Pair {
                     replica.handle_persisted(token);
                 }
                 Effect::Send { to, configuration, message, .. } => {
-                    self.under_way.push_back((to.0 as usize - 1, configuration, message));
+                    self.in_flight.push_back((to.0 as usize - 1, configuration, message));
                 }
-                other => self.wanted[nth].push(other),
+                other => self.effects[nth].push(other),
             }
         }
         busy
     }
 
-    /// Delivers the message that has been on its way longest, if there is any.
+    /// Delivers the oldest message in flight, if there is one.
     pub(crate) fn deliver(&mut self) -> bool {
-        let Some((to, configuration, message)) = self.under_way.pop_front() else { return false };
-        self.replicas[to].handle_peer([N2, ME][to], configuration, message, &mut free);
+        let Some((to, configuration, message)) = self.in_flight.pop_front() else { return false };
+        self.replicas[to].handle_peer([N2, ME][to], configuration, message, &mut no_healthy_leader);
         true
     }
 
-    /// Delivers all messages, and those that they lead to, until there are no more.
-    pub(crate) fn settle(&mut self) {
-        self.settle_at(Mono(0));
+    /// Steps and delivers until both replicas are idle.
+    pub(crate) fn run(&mut self) {
+        self.run_at(Mono(0));
     }
 
-    pub(crate) fn settle_at(&mut self, now: Mono) {
+    pub(crate) fn run_at(&mut self, now: Mono) {
         loop {
             let busy = [0, 1].map(|nth| self.step(nth, now)).contains(&true);
             if !self.deliver() && !busy {
@@ -223,20 +225,19 @@ impl Pair {
         }
     }
 
-    /// Has one of them, a leader, tell how far the log is chosen.
-    pub(crate) fn tell(&mut self, nth: usize) {
+    /// Sends the leader's commit watermark.
+    pub(crate) fn flush_watermark(&mut self, nth: usize) {
         self.replicas[nth].flush_watermark(&|_| true);
-        self.settle();
+        self.run();
     }
 
-    /// Loses all messages that are on their way.
-    pub(crate) fn lose(&mut self) {
-        self.under_way.clear();
+    pub(crate) fn drop_messages(&mut self) {
+        self.in_flight.clear();
     }
 
-    /// What n1 answered to each label, in order.
+    /// The answers of n1 with their request ids, in order.
     pub(crate) fn answers(&self) -> Vec<(u64, &AnswerBody)> {
-        answers(&self.wanted[0])
+        answers(&self.effects[0])
     }
 }
 
@@ -246,6 +247,11 @@ pub(crate) fn claimable() -> impl Iterator<Item = FieldId> {
     (0..256).filter_map(|x| FieldId::new(x, 0).ok()).filter(move |field| terrain.at(*field).claimable())
 }
 
-pub(crate) fn register(name: &str) -> (PlayerName, Command) {
-    (name.parse().unwrap(), Command::Register)
+pub(crate) fn named(name: &str) -> PlayerName {
+    name.parse().unwrap()
+}
+
+/// Sends a registration of `name` as request number `id`, without stepping the replica.
+pub(crate) fn register(replica: &mut Replica, id: u64, name: &str) {
+    replica.handle_command(origin(id), envelope(id, named(name), Command::Register));
 }

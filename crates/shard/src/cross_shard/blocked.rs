@@ -13,57 +13,51 @@ use crate::log::proposals::Waiter;
 const COMMAND_WAIT: Micros = Micros::from_ms(600);
 /// How long a trade waits for another: long enough to elect a leader, but it must not be given up meanwhile.
 const TRANSACTION_WAIT: Micros = Micros::from_secs(2);
-/// The most items that wait; the rules refuse others at once.
-const ROOM: usize = 1_024;
+/// Beyond this many blocked items, an item is queued at once and the rules refuse it.
+const MAX_BLOCKED: usize = 1_024;
 
 #[derive(Debug)]
 struct Entry {
     item: Item,
     waiter: Waiter,
-    /// `None` until the first look after it came.
+    /// Set by the first `take_ready` after the item was added.
     until: Option<Mono>,
 }
 
-/// See the module's description.
 #[derive(Debug, Default)]
 pub(super) struct Blocked {
     items: Vec<Entry>,
 }
 
 impl Blocked {
-    /// Whether there is room for one more item.
     pub fn has_room(&self) -> bool {
-        self.items.len() < ROOM
+        self.items.len() < MAX_BLOCKED
     }
 
-    /// Has an item wait.
     pub fn add(&mut self, item: Item, waiter: Waiter) {
         self.items.push(Entry { item, waiter, until: None });
     }
 
-    /// The items that wait no longer, in the order in which they came: those that are not early any more, and those that have waited long enough.
+    /// Takes the items that are unblocked or have timed out, in arrival order.
     pub fn take_ready(&mut self, now: Mono, is_blocked: impl Fn(&Item) -> bool) -> Vec<(Item, Waiter)> {
         let is_due = |entry: &mut Entry| {
             let is_command = entry.item.input().and_then(Input::field).is_some();
-            let patience = if is_command { COMMAND_WAIT } else { TRANSACTION_WAIT };
-            let until = *entry.until.get_or_insert(now.plus(patience));
+            let timeout = if is_command { COMMAND_WAIT } else { TRANSACTION_WAIT };
+            let until = *entry.until.get_or_insert(now.plus(timeout));
             now >= until || !is_blocked(&entry.item)
         };
         let due = self.items.extract_if(.., is_due);
         due.map(|entry| (entry.item, entry.waiter)).collect()
     }
 
-    /// When the first item has waited long enough.
     pub fn next_deadline(&self) -> Option<Mono> {
         self.items.iter().filter_map(|entry| entry.until).min()
     }
 
-    /// How many items wait.
     pub fn len(&self) -> usize {
         self.items.len()
     }
 
-    /// Drops all items; returns those who wait for them.
     pub fn clear(&mut self) -> impl Iterator<Item = Waiter> + use<> {
         std::mem::take(&mut self.items).into_iter().map(|entry| entry.waiter)
     }
@@ -81,10 +75,10 @@ mod tests {
     }
 
     #[test]
-    fn items_wait_until_it_is_their_time_or_their_patience_is_over() {
+    fn items_wait_until_unblocked_or_timed_out() {
         let mut blocked = Blocked::default();
-        let due = |blocked: &mut Blocked, now, early: &[Item]| {
-            let due = blocked.take_ready(Mono(now), |item| early.contains(item));
+        let due = |blocked: &mut Blocked, now, still_blocked: &[Item]| {
+            let due = blocked.take_ready(Mono(now), |item| still_blocked.contains(item));
             due.into_iter().map(|(item, _)| item).collect::<Vec<_>>()
         };
         let field = FieldId::new(1, 1).unwrap();

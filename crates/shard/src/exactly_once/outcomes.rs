@@ -1,15 +1,15 @@
-//! The answers that one client has received, by request number.
+//! One client's outcomes, by request number.
 
 use crate::game::Outcome;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::collections::{BTreeMap, VecDeque};
 use wire::RequestNo;
 
-/// Lists with room for no more than four times this many outcomes never shrink.
-const FEW: usize = 32;
+/// The deque never shrinks while its capacity is at most four times this.
+const SHRINK_FLOOR: usize = 32;
 
-/// Outcomes by number. Numbers come nearly in order and leave from the front, and an outcome is large: each change
-/// moves one outcome here, where a tree would move half a node.
+/// A sorted deque. Numbers arrive almost in order and leave from the front, and outcomes are large: a change moves one outcome here,
+/// but half a node in a B-tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Outcomes(VecDeque<(RequestNo, Outcome)>);
 
@@ -19,7 +19,7 @@ impl Outcomes {
     }
 
     pub fn get(&self, number: RequestNo) -> Option<&Outcome> {
-        // (Nearly every lookup is for a number that is new.)
+        // Fast path: almost every lookup is for a new number.
         let newest = self.0.back().filter(|(newest, _)| number <= *newest)?;
         if newest.0 == number {
             return Some(&newest.1);
@@ -28,17 +28,15 @@ impl Outcomes {
         Some(&self.0[at].1)
     }
 
-    /// All outcomes, by number.
     pub fn iter(&self) -> impl Iterator<Item = &(RequestNo, Outcome)> {
         self.0.iter()
     }
 
-    /// The lowest number that has an outcome.
     pub fn oldest(&self) -> Option<RequestNo> {
         self.0.front().map(|(number, _)| *number)
     }
 
-    /// Adds an outcome. It replaces the one that the number may already have.
+    /// Inserts or replaces the outcome of `number`.
     pub fn insert(&mut self, number: RequestNo, outcome: Outcome) {
         if self.0.back().is_none_or(|(newest, _)| *newest < number) {
             return self.0.push_back((number, outcome));
@@ -49,10 +47,9 @@ impl Outcomes {
         }
     }
 
-    /// Forgets the outcomes of numbers below `floor`, which will not be asked for again.
     pub fn forget_below(&mut self, floor: RequestNo) {
         while self.0.pop_front_if(|(number, _)| *number < floor).is_some() {}
-        if self.0.len().max(FEW) < self.0.capacity() / 4 {
+        if self.0.len().max(SHRINK_FLOOR) < self.0.capacity() / 4 {
             self.0.shrink_to(self.0.len() * 2);
         }
     }
@@ -74,15 +71,10 @@ impl<'de> Deserialize<'de> for Outcomes {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::{Acorns, PlayerView};
-
-    fn outcome(acorns: u64) -> Outcome {
-        let player = PlayerView { name: "scrat".parse().unwrap(), acorns: Acorns(acorns) };
-        Outcome::Registered { player, new: true }
-    }
+    use crate::exactly_once::tests::outcome;
 
     #[test]
-    fn in_whatever_order_numbers_come_it_answers_and_is_stored_as_a_map_of_them() {
+    fn behaves_and_serializes_like_a_map() {
         let (mut outcomes, mut map) = (Outcomes::default(), BTreeMap::new());
         let mut number = 1;
         for step in 0..2_000_u64 {
@@ -106,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn commands_that_a_client_had_under_way_once_do_not_take_room_for_ever() {
+    fn capacity_shrinks_after_a_burst() {
         let mut outcomes = Outcomes::default();
         for number in 0..10_000 {
             outcomes.insert(RequestNo(number), outcome(1));

@@ -1,17 +1,17 @@
-//! How much of the request table a player may take. A full table refuses every new client, whoever plays there, so in a crowded one the
-//! leader lets no player bring more than a part of what fits in.
+//! Limits each player's share of the request table. A full table refuses every new client, so once it is half full the leader limits
+//! the new clients per player.
 
-use super::{MAX_CLIENTS, RETENTION_MS, Requests};
+use super::{MAX_CLIENTS, RETENTION_MS, RequestTable};
 use primitives::{Millis, PlayerName};
 use std::collections::BTreeMap;
 use wire::Ticket;
 
-/// From so many clients on, a table is crowded.
-const CROWDED: usize = MAX_CLIENTS / 2;
-/// The new clients that a player may bring to a crowded table, until the first of them are forgotten.
-const SHARE: usize = MAX_CLIENTS / 8;
+/// Quotas apply from this many clients on.
+const QUOTA_THRESHOLD: usize = MAX_CLIENTS / 2;
+/// The new clients allowed per player and retention period.
+const CLIENTS_PER_PLAYER: usize = MAX_CLIENTS / 8;
 
-/// The new clients that each player has brought lately.
+/// Counts each player's new clients in the current retention period.
 #[derive(Debug, Default)]
 pub(crate) struct Quotas {
     since: Millis,
@@ -20,18 +20,17 @@ pub(crate) struct Quotas {
 
 impl Quotas {
     /// Whether the command with this ticket may be queued. Only a new client of a crowded table counts against its player's quota.
-    pub fn admit(&mut self, now: Millis, requests: &Requests, ticket: &Ticket) -> bool {
-        requests.clients() < CROWDED || requests.knows(ticket.client) || self.take(now, ticket.player)
+    pub fn admit(&mut self, now: Millis, requests: &RequestTable, ticket: &Ticket) -> bool {
+        requests.clients() < QUOTA_THRESHOLD || requests.knows(ticket.client) || self.take(now, ticket.player)
     }
 
-    /// `player` brings another client at log time `now`. Returns whether it may.
     fn take(&mut self, now: Millis, player: PlayerName) -> bool {
         if now >= self.since.plus(RETENTION_MS) {
             *self = Self { since: now, taken: BTreeMap::new() };
         }
         let taken = self.taken.entry(player).or_default();
         *taken += 1;
-        *taken <= SHARE
+        *taken <= CLIENTS_PER_PLAYER
     }
 }
 
@@ -40,10 +39,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_player_who_brings_thousands_of_clients_leaves_room_for_others() {
+    fn one_player_cannot_fill_the_table() {
         let (scrat, sid) = ("scrat".parse().unwrap(), "sid".parse().unwrap());
         let (mut quotas, now) = (Quotas::default(), Millis(RETENTION_MS));
-        assert_eq!((0..MAX_CLIENTS).filter(|_| quotas.take(now, scrat)).count(), SHARE);
+        assert_eq!((0..MAX_CLIENTS).filter(|_| quotas.take(now, scrat)).count(), CLIENTS_PER_PLAYER);
         assert!(quotas.take(now, sid));
         assert!(quotas.take(now.plus(RETENTION_MS), scrat), "the first ones are forgotten");
     }

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError};
 use wire::{Envelope, Order, Ticket};
 
-/// Everything one turn decided for one shard.
+/// The items that a leader proposed together in one slot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Batch {
     /// The leader's wall clock; log time is the maximum over the applied prefix.
@@ -18,42 +18,42 @@ pub struct Batch {
     pub items: Vec<Item>,
 }
 
-/// One thing that changes a shard's state.
+/// An entry of a batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Item {
     /// A player's command.
     Client(Envelope),
     /// The first item of every shard's log.
     Genesis(Box<Genesis>),
-    /// A payment from another shard's harvests arrives in a wallet here.
+    /// Credits a payment from another shard to a wallet here.
     Receive(Payment),
-    /// A payment from this shard has arrived.
+    /// Records the acknowledgement of a payment from this shard.
     Settle {
-        /// The channel: the bucket in which the acorns grew.
+        /// The bucket that paid.
         bucket: Bucket,
-        /// The channel: the player to whom they belong.
+        /// The player who was paid.
         player: PlayerName,
         /// The payment's number.
         seq: u64,
     },
-    /// From here on the log is at this feature level.
+    /// Raises the log's feature level.
     Raise(FeatureLevel),
     /// A change of the directory.
     Order(Box<Order>),
-    /// A player of another shard has paid for something on this shard's land.
+    /// An errand from another shard.
     Errand(Box<Errand>),
-    /// What became of an errand of this shard. It was decided in that slot of that shard.
+    /// The report of an errand of this shard, with the shard and slot that decided it.
     Report(Box<Report>, ShardId, Slot),
-    /// What a player wants concerning trades.
+    /// A player offers, accepts or declines a trade.
     Bargain(Ticket, Box<Bargain>),
-    /// From here on these rules are in force, unless later ones are already.
+    /// Puts these rules into force, unless a later version already is.
     Rules(Box<RuleBook>),
-    /// The shard's end, from this bucket on, becomes a shard of its own with these members. They are the shard's own: if
-    /// those have changed by now, nothing happens.
+    /// Splits off the buckets from this one on, as a child shard with this configuration. Void if the parent's configuration has
+    /// changed since the proposal.
     Split(Bucket, Box<Configuration>),
-    /// The shard changes no more: what it has is about to belong to the shard before it.
+    /// Freezes the shard, so that it can be merged into its left neighbour.
     Freeze,
-    /// What that shard has, which froze at this slot, belongs to this one.
+    /// Merges in the right neighbour, which froze at this slot.
     Absorb(ShardId, Slot),
     /// Aborts a transaction that this shard coordinates, because a participant does not answer.
     #[serde(rename = "GiveUp")]
@@ -111,7 +111,7 @@ impl From<Envelope> for Item {
     }
 }
 
-/// What a shard is born with: a replica never reads a rule from its own files.
+/// A shard's initial parameters. They are in the log, so that no replica depends on its local configuration files.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Genesis {
     /// The world's seed.

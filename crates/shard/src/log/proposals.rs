@@ -8,20 +8,18 @@ use paxos::Slot;
 use std::collections::{BTreeMap, VecDeque};
 use wire::Refusal;
 
-/// The most items that wait for a batch; beyond that clients are refused.
-pub(crate) const QUEUE: usize = 16_384;
-/// The most slots that are proposed and not yet applied; commands that arrive meanwhile make the next batch larger.
-const WINDOW: usize = 32;
-/// Nothing is proposed while so many bytes are in slots that are not chosen: a new leader is told of all of them at once, and a message has
-/// a limit. (Usually the slots are the limit.)
-const OPEN_BYTES: usize = 4 << 20;
-/// The most items in one batch.
-const BATCH_ITEMS: usize = 1_024;
+/// The most queued items; beyond that, clients are refused.
+pub(crate) const MAX_QUEUED: usize = 16_384;
+/// The most slots that are proposed and not yet applied. Commands that arrive meanwhile make the next batch larger.
+const MAX_IN_FLIGHT: usize = 32;
+/// The most bytes in slots that are not chosen. A new leader receives all of them in one message, whose size is limited.
+const MAX_OPEN_BYTES: usize = 4 << 20;
+const MAX_BATCH_ITEMS: usize = 1_024;
 /// How long an item that can wait is put off so that it shares a batch with others. (With many shards, most batches have few
 /// items, and each costs about as much as many.)
 pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(10);
 
-/// The client or node to tell when an item is applied.
+/// The recipient of an item's result.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Waiter {
     Client(Origin),
@@ -33,142 +31,139 @@ pub(crate) enum Waiter {
 }
 
 impl Waiter {
-    /// Refuses the clients among those who wait. (Nodes ask again by themselves.)
-    pub fn refuse_all(waiting: impl IntoIterator<Item = Self>, refusal: &Refusal, effects: &mut Effects) {
-        for waiting in waiting {
-            if let Self::Client(origin) = waiting {
+    /// Refuses the waiters that are clients. Shards and the controller retry on their own.
+    pub fn refuse_all(waiters: impl IntoIterator<Item = Self>, refusal: &Refusal, effects: &mut Effects) {
+        for waiter in waiters {
+            if let Self::Client(origin) = waiter {
                 effects.refuse(origin, refusal.clone());
             }
         }
     }
 }
 
-/// See the module's description.
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     queue: VecDeque<(Item, Waiter)>,
-    /// How many of the queued items came ahead of all others.
-    ahead: usize,
-    /// How many of the queued items were put off, and until when. As soon as another one comes, all are proposed.
-    patient: usize,
-    until: Option<Mono>,
-    /// How many items have come behind others so far, and how many of these were proposed.
-    numbered: (u64, u64),
-    /// The number of the last item from which somebody was told something already, and the last slot in which any were proposed.
-    told: (u64, Slot),
-    /// The batch that was proposed at each slot, and who waits for its items. Another batch may be chosen there.
-    proposed: BTreeMap<Slot, (Bytes, Vec<Waiter>)>,
-    /// Batches proposed, and items in them.
-    batched: (u64, u64),
+    /// The number of items that `queue_first` has put at the front. They have no sequence number.
+    urgent: usize,
+    /// The number of deferred items. Any other item in the queue ends the deferral.
+    deferred: usize,
+    deferred_until: Option<Mono>,
+    /// The sequence numbers of the last queued item and of the last proposed item.
+    queued_seq: u64,
+    proposed_seq: u64,
+    /// The sequence number of the last announced item: one whose effect a client or another shard may already know.
+    announced_seq: u64,
+    /// The last slot that was proposed while an announced item was queued.
+    announced_slot: Slot,
+    /// The batch proposed at each slot, and its waiters. Another leader's batch may be chosen there instead.
+    in_flight: BTreeMap<Slot, (Bytes, Vec<Waiter>)>,
+    total_batches: u64,
+    total_items: u64,
 }
 
 impl Proposals {
-    /// Whether there is room for one more item.
     pub fn has_room(&self) -> bool {
-        self.queue.len() < QUEUE
+        self.queue.len() < MAX_QUEUED
     }
 
-    /// Queues an item for the next batch.
-    pub fn queue(&mut self, item: Item, waiting: Waiter) {
-        self.queue.push_back((item, waiting));
-        self.numbered.0 += 1;
+    pub fn queue(&mut self, item: Item, waiter: Waiter) {
+        self.queue.push_back((item, waiter));
+        self.queued_seq += 1;
     }
 
-    /// Queues an item of which somebody knows already.
+    /// Queues an item whose effect is already known outside the shard.
     pub fn queue_announced(&mut self, item: Item) {
         self.queue(item, Waiter::Nobody);
-        self.told.0 = self.numbered.0;
+        self.announced_seq = self.queued_seq;
     }
 
-    /// Queues an item that can wait, because whoever is concerned knows of it.
-    pub fn defer(&mut self, item: Item, waiting: Waiter) {
-        self.queue(item, waiting);
-        self.patient += 1;
-        self.told.0 = self.numbered.0;
+    /// Queues an announced item that may wait for others to share its batch.
+    pub fn defer(&mut self, item: Item, waiter: Waiter) {
+        self.queue(item, waiter);
+        self.deferred += 1;
+        self.announced_seq = self.queued_seq;
     }
 
-    /// The number of the last item of which somebody knows and that is not among the slots `applied`. All are proposed at once now.
-    pub fn hurry(&mut self, applied: Slot) -> Option<u64> {
-        if self.patient > 0 {
-            self.until = Some(Mono(0));
+    /// Ends the deferral. Returns the sequence number of the last announced item, unless that item is `applied`.
+    pub fn expedite(&mut self, applied: Slot) -> Option<u64> {
+        if self.deferred > 0 {
+            self.deferred_until = Some(Mono(0));
         }
-        let (last, slot) = self.told;
-        (last > self.numbered.1 || slot > applied).then_some(last)
+        (self.announced_seq > self.proposed_seq || self.announced_slot > applied).then_some(self.announced_seq)
     }
 
-    /// All items up to this number are proposed, and those of which somebody knows are in this slot or earlier ones.
+    /// The sequence number of the last proposed item, and a slot that includes all announced items up to it.
     pub fn proposed(&self) -> (u64, Slot) {
-        (self.numbered.1, self.told.1)
+        (self.proposed_seq, self.announced_slot)
     }
 
-    /// When the next batch is due, if only items that were put off wait for it.
+    /// The end of the current deferral.
     pub fn next_due(&self, now: Mono) -> Option<Mono> {
-        self.until.filter(|until| *until > now)
+        self.deferred_until.filter(|until| *until > now)
     }
 
-    /// Queues an item of the leader's own, ahead of all others.
+    /// Queues one of the leader's own items at the front.
     pub fn queue_first(&mut self, item: Item) {
         self.queue.push_front((item, Waiter::Nobody));
-        self.ahead += 1;
+        self.urgent += 1;
     }
 
-    /// How many items wait for a batch.
     pub fn queued(&self) -> usize {
         self.queue.len()
     }
 
-    /// Empties the queue; returns those who wait for its items.
+    /// Empties the queue and returns its waiters.
     pub fn clear_queue(&mut self) -> impl Iterator<Item = Waiter> + use<> {
-        (self.ahead, self.patient, self.until) = (0, 0, None);
-        self.numbered.1 = self.numbered.0;
-        std::mem::take(&mut self.queue).into_iter().map(|(_, waiting)| waiting)
+        (self.urgent, self.deferred, self.deferred_until) = (0, 0, None);
+        self.proposed_seq = self.queued_seq;
+        std::mem::take(&mut self.queue).into_iter().map(|(_, waiter)| waiter)
     }
 
-    /// Takes the items of the next batch out of the queue, and those who wait for them; `None` if there are no items, or
-    /// nothing may be proposed now.
+    /// Takes the next batch and its waiters from the queue, if one may be proposed now.
     pub fn next_batch(&mut self, now: Mono, paxos: &paxos::Replica) -> Option<(Vec<Item>, Vec<Waiter>)> {
-        // Slots count until they are applied, so a missing chunk holds back the proposals too, not only the answers.
+        // Slots count until they are applied, so a missing chunk also applies backpressure to proposals.
         if self.queue.is_empty()
             || !paxos.accepts_proposals()
-            || self.proposed.len() >= WINDOW
-            || paxos.open_bytes() >= OPEN_BYTES
+            || self.in_flight.len() >= MAX_IN_FLIGHT
+            || paxos.open_bytes() >= MAX_OPEN_BYTES
         {
             return None;
         }
-        if self.patient == self.queue.len() && now < *self.until.get_or_insert(now.plus(MAX_DEFERRAL)) {
+        if self.deferred == self.queue.len() && now < *self.deferred_until.get_or_insert(now.plus(MAX_DEFERRAL)) {
             return None;
         }
-        let take = self.queue.len().min(BATCH_ITEMS);
+        let take = self.queue.len().min(MAX_BATCH_ITEMS);
         let rest = self.queue.len() - take;
-        (self.patient, self.until) = (self.patient.min(rest), (rest > 0).then_some(Mono(0)));
+        (self.deferred, self.deferred_until) = (self.deferred.min(rest), (rest > 0).then_some(Mono(0)));
         Some(self.queue.drain(..take).unzip())
     }
 
-    /// Notes that the batch was proposed at `slot`.
-    pub fn note(&mut self, slot: Slot, batch: Bytes, waiting: Vec<Waiter>) {
-        self.batched = (self.batched.0 + 1, self.batched.1 + waiting.len() as u64);
-        let ahead = self.ahead.min(waiting.len());
-        self.ahead -= ahead;
-        if self.told.0 > self.numbered.1 {
-            self.told.1 = slot;
+    pub fn note_proposed(&mut self, slot: Slot, batch: Bytes, waiters: Vec<Waiter>) {
+        self.total_batches += 1;
+        self.total_items += waiters.len() as u64;
+        let urgent = self.urgent.min(waiters.len());
+        self.urgent -= urgent;
+        if self.announced_seq > self.proposed_seq {
+            self.announced_slot = slot;
         }
-        self.numbered.1 += (waiting.len() - ahead) as u64;
-        self.proposed.insert(slot, (batch, waiting));
+        self.proposed_seq += (waiters.len() - urgent) as u64;
+        self.in_flight.insert(slot, (batch, waiters));
     }
 
-    /// How many batches were proposed, and how many items in them.
-    pub fn batched(&self) -> (u64, u64) {
-        self.batched
+    /// The numbers of batches and items proposed so far.
+    pub fn totals(&self) -> (u64, u64) {
+        (self.total_batches, self.total_items)
     }
 
-    /// Something is applied at `slot`: returns what was proposed there, and who waits for it.
+    /// Takes this leader's batch for `slot`, which was just applied, and its waiters.
     pub fn finish(&mut self, slot: Slot) -> Option<(Bytes, Vec<Waiter>)> {
-        self.proposed.remove(&slot)
+        self.in_flight.remove(&slot)
     }
 
-    /// Gives up all batches under way, which another leader may yet have chosen; returns those who wait for them.
-    pub fn abandon(&mut self) -> impl Iterator<Item = Vec<Waiter>> + use<> {
-        self.told.1 = Slot::ZERO;
-        std::mem::take(&mut self.proposed).into_values().map(|(_, waiting)| waiting)
+    /// Drops the batches in flight and returns their waiters. Another leader may still get those batches chosen.
+    pub fn abandon(&mut self) -> impl Iterator<Item = Waiter> + use<> {
+        self.announced_slot = Slot::ZERO;
+        std::mem::take(&mut self.in_flight).into_values().flat_map(|(_, waiters)| waiters)
     }
 }

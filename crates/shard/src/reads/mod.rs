@@ -45,76 +45,72 @@ use wire::client::MAX_FIELDS;
 use wire::{AnswerBody, Level, News, Query, Refusal, Reply};
 
 /// The most reads that wait for a confirmation, a proof or a chunk.
-const READS: usize = 16_384;
+const MAX_READS: usize = 16_384;
 /// How long a bounded or a session read waits for what it needs.
 pub const MAX_WAIT: Micros = Micros::from_ms(250);
-/// This many fields of a packed view count as one that must be packed: packing a field takes 200 instructions
-/// (`load/instructions.toml` has 1,024 of them), copying its handful of bytes next to none, and sending them is what is
-/// left.
-const COPIED: usize = 32;
+/// This many fields of a cached view cost as much of the budget as one field that must be encoded. Encoding a field takes 200
+/// instructions (see `load/instructions.toml`); a cached field only has to be sent.
+const CACHED_FIELDS_PER_COST: usize = 32;
 /// The longest that a watcher waits for a change, in milliseconds, whatever it asks for.
 const MAX_WATCH_MS: u64 = 10_000;
 
-/// A client's question.
+/// A query that waits for its answer.
 #[derive(Debug)]
 pub(crate) struct Read {
     pub origin: Origin,
     pub query: Query,
     pub level: Level,
-    /// What must be applied first: for a strong read everything that was known chosen when it came, for others
-    /// everything that the client has seen.
+    /// The slot that must be applied first: the read index for a strong read, otherwise the last slot that the client has seen.
     pub after: Slot,
-    /// The number of a queued item that must be applied as well, until its slot is known.
+    /// The sequence number of a queued item that must also be applied. Folded into `after` once the item has a slot.
     pub awaited_item: Option<u64>,
-    /// The confirmation that a leader has asked for, where there was no lease.
+    /// The quorum confirmation that was requested for lack of a lease.
     pub ticket: Option<ReadTicket>,
-    /// When the read came.
+    /// The arrival time.
     pub since: Mono,
-    /// The slot at which it could have been answered, had no trade been under way: later trades do not concern it.
-    pub settled: Option<Slot>,
-    /// The shard's last bucket at that moment. If the shard is split before the answer, the client must look for the other
-    /// part elsewhere.
+    /// The slot at which the read first blocked on a transaction. Transactions prepared later do not block it.
+    pub blocked_at: Option<Slot>,
+    /// The shard's last bucket on arrival, by which a later split or merge is detected.
     pub last: Bucket,
 }
 
 impl Read {
     /// A read that arrives `now`, when the shard's range ends with `last`.
     pub fn new(now: Mono, origin: Origin, query: Query, (level, after): (Level, Slot), last: Bucket) -> Self {
-        Self { origin, query, level, after, awaited_item: None, ticket: None, since: now, settled: None, last }
+        Self { origin, query, level, after, awaited_item: None, ticket: None, since: now, blocked_at: None, last }
     }
 }
 
 /// What to do with a read now.
 enum Verdict {
-    /// Answer it, with this bound on its age. The answer would no longer be true from the given moment on.
+    /// Answer with this staleness bound in milliseconds, and with this deadline for sending.
     Answer(Option<u64>, Option<Mono>),
     Wait,
-    /// Wait for a proof, which must be asked for.
+    /// Wait, and ask the leader for a proof of freshness.
     WaitForProof,
     Refuse(Refusal),
 }
 
-/// The questions that wait, for a proof or for a change, and what it takes to answer them besides the state.
+/// A replica's pending reads and watchers.
 #[derive(Debug)]
 pub(crate) struct Reads {
     waiting: VecDeque<Read>,
     changes: RecentChanges,
     watchers: Watchers,
     views: ViewCache,
-    /// The last round in which a quorum has confirmed that this replica leads.
+    /// The last round in which a quorum confirmed this replica's leadership.
     confirmed: u64,
-    /// Whether the turn had no budget for all reads.
-    cut_short: bool,
+    /// Whether the last turn's budget ran out before all reads were served.
+    over_budget: bool,
 }
 
 impl Reads {
-    /// No questions yet. The state holds everything up to `applied`.
     pub fn new(applied: Slot) -> Self {
         let (changes, (waiting, watchers, views)) = (RecentChanges::new(applied), Default::default());
-        Self { waiting, changes, watchers, views, confirmed: 0, cut_short: false }
+        Self { waiting, changes, watchers, views, confirmed: 0, over_budget: false }
     }
 
-    /// Lets a question wait for its turn, or for a change if the watcher has seen everything.
+    /// Queues a read, or parks it as a watcher if it polls for changes and there are none yet.
     pub fn admit(&mut self, read: Read, paxos: &paxos::Replica, machine: &StateMachine) -> Result<(), Refusal> {
         let Query::Changes { rect, seen: Some(seen), wait_ms } = read.query else {
             return self.queue(read, paxos, machine);
@@ -133,7 +129,7 @@ impl Reads {
         Ok(())
     }
 
-    /// Queues the questions of the watchers that need not wait for a change any more.
+    /// Queues the watchers that have a change or have timed out.
     pub fn wake(&mut self, now: Mono, paxos: &paxos::Replica, machine: &StateMachine, effects: &mut Effects) {
         for Watcher { origin, rect, seen, level, after, last, .. } in self.watchers.wake(now) {
             let query = Query::Changes { rect, seen: Some(seen), wait_ms: 0 };
@@ -157,36 +153,32 @@ impl Reads {
         if read.level == Level::Strong {
             read.after = paxos.read_index().ok_or_else(|| not_leader(paxos))?;
         }
-        if self.waiting.len() >= READS {
+        if self.waiting.len() >= MAX_READS {
             return Err(OVERLOADED);
         }
         self.waiting.push_back(read);
         Ok(())
     }
 
-    /// Another ballot counts from now on. Only its leader answers strong reads.
-    pub fn start_over(&mut self, paxos: &paxos::Replica, effects: &mut Effects) {
+    /// The leader's ballot has changed. Strong reads are refused, and other reads lose their confirmation tickets.
+    pub fn handle_new_ballot(&mut self, paxos: &paxos::Replica, effects: &mut Effects) {
         self.confirmed = 0;
         for read in std::mem::take(&mut self.waiting) {
             if read.level == Level::Strong {
                 effects.refuse(read.origin, not_leader(paxos));
             } else {
-                // From here on, a quorum can only confirm another ballot.
                 self.waiting.push_back(Read { ticket: None, ..read });
             }
         }
     }
 
-    /// The items up to this number will be applied with this slot.
-    pub fn note_proposed(&mut self, (number, slot): (u64, Slot)) {
-        for read in
-            self.waiting.iter_mut().filter(|read| read.awaited_item.is_some_and(|awaited_item| awaited_item <= number))
-        {
+    /// The items up to sequence number `proposed` are in `slot` or earlier.
+    pub fn note_proposed(&mut self, (proposed, slot): (u64, Slot)) {
+        for read in self.waiting.iter_mut().filter(|read| read.awaited_item.is_some_and(|seq| seq <= proposed)) {
             (read.after, read.awaited_item) = (read.after.max(slot), None);
         }
     }
 
-    /// A quorum has confirmed this round and those before.
     pub fn confirm(&mut self, round: u64) {
         self.confirmed = self.confirmed.max(round);
     }
@@ -217,43 +209,36 @@ impl Reads {
         blocks.news(machine, self.changes.after(after))
     }
 
-    /// How many reads wait for a confirmation, for apply or for a chunk.
     pub fn waiting(&self) -> usize {
         self.waiting.len()
     }
 
-    /// How many watchers wait for a change.
     pub fn watchers(&self) -> usize {
         self.watchers.len()
     }
 
-    /// When the first watcher must be answered in any case.
     pub fn next_watch(&self) -> Option<Mono> {
         self.watchers.next_due()
     }
 
-    /// About how many bytes the views take that are ready.
     pub fn view_bytes(&self) -> usize {
         self.views.bytes()
     }
 
-    /// Drops the views that are ready: memory is short.
     pub fn drop_views(&mut self) {
         self.views.clear();
     }
 
-    /// Whether there is a read that only time or news from another node can answer.
+    /// Whether a read waits for a time-out or for a message from another node.
     pub fn awaits_proof(&self) -> bool {
-        self.waiting.iter().any(|read| read.level != Level::Strong || read.settled.is_some())
+        self.waiting.iter().any(|read| read.level != Level::Strong || read.blocked_at.is_some())
     }
 
-    /// Whether the last turn left reads waiting only because of its limit on fields.
     pub fn is_cut_short(&self) -> bool {
-        self.cut_short
+        self.over_budget
     }
 
-    /// Answers the reads that may be answered now, with about `budget` fields at most; reads whose turn has not come keep
-    /// their order.
+    /// Answers the reads that are ready, until about `budget` fields are spent. The remaining reads keep their order.
     pub fn serve(
         &mut self,
         paxos: &mut paxos::Replica,
@@ -262,14 +247,14 @@ impl Reads {
         budget: &mut usize,
         effects: &mut Effects,
     ) {
-        self.cut_short = false;
+        self.over_budget = false;
         if self.waiting.is_empty() {
             return;
         }
         let (mut waiting, mut wants_proof) = (VecDeque::with_capacity(0), false);
         while let Some(mut read) = self.waiting.pop_front() {
             if *budget == 0 {
-                self.cut_short = true;
+                self.over_budget = true;
                 waiting.push_back(read);
                 waiting.append(&mut self.waiting);
                 break;
@@ -284,16 +269,16 @@ impl Reads {
                     effects.refuse(read.origin, refusal);
                     continue;
                 }
-                wait => {
+                wait @ (Verdict::Wait | Verdict::WaitForProof) => {
                     wants_proof |= matches!(wait, Verdict::WaitForProof);
                     waiting.push_back(read);
                     continue;
                 }
             };
             if is_undecided(&mut read, machine, context.now) {
-                // (Several fields may be asked for by several players: each can be told of its own.)
-                let is_alone = !matches!(read.query, Query::Fields(_));
-                if is_alone && context.now.since(read.since) < MAX_WAIT {
+                // A batch of fields may serve several players. It is refused at once, so that one field does not delay all of them.
+                let is_single = !matches!(read.query, Query::Fields(_));
+                if is_single && context.now.since(read.since) < MAX_WAIT {
                     waiting.push_back(read);
                 } else {
                     effects.refuse(read.origin, Refusal::BeingTraded);
@@ -307,7 +292,7 @@ impl Reads {
             let cached = if let Query::View(rect) = read.query { self.views.get(rect) } else { None };
             let (reply, cost) = if let Some(rows) = cached {
                 let reply = Reply::View(rows);
-                let cost = 1 + reply.fields() / COPIED;
+                let cost = 1 + reply.fields() / CACHED_FIELDS_PER_COST;
                 (reply, cost)
             } else {
                 let changed = if let Query::Changes { rect, seen: Some(seen), .. } = read.query {
@@ -347,7 +332,7 @@ impl Reads {
         context: &StepContext<'_>,
     ) -> Verdict {
         let now = context.now;
-        let patient = now.since(read.since) < MAX_WAIT;
+        let may_wait = now.since(read.since) < MAX_WAIT;
         match read.level {
             Level::Strong if read.awaited_item.is_some() => Verdict::Wait,
             Level::Strong => match (context.valid_lease(), read.ticket) {
@@ -357,11 +342,11 @@ impl Reads {
                 (None, None) if ask_quorum(read, paxos) => Verdict::Wait,
                 (None, None) => Verdict::Refuse(not_leader(paxos)),
             },
-            _ if read.after > applied && patient => Verdict::Wait,
+            _ if read.after > applied && may_wait => Verdict::Wait,
             _ if read.after > applied => Verdict::Refuse(Refusal::Behind { applied }),
             Level::Bounded(ms) => {
                 let (bound, until) = proven_age(paxos, applied, context);
-                // What a quorum has confirmed since the read came was true when it came.
+                // After a quorum's confirmation, the state is at least as fresh as the read's arrival.
                 let confirmed = self.is_confirmed(read, applied).then(|| now.since(read.since));
                 let best = bound.into_iter().chain(confirmed).min();
                 let bound_ms = best.map(Micros::ceil_ms);
@@ -370,7 +355,7 @@ impl Reads {
                     (Some(age), _) if age <= Micros::from_ms(ms) => {
                         Verdict::Answer(bound_ms, Some(now.plus(Micros::from_ms(ms) - age + Micros(1))))
                     }
-                    _ if !patient => Verdict::Refuse(Refusal::TooStale { bound_ms }),
+                    _ if !may_wait => Verdict::Refuse(Refusal::TooStale { bound_ms }),
                     _ if read.ticket.is_some() || ask_quorum(read, paxos) => Verdict::Wait,
                     _ => Verdict::WaitForProof,
                 }
@@ -382,25 +367,23 @@ impl Reads {
         }
     }
 
-    /// Whether an accept quorum has confirmed, since the read came, that this replica leads, and everything chosen by
-    /// then is applied.
+    /// Whether an accept quorum has confirmed the leadership since the read arrived, and the read index is applied.
     fn is_confirmed(&self, read: &Read, applied: Slot) -> bool {
         read.ticket.is_some_and(|ticket| ticket.round <= self.confirmed && ticket.index.max(read.after) <= applied)
     }
 }
 
-/// Whether it is yet to be seen to whom something belongs that is asked for: a trade that concerns it had begun when the read could have been
-/// answered.
+/// Whether the read must wait for a prepared transaction to be resolved.
 fn is_undecided(read: &mut Read, machine: &StateMachine, now: Mono) -> bool {
     let Some(game) = machine.game() else { return false };
     let by = match read.level {
-        Level::Strong | Level::Bounded(_) => read.settled.unwrap_or(machine.applied()),
+        Level::Strong | Level::Bounded(_) => read.blocked_at.unwrap_or(machine.applied()),
         Level::Session => read.after,
         Level::Eventual => return false,
     };
     let waits = game.is_undecided(&read.query, by, now.since(read.since) < MAX_WAIT);
     if waits {
-        read.settled.get_or_insert(by);
+        read.blocked_at.get_or_insert(by);
     }
     waits
 }
@@ -411,8 +394,7 @@ fn ask_quorum(read: &mut Read, paxos: &mut paxos::Replica) -> bool {
     read.ticket.is_some()
 }
 
-/// The greatest age that the applied state can have, if that can be proven; and, if a lease proves it,
-/// until when.
+/// The proven upper bound on the applied state's age in microseconds, and the end of the lease if a lease is the proof.
 pub(crate) fn proven_age(
     paxos: &paxos::Replica,
     applied: Slot,
@@ -430,9 +412,9 @@ fn is_local(machine: &StateMachine, query: &Query) -> bool {
     game::is_local(query, machine.seed(), |bucket| machine.holds(bucket))
 }
 
-/// Whether the shard was split since the read came, and no longer holds all that the client asked it for.
+/// Whether a split or merge since the read's arrival means that the client must route it again.
 fn has_moved(machine: &StateMachine, read: &Read) -> bool {
-    // (What has frozen may have changed elsewhere by now.)
+    // A frozen shard's data may already have changed in the shard that absorbed it.
     machine.state().frozen().is_some()
         || read.last != machine.buckets().1 && (read.query.is_gathered() || !is_local(machine, &read.query))
 }

@@ -9,11 +9,11 @@ use primitives::FieldId;
 use std::collections::BTreeSet;
 use wire::{News, news::Changes};
 
-/// The blocks that the gateway looks at.
+/// The blocks that the gateway has subscribed to.
 #[derive(Clone, Debug, Default)]
 pub struct SubscribedBlocks {
     blocks: BTreeSet<Block>,
-    /// How many blocks of each level there are: most changes lie in sight of no more than one or two levels.
+    /// The number of blocks per zoom level, so that lookups skip the levels without any.
     levels: [usize; Zoom::MOST as usize + 1],
 }
 
@@ -42,16 +42,15 @@ impl SubscribedBlocks {
         self.blocks.len()
     }
 
-    fn sees(&self, zoom: Zoom, field: FieldId) -> bool {
+    fn contains(&self, zoom: Zoom, field: FieldId) -> bool {
         self.levels[usize::from(zoom.level())] > 0 && self.blocks.contains(&Block::of(zoom, field))
     }
 
-    fn sees_from_afar(&self, field: FieldId) -> bool {
-        Zoom::all().skip(1).any(|zoom| self.sees(zoom, field))
+    fn contains_zoomed_out(&self, field: FieldId) -> bool {
+        Zoom::all().skip(1).any(|zoom| self.contains(zoom, field))
     }
 
-    /// What is in sight of `changes`, which were applied last; `None` if nothing is. If the changes are not remembered,
-    /// the gateway must look anew.
+    /// The `changes` within the subscribed blocks; `None` if there are none. Unknown `changes` tell the gateway to reload.
     pub(super) fn news(
         &self,
         machine: &StateMachine,
@@ -62,11 +61,11 @@ impl SubscribedBlocks {
         let Some(changes) = changes else { return Some(news(None)) };
         let (mut fields, mut shifts) = (BTreeSet::new(), Vec::new());
         for change in changes {
-            if self.sees(Zoom::FIELDS, change.field) {
+            if self.contains(Zoom::FIELDS, change.field) {
                 fields.insert(change.field);
             }
             if let Some(shift) = change.shift
-                && self.sees_from_afar(change.field)
+                && self.contains_zoomed_out(change.field)
             {
                 shifts.push((change.field, shift));
             }
@@ -85,16 +84,19 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_block_is_looked_at_once_and_then_no_more() {
+    fn subscribing_and_unsubscribing_are_idempotent() {
         let mut blocks = SubscribedBlocks::default();
         let field = FieldId::new(500, 300).unwrap();
         let (near, far) = (Block::of(Zoom::FIELDS, field), Block::of(Zoom::CHUNKS, field));
         assert!(blocks.is_empty() && !blocks.remove(near));
         assert_eq!((blocks.insert(near), blocks.insert(near), blocks.insert(far)), (true, false, true));
-        assert!(blocks.sees(Zoom::FIELDS, field) && blocks.sees_from_afar(field));
+        assert!(blocks.contains(Zoom::FIELDS, field) && blocks.contains_zoomed_out(field));
         let beside = FieldId::new(512, 300).unwrap();
-        assert!(!blocks.sees(Zoom::FIELDS, beside) && blocks.sees_from_afar(beside), "another chunk of the same block");
+        assert!(
+            !blocks.contains(Zoom::FIELDS, beside) && blocks.contains_zoomed_out(beside),
+            "another chunk of the same block"
+        );
         assert_eq!((blocks.remove(near), blocks.remove(near), blocks.len()), (true, false, 1));
-        assert!(!blocks.sees(Zoom::FIELDS, field));
+        assert!(!blocks.contains(Zoom::FIELDS, field));
     }
 }

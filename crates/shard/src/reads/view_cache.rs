@@ -1,105 +1,99 @@
-//! ViewCache that are ready: land that many clients look at is packed once, and again only when it has changed.
+//! An LRU cache of encoded views, so that a popular rectangle is encoded once per change.
 //!
-//! A view is kept when it is asked for a second time within a short while, for as long as nothing in it changes: so
-//! what is served is always what the state holds. Clients that look at a hot city get bytes that are ready; a client
-//! that looks at a corner of the world now and then costs no memory.
+//! A view is admitted on its second recent request, so one-off views cost no memory. Any change within it invalidates it, so the cache
+//! always matches the state.
 
 use primitives::{ChunkId, FieldId, Rect};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::Rows;
 
-/// The most views kept, and the most bytes that all of them take.
-const VIEWS: usize = 64;
-const BYTES: usize = 256 << 10;
-/// How many views that were asked for once are remembered.
-const ONCE: usize = 64;
-/// What a view costs besides its rows, and what each chunk costs that it is listed under.
-const OVERHEAD: usize = 256;
-const CHUNK: usize = 64;
+const MAX_VIEWS: usize = 64;
+const MAX_BYTES: usize = 256 << 10;
+/// The most candidates: views that were requested once.
+const MAX_CANDIDATES: usize = 64;
+/// The estimated bytes of an entry besides its rows, and of each chunk that indexes it.
+const ENTRY_BYTES: usize = 256;
+const INDEX_BYTES: usize = 64;
 
-/// See the module's description.
 #[derive(Debug, Default)]
 pub(super) struct ViewCache {
-    ready: BTreeMap<Rect, Ready>,
+    entries: BTreeMap<Rect, Entry>,
     by_chunk: BTreeMap<ChunkId, BTreeSet<Rect>>,
-    /// The views by when each was last asked for.
+    /// The entries in order of last use.
     by_age: BTreeMap<u64, Rect>,
-    once: VecDeque<Rect>,
+    candidates: VecDeque<Rect>,
     bytes: usize,
     clock: u64,
 }
 
 #[derive(Debug)]
-struct Ready {
+struct Entry {
     rows: Rows,
-    asked: u64,
+    last_used: u64,
 }
 
 impl ViewCache {
-    /// The view, if it is ready.
     pub fn get(&mut self, rect: Rect) -> Option<Rows> {
-        let ready = self.ready.get_mut(&rect)?;
+        let entry = self.entries.get_mut(&rect)?;
         self.clock += 1;
-        self.by_age.remove(&ready.asked);
+        self.by_age.remove(&entry.last_used);
         self.by_age.insert(self.clock, rect);
-        ready.asked = self.clock;
-        Some(ready.rows.clone())
+        entry.last_used = self.clock;
+        Some(entry.rows.clone())
     }
 
-    /// Notes that the view was asked for, and packed. From the second time on it is kept.
+    /// Offers a freshly encoded view, which is cached if it is a candidate already.
     pub fn offer(&mut self, rect: Rect, rows: &Rows) {
-        let Some(place) = self.once.iter().position(|asked| *asked == rect) else {
-            if self.once.len() == ONCE {
-                self.once.pop_front();
+        let Some(index) = self.candidates.iter().position(|candidate| *candidate == rect) else {
+            if self.candidates.len() == MAX_CANDIDATES {
+                self.candidates.pop_front();
             }
-            return self.once.push_back(rect);
+            return self.candidates.push_back(rect);
         };
         let weight = weight(rect, rows);
-        if weight > BYTES / 2 {
+        if weight > MAX_BYTES / 2 {
             return;
         }
-        self.once.remove(place);
-        while self.bytes + weight > BYTES || self.ready.len() >= VIEWS {
+        self.candidates.remove(index);
+        while self.bytes + weight > MAX_BYTES || self.entries.len() >= MAX_VIEWS {
             let Some((_, oldest)) = self.by_age.first_key_value() else { break };
-            self.forget(*oldest);
+            self.evict(*oldest);
         }
         self.clock += 1;
         self.bytes += weight;
         self.by_age.insert(self.clock, rect);
-        self.ready.insert(rect, Ready { rows: rows.clone(), asked: self.clock });
+        self.entries.insert(rect, Entry { rows: rows.clone(), last_used: self.clock });
         for chunk in rect.chunks() {
             self.by_chunk.entry(chunk).or_default().insert(rect);
         }
     }
 
-    /// Drops the views that show `field`, which has changed. The next request for such a view brings it back.
+    /// Invalidates the views that contain `field`.
     pub fn changed(&mut self, field: FieldId) {
         let Some(rects) = self.by_chunk.get(&field.chunk()) else { return };
         let stale: Vec<Rect> = rects.iter().copied().filter(|rect| rect.contains(field)).collect();
         for rect in stale {
-            self.forget(rect);
-            // The view is still hot.
-            self.once.push_back(rect);
-            if self.once.len() > ONCE {
-                self.once.pop_front();
+            self.evict(rect);
+            // The view is still popular, so the next request caches it again.
+            self.candidates.push_back(rect);
+            if self.candidates.len() > MAX_CANDIDATES {
+                self.candidates.pop_front();
             }
         }
     }
 
-    /// Drops all views: everything may have changed, or memory is short.
     pub fn clear(&mut self) {
         *self = Self { clock: self.clock, ..Self::default() };
     }
 
-    /// About how many bytes the views take.
     pub fn bytes(&self) -> usize {
         self.bytes
     }
 
-    fn forget(&mut self, rect: Rect) {
-        let Some(ready) = self.ready.remove(&rect) else { return };
-        self.bytes -= weight(rect, &ready.rows);
-        self.by_age.remove(&ready.asked);
+    fn evict(&mut self, rect: Rect) {
+        let Some(entry) = self.entries.remove(&rect) else { return };
+        self.bytes -= weight(rect, &entry.rows);
+        self.by_age.remove(&entry.last_used);
         for chunk in rect.chunks() {
             if let Some(rects) = self.by_chunk.get_mut(&chunk) {
                 rects.remove(&rect);
@@ -112,7 +106,7 @@ impl ViewCache {
 }
 
 fn weight(rect: Rect, rows: &Rows) -> usize {
-    rows.bytes() + OVERHEAD + rect.chunks().count() * CHUNK
+    rows.bytes() + ENTRY_BYTES + rect.chunks().count() * INDEX_BYTES
 }
 
 #[cfg(test)]
@@ -138,20 +132,22 @@ mod tests {
         (0..count).map(row).collect()
     }
 
-    /// Checks that the indexes list exactly the views that are kept.
-    fn sound(views: &ViewCache) {
-        assert_eq!(views.bytes, views.ready.iter().map(|(rect, ready)| weight(*rect, &ready.rows)).sum::<usize>());
-        assert_eq!(views.by_age.values().collect::<BTreeSet<_>>(), views.ready.keys().collect::<BTreeSet<_>>());
+    /// Checks the indexes and the limits.
+    fn check_invariants(views: &ViewCache) {
+        assert_eq!(views.bytes, views.entries.iter().map(|(rect, entry)| weight(*rect, &entry.rows)).sum::<usize>());
+        assert_eq!(views.by_age.values().collect::<BTreeSet<_>>(), views.entries.keys().collect::<BTreeSet<_>>());
         let chunks: BTreeSet<(ChunkId, Rect)> =
-            views.ready.keys().flat_map(|rect| rect.chunks().map(|chunk| (chunk, *rect))).collect();
+            views.entries.keys().flat_map(|rect| rect.chunks().map(|chunk| (chunk, *rect))).collect();
         let listed = views.by_chunk.iter().flat_map(|(chunk, rects)| rects.iter().map(|rect| (*chunk, *rect)));
         assert_eq!(listed.collect::<BTreeSet<_>>(), chunks);
         assert!(views.by_chunk.values().all(|rects| !rects.is_empty()));
-        assert!(views.bytes <= BYTES && views.ready.len() <= VIEWS && views.once.len() <= ONCE);
+        assert!(
+            views.bytes <= MAX_BYTES && views.entries.len() <= MAX_VIEWS && views.candidates.len() <= MAX_CANDIDATES
+        );
     }
 
     #[test]
-    fn a_view_that_is_asked_for_twice_is_ready_until_it_changes_and_again_from_the_next_time_on() {
+    fn a_view_is_cached_on_second_use_until_it_changes() {
         let mut views = ViewCache::default();
         let (hot, beside) = (rect(0, 100), rect(100, 8));
         for view in [hot, beside] {
@@ -161,21 +157,21 @@ mod tests {
             views.offer(view, &rows(4));
             assert_eq!(views.get(view), Some(rows(4)));
         }
-        sound(&views);
+        check_invariants(&views);
         views.changed(FieldId::new(99, 7).unwrap());
         assert_eq!((views.get(hot), views.get(beside)), (None, Some(rows(4))));
-        sound(&views);
+        check_invariants(&views);
         views.offer(hot, &rows(5));
         assert_eq!(views.get(hot), Some(rows(5)), "it was hot before");
         views.changed(FieldId::new(99, 8).unwrap());
-        assert_eq!(views.get(hot), Some(rows(5)), "in the same chunk, and not in sight");
+        assert_eq!(views.get(hot), Some(rows(5)), "same chunk, but outside the view");
         views.clear();
         assert_eq!((views.get(hot), views.bytes()), (None, 0));
-        sound(&views);
+        check_invariants(&views);
     }
 
     #[test]
-    fn memory_is_bounded_and_who_was_asked_for_least_lately_leaves() {
+    fn evicts_the_least_recently_used_to_stay_within_its_limits() {
         let mut views = ViewCache::default();
         let twice = |views: &mut ViewCache, x, count| {
             let view = rect(x, 8);
@@ -184,22 +180,22 @@ mod tests {
             view
         };
         let first = twice(&mut views, 0, 10);
-        for x in (1..).take(VIEWS - 1) {
+        for x in (1..).take(MAX_VIEWS - 1) {
             twice(&mut views, x * 8, 10);
             assert!(views.get(first).is_some(), "it is asked for all the time");
         }
-        sound(&views);
+        check_invariants(&views);
         twice(&mut views, 80_000, 10);
-        assert!(views.get(first).is_some() && views.get(rect(8, 8)).is_none(), "the next has had its time");
-        assert_eq!(views.ready.len(), VIEWS);
+        assert!(views.get(first).is_some() && views.get(rect(8, 8)).is_none(), "the least recently used is evicted");
+        assert_eq!(views.entries.len(), MAX_VIEWS);
         let [large, other] = [90_000, 95_000].map(|x| twice(&mut views, x, 18_000));
-        assert!(views.get(large).is_some() && views.get(other).is_some() && views.ready.len() < VIEWS - 8);
-        sound(&views);
+        assert!(views.get(large).is_some() && views.get(other).is_some() && views.entries.len() < MAX_VIEWS - 8);
+        check_invariants(&views);
         let too_large = twice(&mut views, 91_000, 40_000);
         assert!(views.get(too_large).is_none() && views.get(large).is_some());
         for x in 0..200 {
             views.offer(rect(x * 9, 9), &rows(1));
         }
-        sound(&views);
+        check_invariants(&views);
     }
 }

@@ -11,22 +11,20 @@ use primitives::{Bucket, ChunkId, FieldId, Rect};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::Level;
 
-/// The most watchers that wait for a change.
-const WATCHERS: usize = 16_384;
+const MAX_WATCHERS: usize = 16_384;
 
-/// A watcher's question.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Watcher {
     pub origin: Origin,
     pub rect: Rect,
-    /// The watcher has seen everything up to here.
+    /// The last slot that the client has seen.
     pub seen: Slot,
-    /// The read level of the answer, and the slot up to which it must hold everything.
+    /// As in [`super::Read`].
     pub level: Level,
     pub after: Slot,
-    /// When the question is answered in any case.
+    /// The time-out.
     pub until: Mono,
-    /// The shard's last bucket when the question came.
+    /// The shard's last bucket on arrival.
     pub last: Bucket,
 }
 
@@ -36,12 +34,11 @@ pub(super) struct Watchers {
     next: u64,
     by_chunk: BTreeMap<ChunkId, BTreeSet<u64>>,
     due: BTreeSet<(Mono, u64)>,
-    /// The watchers whose land has changed.
+    /// The watchers whose rectangle has changed.
     ready: BTreeSet<u64>,
 }
 
 impl Watchers {
-    /// Any field may have changed.
     pub fn wake_all(&mut self) {
         self.ready.extend(self.watchers.keys());
     }
@@ -55,12 +52,11 @@ impl Watchers {
         }
     }
 
-    /// Whether there is room for one more watcher.
     pub fn has_room(&self) -> bool {
-        self.watchers.len() < WATCHERS
+        self.watchers.len() < MAX_WATCHERS
     }
 
-    /// Lets a watcher wait until one of `chunks` changes: the chunks of its land that are here.
+    /// Parks a watcher. `chunks` are the chunks of its rectangle that this shard holds.
     pub fn park(&mut self, watcher: Watcher, chunks: impl Iterator<Item = ChunkId>) {
         let id = self.next;
         self.next += 1;
@@ -71,7 +67,7 @@ impl Watchers {
         self.watchers.insert(id, watcher);
     }
 
-    /// Takes out the watchers that need not wait any more.
+    /// Takes the watchers that have a change or have timed out.
     pub fn wake(&mut self, now: Mono) -> Vec<Watcher> {
         while let Some(&(until, id)) = self.due.first()
             && until <= now
@@ -95,12 +91,10 @@ impl Watchers {
         woken.collect()
     }
 
-    /// When the first watcher must be answered in any case.
     pub fn next_due(&self) -> Option<Mono> {
         self.due.first().map(|&(until, _)| until)
     }
 
-    /// How many watchers wait.
     pub fn len(&self) -> usize {
         self.watchers.len()
     }
@@ -120,16 +114,8 @@ mod tests {
     }
 
     fn watcher(id: u64, rect: Rect, seen: u64) -> Watcher {
-        let origin = Origin { conn: ConnId(1), id };
-        Watcher {
-            origin,
-            rect,
-            seen: Slot(seen),
-            level: Level::Eventual,
-            after: Slot(seen),
-            until: Mono(1_000),
-            last: Bucket(9),
-        }
+        let (origin, seen) = (Origin { conn: ConnId(1), id }, Slot(seen));
+        Watcher { origin, rect, seen, level: Level::Eventual, after: seen, until: Mono(1_000), last: Bucket(9) }
     }
 
     fn woken(watchers: &mut Watchers, now: u64) -> Vec<u64> {
@@ -137,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn only_those_whose_land_has_changed_behind_what_they_have_seen_are_woken_and_each_once() {
+    fn a_watcher_wakes_once_for_an_unseen_change_in_its_rectangle() {
         let mut watchers = Watchers::default();
         for (id, land, seen) in [(1, rect(0, 0, 10, 10), 5), (2, rect(70, 0, 10, 10), 5), (3, rect(0, 0, 200, 100), 9)]
         {
@@ -150,11 +136,11 @@ mod tests {
         assert_eq!(woken(&mut watchers, 999), [0; 0]);
         assert_eq!(woken(&mut watchers, 1_000), [2], "its time is up");
         assert_eq!((watchers.len(), watchers.next_due()), (0, None));
-        assert!(watchers.by_chunk.is_empty(), "nobody is kept in mind");
+        assert!(watchers.by_chunk.is_empty(), "the index is empty");
     }
 
     #[test]
-    fn a_state_that_has_become_another_stirs_all() {
+    fn wake_all_wakes_in_arrival_order() {
         let mut watchers = Watchers::default();
         for id in [1, 2, 3] {
             watchers.park(watcher(id, rect(0, 0, 10, 10), 5), rect(0, 0, 10, 10).chunks());
@@ -164,16 +150,16 @@ mod tests {
     }
 
     #[test]
-    fn so_many_may_wait() {
+    fn the_number_of_watchers_is_limited() {
         let mut watchers = Watchers::default();
         let land = rect(0, 0, 1, 1);
-        for id in 1..=WATCHERS as u64 {
+        for id in 1..=MAX_WATCHERS as u64 {
             assert!(watchers.has_room(), "{id}");
             watchers.park(watcher(id, land, 5), land.chunks());
         }
         assert!(!watchers.has_room());
         watchers.changed(Slot(6), field(0, 0));
-        assert_eq!(woken(&mut watchers, 0).len(), WATCHERS);
+        assert_eq!(woken(&mut watchers, 0).len(), MAX_WATCHERS);
         assert!(watchers.has_room());
     }
 }

@@ -97,7 +97,7 @@ impl Replica {
         self.reads.restart(slot);
         self.cross_shard.refuse_blocked(&MOVED, &mut self.effects);
         if self.state().frozen().is_some() {
-            let waiters = self.proposals.clear_queue().chain(self.proposals.abandon().flatten());
+            let waiters = self.proposals.clear_queue().chain(self.proposals.abandon());
             Waiter::refuse_all(waiters, &MOVED, &mut self.effects);
         }
         self.cross_shard.reset(self.leadership.leads(), &mut self.effects);

@@ -8,16 +8,15 @@ use crate::state::Restored;
 use paxos::{Configuration, NodeId, Slot};
 use primitives::ChunkId;
 
-/// What a replica knows of its checkpoint.
 #[derive(Debug)]
 pub(super) struct CheckpointProgress {
-    /// The checkpoint holds everything up to here, durably.
+    /// The last slot of the durable checkpoint.
     durable: Slot,
-    /// The log need not hold anything up to here any more.
+    /// The log may be truncated up to here.
     released: Slot,
-    /// The slot of a cut that is being written.
+    /// The slot of the delta that is being written.
     writing: Option<Slot>,
-    /// Whether another node's checkpoint is replacing this one's: nothing is applied or cut meanwhile.
+    /// Whether a snapshot is replacing the checkpoint. Meanwhile nothing is applied and no delta is taken.
     installing: bool,
 }
 
@@ -30,24 +29,23 @@ impl CheckpointProgress {
         self.installing
     }
 
-    /// Whether the pages are being changed.
     pub fn is_writing(&self) -> bool {
         self.writing.is_some() || self.installing
     }
 }
 
 impl Replica {
-    /// Everything up to here is in the durable checkpoint.
+    /// The last slot of the durable checkpoint.
     pub fn checkpointed(&self) -> Slot {
         self.checkpoint.durable
     }
 
-    /// Bytes of log applied since the last cut.
+    /// Bytes of log applied since the last checkpoint delta.
     pub fn bytes_since_delta(&self) -> usize {
         self.machine.bytes_since_delta()
     }
 
-    /// Takes a cut of what is applied, if anything has changed since the last one and none is being written.
+    /// Takes the next checkpoint delta, if there are changes and no delta is being written.
     pub fn take_delta(&mut self) -> Option<CheckpointDelta> {
         if self.checkpoint.is_writing() {
             return None;
@@ -58,12 +56,12 @@ impl Replica {
         Some(delta)
     }
 
-    /// Whether the shard was split, and the halves have yet to be stored: nothing else of it can be.
+    /// Whether a split or merge has yet to be stored. It must precede any later delta.
     pub fn has_unstored_range_change(&self) -> bool {
         self.machine.has_range_changes()
     }
 
-    /// Notes that a cut up to `slot` is durable.
+    /// The delta up to `slot` is durable.
     pub fn handle_checkpointed(&mut self, slot: Slot) {
         assert!(slot <= self.applied(), "checkpointed {slot} but applied {}", self.applied());
         let checkpoint = &mut self.checkpoint;
@@ -77,19 +75,18 @@ impl Replica {
         self.checkpoint.is_installing()
     }
 
-    /// Another node's checkpoint is complete and about to replace this one's. `false` means not now, since a cut of
-    /// this one's is being written.
+    /// Prepares to install a downloaded snapshot. Returns `false` while a delta is being written or must be written first.
     pub fn begin_install(&mut self) -> bool {
         self.checkpoint.installing = self.checkpoint.writing.is_none() && !self.has_unstored_range_change();
         self.checkpoint.installing
     }
 
-    /// The replacement does not take place.
+    /// Cancels the installation.
     pub fn end_install(&mut self) {
         self.checkpoint.installing = false;
     }
 
-    /// Goes on from the checkpoint of `from`, which is durably in place.
+    /// Continues from the snapshot of `from`, which has durably replaced the checkpoint.
     pub fn install(&mut self, from: NodeId, restored: Restored) {
         self.checkpoint.installing = false;
         let slot = restored.slot;
@@ -104,17 +101,15 @@ impl Replica {
         self.paxos.install(from, slot, configuration, self.machine.state().since());
     }
 
-    /// The log may forget everything up to here: the checkpoint holds it, and every other member either holds it too or
-    /// will be given a snapshot.
+    /// The log may be truncated up to here. Every other member has these slots or will get a snapshot.
     pub fn released(&self) -> Slot {
         self.checkpoint.released
     }
 
-    /// Moves [`Replica::released`] on, no further than `needed`. If `pressed`, it goes as far as the checkpoint does,
-    /// even where other members still lack something.
-    pub fn release(&mut self, pressed: bool, needed: Option<Slot>) {
+    /// Advances [`Replica::released`], at most to `needed`. With `force`, it ignores members that lag behind the checkpoint.
+    pub fn release(&mut self, force: bool, needed: Option<Slot>) {
         let durable = self.checkpoint.durable;
-        let to = if pressed { durable } else { durable.min(self.paxos.kept()) };
+        let to = if force { durable } else { durable.min(self.paxos.kept()) };
         let to = needed.map_or(to, |needed| to.min(needed));
         self.checkpoint.released = self.checkpoint.released.max(to);
         self.paxos.trim(self.checkpoint.released);
@@ -130,14 +125,13 @@ impl Replica {
         self.machine.load_chunk(chunk, page)
     }
 
-    /// The size of the chunks in memory and of the views that are ready, in bytes.
+    /// The bytes of the chunks in memory and of the cached views.
     pub fn chunk_bytes(&self) -> usize {
         self.machine.chunk_bytes() + self.reads.view_bytes()
     }
 
-    /// Evicts chunks that were not used lately, until about `bytes` bytes are free; returns how many it has evicted.
-    /// None while a cut is being written, since what has changed is not durable yet. Views go first: they are soon
-    /// packed again.
+    /// Frees about `bytes` and returns the number of evicted chunks. Cached views go first, because they are cheap to rebuild. No chunk
+    /// is evicted while a delta is being written, because its page may not be durable yet.
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         let bytes = bytes.saturating_sub(self.reads.view_bytes());
         self.reads.drop_views();

@@ -15,27 +15,27 @@ use wire::Refusal;
 /// A successor that has not caught up in time is not waited for again for this long: nothing is proposed meanwhile.
 const HANDOVER_BACKOFF: Micros = Micros::from_secs(10);
 
-/// The leadership of this replica, or what it remembers of it.
+/// Volatile state that is reset whenever the leader's ballot changes.
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
     /// The ballot under which this replica leads.
     leads: Option<Ballot>,
-    /// The feature level that this leader has proposed to raise the log to since it began to lead.
-    raising: FeatureLevel,
-    /// The version of the rules that it has proposed since then.
-    adopting: u32,
-    /// The successor that is to get the leadership, and the time at which the attempt is given up.
-    handing: Option<(NodeId, Mono)>,
-    /// A successor that has not caught up in time, and until when it gets the leadership only if it has everything.
-    slow: Option<(NodeId, Mono)>,
-    /// Whether this replica has handed the leadership over, or promised a ballot to another node, and has not heard of a leader since.
+    /// The feature level that this leader has proposed.
+    proposed_level: FeatureLevel,
+    /// The version of the rules that this leader has proposed.
+    proposed_rules: u32,
+    /// The successor of a pending handover, and the handover's deadline.
+    handover: Option<(NodeId, Mono)>,
+    /// A successor whose handover timed out, and the end of its backoff. Until then, a handover to it succeeds at once or not at all.
+    backoff: Option<(NodeId, Mono)>,
+    /// See [`Replica::yields`].
     yields: bool,
-    /// The ballot that was promised at the last look; `None` before the first one.
+    /// The promised ballot as of the previous step.
     promised: Option<Ballot>,
 }
 
 impl Leadership {
-    /// Whether this replica leads, and has noticed that it does.
+    /// Whether this replica leads, as of the last `sync_leadership`.
     pub fn leads(&self) -> bool {
         self.leads.is_some()
     }
@@ -47,14 +47,12 @@ impl Replica {
         self.paxos.campaign(liveness);
     }
 
-    /// Stops leading, if this replica leads: the node reaches no quorum, or its disk stalls. Returns the ballot that
-    /// was given up.
+    /// Steps down, because the node has lost its quorum or its disk stalls. Returns the ballot, if this replica led.
     pub fn resign(&mut self) -> Option<Ballot> {
         self.paxos.resign().ok()
     }
 
-    /// Hands the leadership over to `to` as soon as that node holds everything proposed. Meanwhile the leader proposes
-    /// nothing, and it gives the attempt up at `until`.
+    /// Hands the leadership to `to` once that node has caught up, or gives up at `until`. Nothing is proposed meanwhile.
     pub fn transfer(&mut self, to: NodeId, until: Mono) -> Result<(), TransferError> {
         if !self.paxos.is_leader() {
             return Err(TransferError::NotLeader);
@@ -62,21 +60,20 @@ impl Replica {
         if !self.paxos.configuration().quorum.contains(to) {
             return Err(TransferError::NotAVoter);
         }
-        // (Whoever asks again and again would otherwise keep the leader from ever giving up.)
-        if self.leadership.handing.is_none_or(|(successor, _)| successor != to) {
-            self.leadership.handing = Some((to, until));
+        // A repeated request must not extend the deadline.
+        if self.leadership.handover.is_none_or(|(successor, _)| successor != to) {
+            self.leadership.handover = Some((to, until));
         }
         Ok(())
     }
 
     /// Whether this leader waits for its successor to catch up.
     pub fn is_handing_over(&self) -> bool {
-        self.leadership.handing.is_some()
+        self.leadership.handover.is_some()
     }
 
-    /// Whether this replica has handed the leadership over, or another node stands for election, and that node has not yet said that it
-    /// leads. If this replica stood for election now, it would take the leadership from it. (Far apart, it takes a while until all have
-    /// heard of a leader.)
+    /// Whether this replica has handed over or promised another node's ballot, and knows of no leader yet. A campaign now would depose
+    /// that node, whose election takes a while on a WAN.
     pub fn yields(&self) -> bool {
         self.leadership.yields
     }
@@ -86,18 +83,18 @@ impl Replica {
         let before = self.leadership.promised.replace(promised);
         self.leadership.yields |= promised.node != self.paxos.me() && before.is_some_and(|before| before != promised);
         self.leadership.yields &= self.paxos.leader().is_none();
-        let Some((to, until)) = self.leadership.handing else { return };
-        let is_slow = self.leadership.slow.is_some_and(|(node, until)| node == to && now < until);
+        let Some((to, until)) = self.leadership.handover else { return };
+        let is_backing_off = self.leadership.backoff.is_some_and(|(node, until)| node == to && now < until);
         match self.paxos.transfer(to) {
-            Err(TransferError::Behind { .. } | TransferError::Unheard) if now < until && !is_slow => {}
+            Err(TransferError::Behind { .. } | TransferError::Unheard) if now < until && !is_backing_off => {}
             result => {
-                self.leadership.handing = None;
-                if result.is_err() && !is_slow {
-                    self.leadership.slow = Some((to, now.plus(HANDOVER_BACKOFF)));
+                self.leadership.handover = None;
+                if result.is_err() && !is_backing_off {
+                    self.leadership.backoff = Some((to, now.plus(HANDOVER_BACKOFF)));
                 }
                 if result.is_ok() {
                     self.leadership.yields = true;
-                    self.notice_leadership();
+                    self.sync_leadership();
                 }
             }
         }
@@ -113,7 +110,7 @@ impl Replica {
         self.paxos.hear_of_configuration(from, number);
     }
 
-    /// Tells `node` who leads, so that `node` acknowledges the ballot.
+    /// Announces this leader's ballot to `node` again, so that `node` acknowledges it.
     pub fn remind(&mut self, node: NodeId) {
         self.paxos.remind(node);
     }
@@ -123,13 +120,13 @@ impl Replica {
         self.paxos.forget_leader(node)
     }
 
-    /// Notices that this replica no longer leads, or leads under a new ballot, and answers the clients that this concerns.
-    pub(super) fn notice_leadership(&mut self) {
+    /// Resets the leader's state if the ballot has changed, and refuses the requests that can no longer be decided here.
+    pub(super) fn sync_leadership(&mut self) {
         let leads = self.paxos.is_leader().then(|| self.paxos.promised());
-        // A leader that stands for election again, in the next configuration or because it was outbid, keeps its queue meanwhile.
-        let stands_anew = self.paxos.is_campaigning();
+        // A leader that campaigns again, after a configuration change or a higher ballot, keeps its queue.
+        let is_campaigning = self.paxos.is_campaigning();
         if leads == self.leadership.leads {
-            if leads.is_none() && !stands_anew {
+            if leads.is_none() && !is_campaigning {
                 self.refuse_queue();
             }
             return;
@@ -140,14 +137,14 @@ impl Replica {
         self.leadership = Leadership { leads, yields, promised, ..Leadership::default() };
         self.absorbing = None;
         self.cross_shard.reset(leads.is_some(), &mut self.effects);
-        Waiter::refuse_all(self.proposals.abandon().flatten(), &Refusal::Deposed, &mut self.effects);
+        Waiter::refuse_all(self.proposals.abandon(), &Refusal::Deposed, &mut self.effects);
         if let Some(origin) = self.reconfiguration.abandon() {
             self.effects.refuse(origin, Refusal::Deposed);
         }
-        if leads.is_none() && !stands_anew {
+        if leads.is_none() && !is_campaigning {
             self.refuse_queue();
         }
-        self.reads.start_over(&self.paxos, &mut self.effects);
+        self.reads.handle_new_ballot(&self.paxos, &mut self.effects);
         if leads.is_some() && self.state().genesis().is_none() {
             self.proposals.queue_first(Item::Genesis(Box::new(self.machine.genesis().clone())));
         }
@@ -159,35 +156,35 @@ impl Replica {
         self.cross_shard.refuse_blocked(&refusal, &mut self.effects);
     }
 
-    /// Queues the item that raises the log's feature level, ahead of all others, when the cluster has gone on to a higher one.
+    /// Proposes to raise the log's feature level to the cluster's.
     pub(super) fn raise(&mut self, cluster: FeatureLevel) {
-        if self.is_serving() && cluster > self.state().level().max(self.leadership.raising) {
-            self.leadership.raising = cluster;
+        if self.is_serving() && cluster > self.state().level().max(self.leadership.proposed_level) {
+            self.leadership.proposed_level = cluster;
             self.proposals.queue_first(Item::Raise(cluster));
         }
     }
 
-    /// Queues the item that puts the world's rules into force here, when an operator has changed them.
+    /// Proposes the operator's rules, if they are newer than the shard's.
     pub(super) fn adopt(&mut self, rules: Option<&RuleBook>) {
         let Some(game) = self.machine.game().filter(|_| self.is_serving()) else { return };
-        let known = game.rules().version.max(self.leadership.adopting);
+        let known = game.rules().version.max(self.leadership.proposed_rules);
         if let Some(rules) =
             rules.filter(|rules| rules.version > known && self.state().level() >= FeatureLevel::LEVELLED)
         {
-            self.leadership.adopting = rules.version;
+            self.leadership.proposed_rules = rules.version;
             self.proposals.queue_first(Item::Rules(Box::new(rules.clone())));
         }
     }
 
     pub(super) fn propose(&mut self, now: Mono, wall: Millis, cluster: FeatureLevel) {
         let readable = cluster.max(self.state().level());
-        while let Some((items, waiting)) = self.proposals.next_batch(now, &self.paxos) {
+        while let Some((items, waiters)) = self.proposals.next_batch(now, &self.paxos) {
             let newest = items.iter().map(Item::since).max().unwrap_or_default();
             assert!(newest <= readable, "an item of level {newest} while some program reads only level {readable}");
             let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());
             let bytes = Batch { time, items }.encode();
             let slot = self.paxos.propose(Value::Command(bytes.clone())).expect("leads, as it accepts proposals");
-            self.proposals.note(slot, bytes, waiting);
+            self.proposals.note_proposed(slot, bytes, waiters);
             self.effects.push(Effect::Proposed { items: count });
         }
     }

@@ -112,7 +112,7 @@ impl Replica {
     /// is false while the disk is behind. `budget` is the number of fields that reads may still return in this turn.
     pub fn step(&mut self, wall: Millis, may_propose: bool, context: &StepContext<'_>, budget: &mut usize) {
         let now = context.now;
-        self.notice_leadership();
+        self.sync_leadership();
         self.hand_over(now);
         let may_propose = may_propose && !self.is_handing_over();
         self.unblock(now);

@@ -16,35 +16,20 @@ use wire::{AnswerBody, Change, Refusal};
 /// The incarnations of nodes' disks.
 pub type Incarnations = BTreeMap<NodeId, Incarnation>;
 
-/// A standby may vote once it lacks no more than this many slots: it catches up on those before anybody notices.
-const CAUGHT_UP: u64 = 512;
+/// The most slots that a node may lag to be promoted or to take over the leadership.
+const MAX_LAG: u64 = 512;
 
-/// The stop that this leader has proposed, and the client that asked for it.
+/// The slot of the configuration change that this leader has proposed, and the client that waits for it.
 #[derive(Debug, Default)]
 pub(super) struct Reconfiguration(Option<(Slot, Option<Origin>)>);
 
 impl Reconfiguration {
-    /// Proposes the stop that leads to the configuration `next`, for a client or for the steward.
-    pub fn begin(
-        &mut self,
-        paxos: &mut paxos::Replica,
-        next: Configuration,
-        origin: Option<Origin>,
-    ) -> Result<(), Refusal> {
-        let slot = paxos.propose_stop(next).map_err(|error| match error {
-            StopError::Stopping => Refusal::ChangeUnderWay,
-            StopError::NotLeader => not_leader(paxos),
-        })?;
-        self.0 = Some((slot, origin));
-        Ok(())
-    }
-
-    /// The stop at `slot` is applied; returns who asked for it, if it is this leader's.
+    /// The configuration change at `slot` is applied. Returns the client that waits for it.
     pub fn finish(&mut self, slot: Slot) -> Option<Origin> {
         self.0.take_if(|(at, _)| *at == slot).and_then(|(_, origin)| origin)
     }
 
-    /// This leader is deposed; returns who waits for its stop.
+    /// The leader is deposed. Returns the client that waits for its configuration change.
     pub fn abandon(&mut self) -> Option<Origin> {
         self.0.take().and_then(|(_, origin)| origin)
     }
@@ -53,19 +38,19 @@ impl Reconfiguration {
 impl Replica {
     /// Makes a change for the client `origin`, or else for the controller. Returns whether the change is possible now.
     ///
-    /// `incarnations` has the incarnation of a joining node, if that node is heard, and of all members that the first configuration did
-    /// not name. `votes` says whose vote is available. A handover is tried until `until`.
+    /// `incarnations` covers a joining node, if it is reachable, and the members whose incarnation the first configuration left open.
+    /// `can_vote` says which nodes can vote now. A handover is tried until `until`.
     pub fn handle_change(
         &mut self,
         origin: Option<Origin>,
         change: impl Into<ShardChange>,
         incarnations: &Incarnations,
-        votes: &dyn Fn(NodeId) -> bool,
+        can_vote: &dyn Fn(NodeId) -> bool,
         until: Mono,
     ) -> bool {
-        let made = self.change(origin, change.into(), incarnations, votes, until);
-        let is_possible = made.is_ok();
-        match (origin, made) {
+        let result = self.change(origin, change.into(), incarnations, can_vote, until);
+        let is_possible = result.is_ok();
+        match (origin, result) {
             (Some(origin), Ok(true)) => self.effects.answer(origin, AnswerBody::Changed),
             (Some(origin), Err(refusal)) => self.effects.refuse(origin, refusal),
             // A client is answered when the new configuration is applied. The controller sees it in its next status poll.
@@ -80,7 +65,7 @@ impl Replica {
         origin: Option<Origin>,
         change: ShardChange,
         incarnations: &Incarnations,
-        votes: &dyn Fn(NodeId) -> bool,
+        can_vote: &dyn Fn(NodeId) -> bool,
         until: Mono,
     ) -> Result<bool, Refusal> {
         if !self.paxos.is_leader() {
@@ -90,13 +75,13 @@ impl Replica {
             ShardChange::Members(Change::Lead(to)) if to == self.me() => {}
             ShardChange::Members(Change::Lead(to)) => {
                 if self.paxos.quorum().contains(to) {
-                    if !votes(to) {
-                        return Err(not_heard(to));
+                    if !can_vote(to) {
+                        return Err(unreachable_node(to));
                     }
                     // Nothing is proposed while a successor catches up.
-                    caught_up(&self.paxos, to)?;
+                    check_lag(&self.paxos, to)?;
                 }
-                self.transfer(to, until).map_err(|error| not_handed_over(&self.paxos, to, error))?;
+                self.transfer(to, until).map_err(|error| handover_refusal(&self.paxos, to, error))?;
             }
             // Both are idempotent, and the controller repeats them until they have taken effect.
             ShardChange::Split(first) => {
@@ -109,8 +94,12 @@ impl Replica {
                 return Err(Refusal::ChangeUnderWay);
             }
             ShardChange::Members(_) | ShardChange::Quorum(_) => {
-                if let Some(next) = next_configuration(&self.paxos, change, incarnations, votes)? {
-                    self.reconfiguration.begin(&mut self.paxos, next, origin)?;
+                if let Some(next) = next_configuration(&self.paxos, change, incarnations, can_vote)? {
+                    let slot = self.paxos.propose_stop(next).map_err(|error| match error {
+                        StopError::Stopping => Refusal::ChangeUnderWay,
+                        StopError::NotLeader => not_leader(&self.paxos),
+                    })?;
+                    self.reconfiguration.0 = Some((slot, origin));
                     return Ok(false);
                 }
             }
@@ -119,8 +108,7 @@ impl Replica {
     }
 }
 
-/// Why the leadership is not handed over to `to`.
-fn not_handed_over(paxos: &paxos::Replica, to: NodeId, error: TransferError) -> Refusal {
+fn handover_refusal(paxos: &paxos::Replica, to: NodeId, error: TransferError) -> Refusal {
     match error {
         TransferError::NotLeader => not_leader(paxos),
         TransferError::NotAVoter => cannot(format!("{to} does not vote in it: add and promote it first")),
@@ -129,71 +117,70 @@ fn not_handed_over(paxos: &paxos::Replica, to: NodeId, error: TransferError) -> 
     }
 }
 
-/// The configuration that the change leads to; `None` if it would change nothing. `incarnations` gives the incarnation of a node
-/// that is to join, if it is heard, and of all members that the first configuration did not name. `votes` says whose vote
-/// can be had just now.
+/// The configuration after `change`; `None` if it equals the current one.
 fn next_configuration(
     paxos: &paxos::Replica,
     change: ShardChange,
     incarnations: &Incarnations,
-    votes: &dyn Fn(NodeId) -> bool,
+    can_vote: &dyn Fn(NodeId) -> bool,
 ) -> Result<Option<Configuration>, Refusal> {
-    let now = paxos.configuration();
+    let current = paxos.configuration();
     let next = match change {
-        ShardChange::Members(change) => with_members(paxos, change, incarnations, votes)?,
-        ShardChange::Quorum(quorum) if quorum.voters() == now.quorum.voters() => {
-            // Such quorums survive fewer losses, so none of their voters may be a loss already.
+        ShardChange::Members(change) => with_members(paxos, change, incarnations, can_vote)?,
+        ShardChange::Quorum(quorum) if quorum.voters() == current.quorum.voters() => {
+            // Such quorums tolerate fewer failures, so no voter may be lagging.
             if !quorum.is_majority() {
-                now.quorum
+                current
+                    .quorum
                     .voters()
                     .iter()
                     .filter(|voter| **voter != paxos.me())
-                    .try_for_each(|voter| caught_up(paxos, *voter))?;
+                    .try_for_each(|voter| check_lag(paxos, *voter))?;
             }
-            Configuration { quorum: *quorum, ..now.clone() }
+            Configuration { quorum: *quorum, ..current.clone() }
         }
         ShardChange::Quorum(_) => return Err(cannot("others vote in it by now".to_owned())),
         ShardChange::Split(_) | ShardChange::Freeze => return Ok(None),
     };
-    if next.quorum != now.quorum {
-        able_to_go_on(&next.quorum, votes)?;
+    if next.quorum != current.quorum {
+        check_live_quorums(&next.quorum, can_vote)?;
     }
-    if next == *now {
+    if next == *current {
         return Ok(None);
     }
     Ok(Some(with_incarnations(next, incarnations)))
 }
 
-/// Names the incarnations of members that had none. That the first one met counts does not hold forever: disks are
-/// replaced, and forget which ones they have met.
+/// Fills in the members' missing incarnations. Trust on first contact is not enough in the long run, because a replaced disk forgets
+/// which incarnations it has met.
 fn with_incarnations(mut next: Configuration, incarnations: &Incarnations) -> Configuration {
     let unnamed: Vec<NodeId> = next.members().filter(|node| !next.incarnations.contains_key(node)).collect();
     next.incarnations.extend(unnamed.into_iter().filter_map(|node| Some((node, *incarnations.get(&node)?))));
     next
 }
 
-/// The configuration after a change of members. Majorities decide in it if others vote than before.
+/// The configuration after a membership change. A change of the voters resets the quorums to majorities.
 fn with_members(
     paxos: &paxos::Replica,
     change: Change,
     incarnations: &Incarnations,
-    votes: &dyn Fn(NodeId) -> bool,
+    can_vote: &dyn Fn(NodeId) -> bool,
 ) -> Result<Configuration, Refusal> {
-    let now = paxos.configuration();
-    let mut next = now.clone();
-    let mut voters = now.quorum.voters().to_vec();
+    let current = paxos.configuration();
+    let mut next = current.clone();
+    let mut voters = current.quorum.voters().to_vec();
     match change {
-        Change::Add(node) if now.contains(node) && (votes(node) || !incarnations.contains_key(&node)) => {}
+        Change::Add(node) if current.contains(node) && (can_vote(node) || !incarnations.contains_key(&node)) => {}
         Change::Add(node) => {
-            let life = incarnations.get(&node).ok_or_else(|| not_heard(node))?;
-            // A member that has lost its disk is no longer a member; its new incarnation begins like any new node.
+            let incarnation = incarnations.get(&node).ok_or_else(|| unreachable_node(node))?;
+            // A member with a new disk rejoins as a standby, like any new node.
             voters.retain(|&voter| voter != node);
             next.standbys.insert(node);
-            next.incarnations.insert(node, *life);
+            next.incarnations.insert(node, *incarnation);
         }
         Change::Promote(node) if voters.contains(&node) => {}
         Change::Promote(node) => {
-            ready_to_vote(paxos, node, votes)?;
+            check_promotable(paxos, node, can_vote)?;
             next.standbys.remove(&node);
             voters.push(node);
         }
@@ -202,12 +189,12 @@ fn with_members(
             next.incarnations.remove(&node);
             voters.retain(|&voter| voter != node);
         }
-        Change::Replace { old, new } if voters.contains(&new) && !now.contains(old) => {}
+        Change::Replace { old, new } if voters.contains(&new) && !current.contains(old) => {}
         Change::Replace { old, new } => {
             if !voters.contains(&old) {
                 return Err(cannot(format!("{old} does not vote in it")));
             }
-            ready_to_vote(paxos, new, votes)?;
+            check_promotable(paxos, new, can_vote)?;
             next.standbys.remove(&new);
             next.incarnations.remove(&old);
             voters.retain(|&voter| voter != old);
@@ -215,35 +202,34 @@ fn with_members(
         }
         Change::Lead(_) => {}
     }
-    if voters != now.quorum.voters() {
+    if voters != current.quorum.voters() {
         next.quorum = QuorumSystem::majority(voters).map_err(|error| cannot(error.to_string()))?;
     }
     Ok(next)
 }
 
-fn ready_to_vote(paxos: &paxos::Replica, node: NodeId, votes: &dyn Fn(NodeId) -> bool) -> Result<(), Refusal> {
+fn check_promotable(paxos: &paxos::Replica, node: NodeId, can_vote: &dyn Fn(NodeId) -> bool) -> Result<(), Refusal> {
     if !paxos.configuration().standbys.contains(&node) {
         return Err(cannot(format!("{node} is not a standby of it: add it first")));
     }
-    // The node may no longer have what it had when it was last heard.
-    if !votes(node) {
-        return Err(not_heard(node));
+    // An unreachable node may have lost its log since its last acknowledgement.
+    if !can_vote(node) {
+        return Err(unreachable_node(node));
     }
-    caught_up(paxos, node)
+    check_lag(paxos, node)
 }
 
-/// Refuses a node that lacks too much of the log.
-fn caught_up(paxos: &paxos::Replica, node: NodeId) -> Result<(), Refusal> {
+fn check_lag(paxos: &paxos::Replica, node: NodeId) -> Result<(), Refusal> {
     match paxos.lag(node) {
-        Some(slots) if slots > CAUGHT_UP => Err(Refusal::CatchingUp { slots }),
+        Some(slots) if slots > MAX_LAG => Err(Refusal::CatchingUp { slots }),
         None => Err(Refusal::CatchingUp { slots: paxos.chosen().0 }),
         Some(_) => Ok(()),
     }
 }
 
-/// Refuses a configuration in which too few voters answer: it could never be left again.
-fn able_to_go_on(quorum: &QuorumSystem, votes: &dyn Fn(NodeId) -> bool) -> Result<(), Refusal> {
-    if quorum.accept_quorum_where(votes) && quorum.prepare_quorum_where(votes) {
+/// Refuses a configuration without live quorums, because no later change could be chosen in it.
+fn check_live_quorums(quorum: &QuorumSystem, can_vote: &dyn Fn(NodeId) -> bool) -> Result<(), Refusal> {
+    if quorum.accept_quorum_where(can_vote) && quorum.prepare_quorum_where(can_vote) {
         return Ok(());
     }
     let names = |voters: &mut dyn Iterator<Item = &NodeId>| {
@@ -253,12 +239,11 @@ fn able_to_go_on(quorum: &QuorumSystem, votes: &dyn Fn(NodeId) -> bool) -> Resul
     Err(cannot(format!(
         "of {}, which would be left to vote, too few are heard to decide anything: first start or replace {}",
         names(&mut quorum.voters().iter()),
-        names(&mut quorum.voters().iter().filter(|&&voter| !votes(voter)))
+        names(&mut quorum.voters().iter().filter(|&&voter| !can_vote(voter)))
     )))
 }
 
-/// A node that does not answer gets nothing to do.
-fn not_heard(node: NodeId) -> Refusal {
+fn unreachable_node(node: NodeId) -> Refusal {
     cannot(format!("{node} is not heard: start it first"))
 }
 

@@ -78,7 +78,7 @@ impl Replica {
 
     /// How many batches this replica has proposed, and how many items they had.
     pub fn batches(&self) -> (u64, u64) {
-        self.proposals.batched()
+        self.proposals.totals()
     }
 
     /// When [`Replica::step`] is due even if nothing arrives: for a watcher, a deferred item or a blocked one.

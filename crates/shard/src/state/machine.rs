@@ -13,30 +13,29 @@ use primitives::{Bucket, ChunkId, WorldSeed};
 use std::collections::{BTreeSet, VecDeque};
 use wire::{AnswerBody, Checksum, Level, Receipt};
 
-/// The most chunks that a replica asks for at a time.
-pub(crate) const LOADS: usize = 256;
+/// The most chunk loads in flight per replica.
+pub(crate) const MAX_LOADS: usize = 256;
 
-/// See the module's description.
 #[derive(Debug)]
 pub(crate) struct StateMachine {
     shard: ShardId,
     node: NodeId,
-    /// What the shard is born with, unless its log or its checkpoint says otherwise.
+    /// The genesis to propose while the log is empty.
     genesis: Genesis,
     state: State,
     applied: Slot,
     checksums: ChecksumHistory,
-    /// A chosen batch that waits for chunks.
+    /// A chosen batch that waits for chunks or for a frozen shard.
     held: Option<Chosen>,
-    /// Whether a batch was chosen that this version cannot read. If so, nothing more is applied.
+    /// Set when a chosen batch cannot be decoded. Nothing is applied after that.
     unreadable: bool,
     loading: BTreeSet<ChunkId>,
-    /// Bytes of log taken since the last cut.
     bytes_since_delta: usize,
-    /// Shards that were split off, and what both halves must store before anything else of this one.
+    /// Child shards that the host has yet to take.
     children: Vec<ChildShard>,
+    /// The deltas of splits and merges, which must be stored before any later delta.
     range_changes: VecDeque<CheckpointDelta>,
-    /// The frozen shard that the held batch makes a part of this one, and that shard itself once it is here.
+    /// The frozen shard that the held batch merges in, and its state once the host has supplied it.
     awaited_merge: Option<ShardId>,
     frozen: Option<FrozenShard>,
 }
@@ -51,14 +50,13 @@ pub(crate) struct Chosen {
 
 /// What comes next in the log.
 pub(crate) enum Next {
-    /// A stop, which is applied.
+    /// A configuration change, which is already applied.
     Reconfigured(Slot),
-    /// A batch whose chunks are all here, for [`StateMachine::apply`].
+    /// A batch whose chunks are in memory, for [`StateMachine::apply`].
     Batch(Chosen),
 }
 
 impl StateMachine {
-    /// The state machine of `shard` on `node`, with everything up to `applied` in its state.
     pub fn new((shard, node): (ShardId, NodeId), genesis: Genesis, state: State, applied: Slot) -> Self {
         Self {
             shard,
@@ -82,7 +80,6 @@ impl StateMachine {
         self.shard
     }
 
-    /// The replicated state.
     pub fn state(&self) -> &State {
         &self.state
     }
@@ -91,12 +88,10 @@ impl StateMachine {
         self.state.game()
     }
 
-    /// All slots up to here are applied.
     pub fn applied(&self) -> Slot {
         self.applied
     }
 
-    /// What this replica proposes if it comes to lead the shard while its log is empty.
     pub fn genesis(&self) -> &Genesis {
         &self.genesis
     }
@@ -110,7 +105,7 @@ impl StateMachine {
         self.state.genesis().unwrap_or(&self.genesis).buckets
     }
 
-    /// Whether this shard holds `bucket`, or will once it is born. (One that has frozen changes nothing there any more.)
+    /// Whether `bucket` is in this shard's range, even before the genesis is applied. A frozen shard holds nothing.
     pub fn holds(&self, bucket: Bucket) -> bool {
         let (first, last) = self.buckets();
         (first..=last).contains(&bucket) && self.state.frozen().is_none()
@@ -136,20 +131,18 @@ impl StateMachine {
         Receipt { shard: self.shard, node: self.node, slot: self.applied, level, bound_ms }
     }
 
-    /// The receipt of an answer that shows everything acknowledged before its question.
+    /// The receipt of a linearizable answer.
     pub fn strong_receipt(&self) -> Receipt {
         self.receipt(Level::Strong, Some(0))
     }
 
-    /// Checksums of the state after some of the last slots, ascending: the same slots at every replica, and the last
-    /// one applied.
+    /// The checksums of recent slots, ascending. The last is that of the applied slot.
     pub fn checksums(&self) -> Vec<Checksum> {
         let last = self.state.checksum().map(|sum| Checksum { slot: self.applied, sum });
         self.checksums.before(self.applied).chain(last).collect()
     }
 
-    /// Goes on to the next batch or stop in the log; `None` if nothing more is chosen, chunks are missing, or this
-    /// version cannot read the batch.
+    /// The next batch or configuration change; `None` if nothing more is chosen, or the next batch is held or unreadable.
     pub fn next(&mut self, paxos: &mut paxos::Replica, effects: &mut Effects) -> Option<Next> {
         while !self.unreadable {
             let chosen = match self.held.take() {
@@ -169,7 +162,7 @@ impl StateMachine {
                         match Batch::decode(&bytes) {
                             Ok(batch) => Chosen { slot, batch, bytes },
                             Err(error) => {
-                                // If this replica skipped the batch, its state would differ from that of the others.
+                                // Skipping the batch would make this replica diverge.
                                 self.unreadable = true;
                                 effects.push(Effect::Unreadable { slot, why: error.to_string() });
                                 return None;
@@ -219,79 +212,68 @@ impl StateMachine {
         applied
     }
 
-    /// The frozen shard without which the next batch cannot be applied.
     pub fn awaited_merge(&self) -> Option<ShardId> {
         self.awaited_merge
     }
 
-    /// Takes the shard that is wanted.
     pub fn supply_frozen(&mut self, frozen: FrozenShard) {
         self.frozen = Some(frozen);
     }
 
-    /// Ends this shard, which has frozen.
     pub fn into_frozen(mut self) -> FrozenShard {
         let delta = self.take_delta();
         FrozenShard { shard: self.shard, state: self.state, delta }
     }
 
-    /// Takes the shards that were split off since the last call.
     pub fn take_children(&mut self) -> Vec<ChildShard> {
         std::mem::take(&mut self.children)
     }
 
-    /// Whether a split has yet to be stored.
     pub fn has_range_changes(&self) -> bool {
         !self.range_changes.is_empty()
     }
 
-    /// Takes the next split to store.
     pub fn take_range_change(&mut self) -> Option<CheckpointDelta> {
         self.range_changes.pop_front()
     }
 
-    /// Asks for chunks' pages. Reads and batches check again when a page has come, and then ask for what they still lack.
+    /// Requests the pages of `chunks`. Those beyond the limit are requested when the read or batch is retried.
     pub fn load(&mut self, chunks: BTreeSet<ChunkId>, effects: &mut Effects) {
         for chunk in chunks {
-            if self.loading.len() < LOADS && self.loading.insert(chunk) {
+            if self.loading.len() < MAX_LOADS && self.loading.insert(chunk) {
                 effects.push(Effect::LoadChunk { chunk });
             }
         }
     }
 
-    /// A chunk's page did not come.
     pub fn forget_load(&mut self, chunk: ChunkId) {
         self.loading.remove(&chunk);
     }
 
-    /// Takes a chunk's page from the disk; `None` if there is none.
+    /// Takes a chunk's page; `None` if the store has none.
     pub fn load_chunk(&mut self, chunk: ChunkId, page: Option<&[u8]>) -> Result<(), PageError> {
         self.loading.remove(&chunk);
         self.state.load_chunk(chunk, page)
     }
 
-    /// The size of the chunks in memory, in bytes.
     pub fn chunk_bytes(&self) -> usize {
         self.game().map_or(0, Game::chunk_bytes)
     }
 
-    /// Evicts chunks that were not used lately until about `bytes` bytes are free; returns how many it has evicted.
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         self.state.game.as_mut().map_or(0, |game| game.evict_cold(bytes))
     }
 
-    /// Bytes of log taken since the last cut.
     pub fn bytes_since_delta(&self) -> usize {
         self.bytes_since_delta
     }
 
-    /// What has changed since the last cut.
     pub fn take_delta(&mut self) -> CheckpointDelta {
         self.bytes_since_delta = 0;
         self.state.take_delta(self.applied)
     }
 
-    /// Goes on from another node's checkpoint.
+    /// Replaces the state with a snapshot.
     pub fn replace(&mut self, restored: Restored) {
         self.state = restored.state;
         self.applied = restored.slot;

@@ -16,7 +16,7 @@ pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
 use crate::checkpoint::RangeHistory;
-use crate::exactly_once::{Requests, Verdict};
+use crate::exactly_once::{RequestTable, Verdict};
 use crate::game::{Event, Game, Input, Outcome, Output, ShardSlot};
 use crate::log::{Batch, Genesis, Item};
 use crate::refusals::MOVED;
@@ -55,7 +55,7 @@ pub enum ItemResult {
 pub struct State {
     genesis: Option<Box<Genesis>>,
     game: Option<Game>,
-    requests: Requests,
+    requests: RequestTable,
     log_time: Millis,
     /// The latest applied configuration, and its slot; `None` while the shard has its first one.
     configuration: Option<Box<Configuration>>,
@@ -113,7 +113,7 @@ impl State {
         self.genesis.as_ref().is_some_and(|genesis| (genesis.buckets.0..=genesis.buckets.1).contains(&bucket))
     }
 
-    pub(crate) fn requests(&self) -> &Requests {
+    pub(crate) fn requests(&self) -> &RequestTable {
         &self.requests
     }
 
