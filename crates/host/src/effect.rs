@@ -123,29 +123,28 @@ pub struct Write {
     pub records: Vec<(ShardId, Record)>,
 }
 
-/// Read the log of `shard` after slot `after`, for node `to`.
+/// A read of the log for a lagging peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRead {
     /// The shard.
     pub shard: ShardId,
     /// The node that needs the log.
     pub to: NodeId,
-    /// That node has everything up to here.
+    /// The last slot that the peer has.
     pub after: Slot,
-    /// What the log holds beyond this slot is not known to be chosen, and must not be handed in.
+    /// The last slot that is known to be chosen. Later ones must not be returned.
     pub through: Slot,
 }
 
-/// Read the next part of the checkpoint of `shard` for node `to`.
+/// A read of the next part of a snapshot for a peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartRead {
     /// The shard.
     pub shard: ShardId,
     /// The node that needs the part.
     pub to: NodeId,
-    /// The slot of the checkpoint, if the transfer has begun; the checkpoint is held until [`Effect::ReleaseSnapshot`]. `None` means
-    /// the latest one.
+    /// The snapshot's slot once the transfer has begun, or `None` for the latest. It stays pinned until [`Effect::ReleaseSnapshot`].
     pub slot: Option<Slot>,
-    /// That node has everything up to this key.
+    /// The last key that the peer has.
     pub after: Option<Bytes>,
 }

@@ -169,20 +169,12 @@ mod tests {
 
     #[test]
     fn large_messages_are_divided_over_frames_and_the_probe_travels_in_the_first() {
-        let learn = |bytes: usize| PeerMessage::Paxos {
-            shard: ShardId(1),
-            configuration: 0,
-            message: Message::Learn {
-                at: Slot(1),
-                values: vec![Value::Command(Bytes::from(vec![0; bytes]))],
-                chosen: Slot(1),
-            },
+        let paxos = |shard, message| PeerMessage::Paxos { shard: ShardId(shard), configuration: 0, message };
+        let learn = |bytes: usize| {
+            let values = vec![Value::Command(Bytes::from(vec![0; bytes]))];
+            paxos(1, Message::Learn { at: Slot(1), values, chosen: Slot(1) })
         };
-        let small = PeerMessage::Paxos {
-            shard: ShardId(2),
-            configuration: 0,
-            message: Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO },
-        };
+        let small = paxos(2, Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO });
         let word = Word { number: 1, wall: Millis(0), boot: 1, hears: vec![] };
         let probe = PeerMessage::Probe(Probe { seq: 1, word, known: 0, released: vec![], you: None });
         let large = FRAME_BYTES / 2;

@@ -1,6 +1,6 @@
-//! Which nodes take part in each shard, as far as this node knows, and which nodes must still be told.
+//! This node's shard map, and the announcements that keep other nodes' maps current.
 //!
-//! Invariant: the leader of a shard whose members have changed tells every node that is not a member, until that node acknowledges it.
+//! Invariant: after a configuration change, the leader announces the members to every non-member until that node acknowledges them.
 
 use crate::outbox::Outbox;
 use paxos::{Configuration, NodeId};
@@ -12,35 +12,26 @@ use shard::state::State;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::PeerMessage;
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct RoutingTable {
     map: ShardMap,
-    /// The entries from which the map has its default read levels.
+    /// The policy entries from which `read_levels` was computed.
     reads: Vec<ReadEntry>,
     read_levels: ReadLevels,
     /// The standbys of the shards that have some.
     standbys: BTreeMap<ShardId, Vec<NodeId>>,
-    /// For each shard, the number of its configuration and whether it was led here when last looked at.
+    /// Each local replica's configuration number, and whether it led, as of its last step.
     known: BTreeMap<ShardId, (u64, bool)>,
-    /// For each shard led here, the nodes that have not acknowledged its members yet.
+    /// For each shard led here, the nodes that have not acknowledged the announcement.
     untold: BTreeMap<ShardId, BTreeSet<NodeId>>,
 }
 
 impl RoutingTable {
-    /// Starts from the shard map that this node knew when it started.
     pub fn new(map: ShardMap) -> Self {
-        Self {
-            map,
-            reads: Vec::new(),
-            read_levels: PolicyBook::default().read_levels(1),
-            standbys: BTreeMap::new(),
-            known: BTreeMap::new(),
-            untold: BTreeMap::new(),
-        }
+        let (reads, standbys, known, untold) = Default::default();
+        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, untold }
     }
 
-    /// All shards.
     pub fn map(&self) -> &ShardMap {
         &self.map
     }
@@ -59,12 +50,11 @@ impl RoutingTable {
         }
     }
 
-    /// The default read levels in the map.
     pub fn read_levels(&self) -> &ReadLevels {
         &self.read_levels
     }
 
-    /// The cluster was founded with the map `first`, and not with the one that this node's file gave.
+    /// Replaces the founding map from this node's file by the cluster's actual one.
     pub fn correct_founding(&mut self, first: &ShardMap) {
         self.map.correct_founding(first);
     }
@@ -74,34 +64,32 @@ impl RoutingTable {
         self.map.get(shard).map_or(&[], |info| &info.voters)
     }
 
-    /// `shard` exists. Returns whether that is news: it was split off from another one.
+    /// Adds the child `shard` to the map. Returns whether it is new.
     pub fn meet(&mut self, shard: ShardId) -> bool {
         self.map.learn(shard)
     }
 
-    /// `shard` has ended. Returns whether that is news.
+    /// Removes the merged `shard` from the map. Returns whether the map has changed.
     pub fn end(&mut self, shard: ShardId) -> bool {
         self.map.end(shard)
     }
 
-    /// Compares the map with what the state of a replica here says of its shard's buckets. Returns whether the map has changed.
-    pub fn reconcile(&mut self, shard: ShardId, state: &State) -> bool {
-        let Some(last) = state.genesis().map(|genesis| genesis.buckets.1) else { return false };
-        let before = self.map.version();
+    /// Updates the map with the splits and merges that a local replica's `state` shows.
+    pub fn reconcile(&mut self, shard: ShardId, state: &State) {
+        let Some(last) = state.genesis().map(|genesis| genesis.buckets.1) else { return };
         for ended in state.ended().shards() {
             self.map.end(ended);
         }
         if self.map.get(shard).is_some_and(|info| last < info.last) {
-            // Another one holds the rest. (If one that began there has ended, this state may be from before that.)
+            // A child holds the rest, unless this state predates the merge of a shard that began there.
             let next = Bucket(last.0 + 1);
             if !self.map.ended().began_at(next) {
                 self.map.learn(self.map.next_at(next));
             }
         }
-        self.map.version() > before
     }
 
-    /// `configuration` names the members of `shard`.
+    /// Records the members of `shard`, unless a later configuration is known.
     pub fn learn(&mut self, shard: ShardId, configuration: &Configuration) {
         if self.map.get(shard).is_some_and(|known| known.configuration <= configuration.number) {
             if configuration.standbys.is_empty() {
@@ -113,13 +101,11 @@ impl RoutingTable {
         self.map.set_members(shard, configuration.number, configuration.quorum.voters());
     }
 
-    /// The standbys of `shard`.
     pub fn standbys(&self, shard: ShardId) -> &[NodeId] {
         self.standbys.get(&shard).map_or(&[], Vec::as_slice)
     }
 
-    /// The replica of `shard` has been stepped. Returns whether its members or its leadership have changed; then `others` may have to be
-    /// told.
+    /// Returns whether the stepped `replica` has a new configuration or role. If it leads, an announcement to `others` is then due.
     pub fn note_step(
         &mut self,
         shard: ShardId,
@@ -144,13 +130,13 @@ impl RoutingTable {
         true
     }
 
-    /// The shards whose members must still be told to some node.
+    /// The shards with unacknowledged announcements.
     pub fn untold(&self) -> impl Iterator<Item = ShardId> + '_ {
         self.untold.keys().copied()
     }
 
-    /// Tells the members of `shard` to the nodes that have not acknowledged them: clients may ask those nodes, or they may not know that
-    /// they have left.
+    /// Announces the members of `shard` to the nodes that have not acknowledged them. Those nodes redirect clients, and one may not
+    /// know that it was removed.
     pub fn tell(
         &self,
         shard: ShardId,
@@ -163,7 +149,7 @@ impl RoutingTable {
         }
     }
 
-    /// `node` may have forgotten or missed who the members of `shard` are. This node leads the shard.
+    /// Schedules another announcement to `node`, which has restarted or was unreachable.
     pub fn tell_again(&mut self, node: NodeId, shard: ShardId, configuration: &Configuration) {
         if configuration.number > 0 && !configuration.contains(node) {
             self.untold.entry(shard).or_default().insert(node);
@@ -182,7 +168,6 @@ impl RoutingTable {
         }
     }
 
-    /// The node leaves `shard`.
     pub fn forget(&mut self, shard: ShardId) {
         self.known.remove(&shard);
         self.untold.remove(&shard);

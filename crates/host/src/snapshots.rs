@@ -1,9 +1,8 @@
-//! Checkpoints on their way from node to node. They travel in parts, which the receiver asks for one by one.
+//! Transfers snapshots between nodes, in parts that the receiver requests one by one.
 //!
-//! A node that lacks more than another's log goes back to asks that node for its checkpoint, part by part, and asks for the next part
-//! while one is being stored. So a checkpoint arrives no faster than it can be stored, and what is stored need not be sent again after a
-//! lost connection or a restart. The sender holds the checkpoint as it was when the first part was asked for, and its log behind it, until
-//! the receiver has had time to go on from there. The parts travel beside all other messages.
+//! A replica that needs truncated slots fetches a peer's checkpoint. It requests the next part while it stores the previous one, so the
+//! disk paces the transfer, and a transfer resumes after a lost connection or a restart. The sender pins the checkpoint as of the first
+//! request, and keeps the log after it until the receiver has had time to catch up. Parts travel on streams of their own.
 //!
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
@@ -18,12 +17,12 @@ use shard::{Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::{PartOf, PeerMessage};
 
-/// How many checkpoints are fetched at a time; others wait.
+/// The most concurrent fetches; others are queued.
 pub(crate) const MAX_PULLS: usize = 2;
-/// How many parts are read for other nodes at a time; a node that gets none asks again.
+/// The most concurrent reads of parts. Further requests are dropped, and their senders retry.
 pub(crate) const MAX_READS: usize = 8;
-/// How many checkpoints are given to other nodes at a time; a node that asks beyond that begins later. A store must be able to hold this
-/// many: if it dropped one for another before it was read to its end, the transfer would start over for ever.
+/// The most snapshots that a node sends at a time. The store must be able to pin this many, or transfers would evict each other's
+/// snapshots and restart for ever.
 pub const MAX_SERVED: usize = 4;
 /// A node that has not asked for the next part for this long, no longer blocks others.
 const FETCHER_IDLE_TIMEOUT: Micros = Micros(3 * PART_TIMEOUT.0);
@@ -31,105 +30,90 @@ const FETCHER_IDLE_TIMEOUT: Micros = Micros(3 * PART_TIMEOUT.0);
 pub(crate) const PART_TIMEOUT: Micros = Micros::from_secs(2);
 /// If a part cannot be stored yet, it is tried again after this.
 pub(crate) const STORE_RETRY_DELAY: Micros = Micros::from_ms(10);
-/// A part is asked for this many times; then another checkpoint may take this one's place until the replica asks again.
+/// After this many requests for one part, the fetch is suspended until the replica asks again.
 pub(crate) const ATTEMPTS: u32 = 3;
 
-/// A checkpoint being fetched.
+/// An incoming snapshot.
 #[derive(Debug)]
 struct Pull {
     from: NodeId,
-    /// The slot of the checkpoint, and below it the last key that has arrived; `None` before the first part.
+    /// The snapshot's slot and the last key received; `None` before the first part.
     slot: Option<Slot>,
     after: Option<Bytes>,
-    /// Whether any part has arrived since this attempt began.
+    /// Whether a part has arrived since the fetch began or resumed.
     moved: bool,
-    /// When the next part is to be asked for, or was.
+    /// When the next request is due, or when it was sent.
     at: Mono,
     attempts: u32,
     step: Step,
-    /// Whether a part is being stored.
     storing: bool,
-    /// The next part, if it has arrived already, and when it may be stored.
+    /// A received part that waits for the store, and the earliest time to store it.
     arrived: Option<PartOf>,
     store_at: Mono,
 }
 
-/// A checkpoint that was fetched in part.
+/// A suspended fetch.
 #[derive(Debug)]
 struct Staged {
     slot: Slot,
     /// The last key stored.
     after: Bytes,
-    /// The node that gave it, if that node is preferred for the rest.
+    /// The sender to prefer when the fetch resumes.
     from: Option<NodeId>,
 }
 
-/// A checkpoint that is being given to another node, or was recently.
+/// An outgoing snapshot, which is kept for a while after its last part.
 #[derive(Clone, Copy, Debug)]
 struct Served {
-    /// When the last part was asked for.
+    /// The time of the last request.
     last: Mono,
-    /// The slot of the checkpoint, once its first part was read.
+    /// The snapshot's slot, once its first part has been read.
     slot: Option<Slot>,
     done: bool,
 }
 
-/// The state of the next part.
+/// The state of the request for the next part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Step {
-    /// The part is to be asked for.
     Due,
     Asked,
-    /// The next part waits here, or the last one has arrived.
+    /// No request is needed: a part waits for the store, or the last one has arrived.
     Enough,
 }
 
 impl Pull {
-    /// Begins a fetch that asks for its next part at `at`.
     fn new(from: NodeId, staged: Option<Staged>, at: Mono) -> Self {
         let (slot, after) = staged.map(|staged| (staged.slot, staged.after)).unzip();
-        Self {
-            from,
-            slot,
-            after,
-            moved: false,
-            at,
-            attempts: 0,
-            step: Step::Due,
-            storing: false,
-            arrived: None,
-            store_at: at,
-        }
+        let (moved, attempts, storing, arrived) = Default::default();
+        Self { from, slot, after, moved, at, attempts, step: Step::Due, storing, arrived, store_at: at }
     }
 
-    /// When the part that has arrived may be stored; `None` if there is none, or another is being stored.
+    /// When the received part may be stored; `None` if there is none, or another is being stored.
     fn storable(&self) -> Option<Mono> {
         (!self.storing && self.arrived.is_some()).then_some(self.store_at)
     }
 
-    /// Starts over from the first part, at `at`.
     fn start_over(&mut self, at: Mono) {
         (self.slot, self.after, self.arrived) = (None, None, None);
         (self.step, self.at) = (Step::Due, at);
     }
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
     pulls: BTreeMap<ShardId, Pull>,
     waiting: VecDeque<(ShardId, NodeId)>,
-    /// What the stores hold of partly fetched checkpoints that are not being fetched now.
+    /// Suspended fetches, whose parts so far are in the store.
     staged: BTreeMap<ShardId, Staged>,
-    /// How many parts are being read for other nodes.
+    /// The number of part reads in flight.
     reading: usize,
-    /// The checkpoints given to other nodes, by shard and receiver.
+    /// Outgoing snapshots, by shard and receiver.
     served: BTreeMap<(ShardId, NodeId), Served>,
     /// How long a checkpoint is held after it was last asked for.
     kept_for: Micros,
-    /// The most bytes a second at which checkpoints are fetched.
+    /// The rate limit for fetching, in bytes per second.
     rate: u64,
-    /// When the next part may be asked for.
+    /// The earliest time at which the rate limit allows another request.
     free_at: Mono,
     /// The parts to send in this turn, and its other effects.
     parts: Vec<(NodeId, PartOf)>,
@@ -137,7 +121,6 @@ pub(crate) struct Snapshots {
 }
 
 impl Snapshots {
-    /// `staged` is what the stores hold of partly fetched checkpoints; for `rate` and `kept_for`, see the fields.
     pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: Micros) -> Self {
         let staged = staged.into_iter().map(|(shard, (slot, after))| (shard, Staged { slot, after, from: None }));
         Self { staged: staged.collect(), rate, kept_for, ..Self::default() }
@@ -157,8 +140,7 @@ impl Snapshots {
         pulls.chain(self.served.values().map(|served| served.last.plus(self.kept_for))).min()
     }
 
-    /// The log of `shard` is needed after this slot: a node is fetching the shard's checkpoint from here, and will ask for what follows
-    /// it.
+    /// The slot after which the log of `shard` must be kept, because a peer will need it on top of the snapshot that it fetches.
     pub fn needed(&self, shard: ShardId) -> Option<Slot> {
         self.served_of(shard).filter_map(|served| served.slot).min()
     }
@@ -168,7 +150,7 @@ impl Snapshots {
         self.served.range(whole).map(|(_, served)| served)
     }
 
-    /// Forgets the nodes that have not asked for anything for long. Returns the shards whose checkpoints are no longer given to any node.
+    /// Drops the idle outgoing transfers. Returns the shards whose snapshots can be unpinned.
     fn end_serving(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut ended = BTreeSet::new();
         self.served.retain(|(shard, _), served| {
@@ -180,36 +162,34 @@ impl Snapshots {
         ended
     }
 
-    /// How many checkpoints are being fetched, or wait to be.
     pub fn incoming(&self) -> usize {
         self.pulls.len() + self.waiting.len()
     }
 
-    /// Takes the parts to send, and the other effects.
     pub fn take_output(&mut self) -> (Vec<(NodeId, PartOf)>, Vec<Effect>) {
         (std::mem::take(&mut self.parts), std::mem::take(&mut self.effects))
     }
 
-    /// The replica of `shard` lacks more than the log of `from` goes back to.
+    /// Queues a fetch of `shard` from node `from`.
     pub fn want(&mut self, shard: ShardId, from: NodeId) {
         if !self.pulls.contains_key(&shard) && !self.waiting.iter().any(|(waiting, _)| *waiting == shard) {
             self.waiting.push_back((shard, from));
         }
     }
 
-    /// Begins the fetches that wait, as far as there is room.
+    /// Starts queued fetches, up to the limit.
     fn begin(&mut self, hears: &dyn Fn(NodeId) -> bool) {
         while self.pulls.len() < MAX_PULLS
             && let Some((shard, from)) = self.waiting.pop_front()
         {
             let staged = self.staged.remove(&shard);
-            // Each node has checkpoints of its own: only the node that gave the first part can go on.
+            // Checkpoints differ between nodes, so only the original sender can resume a transfer.
             let giver = staged.as_ref().and_then(|staged| staged.from).filter(|&giver| hears(giver));
             self.pulls.insert(shard, Pull::new(giver.unwrap_or(from), staged, self.free_at));
         }
     }
 
-    /// Asks for the parts that are due, and lets go of checkpoints that no node asks for any more.
+    /// Requests and stores the parts that are due, and unpins the snapshots that no peer fetches any more.
     pub fn tick(&mut self, now: Mono, hears: &dyn Fn(NodeId) -> bool, replicas: &mut Replicas, outbox: &mut Outbox) {
         let ended = self.end_serving(now);
         self.effects.extend(ended.into_iter().map(Effect::ReleaseSnapshot));
@@ -219,7 +199,7 @@ impl Snapshots {
             let Some(pull) = self.pulls.get_mut(&shard) else { continue };
             let storable = pull.storable().is_some_and(|at| now >= at);
             match pull.step {
-                // Nothing is lost if another node is asked instead.
+                // Nothing has been received, so another sender is as good.
                 Step::Asked if pull.slot.is_none() && !hears(pull.from) => self.give_up(shard, replicas),
                 Step::Due if now >= pull.at => {
                     pull.step = Step::Asked;
@@ -235,7 +215,7 @@ impl Snapshots {
                         self.give_up(shard, replicas);
                     }
                 }
-                _ => {}
+                Step::Due | Step::Asked | Step::Enough => {}
             }
             if storable {
                 self.store_part(now, shard, replicas);
@@ -243,10 +223,10 @@ impl Snapshots {
         }
     }
 
-    /// Ends a fetch for which no more parts arrive; everything that has arrived is stored.
+    /// Suspends a fetch whose sender has stopped answering. The stored parts are kept.
     fn give_up(&mut self, shard: ShardId, replicas: &mut Replicas) {
         if let Some(Pull { from, slot: Some(slot), after: Some(after), moved, .. }) = self.pulls.get(&shard) {
-            // A node that gave nothing this time is not preferred the next time.
+            // A sender that made no progress is not preferred next time.
             let from = moved.then_some(*from);
             self.staged.insert(shard, Staged { slot: *slot, after: after.clone(), from });
         }
@@ -260,16 +240,15 @@ impl Snapshots {
         }
     }
 
-    /// Node `to` asks for the next part of a checkpoint of `shard`, of which this node may have a replica.
+    /// A peer requests a part.
     pub fn asked(&mut self, now: Mono, read: PartRead, has_replica: bool, outbox: &mut Outbox) {
         let PartRead { shard, to, slot, .. } = read;
         let busy =
             self.served.values().filter(|served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT).count();
         let is_new = !self.served.contains_key(&(shard, to));
-        // (Two nodes' checkpoints of one slot may divide the same data into different pages, so nobody goes on where another node stopped.)
+        // A transfer cannot resume from another sender, whose checkpoint of the same slot may have different pages.
         let has_place = !is_new || slot.is_none() && busy < MAX_SERVED;
-        // (This node may have left the shard, perhaps after the first parts. It says so, and the asking node need not wait for a
-        // time-out.)
+        // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
         if !has_replica || !has_place {
             return outbox.send(to, PeerMessage::NoPart { shard, slot });
         }
@@ -280,7 +259,7 @@ impl Snapshots {
         }
     }
 
-    /// The result of a [`PartRead`]; `None` if that checkpoint is not held, or there is none.
+    /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
     pub fn note_read(&mut self, read: &PartRead, found: Option<PartOf>, outbox: &mut Outbox) {
         self.reading = self.reading.saturating_sub(1);
         let &PartRead { shard, to, slot, .. } = read;
@@ -295,7 +274,6 @@ impl Snapshots {
         }
     }
 
-    /// A part has arrived.
     pub fn hear_part(&mut self, now: Mono, from: NodeId, part: PartOf, replicas: &mut Replicas) {
         let (shard, slot) = (part.shard, part.slot);
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
@@ -305,7 +283,7 @@ impl Snapshots {
         }
         let lacks = |replica: &Replica| slot > replica.applied() && !replica.paxos().is_leader();
         if !replicas.get(shard).is_some_and(lacks) {
-            // The replica has caught up by itself in the meantime, or leads: then logs have all that it lacks.
+            // The replica has caught up meanwhile, or leads and gets the missing slots from the others' logs.
             return self.end(shard, replicas);
         }
         pull.slot = Some(slot);
@@ -321,7 +299,6 @@ impl Snapshots {
         }
     }
 
-    /// Hands the part that has arrived to the store.
     fn store_part(&mut self, now: Mono, shard: ShardId, replicas: &mut Replicas) {
         let free_at = self.free_at;
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
@@ -340,7 +317,7 @@ impl Snapshots {
         self.effects.push(Effect::StagePart(part));
     }
 
-    /// The sender no longer holds that checkpoint, or has none.
+    /// The sender has no snapshot, or has unpinned the one at `slot`.
     pub fn hear_no_part(
         &mut self,
         now: Mono,
@@ -358,7 +335,7 @@ impl Snapshots {
         pull.start_over(now);
     }
 
-    /// A part is stored, and more will follow; or it does not fit what is stored, and the fetch starts over.
+    /// A part other than the last is stored. If it does not fit the earlier parts, the fetch restarts.
     pub fn note_staged(&mut self, shard: ShardId, fits: bool, replicas: &mut Replicas) {
         let at = self.free_at;
         let Some(pull) = self.pulls.get_mut(&shard).filter(|pull| pull.storing) else { return };
@@ -373,7 +350,7 @@ impl Snapshots {
         }
     }
 
-    /// The whole checkpoint is durably in place, and this is what it holds; `None` if it was refused as too old.
+    /// The snapshot is durably installed, with this state; `None` if the store refused it as too old.
     pub fn note_installed(&mut self, shard: ShardId, restored: Option<Restored>, replicas: &mut Replicas) {
         let from = self.pulls.get(&shard).map(|pull| pull.from);
         if let (Some(replica), Some(restored)) = (replicas.touch(shard), restored) {
@@ -382,7 +359,7 @@ impl Snapshots {
         self.end(shard, replicas);
     }
 
-    /// This node leaves `shard`: nothing more of it may be fetched.
+    /// Cancels the fetch of `shard`, which this node leaves.
     pub fn forget(&mut self, shard: ShardId) {
         self.pulls.remove(&shard);
         self.staged.remove(&shard);

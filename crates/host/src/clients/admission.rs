@@ -1,31 +1,29 @@
-//! How many requests may wait at a node. Each replica has its own bounds, but there may be thousands of replicas.
+//! Node-wide limits on pending requests. Each replica has limits of its own, but a node may have thousands of replicas.
 
 use crate::replicas::tally::Tally;
 use placement::ShardId;
 use shard::Replica;
 use wire::{Query, Refusal, RequestBody};
 
-/// Client requests waiting at all replicas together.
+/// The most pending requests at all replicas together.
 const WAITING: usize = 262_144;
-/// Clients watching for a change. They wait all the time, and must not take room from other requests.
+/// The most watchers. They have a separate limit, because they wait all the time and would crowd out other requests.
 const WATCHING: usize = 262_144;
-/// Operators' requests in one turn. They have room of their own, so that an overloaded node can still be inspected and drained.
+/// The most operator requests per turn. The separate limit lets an overloaded node be inspected and drained.
 const OPERATING: usize = 16_384;
-/// How long an overloaded node asks clients to wait before they retry.
 const RETRY_AFTER_MS: u64 = 100;
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Admission {
     waiting: Tally,
     watching: Tally,
-    /// Requests that arrived since the last turn: no replica has counted them yet.
+    /// Requests that arrived in this turn, which no replica has counted yet.
     arrived: usize,
-    /// Likewise, of operators.
+    /// The same for operator requests.
     operating: usize,
 }
 
-/// The bound that a request counts against.
+/// The limit that a request counts against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Room {
     Waiting,
@@ -34,13 +32,12 @@ enum Room {
 }
 
 impl Room {
-    /// The match names every kind of request, so that a new one does not compile until it has a bound.
     fn of(body: &RequestBody) -> Self {
         match body {
-            RequestBody::Read { query, .. } | RequestBody::Gather { query, .. } => match query {
-                Query::Changes { seen: Some(_), wait_ms: 1.., .. } => Self::Watching,
-                _ => Self::Waiting,
-            },
+            RequestBody::Read { query, .. } | RequestBody::Gather { query, .. } => {
+                let may_wait = matches!(query, Query::Changes { seen: Some(_), wait_ms: 1.., .. });
+                if may_wait { Self::Watching } else { Self::Waiting }
+            }
             RequestBody::Command { .. }
             | RequestBody::Bargain { .. }
             | RequestBody::Purchase { .. }
@@ -57,7 +54,6 @@ impl Room {
 }
 
 impl Admission {
-    /// Lets a request in, or says why not.
     pub fn admit(&mut self, body: &RequestBody) -> Result<(), Refusal> {
         let (counted, arrived, most) = match Room::of(body) {
             Room::Waiting => (self.waiting.total(), &mut self.arrived, WAITING),
@@ -71,18 +67,16 @@ impl Admission {
         Ok(())
     }
 
-    /// Everything that arrived is being handed to the replicas, which count it themselves.
+    /// From here on, the replicas count the requests that have arrived.
     pub fn begin_turn(&mut self) {
         (self.arrived, self.operating) = (0, 0);
     }
 
-    /// `replica` has been stepped.
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
         self.waiting.note(shard, replica.waiting());
         self.watching.note(shard, replica.watchers());
     }
 
-    /// The node has left `shard`.
     pub fn forget(&mut self, shard: ShardId) {
         self.waiting.note(shard, 0);
         self.watching.note(shard, 0);
@@ -107,7 +101,7 @@ mod tests {
         Rect::new(FieldId::new(0, 0).unwrap(), 2, 2).unwrap()
     }
 
-    /// Whether there is no room for this request, with so many requests waiting and so many clients watching.
+    /// Whether the request is refused with this many pending requests and watchers.
     fn is_too_much(body: &RequestBody, waiting: usize, watching: usize) -> bool {
         let mut admission = Admission::default();
         admission.waiting.note(SHARD, waiting);
@@ -144,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn watchers_keep_nobody_from_anything_else() {
+    fn watchers_and_other_requests_have_separate_limits() {
         let watch = |wait_ms| read(Query::Changes { rect: rect(), seen: Some(Slot(1)), wait_ms });
         assert!(!is_too_much(&watch(1), WAITING, WATCHING - 1));
         assert!(is_too_much(&watch(1), 0, WATCHING));
@@ -156,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn so_many_requests_may_wait_at_a_node_all_shards_together() {
+    fn pending_requests_are_limited_per_node() {
         let mut nodes = Nodes::serving(1, 1);
         let host = nodes.host(N1);
         let watch = Query::Changes { rect: rect(), seen: Some(Slot(u64::MAX)), wait_ms: 1_000 };
@@ -170,7 +164,7 @@ mod tests {
         nodes.settle();
         let by_node = AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
         let refused = nodes.answers.iter().filter(|(_, answer)| answer.body == by_node);
-        // What the one replica refused by its own bounds.
+        // The replica's own limit refuses others, with another delay.
         let refused: Vec<u64> = refused.map(|(_, answer)| answer.id).collect();
         assert_eq!(refused, [WAITING as u64 + 1, WAITING as u64 + 2]);
         nodes.answers.clear();

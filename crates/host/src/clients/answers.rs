@@ -1,17 +1,16 @@
-//! The answers that clients get at the end of a turn.
+//! Buffers a turn's answers per connection, and checks their expiry just before they are sent.
 
 use crate::clock::Mono;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Refusal};
 
-/// How many sent lists are kept for reuse in later turns.
+/// The most buffers in the pool.
 const KEPT: usize = 8;
-/// Longer lists are not kept: one burst of requests need not be followed by another. (A node's usual turn, with some thousands of requests
-/// in flight, stays below this. Allocating such a list in every turn took a tenth of a leader's time, most of it in page faults.)
+/// Larger buffers come from bursts and are not pooled. A usual turn, with some thousands of requests in flight, stays below this;
+/// allocating its buffer anew cost a leader a tenth of its time, mostly in page faults.
 const KEPT_LEN: usize = 8 << 10;
 
-/// The answers to send, by connection.
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
     of: BTreeMap<ConnId, Vec<Answer>>,
@@ -21,7 +20,6 @@ pub(crate) struct Answers {
 }
 
 impl Answers {
-    /// Adds an answer; it is valid until `until`, if that is given.
     pub fn push(&mut self, conn: ConnId, answer: Answer, until: Option<Mono>) {
         let spare = &mut self.spare;
         let list = self.of.entry(conn).or_insert_with(|| spare.pop().unwrap_or_default());
@@ -40,7 +38,7 @@ impl Answers {
         std::mem::take(&mut self.of).into_iter().collect()
     }
 
-    /// Takes back a list that has been sent, so that a later turn can use its memory.
+    /// Returns a buffer to the pool.
     pub fn reuse(&mut self, mut list: Vec<Answer>) {
         if list.capacity() > KEPT_LEN {
             return;
@@ -48,7 +46,7 @@ impl Answers {
         list.clear();
         self.spare.push(list);
         if self.spare.len() > KEPT {
-            // The longest lists are last, and are reused first.
+            // The largest buffers are last, and are reused first.
             self.spare.sort_by_key(Vec::capacity);
             self.spare.remove(0);
         }
@@ -57,12 +55,8 @@ impl Answers {
 
 /// The refusal that replaces an answer that has expired.
 fn too_late(body: &AnswerBody) -> Refusal {
-    match body {
-        AnswerBody::Read { receipt, .. } if matches!(receipt.level, Level::Bounded(_)) => {
-            Refusal::TooStale { bound_ms: None }
-        }
-        _ => Refusal::LeaseExpired,
-    }
+    let is_bounded = matches!(body, AnswerBody::Read { receipt, .. } if matches!(receipt.level, Level::Bounded(_)));
+    if is_bounded { Refusal::TooStale { bound_ms: None } } else { Refusal::LeaseExpired }
 }
 
 #[cfg(test)]
@@ -77,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn each_connection_has_its_answers_in_order_and_those_that_hold_no_longer_are_refused() {
+    fn answers_keep_their_order_and_expired_ones_become_refusals() {
         let mut answers = Answers::default();
         answers.push(TWO, answer(1), None);
         answers.push(ONE, answer(2), Some(Mono(10)));
@@ -90,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn a_list_that_was_sent_is_filled_again_and_the_longest_but_not_too_long_ones_are_kept() {
+    fn the_pool_keeps_the_largest_buffers_within_the_limit() {
         let mut answers = Answers::default();
         answers.push(ONE, answer(1), Some(Mono(5)));
         let (_, mut list) = answers.take(Mono(0)).remove(0);
@@ -99,7 +93,7 @@ mod tests {
         answers.reuse(list);
         answers.push(TWO, answer(2), None);
         let taken = answers.take(Mono(9));
-        assert_eq!(taken, [(TWO, vec![answer(2)])], "nothing is left of what it held");
+        assert_eq!(taken, [(TWO, vec![answer(2)])], "the reused buffer was cleared");
         assert_eq!(taken[0].1.capacity(), capacity);
         answers.reuse(Vec::with_capacity(KEPT_LEN + 1));
         assert_eq!(answers.spare.len(), 0);

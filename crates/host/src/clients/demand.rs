@@ -1,7 +1,7 @@
-//! Where the players are: how much each shard is asked for by clients near which node.
+//! Counts requests per shard and per node nearest to the client, so that the controller can place replicas near the players.
 //!
-//! What only the leader can answer has to travel to it, so it says where the leader should be. Where people only look, a standby is enough.
-//! In a cluster with one region nothing is counted.
+//! Commands and strong reads need the leader, so they attract the leadership. Weaker reads need only a standby. A cluster with one
+//! region counts nothing.
 
 use paxos::NodeId;
 use placement::ShardId;
@@ -9,23 +9,20 @@ use std::collections::BTreeMap;
 use wire::peer::Asked;
 use wire::{Level, Request, RequestBody, Roster};
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(crate) struct Demand {
     asked: BTreeMap<(ShardId, NodeId), Asked>,
-    /// Whether the cluster has several regions.
     spans: bool,
 }
 
 impl Demand {
-    /// Who belongs to the cluster has changed.
     pub fn hear_roster(&mut self, roster: &Roster) {
         let mut regions = roster.nodes.values().map(|location| &location.region);
         let first = regions.next();
         self.spans = regions.any(|region| Some(region) != first);
     }
 
-    /// A client near this node has sent these requests. `leads` says whether this node leads a shard, or `None` if it does not hold it.
+    /// Counts the requests of a client whose nearest node is `near`. `leads` is `None` for a shard without a replica here.
     pub fn count(&mut self, near: NodeId, requests: &[Request], leads: impl Fn(ShardId) -> Option<bool>) {
         if !self.spans {
             return;
@@ -48,7 +45,6 @@ impl Demand {
         self.asked.entry((shard, near)).or_insert(Asked { shard, near, decisions: 0, looks: 0 })
     }
 
-    /// Takes what was counted since the last time.
     pub fn take(&mut self) -> Vec<Asked> {
         std::mem::take(&mut self.asked).into_values().collect()
     }
@@ -62,13 +58,12 @@ mod tests {
     use world::PlayerName;
 
     #[test]
-    fn decisions_count_where_the_shard_is_led_and_looks_where_it_is_held() {
+    fn strong_requests_count_at_the_leader_and_weak_reads_at_any_replica() {
         let read = |level| {
             let query = Query::Player(PlayerName::new("sid").unwrap());
-            Request {
-                id: 1,
-                body: RequestBody::Read { shard: ShardId(1), query, level, after: paxos::Slot::ZERO, past: Vec::new() },
-            }
+            let body =
+                RequestBody::Read { shard: ShardId(1), query, level, after: paxos::Slot::ZERO, past: Vec::new() };
+            Request { id: 1, body }
         };
         let mut demand = Demand::default();
         let asked = [read(Level::Strong), read(Level::Eventual), read(Level::Strong)];

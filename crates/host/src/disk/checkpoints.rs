@@ -1,7 +1,7 @@
-//! Checkpoints of this node's shards: which are due, which are being written, and what the log may forget once they are durable.
+//! Schedules the checkpoints of this node's shards, and truncates the log once they are durable.
 //!
-//! Invariants: a checkpoint is never ahead of its durable log, or a crash would leave a hole in the log (slots that the replica has
-//! applied but cannot send to a peer that lacks them); the part that the log may forget only grows.
+//! Invariants: the truncation point only advances, and a checkpoint is never ahead of the durable log. Otherwise a crash would leave
+//! slots that the replica has applied but cannot send to a lagging peer.
 
 use crate::clock::{Micros, Mono};
 use crate::replicas::Replicas;
@@ -13,50 +13,45 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 /// A shard is checkpointed no more often than this: a busy shard changes the same chunks over and over, and each
 /// checkpoint is a durable write.
 const MIN_CHECKPOINT_INTERVAL: Micros = Micros::from_secs(1);
-/// The interval is ignored once this many times the usual amount of log has built up: a restart would have to replay it.
+/// The minimum interval is ignored at this multiple of the threshold, to bound the replay after a restart.
 const MUCH: usize = 8;
-/// This many checkpoints may be under way whatever their size: while one is written, the next is made.
+/// This many checkpoints may be in flight whatever their size, so that one is encoded while another is written.
 const LARGE: usize = 2;
-/// At most this many may be under way. In a cluster of many shards each has few changes, and one commit for each would be mostly overhead.
+/// The most checkpoints in flight. With many shards each delta is small, and a commit for each would be mostly overhead.
 const MANY: usize = 32;
-/// Beyond the first two, the checkpoints under way may cover at most this many bytes of log together, since they are made within one turn.
+/// The most bytes of log that further checkpoints in flight may cover together, since they are encoded within one turn.
 const BYTES: usize = 1 << 20;
 
-/// The checkpoints under way, and how many bytes of log each covers.
+/// The checkpoints in flight, with the bytes of log that each covers.
 #[derive(Debug, Default)]
 struct UnderWay(BTreeMap<ShardId, usize>);
 
 impl UnderWay {
-    /// Whether another checkpoint may begin.
     fn has_room(&self) -> bool {
         self.0.len() < LARGE || self.0.len() < MANY && self.0.values().sum::<usize>() < BYTES
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Checkpoints {
     me: NodeId,
-    /// A shard is due for a checkpoint after about this many bytes of log: see [`Checkpoints::enough`].
+    /// The average number of log bytes after which a shard is due; see [`Checkpoints::threshold`].
     enough: usize,
     due: BTreeSet<ShardId>,
     /// The shard at which the next round-robin search starts.
     next: ShardId,
-    /// When each shard's last checkpoint was cut.
     cut_at: BTreeMap<ShardId, Mono>,
     under_way: UnderWay,
-    /// Checkpoints that are made, and wait for the write that makes their log durable.
+    /// Deltas that wait for the log write with this id.
     waiting: VecDeque<(u64, ShardId, CheckpointDelta)>,
-    /// Checkpoints ready to be written.
     ready: Vec<(ShardId, CheckpointDelta)>,
-    /// Up to which slot the log has been told that it may forget each shard.
+    /// The truncation point of each shard.
     released: BTreeMap<ShardId, Slot>,
-    /// Releases that the log has yet to be told of.
+    /// Truncations that have yet to be emitted.
     releases: Vec<(ShardId, Slot)>,
 }
 
 impl Checkpoints {
-    /// No checkpoints yet on node `me`; for `enough`, see the field.
     pub fn new(me: NodeId, enough: usize) -> Self {
         Self {
             me,
@@ -72,19 +67,18 @@ impl Checkpoints {
         }
     }
 
-    /// `shard` is due for a checkpoint after this many bytes of log: from half of what is set to one and a half times as much. Busy shards
-    /// fill their logs equally fast. If they were all due at once, and on every node, players would wait for seconds.
+    /// The bytes of log after which `shard` is due: the configured value with a jitter of ±50%. Busy shards fill their logs equally
+    /// fast, and if all were checkpointed at once on every node, players would wait for seconds.
     pub fn enough(&self, shard: ShardId) -> usize {
         let scattered = (shard.0 ^ self.me.0.rotate_left(16)).wrapping_mul(0x9e37_79b1) >> 26;
         self.enough.div_ceil(2) + self.enough / 64 * scattered as usize
     }
 
-    /// Asks for checkpoints of these shards, as soon as there is room.
     pub fn want(&mut self, shards: impl IntoIterator<Item = ShardId>) {
         self.due.extend(shards);
     }
 
-    /// `replica` has been stepped. If `needed` is set, other nodes still need its log after that slot.
+    /// Checks whether the stepped `replica` is due or may truncate its log. A peer still needs the slots after `needed`.
     pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
         let (uncut, enough) = (replica.bytes_since_delta(), self.enough(shard));
         let rested = || self.cut_at.get(&shard).is_none_or(|at| now.since(*at) >= MIN_CHECKPOINT_INTERVAL);
@@ -94,17 +88,14 @@ impl Checkpoints {
         replica.release(false, needed);
         let released = replica.released();
         let before = self.released.entry(shard).or_default();
-        debug_assert!(
-            released >= *before,
-            "{shard}: the log has forgotten {before:?} already, and {released:?} is earlier"
-        );
+        debug_assert!(released >= *before, "{shard}: truncation went back from {before:?} to {released:?}");
         if released > *before {
             *before = released;
             self.releases.push((shard, released));
         }
     }
 
-    /// Makes as many due checkpoints as there is room for. They wait for write `log`, if one is under way.
+    /// Takes the deltas of due shards, up to the limits. They wait for the log write `log`, if one is in flight.
     pub fn start(&mut self, now: Mono, replicas: &mut Replicas, log: Option<u64>) {
         while self.under_way.has_room() {
             // Round robin: a shard that fills its log fast must not keep the others waiting.
@@ -132,33 +123,27 @@ impl Checkpoints {
         }
     }
 
-    /// Takes the checkpoints to be written now.
     pub fn take_ready(&mut self) -> Vec<(ShardId, CheckpointDelta)> {
         std::mem::take(&mut self.ready)
     }
 
-    /// Takes the releases for the log, in order.
     pub fn take_releases(&mut self) -> Vec<(ShardId, Slot)> {
         std::mem::take(&mut self.releases)
     }
 
-    /// The checkpoint of `shard` is durable.
     pub fn done(&mut self, shard: ShardId) {
         self.under_way.0.remove(&shard);
     }
 
-    /// How many checkpoints are under way.
     pub fn len(&self) -> usize {
         self.under_way.0.len()
     }
 
-    /// Whether any checkpoint is under way or due.
     pub fn is_busy(&self) -> bool {
         self.len() > 0 || !self.due.is_empty()
     }
 
-    /// The node leaves `shard`. A checkpoint still waiting for its log must go too, or it would be written after the shard's data has been
-    /// cleared.
+    /// Also drops a delta that was not emitted yet, since it would be written after the shard's data is deleted.
     pub fn forget(&mut self, shard: ShardId) {
         self.due.remove(&shard);
         self.cut_at.remove(&shard);
@@ -171,8 +156,8 @@ impl Checkpoints {
         }
     }
 
-    /// Everything stored of `shard` has been durably removed, so its log may go too. (Not earlier: a crash in between would have left a
-    /// log with a hole, and a checkpoint that does not fill it.)
+    /// Truncates the whole log of `shard`, whose checkpoint has been durably deleted. In the other order, a crash could leave a gap
+    /// between the checkpoint and the log.
     pub fn release_all(&mut self, shard: ShardId) {
         self.releases.push((shard, Slot(u64::MAX - 1)));
     }
@@ -183,7 +168,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn busy_shards_are_due_one_after_the_other_and_on_average_when_they_should_be() {
+    fn thresholds_are_jittered_around_the_configured_value() {
         let due = |node| {
             let checkpoints = Checkpoints::new(NodeId(node), 1_000_000);
             (1..=64).map(|shard| checkpoints.enough(ShardId(shard))).collect::<Vec<usize>>()
@@ -200,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn two_large_ones_or_many_small_ones_are_under_way_at_a_time() {
+    fn two_large_or_many_small_checkpoints_are_in_flight() {
         for (bytes, expected) in [(8 << 20, 2), (BYTES / 2, 2), (BYTES / 8, 8), (100, MANY)] {
             let mut under_way = UnderWay::default();
             let mut shard = ShardId(0);

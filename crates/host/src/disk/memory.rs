@@ -1,5 +1,4 @@
-//! The memory that chunks take. All replicas of a node share one budget: chunks that have not been used lately are evicted, and are loaded
-//! from the store again when they are needed.
+//! The memory budget for chunks, which all replicas of a node share. Cold chunks are evicted, and reloaded from the store on demand.
 
 use crate::replicas::Replicas;
 use crate::replicas::tally::Tally;
@@ -7,29 +6,25 @@ use placement::ShardId;
 use shard::Replica;
 use std::collections::BTreeSet;
 
-/// How many replicas are asked to evict chunks in one turn.
+/// The most replicas that evict chunks in one turn.
 const ASKED_AT_ONCE: usize = 8;
 
-/// The memory that each replica's chunks take.
 #[derive(Debug)]
 pub(crate) struct Memory {
     budget: usize,
     bytes: Tally,
-    /// The replica to ask next.
+    /// The round-robin cursor.
     next: ShardId,
-    /// The replicas asked to evict chunks in this turn.
+    /// The replicas that evict chunks in this turn.
     asked: BTreeSet<ShardId>,
-    /// Chunks evicted so far.
     evicted: u64,
 }
 
 impl Memory {
-    /// Starts empty, with a budget of `budget` bytes.
     pub fn new(budget: usize) -> Self {
         Self { budget, bytes: Tally::default(), next: ShardId(0), asked: BTreeSet::new(), evicted: 0 }
     }
 
-    /// The replica of `shard` is gone.
     pub fn forget(&mut self, shard: ShardId) {
         self.bytes.note(shard, 0);
         self.asked.remove(&shard);
@@ -40,7 +35,6 @@ impl Memory {
         self.bytes.total()
     }
 
-    /// Chunks evicted so far.
     pub fn evicted(&self) -> u64 {
         self.evicted
     }
@@ -49,15 +43,15 @@ impl Memory {
         self.bytes.total().saturating_sub(self.budget)
     }
 
-    /// The next replica in turn that has any chunk in memory.
+    /// The next replica that has chunks in memory.
     fn next(&mut self) -> Option<ShardId> {
         let shard = self.bytes.next_from(self.next)?;
         self.next = ShardId(shard.0.wrapping_add(1));
         Some(shard)
     }
 
-    /// If the budget is exceeded, asks the next replicas in turn to evict chunks when they are stepped. (Only then: chunks being gathered
-    /// for a batch or a read have just been protected, and cannot be evicted before all of them are here.)
+    /// If the budget is exceeded, selects the replicas that evict after their step. Evicting any earlier could drop chunks that a
+    /// pending batch or read has loaded, because the step is what pins them.
     pub fn choose(&mut self, replicas: &mut Replicas) {
         if self.excess() == 0 {
             return;
@@ -69,7 +63,7 @@ impl Memory {
         }
     }
 
-    /// `replica` has been stepped. Returns whether it wants a checkpoint: changed chunks can be evicted only once they are durable.
+    /// Lets a selected replica evict. Returns whether it needs a checkpoint first, because only durable chunks can be evicted.
     pub fn note_step(&mut self, shard: ShardId, replica: &mut Replica) -> bool {
         let asked = self.asked.remove(&shard);
         let excess = self.excess();
@@ -89,7 +83,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn all_that_have_anything_have_their_turn() {
+    fn replicas_with_chunks_are_selected_round_robin() {
         let mut memory = Memory::new(100);
         for (shard, bytes) in [(1, 40), (5, 60), (7, 5)] {
             memory.bytes.note(ShardId(shard), bytes);

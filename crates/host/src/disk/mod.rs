@@ -140,10 +140,9 @@ impl Disk {
         let write = self.writes.close(now, outbox);
         outbox.emit_all(write.map(Effect::Write));
         self.checkpoints.start(now, replicas, self.writes.last());
-        outbox
-            .emit_all(self.checkpoints.take_releases().into_iter().map(|(shard, slot)| Effect::Truncate(shard, slot)));
+        let (truncations, deltas) = (self.checkpoints.take_releases(), self.checkpoints.take_ready());
+        outbox.emit_all(truncations.into_iter().map(|(shard, slot)| Effect::Truncate(shard, slot)));
         outbox.emit_all(self.loads.begin().into_iter().map(|(shard, chunk)| Effect::LoadChunk(shard, chunk)));
-        outbox
-            .emit_all(self.checkpoints.take_ready().into_iter().map(|(shard, delta)| Effect::Checkpoint(shard, delta)));
+        outbox.emit_all(deltas.into_iter().map(|(shard, delta)| Effect::Checkpoint(shard, delta)));
     }
 }

@@ -1,4 +1,4 @@
-//! What must become durable: one write for each turn, and the messages that must not leave before it.
+//! Group commit: one log write per turn for all replicas, and the messages that must not be sent before it is durable.
 //!
 //! Invariants: writes become durable in the order of their ids; a message that waits for a write leaves only after it.
 
@@ -10,29 +10,24 @@ use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
 use wire::peer::PeerMessage;
 
-/// How many writes may be under way. At that number the disk is behind, and nothing is proposed until it has caught up.
+/// With this many writes in flight the disk is behind, and nothing is proposed until it has caught up.
 const MAX_WRITES: usize = 64;
 
-/// What a write makes durable for each replica.
+/// Each replica's last token in a write.
 type Tokens = BTreeMap<ShardId, Token>;
 /// Messages that wait for a write.
 type Held = Vec<(NodeId, PeerMessage)>;
 
-/// A write under way, and what waits for it.
 #[derive(Debug)]
 struct Writing {
     id: u64,
-    /// When it was handed to the disk.
     since: Mono,
-    /// What it makes durable for each replica.
     tokens: Tokens,
-    /// Messages that wait for it.
     held: Held,
-    /// Where the acknowledgements are in `held`; filled in when another message is added.
+    /// The positions of the acknowledgements in `held`, built on first use.
     acks: Option<BTreeMap<(NodeId, ShardId), usize>>,
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Writes {
     /// A disk that has not finished a write after this long counts as stuck.
@@ -48,17 +43,9 @@ pub(crate) struct Writes {
 }
 
 impl Writes {
-    /// No writes yet; for `patience`, see the field.
     pub fn new(patience: Micros) -> Self {
-        Self {
-            patience,
-            under_way: VecDeque::new(),
-            records: Vec::new(),
-            tokens: BTreeMap::new(),
-            held: Vec::new(),
-            next: 1,
-            full: false,
-        }
+        let (under_way, records, tokens, held) = Default::default();
+        Self { patience, under_way, records, tokens, held, next: 1, full: false }
     }
 
     /// Adds a record of `shard`, whose replica waits for `token`.
@@ -67,7 +54,7 @@ impl Writes {
         self.tokens.insert(shard, token);
     }
 
-    /// Adds a record that no replica waits for; returns the id of the write that makes it durable.
+    /// Adds a record that no replica waits for. Returns the id of its write.
     pub fn mark(&mut self, shard: ShardId, record: Record) -> u64 {
         self.records.push((shard, record));
         self.next
@@ -78,7 +65,7 @@ impl Writes {
         self.held.push((to, message));
     }
 
-    /// Ends the turn and returns its write. If there is nothing to write, held messages wait for the last write under way, if any.
+    /// Ends the turn and returns its write. Without one, the held messages wait for the last write in flight, if any.
     pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
         let held = std::mem::take(&mut self.held);
         if self.records.is_empty() {
@@ -90,18 +77,23 @@ impl Writes {
         }
         let id = self.next;
         self.next += 1;
-        self.under_way.push_back(Writing::new(id, now, std::mem::take(&mut self.tokens), held));
+        self.under_way.push_back(Writing {
+            id,
+            since: now,
+            tokens: std::mem::take(&mut self.tokens),
+            held,
+            acks: None,
+        });
         Some(Write { id, records: std::mem::take(&mut self.records) })
     }
 
-    /// Write `id` and all writes before it are durable. Each call takes the oldest of them: what it made durable for each replica, and the
-    /// messages that may leave now.
+    /// Takes the tokens and the held messages of the oldest write up to `id`, which is durable.
     pub fn finish(&mut self, id: u64) -> Option<(Tokens, Held)> {
         debug_assert!(id < self.next, "write {id} was never begun");
         self.under_way.pop_front_if(|writing| writing.id <= id).map(|writing| (writing.tokens, writing.held))
     }
 
-    /// The id of the last write under way.
+    /// The id of the last write in flight.
     pub fn last(&self) -> Option<u64> {
         self.under_way.back().map(|writing| writing.id)
     }
@@ -110,12 +102,11 @@ impl Writes {
         self.under_way.len()
     }
 
-    /// Whether the disk is behind.
     pub fn is_behind(&self) -> bool {
         self.len() >= MAX_WRITES
     }
 
-    /// Whether the disk has been busy with one write for too long. Then other nodes make better leaders.
+    /// Whether the oldest write has timed out. The node should then give up its leaderships.
     pub fn is_stuck(&self, now: Mono) -> bool {
         self.stuck_at().is_some_and(|at| now >= at)
     }
@@ -125,7 +116,6 @@ impl Writes {
         self.under_way.front().map(|writing| writing.since.plus(self.patience))
     }
 
-    /// Whether the disk is full, as last reported by the driver.
     pub fn is_full(&self) -> bool {
         self.full
     }
@@ -136,11 +126,7 @@ impl Writes {
 }
 
 impl Writing {
-    fn new(id: u64, since: Mono, tokens: Tokens, held: Held) -> Self {
-        Self { id, since, tokens, held, acks: None }
-    }
-
-    /// Adds a message that waits. A newer acknowledgement replaces an older one, so that the queue behind a stuck disk does not grow.
+    /// Holds a message. A newer acknowledgement replaces an older one, so that the queue behind a stuck disk stays bounded.
     fn hold(&mut self, (to, message): (NodeId, PeerMessage)) {
         let held = &mut self.held;
         if let Some(shard) = acknowledged(&message) {
@@ -167,7 +153,7 @@ mod tests {
     use paxos::{Ballot, Slot};
 
     #[test]
-    fn a_newer_ack_takes_the_place_of_the_older_one_of_its_shard_and_nothing_else_is_dropped() {
+    fn a_newer_ack_replaces_only_the_older_ack_of_its_shard_and_peer() {
         let ack = |shard, through| {
             let (ballot, chosen) = (Ballot { round: 1, node: NodeId(1) }, Slot(0));
             let message = Message::Ack { ballot, through: Slot(through), chosen, safe: chosen, gap: false };
@@ -175,7 +161,8 @@ mod tests {
         };
         let message = Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO };
         let refuse = PeerMessage::Paxos { shard: ShardId(7), configuration: 0, message };
-        let mut writing = Writing::new(1, Mono(0), BTreeMap::new(), vec![(NodeId(1), ack(7, 1))]);
+        let held = vec![(NodeId(1), ack(7, 1))];
+        let mut writing = Writing { id: 1, since: Mono(0), tokens: BTreeMap::new(), held, acks: None };
         for message in [refuse.clone(), ack(7, 2), refuse.clone()] {
             writing.hold((NodeId(1), message));
         }

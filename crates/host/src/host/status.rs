@@ -1,4 +1,4 @@
-//! Read-only answers to the driver's questions: readiness, why the node does not serve, and the figures for its metrics.
+//! Read-only views for the driver: readiness, the reasons why the node does not serve, and the figures for its metrics.
 
 use super::Host;
 use crate::clock::{Micros, Mono, Now};
@@ -22,15 +22,15 @@ pub struct NodeStatus {
     pub leads: usize,
     /// How many of them have no leader that this node would follow.
     pub leaderless: usize,
-    /// How many of the leaderless ones cannot get a leader, because too few of their voters are heard.
+    /// How many of the leaderless ones lack a reachable quorum.
     pub without_quorum: usize,
-    /// How many shards of the world would not choose a write now.
+    /// How many shards of the world cannot commit a write now.
     pub unserved: usize,
     /// How many shards do not meet the policy, in the order of [`wire::Unmet::by_requirement`]. Only the controller counts them.
     pub unmet: [usize; 3],
-    /// Whether this node's `world.toml` has other policies than most nodes have, and its `live.toml` another `replace_after_s`.
+    /// Whether this node differs from the majority in the policies of `world.toml`, and in `replace_after_s` of `live.toml`.
     pub files_differ: [bool; 2],
-    /// How many of the replicas have other members that are not heard.
+    /// How many of the replicas have a member that is unreachable, or whose votes do not count.
     pub short: usize,
     /// How many of the leaders have a lease.
     pub leases: usize,
@@ -46,9 +46,9 @@ pub struct NodeStatus {
     pub evicted: u64,
     /// Whether the disk is full.
     pub disk_full: bool,
-    /// How many of the replicas differ from another node's.
+    /// How many of the replicas have diverged from a peer's.
     pub differing: usize,
-    /// This node's wall clock minus the median of its own and those of the nodes it hears, in milliseconds.
+    /// This node's wall clock minus the median over itself and its reachable peers, in milliseconds.
     pub clock_lead_ms: i64,
     /// The feature level of the cluster, and of this node's data.
     pub levels: (FeatureLevel, FeatureLevel),
@@ -67,9 +67,9 @@ pub struct PeerStatus {
     pub heard: bool,
     /// The round-trip time of its last answer.
     pub round_trip: Option<Micros>,
-    /// How many slots it lacks, in the shard led here in which it lacks most.
+    /// Its greatest lag in any shard that this node leads, in slots.
     pub lag: u64,
-    /// How much longer its promise supports leaders here.
+    /// The remaining time of its lease grant to this node, in microseconds.
     pub support: Micros,
 }
 
@@ -80,9 +80,9 @@ pub struct ReplicaStatus {
     pub shard: ShardId,
     /// The node that it takes for the leader.
     pub leader: Option<NodeId>,
-    /// The slot up to which everything is chosen, as far as it knows.
+    /// Its commit watermark.
     pub chosen: Slot,
-    /// The slot up to which everything is applied.
+    /// Its last applied slot.
     pub applied: Slot,
     /// The slot that its durable checkpoint covers.
     pub checkpointed: Slot,
@@ -98,21 +98,19 @@ pub struct ReplicaStatus {
     pub waiting_reads: usize,
     /// Watchers waiting for a change.
     pub watchers: usize,
-    /// How much longer it may answer strong reads alone; zero if it may not.
+    /// The remaining time of its lease, in microseconds; 0 without one.
     pub lease: Micros,
     /// How many slots its slowest voter lacks, if it leads.
     pub lag: u64,
 }
 
 impl Host {
-    /// Whether every shard that this node holds has a leader that the node would follow, every shard that it leads serves requests, and
-    /// its votes count wherever it has any.
+    /// Whether every local shard has a leader, every shard led here serves requests, and the node's votes count everywhere.
     pub fn is_ready(&self) -> bool {
         self.leaderless() == 0 && self.serves_what_it_can()
     }
 
-    /// Like [`Host::is_ready`], but ignores shards that cannot have a leader because too few of their voters are heard. (If that is true
-    /// of all shards, the answer is no: other nodes may have more to serve.)
+    /// Like [`Host::is_ready`], but ignores shards without a reachable quorum, unless all lack one: another node may then serve more.
     pub fn serves_what_it_can(&self) -> bool {
         let lost = self.without_quorum();
         let serves = |shard: &ShardId| self.replicas.get(*shard).is_some_and(Replica::is_serving);
@@ -130,7 +128,7 @@ impl Host {
         self.leadership.timers().waiting().count()
     }
 
-    /// How many of the leaderless shards cannot get a leader now, because too few voters are heard whose votes count.
+    /// How many of the leaderless shards lack a quorum of reachable voters whose votes count.
     pub fn without_quorum(&self) -> usize {
         let is_lost = |shard: &ShardId| {
             self.replicas.get(*shard).map(|replica| replica.paxos().configuration()).is_some_and(|configuration| {
@@ -160,7 +158,7 @@ impl Host {
         self.replicas.iter()
     }
 
-    /// The peers that answer.
+    /// The reachable peers.
     pub fn heard(&self) -> &BTreeSet<NodeId> {
         self.cluster.detector().reachable()
     }
@@ -175,12 +173,12 @@ impl Host {
         self.disk.writes().is_full()
     }
 
-    /// Whether the last turn had no room for all reads, so that the next one should follow at once.
+    /// Whether the last turn's read budget ran out, so that the next turn should follow at once.
     pub fn is_cut_short(&self) -> bool {
         self.schedule.is_cut_short()
     }
 
-    /// A shard that repeats messages until they are acknowledged; an idle cluster has none.
+    /// A shard with unacknowledged messages; an idle cluster has none.
     pub fn restless(&self) -> Option<ShardId> {
         self.schedule.restless()
     }
@@ -190,12 +188,12 @@ impl Host {
         self.disk.checkpoints().is_busy()
     }
 
-    /// How many checkpoints are being fetched from other nodes, or wait to be.
+    /// How many snapshots are being fetched, or are queued for it.
     pub fn incoming_snapshots(&self) -> usize {
         self.snapshots.incoming()
     }
 
-    /// Whether promises from before the restart may still bind the node.
+    /// Whether lease grants from before the restart may still be valid.
     pub fn in_quarantine(&self, now: Mono) -> bool {
         self.leadership.grants().in_quarantine(now)
     }
@@ -225,18 +223,18 @@ impl Host {
         self.routing.map()
     }
 
-    /// A new node that was given another founding than this one, and that founding.
+    /// A new node whose founding conflicts with this node's, and that founding.
     pub fn contradicted(&self) -> Option<(NodeId, &Founding)> {
         self.cluster.agreement().mismatch()
     }
 
-    /// Whether clients may be welcomed: they believe the first node that tells them which world this is. (With nodes of the first release
-    /// the founding never becomes certain, so clients are welcomed after a while in any case.)
+    /// Whether clients may be greeted. They trust the first node that names the world, so the founding must be certain. With peers of
+    /// the first release it never becomes certain, hence the time-out.
     pub fn may_welcome(&self, now: Mono) -> bool {
         self.cluster.agreement().is_final() || now.since(self.cluster.detector().started()) >= FOUNDING_WAIT
     }
 
-    /// What this node remembers of the others' starts.
+    /// The boots that this node has recorded of its peers.
     pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
         self.cluster.rollback().peer_boots()
     }
@@ -268,8 +266,8 @@ impl Host {
         self.cluster.vetting().world()
     }
 
-    /// A peer that refuses this node, with its reason, if this node is isolated or one of a minority of strays. Such a node must not
-    /// serve clients, since its data may not be the cluster's.
+    /// A peer that refuses this node, with its reason, if this node is isolated or in a refused minority. Such a node must not serve
+    /// clients, since its data may not be the cluster's.
     pub fn shut_out(&self) -> Option<(NodeId, PeerRefusal)> {
         let is_alone = self.heard().is_empty() && self.leads() == 0;
         self.cluster
@@ -313,8 +311,8 @@ impl Host {
         self.cluster.awaited_founders()
     }
 
-    /// In how many shards another member ignores this node's votes because it knew another incarnation, and the first such member. That
-    /// lasts until the node is added again.
+    /// The number of shards in which a member ignores this node's votes because it knows another incarnation, and the first such
+    /// member. Adding the node again repairs that.
     pub fn disowned(&self) -> Option<(usize, NodeId)> {
         let incarnations = Some(self.cluster.incarnations()).filter(|incarnations| incarnations.is_rejected())?;
         let mut shards =
@@ -328,7 +326,7 @@ impl Host {
         self.leadership.lease_until(shard, self.replicas.get(shard)?)
     }
 
-    /// The shards of the world that would not choose a write now, as far as this node can tell.
+    /// The shards of the world that cannot commit a write now, as far as this node can tell.
     pub fn unserved(&self, now: Mono) -> Vec<ShardId> {
         self.service(now).unserved(self.map())
     }
@@ -340,13 +338,8 @@ impl Host {
 
     /// The default read levels for clients, with the version of the roster that has them; `None` until the directory has a policy.
     pub fn read_levels(&self) -> Option<(u64, ReadLevels)> {
-        self.cluster
-            .roster()
-            .record
-            .policy
-            .book
-            .is_some()
-            .then(|| (self.cluster.roster().version, self.routing.read_levels().clone()))
+        let roster = self.cluster.roster();
+        roster.record.policy.book.is_some().then(|| (roster.version, self.routing.read_levels().clone()))
     }
 
     /// Whether the nodes differ in the policies of `world.toml`, and in `replace_after_s` of `live.toml`.
@@ -354,7 +347,7 @@ impl Host {
         self.cluster.policy_files().groups().map(|groups| groups.len() > 1)
     }
 
-    /// The state of the node. This goes over all its replicas.
+    /// The state of the node. Takes time linear in the number of replicas.
     pub fn status(&self, now: Now) -> NodeStatus {
         let shards: Vec<ReplicaStatus> =
             self.replicas.iter().map(|(shard, replica)| self.replica_status(now, shard, replica)).collect();
@@ -364,7 +357,7 @@ impl Host {
             others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
-        let middle = self.cluster.detector().median_wall(now);
+        let (median, file_groups) = (self.cluster.detector().median_wall(now), self.cluster.policy_files().groups());
         NodeStatus {
             replicas: self.replicas.len(),
             leads: self.leads(),
@@ -372,10 +365,7 @@ impl Host {
             without_quorum: self.without_quorum(),
             unserved: self.unserved(now.mono).len(),
             unmet: self.controller.unmet().by_requirement().map(|(_, shards)| shards.len()),
-            files_differ: self
-                .cluster
-                .policy_files()
-                .groups()
+            files_differ: file_groups
                 .map(|groups| groups.first().is_some_and(|most| !most.contains(&self.cluster.me()))),
             short: self.replicas.iter().filter(|(_, replica)| is_short(replica)).count(),
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
@@ -386,7 +376,7 @@ impl Host {
             evicted: self.disk.memory().evicted(),
             disk_full: self.is_disk_full(),
             differing: self.cluster.checksums().differing(),
-            clock_lead_ms: now.wall.0.cast_signed().saturating_sub(middle.0.cast_signed()),
+            clock_lead_ms: now.wall.0.cast_signed().saturating_sub(median.0.cast_signed()),
             levels: (self.cluster.upgrade().cluster(), self.cluster.upgrade().data()),
             peers: self.cluster.peers().iter().map(|&node| self.peer_status(now, node)).collect(),
             shards,

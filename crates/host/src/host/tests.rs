@@ -1,21 +1,22 @@
-//! What arrives, and when the next look at the clock is due.
+//! Tests of whole nodes. This file has the shared set-up, and the tests of timers and readiness.
 
-mod comparing;
-mod connections;
-mod foundation;
-mod leading;
+mod checksum_audit;
+mod founding;
+mod leadership;
 mod membership;
 mod memory;
 mod requests;
+mod rollback;
 mod snapshots;
-mod starts;
-mod stepping;
 mod subscription;
+mod turn;
+mod vetting;
 
 use super::*;
 use crate::clock::Micros;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at};
+use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn, at};
 use paxos::{NodeId, Slot};
+use primitives::FeatureLevel;
 use wire::{AnswerBody, Level, Query, RequestBody};
 
 const SHARD: ShardId = ShardId(1);
@@ -33,7 +34,7 @@ impl Host {
 }
 
 #[test]
-fn three_nodes_elect_a_leader_serve_and_come_to_rest() {
+fn three_nodes_elect_leaders_serve_and_become_idle() {
     let mut nodes = Nodes::serving(3, 4);
     let leader = nodes.leader(SHARD).unwrap();
     let (register, look) = (nodes.register(leader, SHARD), nodes.look(leader, SHARD, Level::Strong));
@@ -46,17 +47,22 @@ fn three_nodes_elect_a_leader_serve_and_come_to_rest() {
     assert_eq!(nodes.host(N1).heard().iter().collect::<Vec<_>>(), [&N2, &N3]);
 }
 
-/// Three nodes with one shard, a moment after their last probes, with its leader and a follower.
-fn one_shard() -> (Nodes, NodeId, NodeId) {
-    let mut nodes = Nodes::serving(3, 1);
-    nodes.pass(100 * MS);
+/// Three nodes with one shard, its leader, and a follower.
+fn elected() -> (Nodes, NodeId, NodeId) {
+    let nodes = Nodes::serving(3, 1);
     let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N2 { N3 } else { N2 };
+    (nodes, leader, if leader == N3 { N2 } else { N3 })
+}
+
+/// The same, between two rounds of probes.
+fn one_shard() -> (Nodes, NodeId, NodeId) {
+    let (mut nodes, leader, follower) = elected();
+    nodes.pass(100 * MS);
     (nodes, leader, follower)
 }
 
 #[test]
-fn messages_that_nobody_has_heard_are_repeated_after_as_long_as_between_two_probes() {
+fn unacknowledged_messages_are_retried_at_the_probe_interval() {
     let (mut nodes, leader, _) = one_shard();
     nodes.cut_off = [N1, N2, N3].into();
     let asked = nodes.now;
@@ -72,22 +78,21 @@ fn messages_that_nobody_has_heard_are_repeated_after_as_long_as_between_two_prob
 }
 
 #[test]
-fn a_watermark_that_nothing_carries_along_leaves_after_a_moment() {
+fn a_watermark_is_flushed_if_no_accept_carries_it() {
     let (mut nodes, leader, follower) = one_shard();
     nodes.register(leader, SHARD);
     nodes.settle();
-    let applied = |nodes: &mut Nodes, node| nodes.host(node).replica(SHARD).unwrap().applied();
-    let slot = applied(&mut nodes, leader);
-    assert_eq!(applied(&mut nodes, follower), slot.prev());
+    let slot = nodes.replica(leader).applied();
+    assert_eq!(nodes.replica(follower).applied(), slot.prev());
     assert_eq!(nodes.host(leader).next_tick(), nodes.now.plus(5 * MS));
     nodes.pass(5 * MS - Micros(1));
-    assert_eq!(applied(&mut nodes, follower), slot.prev());
+    assert_eq!(nodes.replica(follower).applied(), slot.prev());
     nodes.pass(Micros(1));
-    assert_eq!(applied(&mut nodes, follower), slot);
+    assert_eq!(nodes.replica(follower).applied(), slot);
 }
 
 #[test]
-fn waiting_reads_and_watchers_are_looked_at_in_time() {
+fn waiting_reads_and_watchers_set_timers() {
     let (mut nodes, leader, follower) = one_shard();
     nodes.cut_off = [leader].into();
     let bounded = nodes.look(follower, SHARD, Level::Bounded(1));
@@ -95,9 +100,9 @@ fn waiting_reads_and_watchers_are_looked_at_in_time() {
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS));
     let early = at(nodes.now.plus(10 * MS));
     nodes.host(follower).handle_tick(early);
-    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "whatever else it was woken for");
+    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "an early tick does not move the timer");
     nodes.pass(25 * MS);
-    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "it waits on");
+    assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "the read still waits");
     nodes.pass(225 * MS - Micros(1));
     assert_eq!(nodes.answer(bounded), None);
     nodes.pass(Micros(1));
@@ -105,12 +110,9 @@ fn waiting_reads_and_watchers_are_looked_at_in_time() {
 
     let (mut nodes, _, follower) = one_shard();
     let rect = world::Rect::new(world::FieldId::new(0, 0).unwrap(), 2, 2).unwrap();
-    let query =
-        Query::Changes { rect, seen: Some(nodes.host(follower).replica(SHARD).unwrap().applied()), wait_ms: 40 };
-    let watch = nodes.ask(
-        follower,
-        RequestBody::Read { shard: SHARD, query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() },
-    );
+    let query = Query::Changes { rect, seen: Some(nodes.replica(follower).applied()), wait_ms: 40 };
+    let read = RequestBody::Read { shard: SHARD, query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
+    let watch = nodes.ask(follower, read);
     nodes.settle();
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(40 * MS));
     nodes.pass(40 * MS);
@@ -118,7 +120,7 @@ fn waiting_reads_and_watchers_are_looked_at_in_time() {
 }
 
 #[test]
-fn a_disk_that_stands_still_for_a_time_out_costs_the_leadership() {
+fn a_leader_with_a_stuck_disk_steps_down() {
     let (mut nodes, leader, _) = one_shard();
     nodes.stuck = [leader].into();
     nodes.register(leader, SHARD);
@@ -138,43 +140,43 @@ fn a_shard_that_pins_old_log_is_checkpointed_and_under_pressure_leaves_lagging_r
     nodes.cut_off = [follower].into();
     nodes.register(leader, SHARD);
     nodes.settle();
-    let applied = nodes.host(leader).replica(SHARD).unwrap().applied();
+    let applied = nodes.replica(leader).applied();
     let told = |nodes: &mut Nodes, pressed| {
         nodes.told.clear();
         nodes.host(leader).handle_laggard(SHARD, applied, pressed);
         nodes.settle();
-        let own = nodes.told.iter().filter(|(node, _)| *node == leader);
+
         let (mut cuts, mut releases) = (Vec::new(), Vec::new());
-        for (_, turn) in own {
+        for turn in nodes.turns_of(leader) {
             cuts.extend(turn.cuts.iter().map(|(_, cut)| cut.slot));
             releases.extend(turn.releases.iter().map(|(_, slot)| *slot));
         }
         (cuts, releases)
     };
     assert_eq!(told(&mut nodes, true), (vec![applied], vec![]), "what is not in a checkpoint stays");
-    assert_eq!(told(&mut nodes, false), (vec![], vec![]), "the one that is cut off lacks it");
+    assert_eq!(told(&mut nodes, false), (vec![], vec![]), "the partitioned follower lacks the slot");
     assert_eq!(told(&mut nodes, true), (vec![], vec![applied]));
 }
 
 #[test]
-fn a_full_disk_makes_a_node_deaf_and_unready_and_it_can_be_asked_all_the_same() {
+fn a_node_with_a_full_disk_rejects_writes_but_serves_reads() {
     let (mut nodes, leader, _) = one_shard();
-    let now = nodes.now();
-    nodes.host(leader).handle_disk_full(now, true);
+    nodes.set_disk_full(leader, true);
     assert!(nodes.host(leader).is_disk_full() && !nodes.host(leader).is_ready());
     nodes.pass(3 * SECOND);
     let next = nodes.leader(SHARD).unwrap();
-    assert!(next != leader && nodes.host(next).heard().contains(&leader), "it still says how it is");
-    let applied = |nodes: &mut Nodes, node| nodes.host(node).replica(SHARD).unwrap().applied();
-    let before = applied(&mut nodes, leader);
+    assert!(next != leader && nodes.host(next).heard().contains(&leader), "it still answers probes");
+    let before = nodes.replica(leader).applied();
     nodes.register(next, SHARD);
     nodes.pass(SECOND);
-    assert!(applied(&mut nodes, next) > before && applied(&mut nodes, leader) == before, "it takes nothing in");
+    assert!(
+        nodes.replica(next).applied() > before && nodes.replica(leader).applied() == before,
+        "it accepts no writes"
+    );
     let look = nodes.look(leader, SHARD, Level::Eventual);
     nodes.settle();
     assert!(matches!(nodes.answer(look), Some(AnswerBody::Read { .. })));
-    let now = nodes.now();
-    nodes.host(leader).handle_disk_full(now, false);
+    nodes.set_disk_full(leader, false);
     nodes.pass(SECOND);
     assert!(nodes.host(leader).is_ready());
 }
@@ -193,7 +195,7 @@ fn a_node_is_ready_when_all_it_holds_is_led_and_all_it_leads_serves() {
 }
 
 #[test]
-fn a_node_serves_what_it_can_when_others_have_taken_the_quorum_of_some_shards_with_them() {
+fn a_node_serves_what_it_can_when_some_shards_lose_their_quorum() {
     let mut nodes = Nodes::serving_by((5, 16, 3));
     let now = nodes.now();
     assert_eq!(nodes.host(N1).status(now).short, 0);
@@ -218,7 +220,7 @@ fn stands(nodes: &mut Nodes, node: NodeId, ms: u64) -> bool {
     (0..ms / 10).any(|_| {
         nodes.pass(10 * MS);
         nodes.under_way.clear();
-        nodes.host(node).replica(SHARD).unwrap().paxos().is_campaigning()
+        nodes.replica(node).paxos().is_campaigning()
     })
 }
 
@@ -226,16 +228,15 @@ fn stands(nodes: &mut Nodes, node: NodeId, ms: u64) -> bool {
 fn a_node_that_reaches_no_quorum_or_cannot_write_does_not_stand_for_election() {
     let (mut nodes, leader, _) = one_shard();
     nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, leader, 4_000), "who is alone");
+    assert!(!stands(&mut nodes, leader, 4_000), "partitioned");
     let (mut nodes, leader, follower) = one_shard();
-    let now = nodes.now();
-    nodes.host(follower).handle_disk_full(now, true);
+    nodes.set_disk_full(follower, true);
     nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, follower, 4_000), "whose disk is full");
+    assert!(!stands(&mut nodes, follower, 4_000), "full disk");
     let (mut nodes, leader, follower) = one_shard();
     nodes.stuck = [follower].into();
     nodes.register(leader, SHARD);
     nodes.pass(1_100 * MS);
     nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, follower, 4_000), "whose disk stands still");
+    assert!(!stands(&mut nodes, follower, 4_000), "stuck disk");
 }

@@ -83,7 +83,7 @@ impl Host {
         self.elector(now).handle_changes(changes);
     }
 
-    /// Starts or stops voting, if the peers' word on this node's disk has changed.
+    /// Starts or stops voting, if the peers' reports on whether this disk was rolled back have changed.
     pub(super) fn check_rollback(&mut self, now: Now) {
         if self.cluster.check_rollback(now.mono, &self.replicas, &mut self.outbox) {
             if !self.cluster.rollback().may_vote() {

@@ -1,29 +1,25 @@
-//! How replicas come and go.
+//! The durable steps by which a node joins or leaves a shard.
 //!
-//! * A node joins a shard of which it has no replica when it gets a message in a later configuration than the one in which it left. It
-//!   marks in its log that nothing earlier counts, then durably notes the configuration in which it joined. Only then does it have a
-//!   replica, which takes part in no earlier configuration.
-//! * A replica that is no longer a member stays until an accept quorum of the others has gone on without it. Then everything stored of it
-//!   is removed, and the node notes that it has left.
+//! * A node joins when it gets a message in a later configuration than the one in which it left. It writes a retire record, which voids
+//!   its earlier log, and then stores the configuration's number. Only then does it start a replica, which ignores earlier configurations.
+//! * A removed member stays until an accept quorum has moved on without it. Then the node deletes its data and stores the departure.
 //!
-//! Invariant: a node that is leaving a shard does not join it again before everything stored of it has been removed.
+//! Invariant: a node does not rejoin a shard before its old data is deleted.
 
 use placement::{Membership, ShardId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// How many shards are joined or left in one durable write: there may be much data to remove for each one that is left.
+/// The most joins and departures per write, since each departure may delete much data.
 const MOVES: usize = 256;
 
-/// How far the node has come in joining a shard.
 #[derive(Clone, Copy, Debug)]
 struct Joining {
     /// The number of the configuration in which it joins.
     number: u64,
-    /// The write that marks in the log that nothing earlier counts.
+    /// The write with the retire record; `u64::MAX` once the join is queued for storing.
     write: Option<u64>,
 }
 
-/// See the module.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Transitions {
     /// The shards that the node has left, and the configuration in which it left each.
@@ -31,19 +27,18 @@ pub(crate) struct Transitions {
     joining: BTreeMap<ShardId, Joining>,
     /// Shards whose stored data is being removed.
     leaving: BTreeSet<ShardId>,
-    /// Joins and departures to be noted, in order, once those being noted are durable.
+    /// Joins and departures to store next, in order.
     waiting: VecDeque<(ShardId, Membership)>,
-    /// Whether joins or departures are being noted.
+    /// Whether the previous ones are still being stored.
     noting: bool,
 }
 
 impl Transitions {
-    /// `left` are the shards that the node had left when it started.
     pub fn new(left: BTreeMap<ShardId, u64>) -> Self {
         Self { left, ..Self::default() }
     }
 
-    /// `shard` has a leader that names this node among its members, in the configuration with this number.
+    /// Begins to join `shard` in configuration `number`, unless the node has left it since or is still leaving.
     pub fn join(&mut self, shard: ShardId, number: u64) {
         let left = self.left.get(&shard).copied().unwrap_or(0);
         if number > left && !self.leaving.contains(&shard) {
@@ -51,31 +46,28 @@ impl Transitions {
         }
     }
 
-    /// Whether the node is about to join `shard`.
     pub fn is_joining(&self, shard: ShardId) -> bool {
         self.joining.contains_key(&shard)
     }
 
-    /// Marks in the log, for every shard that is being joined, that nothing earlier counts.
+    /// Calls `retire` once for each new join. It returns the id of the write with the retire record.
     pub fn mark(&mut self, mut retire: impl FnMut(ShardId) -> u64) {
         for (shard, joining) in self.joining.iter_mut().filter(|(_, joining)| joining.write.is_none()) {
             joining.write = Some(retire(*shard));
         }
     }
 
-    /// Writes up to `id` are durable, so the shards that they marked can be joined.
+    /// Queues the joins whose retire records are durable with write `id`.
     pub fn note_written(&mut self, id: u64) {
         for (&shard, joining) in &mut self.joining {
             if joining.write.is_some_and(|write| write <= id) {
-                // This keeps it from being noted twice.
                 joining.write = Some(u64::MAX);
                 self.waiting.push_back((shard, Membership::Joined(joining.number)));
             }
         }
     }
 
-    /// Takes what must be noted next. Changes are gathered while the previous ones become durable, since a node may join thousands of
-    /// shards at once.
+    /// Takes the next batch to store, unless one is in flight. A node may join thousands of shards at once.
     pub fn take(&mut self) -> Vec<(ShardId, Membership)> {
         if self.noting || self.waiting.is_empty() {
             return Vec::new();
@@ -84,14 +76,13 @@ impl Transitions {
         self.waiting.drain(..self.waiting.len().min(MOVES)).collect()
     }
 
-    /// What was taken last is durable.
+    /// The last batch is durable.
     pub fn noted(&mut self) {
         self.noting = false;
     }
 
-    /// It is durable that the node joins `shard` in the configuration with this number. An error names a later configuration, reported in
-    /// the meantime, of which the node is not a member. It must leave then: the leader will not tell it again, and the members of the
-    /// earlier configuration may be gone, so no node would answer it.
+    /// The join in configuration `number` is durable. Fails with the number of a later configuration that has excluded the node
+    /// meanwhile. The node must then leave by itself: the leader will not repeat the announcement, and the earlier members may be gone.
     pub fn joined(&mut self, shard: ShardId, number: u64) -> Result<(), u64> {
         debug_assert!(!self.leaving.contains(&shard), "{shard} is joined while its data is being removed");
         self.joining.remove(&shard);
@@ -104,20 +95,17 @@ impl Transitions {
         }
     }
 
-    /// The node leaves `shard` in the configuration with this number.
     pub fn leave(&mut self, shard: ShardId, number: u64) {
         self.left.insert(shard, number);
         self.leaving.insert(shard);
         self.waiting.push_back((shard, Membership::Left(number)));
     }
 
-    /// Everything stored of `shard` has been durably removed.
     pub fn gone(&mut self, shard: ShardId) {
         self.leaving.remove(&shard);
     }
 
-    /// The node has no replica of `shard`, and is no member in the configuration with this number: a message that names it as one there,
-    /// or earlier, is late.
+    /// Records that the node is no member in configuration `number`, so that stale messages up to that number do not make it join.
     pub fn stay_away(&mut self, shard: ShardId, number: u64) {
         let left = self.left.entry(shard).or_default();
         *left = number.max(*left);
@@ -131,7 +119,7 @@ mod tests {
     const SHARD: ShardId = ShardId(1);
 
     #[test]
-    fn only_a_later_part_than_the_one_it_left_makes_a_node_join() {
+    fn a_node_rejoins_only_in_a_later_configuration() {
         let joins = |moves: &Transitions, number| {
             let mut moves = moves.clone();
             moves.join(SHARD, number);
@@ -142,11 +130,11 @@ mod tests {
         let mut moves = Transitions::new([(SHARD, 4)].into());
         assert!(!joins(&moves, 4) && joins(&moves, 5));
         moves.leave(SHARD, 4);
-        assert!(!joins(&moves, 5), "what it had of it must go first");
+        assert!(!joins(&moves, 5), "its old data must be deleted first");
     }
 
     #[test]
-    fn new_moves_wait_until_the_earlier_ones_are_noted() {
+    fn transitions_are_stored_one_batch_at_a_time() {
         let mut moves = Transitions::default();
         let left = [1, 2, 3].map(|shard| (ShardId(shard), Membership::Left(1)));
         assert_eq!(moves.take(), []);
@@ -160,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_node_that_is_told_meanwhile_that_it_left_does_not_join() {
+    fn a_join_fails_if_the_node_was_excluded_meanwhile() {
         let mut moves = Transitions::default();
         moves.join(SHARD, 2);
         moves.stay_away(SHARD, 3);

@@ -16,7 +16,6 @@ use placement::ShardId;
 use shard::Replica;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Replicas {
     of: BTreeMap<ShardId, Replica>,
@@ -50,38 +49,34 @@ impl Replicas {
         Some(replica)
     }
 
-    /// The same, unless there is nothing to do.
+    /// Like [`Replicas::touch`], if the replica meets the condition.
     pub fn touch_if(&mut self, shard: ShardId, needed: impl Fn(&Replica) -> bool) -> Option<&mut Replica> {
         self.of.get(&shard).is_some_and(needed).then(|| self.touch(shard)).flatten()
     }
 
-    /// Marks these shards to be stepped in this turn, because something has changed around them.
+    /// Schedules a step for these shards, because their context has changed.
     pub fn wake(&mut self, shards: impl IntoIterator<Item = ShardId>) {
         self.touched.extend(shards);
     }
 
-    /// Marks all replicas to be stepped in this turn.
     pub fn wake_all(&mut self) {
         self.touched.extend(self.of.keys().copied());
     }
 
-    /// Takes the shards to be stepped. Stepping one may touch others.
     pub fn take_touched(&mut self) -> BTreeSet<ShardId> {
         std::mem::take(&mut self.touched)
     }
 
-    /// `shard` is being stepped ahead of its turn.
+    /// Cancels the scheduled step of `shard`, which is being stepped early.
     pub fn settle(&mut self, shard: ShardId) {
         self.touched.remove(&shard);
     }
 
-    /// The node has joined `shard`.
     pub fn insert(&mut self, shard: ShardId, replica: Replica) {
         self.of.insert(shard, replica);
         self.touched.insert(shard);
     }
 
-    /// The node has left `shard`.
     pub fn remove(&mut self, shard: ShardId) -> Option<Replica> {
         self.of.remove(&shard)
     }
@@ -94,7 +89,6 @@ impl Replicas {
         self.of.iter().map(|(&shard, replica)| (shard, replica))
     }
 
-    /// The replicas of these shards.
     pub fn among<'a>(&'a self, shards: &'a BTreeSet<ShardId>) -> impl Iterator<Item = (ShardId, &'a Replica)> {
         shards.iter().filter_map(|&shard| Some((shard, self.get(shard)?)))
     }

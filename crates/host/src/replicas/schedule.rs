@@ -1,6 +1,6 @@
-//! When, and why, a replica is stepped although nothing has arrived for it.
+//! Timers and queues for stepping a replica without new input: retries, watermarks, waiting reads and a stalled disk.
 //!
-//! Invariant: once a replica has been stepped, only the reasons that still hold remain here; so an idle cluster sets no timer.
+//! Invariant: a step clears every reason that no longer holds, so an idle cluster sets no timer.
 
 use super::timers::Timers;
 use crate::clock::{Micros, Mono};
@@ -14,7 +14,7 @@ const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
 /// How often reads that wait for news from other nodes are tried again.
 const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
 
-/// Shards that share one timer, which the first of them sets.
+/// One timer for a set of shards. The first shard to join the set starts it.
 #[derive(Debug, Default)]
 struct Together {
     shards: BTreeSet<ShardId>,
@@ -41,52 +41,40 @@ impl Together {
         self.next().is_some_and(|at| now >= at)
     }
 
-    /// Takes the shards if their time has come.
     fn take_due(&mut self, now: Mono) -> BTreeSet<ShardId> {
         if self.is_due(now) { std::mem::take(&mut self.shards) } else { BTreeSet::new() }
     }
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Schedule {
     retry_every: Micros,
     read_budget: usize,
-    /// How many rounds of retries there were; this makes retries try the voters in turn.
+    /// The number of retry rounds so far, by which retries rotate through the voters.
     rounds: usize,
-    /// Shards with messages that were not acknowledged and must be repeated.
+    /// Shards with unacknowledged messages.
     retries: Together,
     /// Shards whose watermark is not known to every voter.
     flushes: Together,
-    /// Shards with reads that wait for news from other nodes.
+    /// Shards with reads that wait for a message from another node.
     proofs: Together,
-    /// Shards with watchers or with something that was put off, and when the first of these is due.
+    /// The deadlines of watchers, and of deferred and blocked items.
     watches: Timers,
     /// Shards with commands that wait for the disk to catch up.
     stalled: BTreeSet<ShardId>,
-    /// Shards with reads for which the last turn had no room; the next turn begins at `next_read`.
+    /// Shards whose reads exceeded the last turn's budget. The next turn serves them round-robin from `next_read`.
     unread: BTreeSet<ShardId>,
     next_read: ShardId,
 }
 
 impl Schedule {
-    /// Messages that are not acknowledged are repeated after this interval.
     pub fn new(retry_every: Micros, read_budget: usize) -> Self {
-        Self {
-            retry_every,
-            read_budget,
-            rounds: 0,
-            retries: Together::default(),
-            flushes: Together::default(),
-            proofs: Together::default(),
-            watches: Timers::default(),
-            stalled: BTreeSet::new(),
-            unread: BTreeSet::new(),
-            next_read: ShardId(0),
-        }
+        let (retries, flushes, proofs, watches, stalled, unread) = Default::default();
+        let (rounds, next_read) = (0, ShardId(0));
+        Self { retry_every, read_budget, rounds, retries, flushes, proofs, watches, stalled, unread, next_read }
     }
 
-    /// `replica` has been stepped. `unsettled` forces a retry, even if the replica itself asks for none.
+    /// Updates the timers of the stepped `replica`. `needs_retry` forces a retry that the replica itself does not ask for.
     pub fn note_step(
         &mut self,
         now: Mono,
@@ -105,7 +93,7 @@ impl Schedule {
         self.read_budget
     }
 
-    /// The turn had no room for all reads of `shard`; `had_room` means that there was room for some of them.
+    /// The budget ran out before all reads of `shard` were served. `had_budget` is false if an earlier shard had used it up.
     pub fn cut_short(&mut self, shard: ShardId, had_room: bool) {
         self.unread.insert(shard);
         if had_room {
@@ -114,7 +102,7 @@ impl Schedule {
         }
     }
 
-    /// Whether the last turn had no room for all reads, so that the next one should follow at once.
+    /// Whether the last turn's read budget ran out.
     pub fn is_cut_short(&self) -> bool {
         !self.unread.is_empty()
     }
@@ -136,24 +124,21 @@ impl Schedule {
         std::mem::take(&mut self.stalled)
     }
 
-    /// Takes the shards that must repeat messages now.
     pub fn take_retries(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let due = self.retries.take_due(now);
         self.rounds = self.rounds.wrapping_add(usize::from(!due.is_empty()));
         due
     }
 
-    /// How many rounds of retries there were.
     pub fn rounds(&self) -> usize {
         self.rounds
     }
 
-    /// Takes the shards that must send their watermark now.
     pub fn take_flushes(&mut self, now: Mono) -> BTreeSet<ShardId> {
         self.flushes.take_due(now)
     }
 
-    /// Takes the shards that only check again what waits.
+    /// Takes the shards whose waiting reads or items must be checked again.
     pub fn take_looks(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut due = BTreeSet::new();
         if self.proofs.is_due(now) {
@@ -164,22 +149,19 @@ impl Schedule {
         due
     }
 
-    /// The shards whose reads wait for news from other nodes.
     pub fn awaiting(&self) -> impl Iterator<Item = ShardId> + '_ {
         self.proofs.shards.iter().copied()
     }
 
-    /// A shard that repeats messages until they are acknowledged.
+    /// A shard with unacknowledged messages.
     pub fn restless(&self) -> Option<ShardId> {
         self.retries.shards.first().copied()
     }
 
-    /// When the next timer is due.
     pub fn next_tick(&self) -> Option<Mono> {
         [self.retries.next(), self.flushes.next(), self.proofs.next(), self.watches.next()].into_iter().flatten().min()
     }
 
-    /// The node has left `shard`.
     pub fn forget(&mut self, shard: ShardId) {
         self.watches.set(shard, None);
         let together = [&mut self.retries, &mut self.flushes, &mut self.proofs].map(|together| &mut together.shards);

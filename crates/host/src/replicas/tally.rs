@@ -1,9 +1,9 @@
-//! One figure for each replica, and their sum.
+//! A count per replica, and the sum of all counts.
 
 use placement::ShardId;
 use std::collections::BTreeMap;
 
-/// The figure of each replica; replicas with zero are not listed.
+/// Counts of zero are not stored.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
     of: BTreeMap<ShardId, usize>,
@@ -11,23 +11,21 @@ pub(crate) struct Tally {
 }
 
 impl Tally {
-    /// Sets the figure of `shard`.
     pub fn note(&mut self, shard: ShardId, much: usize) {
         let before = if much == 0 { self.of.remove(&shard) } else { self.of.insert(shard, much) };
         self.total = self.total - before.unwrap_or(0) + much;
     }
 
-    /// The sum of all figures.
     pub fn total(&self) -> usize {
         self.total
     }
 
-    /// How many replicas have a figure above zero.
+    /// The number of replicas with a nonzero count.
     pub fn len(&self) -> usize {
         self.of.len()
     }
 
-    /// The first such replica at or after `shard`, or else the first of all.
+    /// The first such replica at or after `shard`, wrapping around.
     pub fn next_from(&self, shard: ShardId) -> Option<ShardId> {
         let next = self.of.range(shard..).next().or_else(|| self.of.first_key_value());
         next.map(|(&shard, _)| shard)
@@ -39,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_total_is_the_sum_of_the_last_notes() {
+    fn the_total_is_the_sum_of_the_latest_counts() {
         let mut tally = Tally::default();
         for (shard, much) in [(1, 40), (5, 30), (9, 50), (5, 60), (9, 0)] {
             tally.note(ShardId(shard), much);

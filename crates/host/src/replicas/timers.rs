@@ -1,10 +1,9 @@
-//! When each shard is next to be stepped even if nothing arrives for it.
+//! A priority queue with at most one deadline per shard.
 
 use crate::clock::Mono;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// At most one alarm for each shard.
 #[derive(Debug, Default)]
 pub(crate) struct Timers {
     at: BTreeMap<ShardId, Mono>,
@@ -29,12 +28,11 @@ impl Timers {
         }
     }
 
-    /// The earliest alarm.
     pub fn next(&self) -> Option<Mono> {
         self.due.first().map(|&(at, _)| at)
     }
 
-    /// Takes one shard whose alarm is due.
+    /// Takes one shard whose deadline has passed.
     pub fn poll_due(&mut self, now: Mono) -> Option<ShardId> {
         let &(at, shard) = self.due.first()?;
         if at > now {

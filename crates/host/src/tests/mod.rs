@@ -1,4 +1,4 @@
-//! What all tests share: nodes whose disks write at once and whose network delivers at once, unless a test says otherwise.
+//! Test fixture: a cluster whose disks and network have no latency, unless a test stalls or partitions them.
 
 mod turn;
 
@@ -10,7 +10,7 @@ use crate::effect::Write;
 use crate::host::Host;
 use paxos::{Incarnation, NodeId, Record, Recovered, Slot, Value};
 use placement::{Founding, KeyId, PolicyBook, ShardId, ShardInfo, ShardMap};
-use shard::ConnId;
+use shard::{ConnId, Replica};
 pub(crate) use shard::{MS, SECOND};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::Frame;
@@ -86,23 +86,22 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
     }
 }
 
-/// Some nodes, and the frames on their way between them.
+/// A cluster, with the frames in flight.
 pub(crate) struct Nodes {
     pub hosts: Vec<Host>,
     /// The configuration that each node started with.
     configs: Vec<HostConfig>,
     pub now: Mono,
     pub under_way: VecDeque<(NodeId, NodeId, Frame)>,
-    /// Nodes that neither reach nor hear any other.
+    /// Nodes that are partitioned from all others.
     pub cut_off: BTreeSet<NodeId>,
     /// Nodes whose disks are stuck, so that their writes wait.
     pub stuck: BTreeSet<NodeId>,
     /// The writes that wait for those disks.
     unwritten: Vec<(NodeId, Write)>,
-    /// What each node's turns asked for, apart from frames and writes.
+    /// The turns that had any effect besides frames and the log write.
     pub told: Vec<(NodeId, Turn)>,
     pub answers: Vec<(NodeId, Answer)>,
-    /// What the nodes' logs hold.
     logs: BTreeMap<(NodeId, ShardId), BTreeMap<Slot, Value>>,
     requests: u64,
 }
@@ -113,7 +112,7 @@ impl Nodes {
         Self::tuned((nodes, shards, nodes), |_| ())
     }
 
-    /// The given numbers of nodes, shards and voters per shard, with other settings.
+    /// A cluster of this size, with settings changed by `tune`.
     pub fn tuned((nodes, shards, voters): (u32, u32, u32), tune: impl Fn(&mut HostConfig)) -> Self {
         let all: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
         let map = ShardMap::initial(shards, &all, voters as usize).unwrap();
@@ -138,7 +137,7 @@ impl Nodes {
         }
     }
 
-    /// Nodes that have settled, with a leader for every shard.
+    /// An idle cluster with a leader for every shard.
     pub fn serving(nodes: u32, shards: u32) -> Self {
         Self::serving_by((nodes, shards, nodes))
     }
@@ -147,14 +146,13 @@ impl Nodes {
     pub fn levelled() -> Self {
         let mut nodes = Self::tuned((3, 1, 3), |config| config.upgrade.oldest = FeatureLevel::NEWEST);
         for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
-            nodes.connect(one, other, FeatureLevel::NEWEST);
-            nodes.connect(other, one, FeatureLevel::NEWEST);
+            nodes.connect_both(one, other);
         }
         nodes.pass(5 * SECOND);
         nodes
     }
 
-    /// The same for the given numbers of nodes, shards and voters per shard.
+    /// Like [`Nodes::serving`], with the numbers of nodes, shards and voters per shard.
     pub fn serving_by(sizes: (u32, u32, u32)) -> Self {
         let mut nodes = Self::tuned(sizes, |_| ());
         nodes.pass(3 * SECOND);
@@ -191,14 +189,39 @@ impl Nodes {
         self.host(node).handle_connected(now, peer, key, speaks);
     }
 
-    /// The leader of `shard`.
+    /// Connects two nodes in both directions, at the newest level.
+    pub fn connect_both(&mut self, one: NodeId, other: NodeId) {
+        self.connect(one, other, FeatureLevel::NEWEST);
+        self.connect(other, one, FeatureLevel::NEWEST);
+    }
+
+    pub fn set_disk_full(&mut self, node: NodeId, full: bool) {
+        let now = self.now();
+        self.host(node).handle_disk_full(now, full);
+    }
+
+    /// The replica of the first shard on `node`.
+    pub fn replica(&self, node: NodeId) -> &Replica {
+        self.hosts[node.0 as usize - 1].replica(ShardId(1)).unwrap()
+    }
+
+    /// The recorded turns of `node`.
+    pub fn turns_of(&self, node: NodeId) -> impl Iterator<Item = &Turn> {
+        self.told.iter().filter(move |(of, _)| *of == node).map(|(_, turn)| turn)
+    }
+
+    /// Ends a turn of `node` without carrying out its effects.
+    pub fn take_turn(&mut self, node: NodeId) -> Turn {
+        let now = self.now();
+        Turn::of(self.host(node), now)
+    }
+
     pub fn leader(&self, shard: ShardId) -> Option<NodeId> {
         let leads = |host: &&Host| host.replica(shard).is_some_and(|replica| replica.paxos().is_leader());
         self.hosts.iter().find(leads).map(|host| host.replica(shard).unwrap().me())
     }
 
-    /// Ends a turn of `node`. Its frames are then on their way, and its writes are durable, unless the disk is stuck; returns whether
-    /// anything became durable.
+    /// Ends a turn of `node` and carries out its effects. Returns whether any disk operation completed.
     pub fn turn(&mut self, node: NodeId) -> bool {
         let now = self.now();
         let (cut_off, stuck) = (self.cut_off.contains(&node), self.stuck.contains(&node));
@@ -261,26 +284,24 @@ impl Nodes {
         }
     }
 
-    /// Delivers all messages, and those that they cause, until none is left.
+    /// Runs turns and delivers frames until the cluster is idle, without advancing the clock.
     pub fn settle(&mut self) {
         for _ in 0..2_000 {
             let mut busy = false;
             for node in (1..=self.hosts.len()).map(|nth| NodeId(u32::try_from(nth).unwrap())) {
                 busy |= self.turn(node);
             }
-            let Some((from, to, frame)) = self.under_way.pop_front() else {
-                if busy {
-                    continue;
-                }
-                return;
-            };
             let now = self.now();
-            self.host(to).handle_frame(now, from, frame);
+            match self.under_way.pop_front() {
+                Some((from, to, frame)) => self.host(to).handle_frame(now, from, frame),
+                None if busy => {}
+                None => return,
+            }
         }
-        panic!("there is no end to it: {:?}", self.under_way);
+        panic!("the cluster never became idle: {:?}", self.under_way);
     }
 
-    /// Advances the time: each node is woken when it wants to be.
+    /// Advances the clock, and ticks each node when its timer is due.
     pub fn pass(&mut self, duration: Micros) {
         let end = self.now.plus(duration);
         for _ in 0..5_000 {
@@ -296,10 +317,10 @@ impl Nodes {
                 host.handle_tick(now);
             }
         }
-        panic!("time stands still at {:?}", self.now);
+        panic!("the clock is stuck at {:?}", self.now);
     }
 
-    /// Sends `node` a request; returns the id under which it will be answered.
+    /// Sends `node` a request and returns its id.
     pub fn ask(&mut self, node: NodeId, body: RequestBody) -> u64 {
         self.requests += 1;
         let (now, id) = (self.now(), self.requests);
@@ -309,20 +330,18 @@ impl Nodes {
 
     /// Has a player register in `shard`, through `node`.
     pub fn register(&mut self, node: NodeId, shard: ShardId) -> u64 {
-        let player = resident(&self.configs[0].map, shard);
-        let number = RequestNo(self.requests + 1);
-        let (client, deadline) = (ClientId(9), self.now().wall.plus(10_000));
-        let envelope = Envelope { client, number, floor: number, deadline, player, command: Command::Register };
+        self.submit(node, shard, resident(&self.configs[0].map, shard), Command::Register)
+    }
+
+    fn submit(&mut self, node: NodeId, shard: ShardId, player: PlayerName, command: Command) -> u64 {
+        let (client, number, deadline) = (ClientId(9), RequestNo(self.requests + 1), self.now().wall.plus(10_000));
+        let envelope = Envelope { client, number, floor: number, deadline, player, command };
         self.ask(node, RequestBody::Command { shard, envelope })
     }
 
-    /// Sends a player's command to the only shard.
+    /// Sends a player's command to the only shard, and runs until the cluster is idle.
     pub fn command(&mut self, node: NodeId, command: Command) {
-        let number = RequestNo(self.requests + 1);
-        let (client, deadline) = (ClientId(9), self.now().wall.plus(10_000));
-        let player = PlayerName::new("scrat").unwrap();
-        let envelope = Envelope { client, number, floor: number, deadline, player, command };
-        self.ask(node, RequestBody::Command { shard: ShardId(1), envelope });
+        self.submit(node, ShardId(1), PlayerName::new("scrat").unwrap(), command);
         self.settle();
     }
 
@@ -342,11 +361,8 @@ impl Nodes {
 
     /// Reads a field of `shard`.
     pub fn look(&mut self, node: NodeId, shard: ShardId, level: Level) -> u64 {
-        let field = field_of(&self.configs[0].map, shard);
-        self.ask(
-            node,
-            RequestBody::Read { shard, query: Query::Field(field), level, after: Slot::ZERO, past: Vec::new() },
-        )
+        let query = Query::Field(field_of(&self.configs[0].map, shard));
+        self.ask(node, RequestBody::Read { shard, query, level, after: Slot::ZERO, past: Vec::new() })
     }
 
     /// The answer to the request with this id, if there is one.
@@ -363,14 +379,9 @@ pub(crate) fn of_many(nodes: u32, shards: u32) -> Host {
 
 /// Starts a node with empty stores.
 fn start(config: HostConfig, now: Mono) -> Host {
-    let empty = |info: &ShardInfo| RecoveredShard {
-        info: info.clone(),
-        recovered: Recovered::fresh(),
-        stored: None,
-        staged: None,
-    };
-    let own = config.first_map.shards().iter().filter(|info| info.voters.contains(&config.me));
-    let shards = own.map(empty).collect();
+    let empty = |info: ShardInfo| RecoveredShard { info, recovered: Recovered::fresh(), stored: None, staged: None };
+    let shards = config.first_map.shards().iter().filter(|info| info.voters.contains(&config.me));
+    let shards = shards.cloned().map(empty).collect();
     Host::new(config, shards, at(now)).unwrap()
 }
 

@@ -4,7 +4,7 @@ use crate::{Effect, Host, LogRead, Now, PartRead, StoredLevels, Write};
 use paxos::{Incarnation, NodeId, Slot};
 use placement::{Founding, Membership, ShardId};
 use shard::CheckpointDelta;
-use wire::peer::{Frame, PartOf};
+use wire::peer::{Frame, PartOf, PeerMessage};
 use wire::{News, PeerRefusal};
 
 #[derive(Debug, Default)]
@@ -62,5 +62,10 @@ impl Turn {
             }
         }
         turn
+    }
+
+    /// The messages in the frames, each with its receiver.
+    pub fn messages(&self) -> impl Iterator<Item = (NodeId, &PeerMessage)> {
+        self.frames.iter().flat_map(|(to, frame)| frame.messages.iter().map(|message| (*to, message)))
     }
 }

@@ -1,16 +1,14 @@
-//! Joining, leaving, coming back with another disk, being founded.
+//! Joining and leaving shards, replaced disks, and announcements of members.
 
+use super::*;
 use crate::cluster::failure_detector::Changes;
 use crate::membership::transitions::Transitions;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn};
-use crate::{Host, Now};
-use paxos::{Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
-use placement::{Membership, ShardId};
+use paxos::{Configuration, Incarnation, Message, QuorumSystem};
+use placement::Membership;
 use wire::peer::ShardChange;
-use wire::{AnswerBody, Change, RequestBody, Roster};
-use world::{Block, Bucket, FeatureLevel, FieldId, Millis, RuleBook, Zoom};
+use wire::{Change, Roster};
+use world::{Block, Bucket, FieldId, Millis, RuleBook, Zoom};
 
-const SHARD: ShardId = ShardId(1);
 const N4: NodeId = NodeId(4);
 
 fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
@@ -20,7 +18,7 @@ fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
     nodes.answer(id).cloned().unwrap_or_else(|| panic!("{change:?} is not answered"))
 }
 
-/// The shards whose members `node` has yet to tell another node.
+/// The members whose votes `host` ignores.
 fn unheeded(host: &Host) -> Vec<NodeId> {
     host.cluster.stale_members(host.replica(SHARD).unwrap().paxos().configuration())
 }
@@ -30,8 +28,7 @@ fn untold(nodes: &mut Nodes, node: NodeId) -> Vec<ShardId> {
 }
 
 fn memberships(nodes: &Nodes, node: NodeId) -> Vec<(ShardId, Membership)> {
-    let own = nodes.told.iter().filter(|(told, _)| *told == node);
-    own.flat_map(|(_, turn)| turn.memberships.iter().copied()).collect()
+    nodes.turns_of(node).flat_map(|turn| turn.memberships.iter().copied()).collect()
 }
 
 fn number(nodes: &mut Nodes, node: NodeId) -> Option<u64> {
@@ -47,27 +44,24 @@ fn with_an_outsider() -> (Nodes, NodeId) {
 }
 
 #[test]
-fn a_node_joins_when_it_is_added_and_leaves_when_it_is_removed_and_may_come_again() {
+fn a_node_joins_leaves_and_rejoins() {
     let (mut nodes, outsider) = with_an_outsider();
-    // Somebody watches there all the time.
+    // The gateway stays subscribed throughout.
     nodes.host(outsider).subscribe(Block::of(Zoom::FIELDS, FieldId::new(1, 1).unwrap()));
     assert!(nodes.host(outsider).replica(SHARD).is_none());
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
-    assert_eq!(
-        (number(&mut nodes, outsider), memberships(&nodes, outsider)),
-        (Some(1), vec![(SHARD, Membership::Joined(1))])
-    );
+    assert_eq!(number(&mut nodes, outsider), Some(1));
+    assert_eq!(memberships(&nodes, outsider), [(SHARD, Membership::Joined(1))]);
     assert_eq!(change(&mut nodes, Change::Remove(outsider)), AnswerBody::Changed);
     assert_eq!(number(&mut nodes, outsider), None);
     let told = memberships(&nodes, outsider);
     assert_eq!(told[1..], [(SHARD, Membership::Left(2))]);
-    let gone =
-        |(node, turn): &(NodeId, Turn)| *node == outsider && turn.releases.contains(&(SHARD, Slot(u64::MAX - 1)));
-    assert_eq!(nodes.told.iter().filter(|told| gone(told)).count(), 1, "nothing of it stays in the log");
+    let truncates_all = |turn: &&Turn| turn.releases.contains(&(SHARD, Slot(u64::MAX - 1)));
+    assert_eq!(nodes.turns_of(outsider).filter(truncates_all).count(), 1, "its whole log is truncated");
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
     assert_eq!(memberships(&nodes, outsider)[2..], [(SHARD, Membership::Joined(3))]);
-    let replica = nodes.host(outsider).replica(SHARD).unwrap();
-    assert_eq!(replica.paxos().floor(), 3, "of what came before it knows nothing");
+    let replica = nodes.replica(outsider);
+    assert_eq!(replica.paxos().floor(), 3, "it ignores earlier configurations");
     let restless: Vec<_> = nodes.hosts.iter().map(Host::restless).collect();
     assert_eq!(restless, [None; 4], "everybody knows");
 }
@@ -81,7 +75,7 @@ fn a_voter_that_is_replaced_leaves_once_the_others_have_gone_on() {
     assert_eq!(change(&mut nodes, Change::Replace { old, new: outsider }), AnswerBody::Changed);
     assert_eq!(number(&mut nodes, old), None);
     assert_eq!(memberships(&nodes, old), [(SHARD, Membership::Left(2))]);
-    assert_eq!(nodes.host(old).leaderless(), 0, "it waits for nobody");
+    assert_eq!(nodes.host(old).leaderless(), 0, "no election timer is left");
     assert!(nodes.hosts.iter().all(Host::is_ready));
     // Every node's map shows it.
     for host in &nodes.hosts {
@@ -91,7 +85,7 @@ fn a_voter_that_is_replaced_leaves_once_the_others_have_gone_on() {
 }
 
 #[test]
-fn a_node_that_was_away_while_it_was_removed_hears_of_it_when_it_is_back() {
+fn a_node_removed_during_a_partition_leaves_afterwards() {
     let (mut nodes, outsider) = with_an_outsider();
     change(&mut nodes, Change::Add(outsider));
     nodes.cut_off = [outsider].into();
@@ -111,7 +105,7 @@ fn a_node_that_is_added_again_before_it_could_leave_stays() {
     let (now, leader, at) = (nodes.now(), nodes.leader(SHARD).unwrap(), Bucket(0x8000));
     nodes.host(leader).with_membership(|part, cx| part.change(now, None, SHARD, ShardChange::Split(at), cx));
     nodes.pass(SECOND);
-    // The other half is not durable anywhere yet, and until then nobody leaves.
+    // The child shard is not durable yet, which delays the departure.
     let other = [N1, N2, N3].into_iter().find(|node| *node != leader).unwrap();
     assert_eq!(change(&mut nodes, Change::Remove(other)), AnswerBody::Changed);
     assert!(nodes.host(other).membership.is_departing(SHARD));
@@ -119,27 +113,27 @@ fn a_node_that_is_added_again_before_it_could_leave_stays() {
     assert_eq!(change(&mut nodes, Change::Promote(other)), AnswerBody::Changed);
     nodes.host(other).handle_split(ShardId::split_off(at, 0), true);
     nodes.settle();
-    assert_eq!(number(&mut nodes, other), Some(3), "it votes, and must not forget how");
+    assert_eq!(number(&mut nodes, other), Some(3), "a voter must keep its log");
 }
 
 #[test]
-fn a_node_that_is_removed_while_its_disk_stalls_does_not_join_when_the_disk_goes_on() {
+fn a_node_removed_during_a_slow_join_leaves_again() {
     let (mut nodes, outsider) = with_an_outsider();
     nodes.stuck = [outsider].into();
     change(&mut nodes, Change::Add(outsider));
     change(&mut nodes, Change::Remove(outsider));
     let leader = nodes.leader(SHARD).unwrap();
-    assert_eq!(untold(&mut nodes, leader), [], "it has heard of it, and is not told again");
+    assert_eq!(untold(&mut nodes, leader), [], "the announcement was acknowledged");
     nodes.stuck.clear();
     nodes.settle();
-    assert_eq!(number(&mut nodes, outsider), None, "it would wait for ever for news of what it is no part of");
+    assert_eq!(number(&mut nodes, outsider), None, "a replica of a non-member would never be contacted");
     assert_eq!(memberships(&nodes, outsider), [(SHARD, Membership::Joined(1)), (SHARD, Membership::Left(2))]);
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
-    assert_eq!(number(&mut nodes, outsider), Some(3), "it may come again");
+    assert_eq!(number(&mut nodes, outsider), Some(3), "it may rejoin");
 }
 
 #[test]
-fn a_node_with_another_disk_counts_for_nothing_until_it_is_added_again() {
+fn a_new_incarnation_does_not_vote_until_it_is_added_again() {
     let mut nodes = Nodes::serving(3, 2);
     change(&mut nodes, Change::Add(N2));
     nodes.wipe(N3);
@@ -155,14 +149,14 @@ fn a_node_with_another_disk_counts_for_nothing_until_it_is_added_again() {
     let (shards, by) = nodes.host(N3).disowned().unwrap();
     assert!(shards == 2 && [N1, N2].contains(&by), "{shards} by {by}");
     assert!(!nodes.host(N3).is_ready() && !nodes.host(N3).is_founded());
-    assert_eq!(nodes.host(N3).unmet(), [N1, N2], "they know it by another disk");
-    // The node's votes do not count: with n2 away nothing is decided.
+    assert_eq!(nodes.host(N3).unmet(), [N1, N2], "they know another incarnation");
+    // The votes of n3 do not count, so nothing is chosen without the other follower.
     let leader = nodes.leader(SHARD).unwrap();
     assert_ne!(leader, N3);
-    // Nor is it waited for, to lead one day: meanwhile nothing could be decided.
+    // A handover to n3 is refused, because it would stall the shard.
     let refused = change(&mut nodes, Change::Lead(N3));
     assert!(matches!(refused, AnswerBody::Refused(_)), "{refused:?}");
-    assert!(!nodes.host(leader).replica(SHARD).unwrap().is_handing_over());
+    assert!(!nodes.replica(leader).is_handing_over());
     let id = nodes.register(leader, SHARD);
     nodes.cut_off = [if leader == N1 { N2 } else { N1 }].into();
     nodes.pass(500 * MS);
@@ -179,21 +173,20 @@ fn a_node_with_another_disk_counts_for_nothing_until_it_is_added_again() {
 }
 
 #[test]
-fn a_node_with_a_new_disk_hears_one_that_came_later_although_one_of_the_first_is_gone() {
+fn a_wiped_node_reaches_a_later_member_while_a_founder_is_down() {
     let mut nodes = Nodes::serving_by((4, 1, 3));
     nodes.config(N3).nodes.retain(|node| *node != N4);
     nodes.wipe(N3);
     nodes.cut_off = [N1].into();
     for other in [N2, N4] {
-        nodes.connect(N3, other, FeatureLevel::NEWEST);
-        nodes.connect(other, N3, FeatureLevel::NEWEST);
+        nodes.connect_both(N3, other);
     }
     nodes.pass(2 * SECOND);
     assert!(nodes.host(N3).heard().contains(&N4) && nodes.host(N4).heard().contains(&N3));
 }
 
 #[test]
-fn an_operator_who_repairs_a_node_has_placed_nothing() {
+fn repairing_a_node_is_no_manual_placement() {
     let (mut nodes, outsider) = with_an_outsider();
     let leader = nodes.leader(SHARD).unwrap();
     let back = [N1, N2, N3, N4].into_iter().find(|node| ![leader, outsider].contains(node)).unwrap();
@@ -208,13 +201,13 @@ fn an_operator_who_repairs_a_node_has_placed_nothing() {
     assert_eq!(placed(&mut nodes), Millis(0));
     let refused = change(&mut nodes, Change::Lead(NodeId(9)));
     assert!(matches!(refused, AnswerBody::Refused(_)), "{refused:?}");
-    assert_eq!(placed(&mut nodes), Millis(0), "nothing came of it");
+    assert_eq!(placed(&mut nodes), Millis(0), "the change was refused");
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
     assert!(placed(&mut nodes) > Millis(0));
 }
 
 #[test]
-fn nodes_that_have_never_met_decide_nothing_before_they_have() {
+fn founders_elect_no_leader_until_all_have_met() {
     let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     nodes.cut_off = [N3].into();
     nodes.pass(3 * SECOND);
@@ -229,12 +222,9 @@ fn nodes_that_have_never_met_decide_nothing_before_they_have() {
         again.pass(MS);
     }
     again.pass(SECOND / 16);
-    assert!(again.hosts.iter().all(Host::is_ready), "nobody waits for longer than it must");
-    let met = |nodes: &Nodes, node| {
-        let own = nodes.told.iter().filter(|(told, _)| *told == node);
-        own.flat_map(|(_, turn)| turn.meetings.iter().map(|(met, _)| met.0)).collect::<Vec<_>>()
-    };
-    assert_eq!(met(&nodes, N1), [2, 3, 1], "each once, and itself when all have met it");
+    assert!(again.hosts.iter().all(Host::is_ready), "elections follow the founding at once");
+    let met: Vec<u32> = nodes.turns_of(N1).flat_map(|turn| &turn.meetings).map(|(met, _)| met.0).collect();
+    assert_eq!(met, [2, 3, 1], "each once, and itself when all have met it");
     let mut alone = Nodes::tuned((1, 1, 1), |config| config.first_incarnations.clear());
     alone.pass(SECOND);
     assert!(alone.host(N1).is_founded() && alone.host(N1).is_ready());
@@ -247,7 +237,7 @@ fn configuration(number: u64, voters: &[NodeId]) -> Configuration {
 }
 
 #[test]
-fn a_node_that_is_founded_looks_at_all_its_shards() {
+fn the_founding_wakes_all_replicas() {
     let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     nodes.settle();
     let host = nodes.host(N1);
@@ -271,17 +261,17 @@ fn only_a_leader_that_proposes_makes_a_node_join() {
     let zero = Slot::ZERO;
     let leads = Message::Watermark { ballot, start: zero, chosen: zero, kept: zero };
     assert!(joins(SHARD, &leads));
-    assert!(!joins(SHARD, &Message::Confirmed { ballot, round: 1 }), "it may be a late one");
+    assert!(!joins(SHARD, &Message::Confirmed { ballot, round: 1 }), "a reply may be stale");
     assert!(!joins(ShardId(99), &leads), "there is no such shard");
 }
 
 #[test]
-fn a_change_of_members_is_told_to_nodes_that_are_not_members() {
+fn configuration_changes_are_announced_to_non_members() {
     let (mut nodes, outsider) = with_an_outsider();
     let leader = nodes.leader(SHARD).unwrap();
     let member = [N1, N2, N3, N4].into_iter().find(|node| ![leader, outsider].contains(node)).unwrap();
     let number = |nodes: &mut Nodes, node| number(nodes, node).unwrap();
-    // Every node hears it at once.
+    // Returns whether an announcement was due, and acknowledges it for all nodes.
     let hush = |nodes: &mut Nodes, of| {
         let (told, number) = (!untold(nodes, of).is_empty(), number(nodes, of));
         for node in [N1, N2, N3, N4] {
@@ -302,44 +292,43 @@ fn a_change_of_members_is_told_to_nodes_that_are_not_members() {
         host.with_membership(|part, cx| part.check_members(now.mono, SHARD, cx));
         hush(nodes, node)
     };
-    assert!(!noticed(&mut nodes, leader) && !again(&mut nodes, outsider), "everybody knows how it began");
+    assert!(!noticed(&mut nodes, leader) && !again(&mut nodes, outsider), "the first configuration is not announced");
     change(&mut nodes, Change::Add(outsider));
     change(&mut nodes, Change::Remove(outsider));
-    assert!(noticed(&mut nodes, leader) && !noticed(&mut nodes, member), "who leads tells");
+    assert!(noticed(&mut nodes, leader) && !noticed(&mut nodes, member), "only the leader announces");
     let version = |nodes: &mut Nodes| nodes.host(leader).leadership.watermarks().since(member, 0, |_| true).version;
     let (before, now) = (version(&mut nodes), nodes.now());
     nodes.host(leader).with_membership(|part, cx| part.check_members(now.mono, SHARD, cx));
-    assert_eq!(version(&mut nodes), before, "that is known");
+    assert_eq!(version(&mut nodes), before, "nothing has changed");
     assert!(again(&mut nodes, outsider) && !again(&mut nodes, member));
-    // A node that has forgotten it asks the voters it was founded with, and is told better.
+    // A wiped node starts from the founding map, and gets the announcement again.
     nodes.wipe(outsider);
     assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 0);
     nodes.pass(2 * SECOND);
     assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 2);
-    // A node that does not lead tells no other.
+    // A follower announces nothing.
     assert_eq!(untold(&mut nodes, member), []);
 }
 
 #[test]
-fn news_of_a_shard_that_a_node_has_no_part_in_are_remembered_as_having_left() {
+fn an_announcement_without_this_node_blocks_stale_joins() {
     let (mut nodes, outsider) = with_an_outsider();
     let leader = nodes.leader(SHARD).unwrap();
     let left = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
-        nodes
-            .host(node)
-            .with_membership(|part, cx| part.handle_members(leader, SHARD, &configuration(number, voters), cx));
+        let members = configuration(number, voters);
+        nodes.host(node).with_membership(|part, cx| part.handle_members(leader, SHARD, &members, cx));
         nodes.host(node).membership.transitions().clone().joined(SHARD, 0).err()
     };
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
     assert_eq!(left(&mut nodes, outsider, 5, &others), Some(5));
     assert_eq!(left(&mut nodes, outsider, 4, &others), Some(5), "late");
     assert_eq!(left(&mut nodes, outsider, 6, &[outsider, leader]), Some(5), "it is to join");
-    assert_eq!(left(&mut nodes, leader, 7, &[outsider]), None, "it has a replica, which must hear of it");
+    assert_eq!(left(&mut nodes, leader, 7, &[outsider]), None, "a replica must learn it from the log");
     assert!(nodes.host(leader).replica(SHARD).is_some());
 }
 
 #[test]
-fn a_replica_that_leaves_takes_its_unwritten_checkpoints_along() {
+fn leaving_drops_unwritten_checkpoints() {
     let mut nodes = Nodes::serving(3, 2);
     let leader = nodes.leader(SHARD).unwrap();
     nodes.stuck = [leader].into();
@@ -356,7 +345,7 @@ fn a_replica_that_leaves_takes_its_unwritten_checkpoints_along() {
 }
 
 #[test]
-fn a_node_that_hears_it_is_no_member_leaves_if_it_never_took_part_and_asks_if_it_did() {
+fn an_excluded_replica_leaves_at_once_only_if_it_never_voted() {
     let tell = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
         nodes.host(node).with_membership(|part, cx| part.handle_members(N1, SHARD, &configuration(number, voters), cx));
         nodes.host(node).replica(SHARD).is_some()
@@ -365,19 +354,19 @@ fn a_node_that_hears_it_is_no_member_leaves_if_it_never_took_part_and_asks_if_it
     let (mut nodes, outsider) = with_an_outsider();
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
     nodes.host(outsider).with_membership(|part, cx| part.finish_join(SHARD, 3, None, cx));
-    assert!(tell(&mut nodes, outsider, 2, &others), "that was before");
+    assert!(tell(&mut nodes, outsider, 2, &others), "an earlier configuration");
     assert!(tell(&mut nodes, outsider, 3, &[outsider, N1]), "it is to take part");
     assert!(!tell(&mut nodes, outsider, 3, &others));
-    // Its disk was emptied: what it holds counts for nothing.
+    // A wiped replica has never voted.
     let mut nodes = Nodes::serving(3, 1);
     nodes.wipe(N3);
     assert!(tell(&mut nodes, N3, 5, &[N1, N3]) && !tell(&mut nodes, N3, 5, &[N1, N2]));
-    // It votes, and must first learn what has been decided.
+    // A voter must first learn what was chosen.
     assert!(tell(&mut nodes, N2, 5, &[N1, N3]) && nodes.host(N2).replicas.take_touched().contains(&SHARD));
 }
 
 #[test]
-fn a_node_that_restarts_is_told_the_rules_again_which_its_disk_does_not_keep() {
+fn a_roster_of_the_same_version_restores_the_rules_after_a_restart() {
     let roster = |rules| Roster { version: 4, rules, ..Roster::default() };
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.roster = roster(None));
     let now = nodes.now();

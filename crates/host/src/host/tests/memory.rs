@@ -1,11 +1,7 @@
 //! Chunks are evicted when they take too much memory.
 
+use super::*;
 use crate::disk::memory::Memory;
-use crate::host::Host;
-use crate::tests::{N1, Nodes, SECOND};
-use placement::ShardId;
-
-const SHARD: ShardId = ShardId(1);
 
 /// One node with this memory budget, and four chunks with a player's land, all durable.
 fn four_chunks(memory_bytes: usize) -> (Nodes, Vec<world::FieldId>) {
@@ -42,7 +38,7 @@ fn chunks_over_the_budget_are_evicted_once_they_are_durable_and_no_more_than_tha
 }
 
 #[test]
-fn only_who_is_asked_drops_anything_and_only_what_is_too_much_and_undurable_is_written() {
+fn only_selected_replicas_evict_and_dirty_chunks_need_a_checkpoint() {
     let (mut nodes, fields) = four_chunks(usize::MAX);
     let all = nodes.host(N1).disk.memory().total();
     // How many chunks are evicted, and whether a checkpoint is wanted, with this budget.

@@ -1,14 +1,9 @@
-//! Which node answers a request, and which one it names instead.
+//! Serving and redirecting clients' requests.
 
-use crate::clock::{Micros, Mono};
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, at, of_many};
-use paxos::NodeId;
-use placement::ShardId;
-use primitives::FeatureLevel;
+use super::*;
+use crate::tests::of_many;
 use wire::codec::encode_named;
-use wire::{AnswerBody, Change, Greeting, Level, Refusal, RequestBody};
-
-const SHARD: ShardId = ShardId(1);
+use wire::{Change, Greeting, Refusal};
 
 fn refusal(nodes: &mut Nodes, id: u64) -> Option<Refusal> {
     nodes.settle();
@@ -19,10 +14,8 @@ fn refusal(nodes: &mut Nodes, id: u64) -> Option<Refusal> {
 }
 
 #[test]
-fn only_a_leader_decides_and_the_others_say_why_they_cannot() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N3 { N2 } else { N3 };
+fn only_the_leader_accepts_writes_and_strong_reads() {
+    let (mut nodes, leader, follower) = elected();
     let id = nodes.register(leader, SHARD);
     assert_eq!(refusal(&mut nodes, id), None);
     let id = nodes.register(follower, SHARD);
@@ -39,19 +32,15 @@ fn only_a_leader_decides_and_the_others_say_why_they_cannot() {
     let id = nodes.register(leader, SHARD);
     let missing = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing }));
-    let now = nodes.now();
-    nodes.host(leader).handle_disk_full(now, true);
+    nodes.set_disk_full(leader, true);
     let id = nodes.register(leader, SHARD);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::DiskFull));
 }
 
 #[test]
-fn while_an_election_is_due_nobody_is_named() {
-    let mut nodes = Nodes::serving(3, 1);
-    // The nodes were probed a moment ago: without this wait, stepping down would send them no extra probe.
-    nodes.pass(Micros(100_000));
-    let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N3 { N2 } else { N3 };
+fn no_leader_is_named_while_an_election_is_due() {
+    // Right after a round of probes, stepping down would send no extra probe.
+    let (mut nodes, leader, follower) = one_shard();
     let now = nodes.now();
     nodes.host(leader).step_down(now);
     nodes.settle();
@@ -78,7 +67,7 @@ fn a_node_without_a_replica_names_a_voter() {
 }
 
 #[test]
-fn a_node_that_is_cut_off_refuses_what_needs_a_leader_also_where_it_has_no_replica() {
+fn a_partitioned_node_reports_no_quorum_even_without_a_replica() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
     let map = nodes.host(N1).routing.map().clone();
     let elsewhere = map.shards().iter().find(|info| !info.voters.contains(&N1)).unwrap();
@@ -86,13 +75,13 @@ fn a_node_that_is_cut_off_refuses_what_needs_a_leader_also_where_it_has_no_repli
     nodes.pass(SECOND + Micros(250_000));
     let id = nodes.look(N1, elsewhere.shard, Level::Strong);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing: elsewhere.voters.clone() }));
-    // A replica that is near may still show the land.
+    // A weak read is redirected, since a nearby replica may still serve it.
     let id = nodes.look(N1, elsewhere.shard, Level::Eventual);
     assert!(matches!(refusal(&mut nodes, id), Some(Refusal::Moved { .. })), "{:?}", nodes.answers);
 }
 
 #[test]
-fn a_node_tells_where_a_shard_is_that_it_does_not_hold() {
+fn a_node_locates_shards_that_it_does_not_hold() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
     for info in nodes.host(N1).routing.map().shards().to_vec() {
         let id = nodes.ask(N1, RequestBody::Locate(info.last));
@@ -113,7 +102,7 @@ fn connecting_to_a_large_cluster_costs_a_client_little() {
 }
 
 #[test]
-fn a_node_tells_what_it_is_and_what_it_holds() {
+fn a_node_reports_itself_and_its_replicas() {
     let mut nodes = Nodes::serving(3, 4);
     let figures = wire::NodeFigures { syncs: 7, ..wire::NodeFigures::default() };
     nodes.host(N2).note_figures(figures);
@@ -129,7 +118,7 @@ fn a_node_tells_what_it_is_and_what_it_holds() {
 }
 
 #[test]
-fn every_replica_says_how_fresh_it_is() {
+fn every_replica_reports_its_staleness() {
     let mut nodes = Nodes::serving(3, 2);
     nodes.pass(SECOND);
     let now = nodes.now();
@@ -148,5 +137,5 @@ fn every_replica_says_how_fresh_it_is() {
     nodes.pass(2_000 * MS);
     let now = nodes.now();
     let cut_off = nodes.host(N3).freshness(now)[0].bound_ms;
-    assert!(cut_off.is_none_or(|bound| bound >= 2_000), "it grows while nothing is heard: {cut_off:?}");
+    assert!(cut_off.is_none_or(|bound| bound >= 2_000), "the bound grows during a partition: {cut_off:?}");
 }

@@ -1,23 +1,16 @@
-//! A checkpoint on its way from a giver to a taker, part by part.
+//! Snapshot transfer, from the receiver's side and from the sender's.
 
-use crate::clock::{Micros, Mono};
+use super::*;
 use crate::effect::PartRead;
-use crate::host::Host;
 use crate::snapshots::{ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
-use crate::tests::Turn;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND};
 use bytes::Bytes;
-use paxos::{NodeId, Slot};
-use placement::ShardId;
 use wire::peer::{PartOf, PeerMessage};
 
-const SHARD: ShardId = ShardId(1);
-
-/// Node n3 of three, which leads nothing here, and the time.
+/// Node n3 of three, which leads no shard, with a clock of its own.
 struct Taker {
     nodes: Nodes,
     now: Mono,
-    /// The only node that the taker does not hear, if there is one.
+    /// A node that n3 cannot reach.
     silent: Option<NodeId>,
 }
 
@@ -37,7 +30,6 @@ impl Taker {
         self.nodes.host(N3)
     }
 
-    /// Advances the time; returns what the node wants done.
     fn tick(&mut self, duration: Micros) -> Turn {
         self.now = self.now.plus(duration);
         let (now, silent) = (self.now, self.silent);
@@ -47,7 +39,7 @@ impl Taker {
     }
 
     fn turn(&mut self) -> Turn {
-        let now = crate::tests::at(self.now);
+        let now = at(self.now);
         Turn::of(self.host(), now)
     }
 
@@ -55,12 +47,11 @@ impl Taker {
         self.host().snapshots.next_tick()
     }
 
-    /// How far the replica has applied its log.
     fn applied(&mut self) -> Slot {
         self.host().replica(SHARD).unwrap().applied()
     }
 
-    /// `from` sends a part of a checkpoint that is this many slots ahead.
+    /// `from` sends a part of a snapshot that is this many slots ahead.
     fn part(&mut self, from: NodeId, ahead: u64, after: Option<&'static [u8]>, key: &'static [u8], last: bool) -> Turn {
         let slot = Slot(self.applied().0 + ahead);
         let (now, page) = (self.now, Bytes::from(vec![0; 1_000 - key.len()]));
@@ -78,7 +69,7 @@ impl Taker {
         snapshots.hear_no_part(now, from, (SHARD, slot), replicas);
     }
 
-    /// A taker that has asked n1 for the first part.
+    /// A receiver that has requested the first part from n1.
     fn asking() -> Self {
         let mut taker = Self::new();
         taker.host().snapshots.want(SHARD, N1);
@@ -90,8 +81,7 @@ impl Taker {
 type Ask = (NodeId, ShardId, Option<Slot>, Option<Bytes>);
 
 fn pulls(turn: &Turn) -> Vec<Ask> {
-    let messages = turn.frames.iter().flat_map(|(to, frame)| frame.messages.iter().map(|message| (*to, message)));
-    let pulls = messages.filter_map(|(to, message)| match message {
+    let pulls = turn.messages().filter_map(|(to, message)| match message {
         PeerMessage::Pull { shard, slot, after } => Some((to, *shard, *slot, after.clone())),
         _ => None,
     });
@@ -99,8 +89,7 @@ fn pulls(turn: &Turn) -> Vec<Ask> {
 }
 
 fn refusals(turn: &Turn) -> Vec<(NodeId, ShardId, Option<Slot>)> {
-    let messages = turn.frames.iter().flat_map(|(to, frame)| frame.messages.iter().map(|message| (*to, message)));
-    let refusals = messages.filter_map(|(to, message)| match message {
+    let refusals = turn.messages().filter_map(|(to, message)| match message {
         PeerMessage::NoPart { shard, slot } => Some((to, *shard, *slot)),
         _ => None,
     });
@@ -112,7 +101,7 @@ fn stored(turn: &Turn) -> Vec<Bytes> {
 }
 
 #[test]
-fn a_part_is_asked_for_again_and_in_the_end_no_more() {
+fn a_part_request_is_retried_a_limited_number_of_times() {
     let mut taker = Taker::new();
     assert_eq!((taker.next_tick(), taker.host().incoming_snapshots()), (None, 0));
     taker.host().snapshots.want(SHARD, N1);
@@ -133,12 +122,12 @@ fn a_part_is_asked_for_again_and_in_the_end_no_more() {
 }
 
 #[test]
-fn a_node_that_falls_silent_before_the_first_part_is_not_waited_for() {
+fn an_unreachable_sender_is_dropped_before_the_first_part() {
     let mut taker = Taker::asking();
     taker.silent = Some(N1);
     taker.tick(MS);
     assert_eq!(taker.host().incoming_snapshots(), 0);
-    // Once something of its checkpoint is here, it gets the time to come back.
+    // After the first part, the sender gets time to come back.
     taker.silent = None;
     taker.host().snapshots.want(SHARD, N1);
     taker.tick(Micros::ZERO);
@@ -149,7 +138,7 @@ fn a_node_that_falls_silent_before_the_first_part_is_not_waited_for() {
 }
 
 #[test]
-fn one_part_is_asked_for_while_another_is_stored_and_no_faster_than_allowed() {
+fn parts_are_pipelined_and_rate_limited() {
     let mut taker = Taker::asking();
     let slot = Slot(taker.applied().0 + 10);
     let first = taker.part(N1, 10, None, b"a", false);
@@ -177,7 +166,7 @@ fn one_part_is_asked_for_while_another_is_stored_and_no_faster_than_allowed() {
 fn a_part_that_was_not_asked_for_is_not_stored() {
     let mut taker = Taker::asking();
     assert!(stored(&taker.part(N2, 10, None, b"a", false)).is_empty(), "from another");
-    assert!(stored(&taker.part(N1, 10, Some(b"x"), b"a", false)).is_empty(), "not what follows");
+    assert!(stored(&taker.part(N1, 10, Some(b"x"), b"a", false)).is_empty(), "wrong position");
     taker.no_part(N2, None);
     taker.no_part(N1, Some(Slot(3)));
     assert_eq!(taker.host().incoming_snapshots(), 1);
@@ -190,14 +179,14 @@ fn a_part_that_was_not_asked_for_is_not_stored() {
 }
 
 #[test]
-fn a_replica_that_has_caught_up_meanwhile_takes_no_checkpoint() {
+fn a_fetch_ends_if_the_replica_has_caught_up() {
     let mut taker = Taker::asking();
     assert!(stored(&taker.part(N1, 0, None, b"a", false)).is_empty());
     assert_eq!(taker.host().incoming_snapshots(), 0);
 }
 
 #[test]
-fn a_checkpoint_that_is_gone_or_does_not_fit_is_begun_anew_and_one_that_never_was_is_not() {
+fn a_fetch_restarts_on_a_lost_or_mismatched_snapshot_and_ends_without_one() {
     let mut taker = Taker::asking();
     let slot = Slot(taker.applied().0 + 10);
     taker.part(N1, 10, None, b"a", false);
@@ -213,7 +202,7 @@ fn a_checkpoint_that_is_gone_or_does_not_fit_is_begun_anew_and_one_that_never_wa
 }
 
 #[test]
-fn parts_of_a_checkpoint_need_not_come_again_and_the_node_that_gave_them_is_asked_first() {
+fn a_suspended_fetch_resumes_from_the_same_sender() {
     let mut taker = Taker::asking();
     let slot = Slot(taker.applied().0 + 10);
     taker.part(N1, 10, None, b"a", false);
@@ -229,7 +218,7 @@ fn parts_of_a_checkpoint_need_not_come_again_and_the_node_that_gave_them_is_aske
     taker.host().snapshots.want(SHARD, N2);
     let asked = taker.tick(Micros::ZERO);
     assert_eq!(pulls(&asked), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
-    // The giver sends nothing this time, so the next attempt does not prefer it.
+    // The sender makes no progress this time, so the next attempt does not prefer it.
     for _ in 0..ATTEMPTS {
         taker.tick(PART_TIMEOUT);
         taker.tick(Micros::ZERO);
@@ -240,7 +229,7 @@ fn parts_of_a_checkpoint_need_not_come_again_and_the_node_that_gave_them_is_aske
 }
 
 #[test]
-fn so_many_come_in_at_a_time_and_what_is_left_does_not() {
+fn concurrent_fetches_are_limited_and_cancelled_on_leaving() {
     let mut taker = Taker::new();
     let shards: Vec<ShardId> = (1..).take(MAX_PULLS + 2).map(ShardId).collect();
     for shard in &shards {
@@ -257,7 +246,7 @@ fn so_many_come_in_at_a_time_and_what_is_left_does_not() {
 }
 
 #[test]
-fn a_checkpoint_is_not_put_in_place_while_ones_own_is_being_written() {
+fn a_snapshot_is_not_installed_while_a_delta_is_written() {
     let mut taker = Taker::asking();
     taker.host().checkpoint_all();
     let cuts = (0..8).flat_map(|_| taker.turn().cuts).find(|(shard, _)| *shard == SHARD);
@@ -270,7 +259,7 @@ fn a_checkpoint_is_not_put_in_place_while_ones_own_is_being_written() {
     assert_eq!(stored(&taker.tick(Micros(1))), [b"a".as_slice()]);
 }
 
-/// n1 is asked for this at the moment `now`; returns what it does then.
+/// `from` requests a part from n1.
 fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> Turn {
     let now = nodes.now();
     let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
@@ -281,29 +270,28 @@ fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> T
 
 fn give(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
     let part = PartOf { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
-    let now = nodes.now();
     nodes.host(N1).handle_part_read(read, Some(part));
-    Turn::of(nodes.host(N1), now)
+    nodes.take_turn(N1)
 }
 
-/// n1 gives the first part.
+/// n1 sends the first part.
 fn begin(nodes: &mut Nodes, to: NodeId, shard: ShardId, last: bool) {
     let read = ask(nodes, to, shard, None).part_reads.remove(0);
     give(nodes, &read, last);
 }
 
 #[test]
-fn a_part_is_read_and_sent_beside_everything_else_and_kept_for_whoever_takes_it() {
+fn a_snapshot_stays_pinned_until_all_receivers_are_idle() {
     let mut nodes = Nodes::serving(3, 8);
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
     assert_eq!((read.shard, read.to, read.slot), (SHARD, N2, None));
-    assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None, "which one is not known yet");
+    assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None, "the snapshot's slot is not known yet");
     let given = give(&mut nodes, &read, false);
     let [(N2, frame)] = &given.bulk[..] else { panic!("{:?}", given.bulk) };
     assert!(matches!(frame.messages[..], [PeerMessage::Part(_)]));
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), Some(Slot(2)));
     assert_eq!(nodes.host(N1).snapshots.needed(ShardId(2)), None);
-    // Another node takes the checkpoint too, and goes on longer.
+    // A second receiver starts later.
     let kept = nodes.config(N1).snapshot_retention;
     let began = nodes.now;
     nodes.pass(SECOND);
@@ -322,24 +310,19 @@ fn a_part_is_read_and_sent_beside_everything_else_and_kept_for_whoever_takes_it(
 }
 
 #[test]
-fn a_node_that_cannot_be_given_a_part_is_told() {
+fn unavailable_parts_are_refused() {
     let mut nodes = Nodes::serving(3, 8);
     let unknown = ask(&mut nodes, N2, ShardId(99), Some(Slot(4)));
     assert_eq!((refusals(&unknown), unknown.part_reads.len()), (vec![(N2, ShardId(99), Some(Slot(4)))], 0));
     let begun_elsewhere = ask(&mut nodes, N2, SHARD, Some(Slot(2)));
-    assert_eq!(
-        refusals(&begun_elsewhere),
-        [(N2, SHARD, Some(Slot(2)))],
-        "pages of two checkpoints may not fit together"
-    );
+    assert_eq!(refusals(&begun_elsewhere), [(N2, SHARD, Some(Slot(2)))], "another sender began it");
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
-    let now = nodes.now();
     nodes.host(N1).handle_part_read(&read, None);
-    assert_eq!(refusals(&Turn::of(nodes.host(N1), now)), [(N2, SHARD, None)]);
+    assert_eq!(refusals(&nodes.take_turn(N1)), [(N2, SHARD, None)]);
 }
 
 #[test]
-fn so_many_checkpoints_are_given_at_a_time() {
+fn concurrent_outgoing_snapshots_are_limited() {
     let mut nodes = Nodes::serving(3, 8);
     let shards: Vec<ShardId> = (1..).take(MAX_SERVED).map(ShardId).collect();
     let late = ShardId(8);
@@ -349,9 +332,9 @@ fn so_many_checkpoints_are_given_at_a_time() {
         begin(&mut nodes, N2, *shard, false);
     }
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), [(N2, late, None)]);
-    assert_eq!(refusals(&ask(&mut nodes, N2, shards[0], None)), [], "who begins anew has its place");
-    assert_eq!(refusals(&ask(&mut nodes, N3, late, Some(Slot(2)))), [], "nor is anybody stopped half way");
-    // Two checkpoints have been given to their end: that leaves two under way, and the one that n3 continues.
+    assert_eq!(refusals(&ask(&mut nodes, N2, shards[0], None)), [], "a restart keeps its place");
+    assert_eq!(refusals(&ask(&mut nodes, N3, late, Some(Slot(2)))), [], "a transfer in progress continues");
+    // Two transfers finish. That leaves two in progress, and the one that n3 continues.
     let now = nodes.now;
     for shard in &shards[..2] {
         let read = PartRead { shard: *shard, to: N2, slot: Some(Slot(2)), after: None };
@@ -359,7 +342,7 @@ fn so_many_checkpoints_are_given_at_a_time() {
     }
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), []);
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), [(N2, ShardId(7), None)]);
-    // Takers that have not asked for a while no longer block others.
+    // Idle receivers stop counting against the limit.
     nodes.now = now.plus(6 * SECOND - Micros(1));
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), [(N2, ShardId(7), None)]);
     nodes.now = now.plus(6 * SECOND);
@@ -367,7 +350,7 @@ fn so_many_checkpoints_are_given_at_a_time() {
 }
 
 #[test]
-fn so_many_parts_are_read_at_a_time() {
+fn concurrent_part_reads_are_limited() {
     let mut nodes = Nodes::serving(3, 8);
     let mut reads = Vec::new();
     let takers: Vec<(NodeId, ShardId)> =
@@ -378,7 +361,7 @@ fn so_many_parts_are_read_at_a_time() {
     for &(taker, shard) in &takers {
         reads.extend(ask(&mut nodes, taker, shard, Some(Slot(2))).part_reads);
     }
-    assert_eq!(reads.len(), MAX_READS, "whoever comes later asks again");
+    assert_eq!(reads.len(), MAX_READS, "further requests are dropped");
     give(&mut nodes, &reads[0], false);
     assert_eq!(ask(&mut nodes, N3, SHARD, Some(Slot(2))).part_reads.len(), 1);
     assert_eq!(ask(&mut nodes, N3, SHARD, Some(Slot(2))).part_reads.len(), 0);

@@ -1,21 +1,12 @@
-//! What a node's gateway is told of the land that it has subscribed to.
+//! The changes that a node publishes to its gateway.
 
-use crate::replicas::Replicas;
-use crate::tests::{N1, N2, N3, Nodes, SECOND, Turn};
-use paxos::{NodeId, Slot};
-use placement::ShardId;
-use std::collections::BTreeMap;
+use super::*;
 use wire::News;
 use world::{Banner, Block, Command, FieldId, Shift, Zoom};
 
-const SHARD: ShardId = ShardId(1);
-
 /// What `node` has reported since the last call.
 fn news(nodes: &mut Nodes, node: NodeId) -> Vec<News> {
-    let (of_it, others) = std::mem::take(&mut nodes.told).into_iter().partition(|(of, _)| *of == node);
-    nodes.told = others;
-    let of_it: Vec<(NodeId, Turn)> = of_it;
-    of_it.into_iter().flat_map(|(_, turn)| turn.news).collect()
+    nodes.told.extract_if(.., |(of, _)| *of == node).flat_map(|(_, turn)| turn.news).collect()
 }
 
 fn fields(news: &[News]) -> Vec<(FieldId, u32)> {
@@ -28,9 +19,8 @@ fn zoom(level: u8) -> Zoom {
 }
 
 #[test]
-fn each_replica_tells_what_it_applies_of_the_land_that_is_looked_at_and_nothing_else() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn each_replica_publishes_only_subscribed_changes() {
+    let (mut nodes, leader, _) = elected();
     let before = nodes.claim(leader, 1)[0];
     nodes.pass(SECOND);
     for node in [N1, N2] {
@@ -42,7 +32,7 @@ fn each_replica_tells_what_it_applies_of_the_land_that_is_looked_at_and_nothing_
     nodes.pass(SECOND);
     for node in [N1, N2] {
         let told = news(&mut nodes, node);
-        assert_eq!(fields(&told), [(before, 2)], "{node}: not the claim that was refused, nor what is out of sight");
+        assert_eq!(fields(&told), [(before, 2)], "{node}: neither the refused claim nor other blocks");
         assert!(told[0].slot > Slot::ZERO && told[0].changes.as_ref().unwrap().shifts.is_empty());
     }
     assert_eq!(news(&mut nodes, N3), []);
@@ -54,9 +44,8 @@ fn each_replica_tells_what_it_applies_of_the_land_that_is_looked_at_and_nothing_
 }
 
 #[test]
-fn from_afar_it_is_told_who_comes_and_goes_and_the_sum_is_the_census() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn published_owner_changes_add_up_to_the_census() {
+    let (mut nodes, leader, _) = elected();
     nodes.claim(leader, 2);
     nodes.pass(SECOND);
     let origin = FieldId::new(0, 0).unwrap();
@@ -66,7 +55,7 @@ fn from_afar_it_is_told_who_comes_and_goes_and_the_sum_is_the_census() {
     }
     nodes.told.clear();
     let census = |nodes: &mut Nodes, block: &Block| {
-        let land = nodes.host(N2).replica(SHARD).unwrap().state().game().unwrap().land();
+        let land = nodes.replica(N2).state().game().unwrap().land();
         land.census(*block).into_iter().collect::<BTreeMap<_, _>>()
     };
     let mut counted: Vec<_> = blocks.iter().map(|block| census(&mut nodes, block)).collect();
@@ -87,13 +76,12 @@ fn from_afar_it_is_told_who_comes_and_goes_and_the_sum_is_the_census() {
         counted.retain(|_, census| census.sum() > 0);
         assert_eq!(*counted, census(&mut nodes, block), "{block:?}");
     }
-    assert_eq!(fields(&told), [], "nobody looks from near");
+    assert_eq!(fields(&told), [], "no block is subscribed at field zoom");
 }
 
 #[test]
-fn a_gateway_that_missed_more_changes_than_are_remembered_must_look_again() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_gateway_that_missed_too_many_changes_must_reload() {
+    let (mut nodes, leader, _) = elected();
     let field = nodes.claim(leader, 1)[0];
     for _ in 0..4_200 {
         nodes.command(leader, Command::Offer { field, price: None });
@@ -106,7 +94,7 @@ fn a_gateway_that_missed_more_changes_than_are_remembered_must_look_again() {
     nodes.pass(SECOND);
     let told = news(&mut nodes, N2);
     assert_eq!(told[0].changes, None);
-    assert_eq!(fields(&told[1..]), [(field, 4_202)], "what came behind");
+    assert_eq!(fields(&told[1..]), [(field, 4_202)], "the changes after the reload");
     nodes.command(leader, Command::Offer { field, price: None });
     nodes.pass(SECOND);
     assert_eq!(fields(&news(&mut nodes, N2)), [(field, 4_203)], "and then goes on");

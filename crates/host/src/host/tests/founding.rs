@@ -1,11 +1,8 @@
-//! Nodes that agree on how the cluster was founded, and nodes that do not.
+//! Agreement on the cluster's founding.
 
+use super::*;
 use crate::cluster::founding::FoundingAgreement;
-use crate::config::HostConfig;
-use crate::tests::{N1, N2, N3, Nodes, SECOND};
-use paxos::NodeId;
 use placement::Founding;
-use primitives::FeatureLevel;
 
 const ALL: [NodeId; 3] = [N1, N2, N3];
 
@@ -28,17 +25,17 @@ fn begin(edit: impl Fn(&mut HostConfig)) -> Nodes {
 }
 
 #[test]
-fn new_nodes_whose_files_differ_found_nothing_and_say_so() {
+fn conflicting_files_prevent_the_founding() {
     let mut nodes = nodes();
     nodes.pass(5 * SECOND);
     let differs = |nodes: &mut Nodes, node| nodes.host(node).contradicted().map(|(by, said)| (by, said.shards));
     assert_eq!(ALL.map(|node| differs(&mut nodes, node)), [Some((N3, 8)), Some((N3, 8)), Some((N1, 4))]);
     assert!(ALL.into_iter().all(|node| !nodes.host(node).is_founded()));
-    assert!(nodes.told.iter().all(|(_, turn)| turn.founding.is_none()), "none of them knows better");
+    assert!(nodes.told.iter().all(|(_, turn)| turn.founding.is_none()), "no founding is certain");
 }
 
 #[test]
-fn a_new_node_takes_over_how_the_others_began() {
+fn a_new_node_adopts_the_certain_founding() {
     let mut nodes = begin(|_| {});
     nodes.pass(3 * SECOND);
     assert!(ALL.into_iter().all(|node| nodes.host(node).is_founded()));

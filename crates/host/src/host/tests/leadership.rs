@@ -1,15 +1,9 @@
-//! Which node leads next, how soon, and which nodes are told.
+//! Elections, handovers and leases.
 
-use crate::clock::{Micros, Mono};
+use super::*;
 use crate::cluster::failure_detector::Changes;
-use crate::host::Host;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn, at};
-use paxos::{NodeId, QuorumSystem};
-use placement::ShardId;
+use paxos::QuorumSystem;
 use wire::peer::{Epoch, Frame, PeerMessage, Probe, Word};
-use wire::{AnswerBody, Level};
-
-const SHARD: ShardId = ShardId(1);
 
 /// The voters of `shard`, in the order in which placement prefers them as leaders.
 fn placed(nodes: &mut Nodes, shard: ShardId) -> Vec<NodeId> {
@@ -17,7 +11,7 @@ fn placed(nodes: &mut Nodes, shard: ShardId) -> Vec<NodeId> {
 }
 
 #[test]
-fn the_first_that_is_placed_leads_and_when_it_is_gone_the_next() {
+fn leadership_follows_the_placement_order() {
     let mut nodes = Nodes::serving(5, 8);
     let shards = (1..=8).map(ShardId);
     for shard in shards.clone() {
@@ -25,7 +19,7 @@ fn the_first_that_is_placed_leads_and_when_it_is_gone_the_next() {
     }
     for gone in [vec![N1], vec![N1, N2]] {
         nodes.cut_off = gone.iter().copied().collect();
-        // The leader is missed for one time-out, then for half of one for each voter that might have stood before.
+        // One election time-out, plus a delay for each voter with higher priority.
         nodes.pass(SECOND + 250 * MS + SECOND / 8);
         for shard in shards.clone() {
             let next = placed(&mut nodes, shard).into_iter().find(|node| !gone.contains(node));
@@ -35,12 +29,11 @@ fn the_first_that_is_placed_leads_and_when_it_is_gone_the_next() {
 }
 
 #[test]
-fn a_leader_that_starts_again_and_again_and_never_for_long_is_not_waited_for() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_crash_looping_leader_is_replaced() {
+    let (mut nodes, leader, _) = elected();
     let others: Vec<NodeId> = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
     let incarnation = nodes.config(leader).incarnation;
-    // The leader sends one message to each node at each of its starts, and nothing more.
+    // The leader sends one probe per boot, and nothing else.
     nodes.cut_off = [leader].into();
     let boot = nodes.config(leader).boot;
     for life in 1..=8 {
@@ -63,10 +56,9 @@ fn a_leader_that_steps_down_lets_the_next_lead_at_once() {
     let led: Vec<ShardId> = (1..=8).map(ShardId).filter(|shard| nodes.leader(*shard) == Some(N1)).collect();
     assert!(!led.is_empty());
     nodes.pass(100 * MS);
-    let now = nodes.now();
-    nodes.host(N1).handle_disk_full(now, true);
+    nodes.set_disk_full(N1, true);
     assert_eq!(nodes.host(N1).leads(), 0);
-    // No node waits for a time-out: the next probe releases the support that n1 had.
+    // The next probe releases the lease grants, so no node waits for a time-out.
     nodes.pass(SECOND / 16);
     for shard in led {
         assert_eq!(nodes.leader(shard), Some(placed(&mut nodes, shard)[1]));
@@ -74,7 +66,7 @@ fn a_leader_that_steps_down_lets_the_next_lead_at_once() {
 }
 
 #[test]
-fn a_leader_that_steps_down_and_is_gone_lets_the_next_lead_at_once_also_right_after_a_probe() {
+fn stepping_down_right_after_a_probe_still_fails_over_at_once() {
     let mut nodes = Nodes::serving(3, 8);
     let led: Vec<ShardId> = (1..=8).map(ShardId).filter(|shard| nodes.leader(*shard) == Some(N1)).collect();
     nodes.pass(100 * MS);
@@ -94,10 +86,8 @@ fn a_leader_that_steps_down_and_is_gone_lets_the_next_lead_at_once_also_right_af
 }
 
 #[test]
-fn leadership_is_handed_over_where_it_is_asked_for() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    let next = if leader == N3 { N2 } else { N3 };
+fn leadership_is_handed_over_on_request() {
+    let (mut nodes, leader, next) = elected();
     let now = nodes.now();
     nodes.host(leader).transfer(now, SHARD, next).unwrap();
     nodes.settle();
@@ -106,11 +96,9 @@ fn leadership_is_handed_over_where_it_is_asked_for() {
 }
 
 #[test]
-fn a_leader_that_hands_over_does_not_take_leadership_back_before_the_successor_has_had_its_chance() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    assert_eq!(placed(&mut nodes, SHARD)[0], leader, "it would be the first to stand for election");
-    let next = if leader == N3 { N2 } else { N3 };
+fn the_old_leader_does_not_campaign_against_a_slow_successor() {
+    let (mut nodes, leader, next) = elected();
+    assert_eq!(placed(&mut nodes, SHARD)[0], leader, "it would be the first to campaign");
     let now = nodes.now();
     // The successor's own promise takes a while to become durable.
     nodes.stuck = [next].into();
@@ -126,52 +114,42 @@ fn a_leader_that_hands_over_does_not_take_leadership_back_before_the_successor_h
 }
 
 #[test]
-fn a_hand_over_to_somebody_who_lacks_something_and_is_gone_is_given_up_by_itself() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    let next = if leader == N3 { N2 } else { N3 };
+fn a_handover_to_an_unreachable_node_times_out() {
+    let (mut nodes, leader, next) = elected();
     nodes.cut_off = [next].into();
     nodes.register(leader, SHARD);
     nodes.pass(300 * MS);
     let now = nodes.now();
     nodes.host(leader).transfer(now, SHARD, next).unwrap();
     nodes.settle();
-    let handing = |nodes: &mut Nodes| nodes.host(leader).replica(SHARD).unwrap().is_handing_over();
-    assert!(handing(&mut nodes));
+
+    assert!(nodes.replica(leader).is_handing_over());
     nodes.pass(SECOND + 250 * MS);
-    assert!(!handing(&mut nodes), "nobody has asked for anything meanwhile");
+    assert!(!nodes.replica(leader).is_handing_over(), "the handover times out without further input");
     assert_eq!(nodes.leader(SHARD), Some(leader));
 }
 
 #[test]
-fn a_leader_that_hears_no_quorum_leaves_and_comes_back_to_nothing() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N3 { N2 } else { N3 };
+fn a_leader_without_a_quorum_steps_down_and_returns_as_a_follower() {
+    let (mut nodes, leader, follower) = elected();
     let epoch = nodes.host(follower).leadership.grants().epoch(leader);
     nodes.cut_off = [leader].into();
     nodes.pass(SECOND);
-    assert_eq!(nodes.host(leader).leads(), 1, "somebody may still answer");
+    assert_eq!(nodes.host(leader).leads(), 1, "the time-out has not passed yet");
     nodes.pass(Micros(1));
     assert_eq!((nodes.host(leader).leads(), nodes.host(leader).leaderless()), (0, 1));
     nodes.cut_off.clear();
     nodes.pass(SECOND);
     let next = nodes.leader(SHARD).unwrap();
     assert!(next != leader && nodes.host(leader).is_ready());
-    assert!(
-        nodes.host(follower).leadership.grants().epoch(leader) > epoch,
-        "what was acknowledged to it counts no more"
-    );
+    assert!(nodes.host(follower).leadership.grants().epoch(leader) > epoch, "the old acknowledgements are void");
 }
 
 #[test]
-fn a_lease_answers_strong_reads_without_a_word_and_a_proof_bounded_ones() {
-    let mut nodes = Nodes::serving(3, 1);
-    nodes.pass(100 * MS);
-    let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N3 { N2 } else { N3 };
+fn strong_and_bounded_reads_need_no_messages() {
+    let (mut nodes, leader, follower) = one_shard();
     let held = nodes.host(leader).lease_until(SHARD).unwrap();
-    // The last probe left 100 ms ago, and 2 % of a second's support is kept as a margin for clock drift.
+    // The last probe left 100 ms ago, and 2% of the one-second grant is the margin for clock drift.
     assert!(held > nodes.now.plus(800 * MS) && held < nodes.now.plus(900 * MS), "{held:?} at {:?}", nodes.now);
     let (strong, bounded) =
         (nodes.look(leader, SHARD, Level::Strong), nodes.look(follower, SHARD, Level::Bounded(500)));
@@ -186,14 +164,13 @@ fn a_lease_answers_strong_reads_without_a_word_and_a_proof_bounded_ones() {
 }
 
 #[test]
-fn a_leader_that_is_cut_off_knows_how_old_its_state_is_from_then_on() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_partitioned_leader_bounds_its_staleness() {
+    let (mut nodes, leader, _) = elected();
     nodes.cut_off = [leader].into();
     nodes.pass(1_200 * MS);
     let read = nodes.look(leader, SHARD, Level::Bounded(1_000));
     nodes.settle();
-    // The lease ended after 980 ms; the leader last asked itself before that after 750 ms.
+    // The lease ended at 980 ms, and the leader last recorded a proof at 750 ms.
     let Some(AnswerBody::Read { receipt, .. }) = nodes.answer(read) else { panic!("{:?}", nodes.answers) };
     assert_eq!(receipt.bound_ms, Some(450));
 }
@@ -208,7 +185,7 @@ fn quarantine_ends() {
 }
 
 #[test]
-fn elections_that_failed_while_nobody_was_heard_delay_nobody_afterwards() {
+fn election_backoff_resets_when_a_partition_heals() {
     let mut nodes = Nodes::serving(3, 8);
     nodes.cut_off = [N1, N2, N3].into();
     nodes.pass(30 * SECOND);
@@ -217,27 +194,25 @@ fn elections_that_failed_while_nobody_was_heard_delay_nobody_afterwards() {
     let due = nodes.host(N1).leadership.timers().next_tick().unwrap();
     let news = Changes { view: true, ..Changes::default() };
     nodes.host(N1).handle_liveness(now.mono, &news);
-    assert_eq!(nodes.host(N1).leadership.timers().next_tick(), Some(due), "nobody is back");
+    assert_eq!(nodes.host(N1).leadership.timers().next_tick(), Some(due), "no peer has returned");
     nodes.cut_off.clear();
-    // The next probes make them hear each other.
+    // The next probes restore liveness.
     nodes.pass(250 * MS + SECOND / 16);
     assert_eq!(nodes.hosts.iter().map(Host::leads).sum::<usize>(), 8);
 }
 
 #[test]
-fn a_node_that_stands_while_the_leader_is_well_is_joined_by_nobody_and_raises_no_ballot() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
-    let follower = if leader == N3 { N2 } else { N3 };
-    let promised = |nodes: &mut Nodes| nodes.host(follower).replica(SHARD).unwrap().paxos().promised();
-    let before = promised(&mut nodes);
+fn pre_vote_protects_a_healthy_leader() {
+    let (mut nodes, leader, follower) = elected();
+
+    let before = nodes.replica(follower).paxos().promised();
     let replica = nodes.host(follower).replicas.touch(SHARD).unwrap();
     replica.campaign(&mut |_: NodeId, _: &QuorumSystem| false);
     nodes.pass(SECOND);
-    assert_eq!((nodes.leader(SHARD), promised(&mut nodes)), (Some(leader), before));
+    assert_eq!((nodes.leader(SHARD), nodes.replica(follower).paxos().promised()), (Some(leader), before));
 }
 
-/// Whether `leader` covers the one shard in its answer to the `nth` probe of `follower`, at that moment.
+/// Whether `leader` reports the shard's commit watermark in its reply to the `nth` probe of `follower`.
 fn covers(nodes: &mut Nodes, leader: NodeId, follower: NodeId, (nth, asked): (u64, Mono)) -> bool {
     let asked = at(asked);
     let word = Word { number: (1 << 40) + nth, wall: asked.wall, boot: 1, hears: vec![leader] };
@@ -247,7 +222,7 @@ fn covers(nodes: &mut Nodes, leader: NodeId, follower: NodeId, (nth, asked): (u6
     let host = nodes.host(leader);
     host.handle_frame(asked, follower, Frame { epoch, incarnation, messages });
     let turn = Turn::of(host, asked);
-    let heard = turn.frames.iter().flat_map(|(_, frame)| &frame.messages).find_map(|message| match message {
+    let heard = turn.messages().find_map(|(_, message)| match message {
         PeerMessage::Heard(heard) => Some(heard),
         _ => None,
     });
@@ -256,28 +231,23 @@ fn covers(nodes: &mut Nodes, leader: NodeId, follower: NodeId, (nth, asked): (u6
 }
 
 #[test]
-fn a_shard_is_covered_as_long_as_its_lease_holds() {
+fn a_watermark_is_reported_only_under_a_lease() {
     for (after, covered) in [(-1, true), (0, false), (1, false)] {
-        let mut nodes = Nodes::serving(3, 1);
-        nodes.pass(100 * MS);
-        let leader = nodes.leader(SHARD).unwrap();
-        let follower = if leader == N3 { N2 } else { N3 };
+        let (mut nodes, leader, follower) = one_shard();
         let until = nodes.host(leader).lease_until(SHARD).unwrap();
         let mut ask = |nth, after| {
             let moment = Mono(until.0.checked_add_signed(after).unwrap());
             covers(&mut nodes, leader, follower, (nth, moment))
         };
-        // The leader checks all leases again once the first of them has run out, as far as it knew.
+        // The leader rechecks its leases only when the earliest known one has expired.
         assert!(ask(1, -1_000));
         assert_eq!(ask(2, after), covered, "{after} us after its end");
     }
 }
 
 #[test]
-fn an_acknowledgement_that_waited_for_the_disk_does_not_travel_once_its_leader_was_left() {
-    let mut nodes = Nodes::serving(3, 1);
-    nodes.pass(100 * MS);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_held_ack_is_dropped_after_promising_another_leader() {
+    let (mut nodes, leader, _) = one_shard();
     let [slow, next] = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect::<Vec<_>>()[..] else {
         panic!("three nodes")
     };
@@ -286,13 +256,11 @@ fn an_acknowledgement_that_waited_for_the_disk_does_not_travel_once_its_leader_w
     nodes.settle();
     nodes.cut_off = [leader].into();
     nodes.pass(3 * SECOND);
-    let replica = |nodes: &mut Nodes, node: NodeId| nodes.host(node).replica(SHARD).unwrap().paxos().promised().node;
-    assert_ne!(replica(&mut nodes, slow), leader, "{next} has asked it");
+    assert_ne!(nodes.replica(slow).paxos().promised().node, leader, "{next} has campaigned");
     let last = nodes.host(slow).disk.writes().last().unwrap();
-    let now = nodes.now();
     nodes.host(slow).handle_written(last);
-    let turn = Turn::of(nodes.host(slow), now);
-    let acks = turn.frames.iter().flat_map(|(_, frame)| &frame.messages).filter(|message| match message {
+    let turn = nodes.take_turn(slow);
+    let acks = turn.messages().filter(|(_, message)| match message {
         PeerMessage::Paxos { message: paxos::Message::Ack { ballot, .. }, .. } => ballot.node == leader,
         _ => false,
     });

@@ -1,12 +1,7 @@
-//! Replicas that hold the same state, and one that does not.
+//! Comparison of rolling checksums between replicas.
 
-use crate::host::Host;
-use crate::tests::{N1, N2, N3, Nodes, SECOND};
-use paxos::NodeId;
-use placement::ShardId;
+use super::*;
 use wire::{Checksum, ReplicaChecksums};
-
-const SHARD: ShardId = ShardId(1);
 
 /// Three nodes that have reached the newest level and have claimed some fields.
 fn nodes() -> Nodes {
@@ -23,7 +18,7 @@ fn report(nodes: &mut Nodes, node: NodeId) -> Vec<ReplicaChecksums> {
 }
 
 #[test]
-fn replicas_that_hold_the_same_say_so_after_the_same_slots() {
+fn equal_replicas_report_equal_checksums() {
     let mut nodes = nodes();
     let reports = [N1, N2, N3].map(|node| report(&mut nodes, node));
     assert!(reports[0][0].checksums.len() == 2 && reports[0] == reports[1] && reports[1] == reports[2], "{reports:?}");
@@ -32,7 +27,7 @@ fn replicas_that_hold_the_same_say_so_after_the_same_slots() {
 }
 
 #[test]
-fn a_replica_that_holds_something_else_is_told_once_and_until_it_does_not() {
+fn divergence_is_reported_once_and_clears_on_a_match() {
     let mut nodes = nodes();
     let leader = nodes.leader(SHARD).unwrap();
     let follower = [N1, N2, N3].into_iter().find(|node| *node != leader).unwrap();

@@ -1,15 +1,14 @@
-//! Nodes that this one has never met.
+//! Vetting of unknown peers.
 
-use crate::tests::{N1, Nodes, SECOND};
-use paxos::{Incarnation, NodeId};
+use super::*;
+use paxos::Incarnation;
 use placement::{KeyId, Lives};
-use primitives::FeatureLevel;
 use wire::peer::{Frame, PeerMessage};
 use wire::{Introduction, PeerRefusal};
 
 const N4: NodeId = NodeId(4);
 
-/// n4 calls n1, of which it remembers nothing, and says whether it is `listed`.
+/// The unknown node n4 connects to n1, and claims to be `listed` or not.
 fn call(nodes: &mut Nodes, listed: bool) {
     let now = nodes.now();
     let host = nodes.host(N1);
@@ -30,13 +29,13 @@ fn a_new_node_is_accepted_at_once() {
 }
 
 #[test]
-fn a_node_that_claims_a_membership_of_which_the_steward_knows_nothing_is_a_stray() {
+fn a_claimed_member_unknown_to_the_controller_is_refused() {
     let mut nodes = Nodes::levelled();
     call(&mut nodes, true);
     nodes.pass(6 * SECOND);
     let refused: Vec<_> = nodes.told.iter().flat_map(|(_, turn)| &turn.refused).collect();
     assert_eq!(refused, [&(N4, PeerRefusal::Stray)]);
-    // It stays one while the cluster has no controller.
+    // The verdict holds while there is no controller.
     nodes.cut_off.insert(N1);
     nodes.pass(6 * SECOND);
     call(&mut nodes, true);
@@ -44,7 +43,7 @@ fn a_node_that_claims_a_membership_of_which_the_steward_knows_nothing_is_a_stray
 }
 
 #[test]
-fn a_node_that_hears_no_steward_accepts_a_member_that_joined_in_its_absence() {
+fn a_claimed_member_is_accepted_without_a_controller() {
     let mut nodes = Nodes::levelled();
     nodes.cut_off.insert(N1);
     nodes.pass(6 * SECOND);

@@ -1,18 +1,11 @@
-//! What leaves at the end of a turn, and what waits.
+//! The end of a turn: checkpoints, truncation, backpressure and the read budget.
 
-use crate::clock::{Micros, Mono, Now};
+use super::*;
 use crate::disk::checkpoints::Checkpoints;
-use crate::tests::{MS, N1, N2, N3, Nodes, SECOND, Turn};
-use paxos::Slot;
-use placement::ShardId;
-use wire::Level;
-
-const SHARD: ShardId = ShardId(1);
 
 /// Ends a turn of n1 whose checkpoints are not written yet; returns their shards.
 fn cuts(nodes: &mut Nodes) -> Vec<u32> {
-    let now = nodes.now();
-    Turn::of(nodes.host(N1), now).cuts.iter().map(|(shard, _)| shard.0).collect()
+    nodes.take_turn(N1).cuts.iter().map(|(shard, _)| shard.0).collect()
 }
 
 #[test]
@@ -51,25 +44,24 @@ fn small_checkpoints_are_written_many_at_a_time_and_in_turn() {
 }
 
 #[test]
-fn a_machine_that_was_paused_as_a_whole_has_no_lease_any_more() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_suspended_machine_loses_its_lease() {
+    let (mut nodes, leader, _) = elected();
     assert!(nodes.host(leader).lease_until(SHARD).is_some());
-    // The clock that only counts has stood still meanwhile.
+    // The monotonic clock has stood still meanwhile.
     let now = nodes.now();
     Turn::of(nodes.host(leader), Now { wall: now.wall.plus(10_000), ..now });
     assert_eq!(nodes.host(leader).lease_until(SHARD), None);
 }
 
 #[test]
-fn a_shard_is_checkpointed_after_so_much_log_once_a_second_or_after_much_more() {
+fn checkpoints_follow_the_byte_threshold_and_the_minimum_interval() {
     let one = {
         let mut nodes = Nodes::serving(1, 1);
         nodes.host(N1).checkpoint_all();
         nodes.settle();
         nodes.register(N1, SHARD);
         nodes.settle();
-        nodes.host(N1).replica(SHARD).unwrap().bytes_since_delta()
+        nodes.replica(N1).bytes_since_delta()
     };
     // The threshold is such that two requests reach it.
     let two = (1..4 * one).find(|bytes| Checkpoints::new(N1, *bytes).enough(SHARD) > one).unwrap();
@@ -89,7 +81,7 @@ fn a_shard_is_checkpointed_after_so_much_log_once_a_second_or_after_much_more() 
     };
     nodes.pass(SECOND);
     assert_eq!(after(&mut nodes, 1), 1, "the second");
-    assert_eq!(after(&mut nodes, 4), 0, "it was only just cut");
+    assert_eq!(after(&mut nodes, 4), 0, "within the minimum interval");
     nodes.pass(SECOND - Micros(1));
     assert_eq!(after(&mut nodes, 1), 0);
     nodes.pass(Micros(1));
@@ -98,16 +90,15 @@ fn a_shard_is_checkpointed_after_so_much_log_once_a_second_or_after_much_more() 
 }
 
 #[test]
-fn a_checkpoint_waits_for_the_log_that_it_is_of() {
-    let mut nodes = Nodes::serving(3, 1);
-    let leader = nodes.leader(SHARD).unwrap();
+fn a_checkpoint_waits_until_its_log_is_durable() {
+    let (mut nodes, leader, _) = elected();
     nodes.stuck = [leader].into();
     nodes.register(leader, SHARD);
     nodes.settle();
     nodes.told.clear();
     nodes.host(leader).checkpoint_all();
     nodes.settle();
-    let cut = |nodes: &Nodes| nodes.told.iter().any(|(node, turn)| *node == leader && !turn.cuts.is_empty());
+    let cut = |nodes: &Nodes| nodes.turns_of(leader).any(|turn| !turn.cuts.is_empty());
     assert!(!cut(&nodes), "its log is not durable yet");
     let write = nodes.host(leader).disk.writes().last().unwrap();
     nodes.host(leader).handle_written(write);
@@ -127,7 +118,10 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
         nodes.register(N1, busy);
         nodes.settle();
     }
-    assert!(nodes.host(N1).is_stalled() && nodes.host(N1).schedule.take_stalled().is_empty(), "nobody waits for it");
+    assert!(
+        nodes.host(N1).is_stalled() && nodes.host(N1).schedule.take_stalled().is_empty(),
+        "no shard is stalled yet"
+    );
     let late = [busy, other].map(|shard| nodes.register(N1, shard));
     nodes.settle();
     let stalled = nodes.host(N1).schedule.take_stalled();
@@ -143,7 +137,7 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
 }
 
 #[test]
-fn reads_that_a_turn_has_no_room_for_come_first_in_the_next() {
+fn reads_over_budget_come_first_in_the_next_turn() {
     let mut nodes = Nodes::tuned((1, 4, 1), |config| config.turn_fields = 2);
     nodes.pass(3 * SECOND);
     let asked: Vec<u64> = [1, 1, 1, 2, 2, 3].map(|shard| nodes.look(N1, ShardId(shard), Level::Eventual)).into();
@@ -163,7 +157,7 @@ fn reads_that_a_turn_has_no_room_for_come_first_in_the_next() {
 }
 
 #[test]
-fn slots_that_the_log_may_forget_are_told_once() {
+fn each_truncation_is_emitted_once() {
     let mut nodes = Nodes::serving(3, 1);
     for _ in 0..3 {
         nodes.register(N1, SHARD);
@@ -177,7 +171,6 @@ fn slots_that_the_log_may_forget_are_told_once() {
     nodes.pass(2 * SECOND);
     nodes.register(N1, SHARD);
     nodes.pass(2 * SECOND);
-    let own = nodes.told.iter().filter(|(node, _)| *node == N1);
-    let releases: Vec<Slot> = own.flat_map(|(_, turn)| turn.releases.iter().map(|(_, slot)| *slot)).collect();
+    let releases: Vec<Slot> = nodes.turns_of(N1).flat_map(|turn| &turn.releases).map(|(_, slot)| *slot).collect();
     assert!(!releases.is_empty() && releases.is_sorted_by(|a, b| a < b), "{releases:?}");
 }
