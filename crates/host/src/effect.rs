@@ -48,7 +48,7 @@ pub enum Effect {
     StagePart(PartOf),
     /// Stop holding a shard's snapshot for peers.
     ReleaseSnapshot(ShardId),
-    /// Record joins and departures in one durable write, delete the data of the shards that were left, then call `handle_moved`.
+    /// Record joins and departures in one durable write, delete the data of the shards that were left, then call `handle_memberships_stored`.
     StoreMemberships(Vec<(ShardId, Membership)>),
     /// Drop these replicas on another thread, since dropping a large one is slow.
     DropReplicas(Vec<Replica>),

@@ -23,13 +23,13 @@ pub(crate) struct RoutingTable {
     /// Each local replica's configuration number, and whether it led, as of its last step.
     known: BTreeMap<ShardId, (u64, bool)>,
     /// For each shard led here, the nodes that have not acknowledged the announcement.
-    untold: BTreeMap<ShardId, BTreeSet<NodeId>>,
+    unannounced: BTreeMap<ShardId, BTreeSet<NodeId>>,
 }
 
 impl RoutingTable {
     pub fn new(map: ShardMap) -> Self {
-        let (reads, standbys, known, untold) = Default::default();
-        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, untold }
+        let (reads, standbys, known, unannounced) = Default::default();
+        Self { map, reads, read_levels: PolicyBook::default().read_levels(1), standbys, known, unannounced }
     }
 
     pub fn map(&self) -> &ShardMap {
@@ -42,7 +42,7 @@ impl RoutingTable {
     }
 
     /// Takes the default read levels from `book`, for a world that was founded with this many shards.
-    pub fn follow_reads(&mut self, book: PolicyBook, shards: u32) {
+    pub fn set_read_levels(&mut self, book: PolicyBook, shards: u32) {
         if book.reads != self.reads {
             self.read_levels = book.read_levels(shards);
             self.map.set_read_levels(&self.read_levels);
@@ -65,7 +65,7 @@ impl RoutingTable {
     }
 
     /// Adds the child `shard` to the map. Returns whether it is new.
-    pub fn meet(&mut self, shard: ShardId) -> bool {
+    pub fn add_child(&mut self, shard: ShardId) -> bool {
         self.map.learn(shard)
     }
 
@@ -90,7 +90,7 @@ impl RoutingTable {
     }
 
     /// Records the members of `shard`, unless a later configuration is known.
-    pub fn learn(&mut self, shard: ShardId, configuration: &Configuration) {
+    pub fn set_members(&mut self, shard: ShardId, configuration: &Configuration) {
         if self.map.get(shard).is_some_and(|known| known.configuration <= configuration.number) {
             if configuration.standbys.is_empty() {
                 self.standbys.remove(&shard);
@@ -119,57 +119,57 @@ impl RoutingTable {
             return false;
         }
         debug_assert!(before.is_none_or(|(number, _)| number <= now.0), "{shard}: configurations are numbered upwards");
-        self.learn(shard, configuration);
-        self.untold.remove(&shard);
+        self.set_members(shard, configuration);
+        self.unannounced.remove(&shard);
         if let (1.., true) = now {
-            let untold: BTreeSet<NodeId> = others.filter(|node| !configuration.contains(*node)).collect();
-            if !untold.is_empty() {
-                self.untold.insert(shard, untold);
+            let unannounced: BTreeSet<NodeId> = others.filter(|node| !configuration.contains(*node)).collect();
+            if !unannounced.is_empty() {
+                self.unannounced.insert(shard, unannounced);
             }
         }
         true
     }
 
     /// The shards with unacknowledged announcements.
-    pub fn untold(&self) -> impl Iterator<Item = ShardId> + '_ {
-        self.untold.keys().copied()
+    pub fn unannounced(&self) -> impl Iterator<Item = ShardId> + '_ {
+        self.unannounced.keys().copied()
     }
 
     /// Announces the members of `shard` to the nodes that have not acknowledged them. Those nodes redirect clients, and one may not
     /// know that it was removed.
-    pub fn tell(
+    pub fn announce(
         &self,
         shard: ShardId,
         configuration: &Configuration,
-        hears: &dyn Fn(NodeId) -> bool,
+        is_reachable: &dyn Fn(NodeId) -> bool,
         outbox: &mut Outbox,
     ) {
-        for &node in self.untold.get(&shard).into_iter().flatten().filter(|&&node| hears(node)) {
+        for &node in self.unannounced.get(&shard).into_iter().flatten().filter(|&&node| is_reachable(node)) {
             outbox.send(node, PeerMessage::Members { shard, configuration: configuration.clone() });
         }
     }
 
     /// Schedules another announcement to `node`, which has restarted or was unreachable.
-    pub fn tell_again(&mut self, node: NodeId, shard: ShardId, configuration: &Configuration) {
+    pub fn announce_again(&mut self, node: NodeId, shard: ShardId, configuration: &Configuration) {
         if configuration.number > 0 && !configuration.contains(node) {
-            self.untold.entry(shard).or_default().insert(node);
+            self.unannounced.entry(shard).or_default().insert(node);
         }
     }
 
     /// `node` has acknowledged the members in configuration `number` of `shard`.
-    pub fn was_heard(&mut self, node: NodeId, shard: ShardId, number: u64) {
+    pub fn handle_announcement_ack(&mut self, node: NodeId, shard: ShardId, number: u64) {
         if self.known.get(&shard).is_some_and(|(known, _)| *known == number)
-            && let Some(untold) = self.untold.get_mut(&shard)
+            && let Some(unannounced) = self.unannounced.get_mut(&shard)
         {
-            untold.remove(&node);
-            if untold.is_empty() {
-                self.untold.remove(&shard);
+            unannounced.remove(&node);
+            if unannounced.is_empty() {
+                self.unannounced.remove(&shard);
             }
         }
     }
 
     pub fn forget(&mut self, shard: ShardId) {
         self.known.remove(&shard);
-        self.untold.remove(&shard);
+        self.unannounced.remove(&shard);
     }
 }

@@ -24,14 +24,12 @@ pub(crate) const MAX_READS: usize = 8;
 /// The most snapshots that a node sends at a time. The store must be able to pin this many, or transfers would evict each other's
 /// snapshots and restart for ever.
 pub const MAX_SERVED: usize = 4;
-/// A node that has not asked for the next part for this long, no longer blocks others.
+/// A receiver that is idle for this long no longer counts against [`MAX_SERVED`].
 const FETCHER_IDLE_TIMEOUT: Micros = Micros(3 * PART_TIMEOUT.0);
-/// A part that has not arrived after this is asked for again.
 pub(crate) const PART_TIMEOUT: Micros = Micros::from_secs(2);
-/// If a part cannot be stored yet, it is tried again after this.
 pub(crate) const STORE_RETRY_DELAY: Micros = Micros::from_ms(10);
 /// After this many requests for one part, the fetch is suspended until the replica asks again.
-pub(crate) const ATTEMPTS: u32 = 3;
+pub(crate) const MAX_ATTEMPTS: u32 = 3;
 
 /// An incoming snapshot.
 #[derive(Debug)]
@@ -41,11 +39,11 @@ struct Pull {
     slot: Option<Slot>,
     after: Option<Bytes>,
     /// Whether a part has arrived since the fetch began or resumed.
-    moved: bool,
+    progressed: bool,
     /// When the next request is due, or when it was sent.
     at: Mono,
     attempts: u32,
-    step: Step,
+    request: Request,
     storing: bool,
     /// A received part that waits for the store, and the earliest time to store it.
     arrived: Option<PartOf>,
@@ -54,7 +52,7 @@ struct Pull {
 
 /// A suspended fetch.
 #[derive(Debug)]
-struct Staged {
+struct Suspended {
     slot: Slot,
     /// The last key stored.
     after: Bytes,
@@ -74,18 +72,18 @@ struct Served {
 
 /// The state of the request for the next part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Step {
+enum Request {
     Due,
     Asked,
     /// No request is needed: a part waits for the store, or the last one has arrived.
-    Enough,
+    Idle,
 }
 
 impl Pull {
-    fn new(from: NodeId, staged: Option<Staged>, at: Mono) -> Self {
+    fn new(from: NodeId, staged: Option<Suspended>, at: Mono) -> Self {
         let (slot, after) = staged.map(|staged| (staged.slot, staged.after)).unzip();
-        let (moved, attempts, storing, arrived) = Default::default();
-        Self { from, slot, after, moved, at, attempts, step: Step::Due, storing, arrived, store_at: at }
+        let (progressed, attempts, storing, arrived) = Default::default();
+        Self { from, slot, after, progressed, at, attempts, request: Request::Due, storing, arrived, store_at: at }
     }
 
     /// When the received part may be stored; `None` if there is none, or another is being stored.
@@ -93,9 +91,9 @@ impl Pull {
         (!self.storing && self.arrived.is_some()).then_some(self.store_at)
     }
 
-    fn start_over(&mut self, at: Mono) {
+    fn restart(&mut self, at: Mono) {
         (self.slot, self.after, self.arrived) = (None, None, None);
-        (self.step, self.at) = (Step::Due, at);
+        (self.request, self.at) = (Request::Due, at);
     }
 }
 
@@ -104,12 +102,12 @@ pub(crate) struct Snapshots {
     pulls: BTreeMap<ShardId, Pull>,
     waiting: VecDeque<(ShardId, NodeId)>,
     /// Suspended fetches, whose parts so far are in the store.
-    staged: BTreeMap<ShardId, Staged>,
+    staged: BTreeMap<ShardId, Suspended>,
     /// The number of part reads in flight.
     reading: usize,
     /// Outgoing snapshots, by shard and receiver.
     served: BTreeMap<(ShardId, NodeId), Served>,
-    /// How long a checkpoint is held after it was last asked for.
+    /// How long a snapshot stays pinned after its last request.
     kept_for: Micros,
     /// The rate limit for fetching, in bytes per second.
     rate: u64,
@@ -122,16 +120,16 @@ pub(crate) struct Snapshots {
 
 impl Snapshots {
     pub fn new(staged: BTreeMap<ShardId, (Slot, Bytes)>, rate: u64, kept_for: Micros) -> Self {
-        let staged = staged.into_iter().map(|(shard, (slot, after))| (shard, Staged { slot, after, from: None }));
+        let staged = staged.into_iter().map(|(shard, (slot, after))| (shard, Suspended { slot, after, from: None }));
         Self { staged: staged.collect(), rate, kept_for, ..Self::default() }
     }
 
     /// When [`Snapshots::tick`] is next needed.
     pub fn next_tick(&self) -> Option<Mono> {
-        let ask = |pull: &Pull| match pull.step {
-            Step::Due => Some(pull.at),
-            Step::Asked => Some(pull.at.plus(PART_TIMEOUT)),
-            Step::Enough => None,
+        let ask = |pull: &Pull| match pull.request {
+            Request::Due => Some(pull.at),
+            Request::Asked => Some(pull.at.plus(PART_TIMEOUT)),
+            Request::Idle => None,
         };
         if self.pulls.len() < MAX_PULLS && !self.waiting.is_empty() {
             return Some(Mono(0));
@@ -146,12 +144,12 @@ impl Snapshots {
     }
 
     fn served_of(&self, shard: ShardId) -> impl Iterator<Item = &Served> {
-        let whole = (shard, NodeId(0))..=(shard, NodeId(u32::MAX));
-        self.served.range(whole).map(|(_, served)| served)
+        let range = (shard, NodeId(0))..=(shard, NodeId(u32::MAX));
+        self.served.range(range).map(|(_, served)| served)
     }
 
     /// Drops the idle outgoing transfers. Returns the shards whose snapshots can be unpinned.
-    fn end_serving(&mut self, now: Mono) -> BTreeSet<ShardId> {
+    fn expire_served(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut ended = BTreeSet::new();
         self.served.retain(|(shard, _), served| {
             let recent = now.since(served.last) < self.kept_for;
@@ -171,51 +169,57 @@ impl Snapshots {
     }
 
     /// Queues a fetch of `shard` from node `from`.
-    pub fn want(&mut self, shard: ShardId, from: NodeId) {
+    pub fn fetch(&mut self, shard: ShardId, from: NodeId) {
         if !self.pulls.contains_key(&shard) && !self.waiting.iter().any(|(waiting, _)| *waiting == shard) {
             self.waiting.push_back((shard, from));
         }
     }
 
     /// Starts queued fetches, up to the limit.
-    fn begin(&mut self, hears: &dyn Fn(NodeId) -> bool) {
+    fn start_queued(&mut self, is_reachable: &dyn Fn(NodeId) -> bool) {
         while self.pulls.len() < MAX_PULLS
             && let Some((shard, from)) = self.waiting.pop_front()
         {
             let staged = self.staged.remove(&shard);
             // Checkpoints differ between nodes, so only the original sender can resume a transfer.
-            let giver = staged.as_ref().and_then(|staged| staged.from).filter(|&giver| hears(giver));
-            self.pulls.insert(shard, Pull::new(giver.unwrap_or(from), staged, self.free_at));
+            let sender = staged.as_ref().and_then(|staged| staged.from).filter(|&sender| is_reachable(sender));
+            self.pulls.insert(shard, Pull::new(sender.unwrap_or(from), staged, self.free_at));
         }
     }
 
     /// Requests and stores the parts that are due, and unpins the snapshots that no peer fetches any more.
-    pub fn tick(&mut self, now: Mono, hears: &dyn Fn(NodeId) -> bool, replicas: &mut Replicas, outbox: &mut Outbox) {
-        let ended = self.end_serving(now);
+    pub fn tick(
+        &mut self,
+        now: Mono,
+        is_reachable: &dyn Fn(NodeId) -> bool,
+        replicas: &mut Replicas,
+        outbox: &mut Outbox,
+    ) {
+        let ended = self.expire_served(now);
         self.effects.extend(ended.into_iter().map(Effect::ReleaseSnapshot));
-        self.begin(hears);
+        self.start_queued(is_reachable);
         let shards: Vec<ShardId> = self.pulls.keys().copied().collect();
         for shard in shards {
             let Some(pull) = self.pulls.get_mut(&shard) else { continue };
             let storable = pull.storable().is_some_and(|at| now >= at);
-            match pull.step {
+            match pull.request {
                 // Nothing has been received, so another sender is as good.
-                Step::Asked if pull.slot.is_none() && !hears(pull.from) => self.give_up(shard, replicas),
-                Step::Due if now >= pull.at => {
-                    pull.step = Step::Asked;
+                Request::Asked if pull.slot.is_none() && !is_reachable(pull.from) => self.suspend(shard, replicas),
+                Request::Due if now >= pull.at => {
+                    pull.request = Request::Asked;
                     pull.at = now;
                     let ask = PeerMessage::Pull { shard, slot: pull.slot, after: pull.after.clone() };
                     outbox.send(pull.from, ask);
                 }
-                Step::Asked if now >= pull.at.plus(PART_TIMEOUT) => {
+                Request::Asked if now >= pull.at.plus(PART_TIMEOUT) => {
                     pull.attempts += 1;
-                    pull.step = Step::Due;
+                    pull.request = Request::Due;
                     pull.at = now;
-                    if pull.attempts >= ATTEMPTS && !pull.storing {
-                        self.give_up(shard, replicas);
+                    if pull.attempts >= MAX_ATTEMPTS && !pull.storing {
+                        self.suspend(shard, replicas);
                     }
                 }
-                Step::Due | Step::Asked | Step::Enough => {}
+                Request::Due | Request::Asked | Request::Idle => {}
             }
             if storable {
                 self.store_part(now, shard, replicas);
@@ -224,11 +228,11 @@ impl Snapshots {
     }
 
     /// Suspends a fetch whose sender has stopped answering. The stored parts are kept.
-    fn give_up(&mut self, shard: ShardId, replicas: &mut Replicas) {
-        if let Some(Pull { from, slot: Some(slot), after: Some(after), moved, .. }) = self.pulls.get(&shard) {
+    fn suspend(&mut self, shard: ShardId, replicas: &mut Replicas) {
+        if let Some(Pull { from, slot: Some(slot), after: Some(after), progressed, .. }) = self.pulls.get(&shard) {
             // A sender that made no progress is not preferred next time.
-            let from = moved.then_some(*from);
-            self.staged.insert(shard, Staged { slot: *slot, after: after.clone(), from });
+            let from = progressed.then_some(*from);
+            self.staged.insert(shard, Suspended { slot: *slot, after: after.clone(), from });
         }
         self.end(shard, replicas);
     }
@@ -241,15 +245,15 @@ impl Snapshots {
     }
 
     /// A peer requests a part.
-    pub fn asked(&mut self, now: Mono, read: PartRead, has_replica: bool, outbox: &mut Outbox) {
+    pub fn handle_pull(&mut self, now: Mono, read: PartRead, has_replica: bool, outbox: &mut Outbox) {
         let PartRead { shard, to, slot, .. } = read;
         let busy =
             self.served.values().filter(|served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT).count();
         let is_new = !self.served.contains_key(&(shard, to));
         // A transfer cannot resume from another sender, whose checkpoint of the same slot may have different pages.
-        let has_place = !is_new || slot.is_none() && busy < MAX_SERVED;
+        let is_admitted = !is_new || slot.is_none() && busy < MAX_SERVED;
         // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
-        if !has_replica || !has_place {
+        if !has_replica || !is_admitted {
             return outbox.send(to, PeerMessage::NoPart { shard, slot });
         }
         self.served.insert((shard, to), Served { last: now, slot, done: false });
@@ -260,7 +264,7 @@ impl Snapshots {
     }
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
-    pub fn note_read(&mut self, read: &PartRead, found: Option<PartOf>, outbox: &mut Outbox) {
+    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<PartOf>, outbox: &mut Outbox) {
         self.reading = self.reading.saturating_sub(1);
         let &PartRead { shard, to, slot, .. } = read;
         match found {
@@ -274,10 +278,10 @@ impl Snapshots {
         }
     }
 
-    pub fn hear_part(&mut self, now: Mono, from: NodeId, part: PartOf, replicas: &mut Replicas) {
+    pub fn handle_part(&mut self, now: Mono, from: NodeId, part: PartOf, replicas: &mut Replicas) {
         let (shard, slot) = (part.shard, part.slot);
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
-        let expected = pull.step == Step::Asked && pull.from == from && pull.after == part.after;
+        let expected = pull.request == Request::Asked && pull.from == from && pull.after == part.after;
         if !expected || pull.slot.is_some_and(|begun| begun != slot) {
             return;
         }
@@ -287,13 +291,13 @@ impl Snapshots {
             return self.end(shard, replicas);
         }
         pull.slot = Some(slot);
-        (pull.moved, pull.attempts) = (true, 0);
+        (pull.progressed, pull.attempts) = (true, 0);
         pull.after = part.pages.last().map(|(key, _)| key.clone()).or_else(|| part.after.clone());
         let bytes: usize = part.pages.iter().map(|(key, page)| key.len() + page.len()).sum();
-        let takes = (bytes as u64).saturating_mul(1_000_000) / self.rate.max(1);
-        self.free_at = self.free_at.max(now).plus(Micros(takes));
+        let duration = (bytes as u64).saturating_mul(1_000_000) / self.rate.max(1);
+        self.free_at = self.free_at.max(now).plus(Micros(duration));
         pull.arrived = Some(part);
-        pull.step = Step::Enough;
+        pull.request = Request::Idle;
         if !pull.storing {
             self.store_part(now, shard, replicas);
         }
@@ -312,13 +316,13 @@ impl Snapshots {
         debug_assert!(!pull.storing, "{shard}: parts are stored one by one");
         pull.storing = true;
         if !part.last {
-            (pull.step, pull.at) = (Step::Due, free_at);
+            (pull.request, pull.at) = (Request::Due, free_at);
         }
         self.effects.push(Effect::StagePart(part));
     }
 
     /// The sender has no snapshot, or has unpinned the one at `slot`.
-    pub fn hear_no_part(
+    pub fn handle_no_part(
         &mut self,
         now: Mono,
         from: NodeId,
@@ -326,24 +330,24 @@ impl Snapshots {
         replicas: &mut Replicas,
     ) {
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
-        if pull.from != from || pull.step != Step::Asked || pull.slot != slot {
+        if pull.from != from || pull.request != Request::Asked || pull.slot != slot {
             return;
         }
         if slot.is_none() {
             return self.end(shard, replicas);
         }
-        pull.start_over(now);
+        pull.restart(now);
     }
 
     /// A part other than the last is stored. If it does not fit the earlier parts, the fetch restarts.
-    pub fn note_staged(&mut self, shard: ShardId, fits: bool, replicas: &mut Replicas) {
+    pub fn handle_staged(&mut self, shard: ShardId, fits: bool, replicas: &mut Replicas) {
         let at = self.free_at;
         let Some(pull) = self.pulls.get_mut(&shard).filter(|pull| pull.storing) else { return };
         pull.storing = false;
         // A part that waits is stored at the next tick.
         pull.store_at = Mono(0);
         if !fits {
-            pull.start_over(at);
+            pull.restart(at);
             if let Some(replica) = replicas.touch(shard) {
                 replica.end_install();
             }
@@ -351,7 +355,7 @@ impl Snapshots {
     }
 
     /// The snapshot is durably installed, with this state; `None` if the store refused it as too old.
-    pub fn note_installed(&mut self, shard: ShardId, restored: Option<Restored>, replicas: &mut Replicas) {
+    pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>, replicas: &mut Replicas) {
         let from = self.pulls.get(&shard).map(|pull| pull.from);
         if let (Some(replica), Some(restored)) = (replicas.touch(shard), restored) {
             replica.install(from.unwrap_or(replica.me()), restored);

@@ -262,7 +262,7 @@ impl<P: Pages> Worker<P> {
             }
             Task::Split(split) => {
                 let (delta, child_delta, child) = &**split;
-                let begins = self.pages.split(delta, child_delta, child.number, &|key| child.share(key))?;
+                let begins = self.pages.split(delta, child_delta, child.number, &|key| child.page_homes(key))?;
                 return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Split(child.shard, begins)]);
             }
             Task::Merge(merge) => {

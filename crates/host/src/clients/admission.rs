@@ -6,11 +6,11 @@ use shard::Replica;
 use wire::{Query, Refusal, RequestBody};
 
 /// The most pending requests at all replicas together.
-const WAITING: usize = 262_144;
+const MAX_WAITING: usize = 262_144;
 /// The most watchers. They have a separate limit, because they wait all the time and would crowd out other requests.
-const WATCHING: usize = 262_144;
+const MAX_WATCHING: usize = 262_144;
 /// The most operator requests per turn. The separate limit lets an overloaded node be inspected and drained.
-const OPERATING: usize = 16_384;
+const MAX_OPERATOR_REQUESTS: usize = 16_384;
 const RETRY_AFTER_MS: u64 = 100;
 
 #[derive(Debug, Default)]
@@ -20,18 +20,18 @@ pub(crate) struct Admission {
     /// Requests that arrived in this turn, which no replica has counted yet.
     arrived: usize,
     /// The same for operator requests.
-    operating: usize,
+    operator_requests: usize,
 }
 
 /// The limit that a request counts against.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Room {
+enum Limit {
     Waiting,
     Watching,
-    Operating,
+    Operator,
 }
 
-impl Room {
+impl Limit {
     fn of(body: &RequestBody) -> Self {
         match body {
             RequestBody::Read { query, .. } | RequestBody::Gather { query, .. } => {
@@ -48,19 +48,19 @@ impl Room {
             | RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
-            | RequestBody::Upgrade(_) => Self::Operating,
+            | RequestBody::Upgrade(_) => Self::Operator,
         }
     }
 }
 
 impl Admission {
     pub fn admit(&mut self, body: &RequestBody) -> Result<(), Refusal> {
-        let (counted, arrived, most) = match Room::of(body) {
-            Room::Waiting => (self.waiting.total(), &mut self.arrived, WAITING),
-            Room::Watching => (self.watching.total(), &mut self.arrived, WATCHING),
-            Room::Operating => (0, &mut self.operating, OPERATING),
+        let (counted, arrived, limit) = match Limit::of(body) {
+            Limit::Waiting => (self.waiting.total(), &mut self.arrived, MAX_WAITING),
+            Limit::Watching => (self.watching.total(), &mut self.arrived, MAX_WATCHING),
+            Limit::Operator => (0, &mut self.operator_requests, MAX_OPERATOR_REQUESTS),
         };
-        if counted + *arrived >= most {
+        if counted + *arrived >= limit {
             return Err(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
         }
         *arrived += 1;
@@ -69,17 +69,17 @@ impl Admission {
 
     /// From here on, the replicas count the requests that have arrived.
     pub fn begin_turn(&mut self) {
-        (self.arrived, self.operating) = (0, 0);
+        (self.arrived, self.operator_requests) = (0, 0);
     }
 
     pub fn note_step(&mut self, shard: ShardId, replica: &Replica) {
-        self.waiting.note(shard, replica.waiting());
-        self.watching.note(shard, replica.watchers());
+        self.waiting.set(shard, replica.waiting());
+        self.watching.set(shard, replica.watchers());
     }
 
     pub fn forget(&mut self, shard: ShardId) {
-        self.waiting.note(shard, 0);
-        self.watching.note(shard, 0);
+        self.waiting.set(shard, 0);
+        self.watching.set(shard, 0);
     }
 }
 
@@ -102,10 +102,10 @@ mod tests {
     }
 
     /// Whether the request is refused with this many pending requests and watchers.
-    fn is_too_much(body: &RequestBody, waiting: usize, watching: usize) -> bool {
+    fn is_refused(body: &RequestBody, waiting: usize, watching: usize) -> bool {
         let mut admission = Admission::default();
-        admission.waiting.note(SHARD, waiting);
-        admission.watching.note(SHARD, watching);
+        admission.waiting.set(SHARD, waiting);
+        admission.watching.set(SHARD, watching);
         admission.admit(body).is_err()
     }
 
@@ -121,7 +121,7 @@ mod tests {
             RequestBody::Locate(Bucket(0)),
         ] {
             let mut admission = Admission::default();
-            admission.waiting.note(SHARD, WAITING - 1);
+            admission.waiting.set(SHARD, MAX_WAITING - 1);
             assert!(admission.admit(&body).is_ok() && admission.admit(&body).is_err(), "{body:?}");
         }
     }
@@ -129,9 +129,12 @@ mod tests {
     #[test]
     fn operators_have_a_bound_of_their_own() {
         for body in [RequestBody::Node, RequestBody::Directory(DirectoryAsk::Jobs)] {
-            assert!(!is_too_much(&body, WAITING, WATCHING));
+            assert!(!is_refused(&body, MAX_WAITING, MAX_WATCHING));
             let mut admission = Admission::default();
-            assert_eq!((0..=OPERATING).filter(|_| admission.admit(&body).is_ok()).count(), OPERATING);
+            assert_eq!(
+                (0..=MAX_OPERATOR_REQUESTS).filter(|_| admission.admit(&body).is_ok()).count(),
+                MAX_OPERATOR_REQUESTS
+            );
             admission.begin_turn();
             assert!(admission.admit(&body).is_ok());
         }
@@ -140,12 +143,12 @@ mod tests {
     #[test]
     fn watchers_and_other_requests_have_separate_limits() {
         let watch = |wait_ms| read(Query::Changes { rect: rect(), seen: Some(Slot(1)), wait_ms });
-        assert!(!is_too_much(&watch(1), WAITING, WATCHING - 1));
-        assert!(is_too_much(&watch(1), 0, WATCHING));
+        assert!(!is_refused(&watch(1), MAX_WAITING, MAX_WATCHING - 1));
+        assert!(is_refused(&watch(1), 0, MAX_WATCHING));
         let at_once = read(Query::Changes { rect: rect(), seen: None, wait_ms: 1 });
         for other in [watch(0), read(Query::View(rect())), at_once] {
-            assert!(!is_too_much(&other, WAITING - 1, WATCHING));
-            assert!(is_too_much(&other, WAITING, 0));
+            assert!(!is_refused(&other, MAX_WAITING - 1, MAX_WATCHING));
+            assert!(is_refused(&other, MAX_WAITING, 0));
         }
     }
 
@@ -155,21 +158,21 @@ mod tests {
         let host = nodes.host(N1);
         let watch = Query::Changes { rect: rect(), seen: Some(Slot(u64::MAX)), wait_ms: 1_000 };
         let now = at(crate::clock::Mono(3 * SECOND.0));
-        for id in 1..=WAITING as u64 {
+        for id in 1..=MAX_WAITING as u64 {
             let query = if id == 2 { watch.clone() } else { Query::View(rect()) };
             host.handle_request(now, CONN, Request { id, body: read(query) });
         }
-        host.handle_request(now, CONN, Request { id: WAITING as u64 + 1, body: read(Query::View(rect())) });
-        host.handle_request(now, CONN, Request { id: WAITING as u64 + 2, body: read(watch) });
-        nodes.settle();
+        host.handle_request(now, CONN, Request { id: MAX_WAITING as u64 + 1, body: read(Query::View(rect())) });
+        host.handle_request(now, CONN, Request { id: MAX_WAITING as u64 + 2, body: read(watch) });
+        nodes.run_until_idle();
         let by_node = AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: RETRY_AFTER_MS });
         let refused = nodes.answers.iter().filter(|(_, answer)| answer.body == by_node);
         // The replica's own limit refuses others, with another delay.
         let refused: Vec<u64> = refused.map(|(_, answer)| answer.id).collect();
-        assert_eq!(refused, [WAITING as u64 + 1, WAITING as u64 + 2]);
+        assert_eq!(refused, [MAX_WAITING as u64 + 1, MAX_WAITING as u64 + 2]);
         nodes.answers.clear();
-        let id = nodes.look(N1, SHARD, Level::Strong);
-        nodes.settle();
+        let id = nodes.read(N1, SHARD, Level::Strong);
+        nodes.run_until_idle();
         assert!(matches!(nodes.answer(id), Some(AnswerBody::Read { .. })), "the next turn counts anew");
     }
 }

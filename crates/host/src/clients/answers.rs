@@ -6,23 +6,23 @@ use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Refusal};
 
 /// The most buffers in the pool.
-const KEPT: usize = 8;
+const MAX_POOLED: usize = 8;
 /// Larger buffers come from bursts and are not pooled. A usual turn, with some thousands of requests in flight, stays below this;
 /// allocating its buffer anew cost a leader a tenth of its time, mostly in page faults.
-const KEPT_LEN: usize = 8 << 10;
+const MAX_POOLED_LEN: usize = 8 << 10;
 
 #[derive(Debug, Default)]
 pub(crate) struct Answers {
-    of: BTreeMap<ConnId, Vec<Answer>>,
+    by_conn: BTreeMap<ConnId, Vec<Answer>>,
     /// Answers that expire: the connection, the position in its list, and the time.
     until: Vec<(ConnId, usize, Mono)>,
-    spare: Vec<Vec<Answer>>,
+    pool: Vec<Vec<Answer>>,
 }
 
 impl Answers {
     pub fn push(&mut self, conn: ConnId, answer: Answer, until: Option<Mono>) {
-        let spare = &mut self.spare;
-        let list = self.of.entry(conn).or_insert_with(|| spare.pop().unwrap_or_default());
+        let pool = &mut self.pool;
+        let list = self.by_conn.entry(conn).or_insert_with(|| pool.pop().unwrap_or_default());
         self.until.extend(until.map(|until| (conn, list.len(), until)));
         list.push(answer);
     }
@@ -30,25 +30,25 @@ impl Answers {
     /// Takes all answers, which leave at `now`; those that have expired become refusals.
     pub fn take(&mut self, now: Mono) -> Vec<(ConnId, Vec<Answer>)> {
         for (conn, at, _) in self.until.drain(..).filter(|&(_, _, until)| now >= until) {
-            if let Some(answer) = self.of.get_mut(&conn).and_then(|list| list.get_mut(at)) {
+            if let Some(answer) = self.by_conn.get_mut(&conn).and_then(|list| list.get_mut(at)) {
                 answer.body = AnswerBody::Refused(too_late(&answer.body));
             }
         }
-        self.until.shrink_to(KEPT_LEN);
-        std::mem::take(&mut self.of).into_iter().collect()
+        self.until.shrink_to(MAX_POOLED_LEN);
+        std::mem::take(&mut self.by_conn).into_iter().collect()
     }
 
     /// Returns a buffer to the pool.
     pub fn reuse(&mut self, mut list: Vec<Answer>) {
-        if list.capacity() > KEPT_LEN {
+        if list.capacity() > MAX_POOLED_LEN {
             return;
         }
         list.clear();
-        self.spare.push(list);
-        if self.spare.len() > KEPT {
+        self.pool.push(list);
+        if self.pool.len() > MAX_POOLED {
             // The largest buffers are last, and are reused first.
-            self.spare.sort_by_key(Vec::capacity);
-            self.spare.remove(0);
+            self.pool.sort_by_key(Vec::capacity);
+            self.pool.remove(0);
         }
     }
 }
@@ -95,12 +95,12 @@ mod tests {
         let taken = answers.take(Mono(9));
         assert_eq!(taken, [(TWO, vec![answer(2)])], "the reused buffer was cleared");
         assert_eq!(taken[0].1.capacity(), capacity);
-        answers.reuse(Vec::with_capacity(KEPT_LEN + 1));
-        assert_eq!(answers.spare.len(), 0);
-        for length in [5, 300, 7].into_iter().chain(10..10 + KEPT) {
+        answers.reuse(Vec::with_capacity(MAX_POOLED_LEN + 1));
+        assert_eq!(answers.pool.len(), 0);
+        for length in [5, 300, 7].into_iter().chain(10..10 + MAX_POOLED) {
             answers.reuse(Vec::with_capacity(length));
         }
-        let kept: Vec<usize> = answers.spare.iter().map(Vec::capacity).collect();
-        assert_eq!((kept.len(), kept.last(), kept.iter().min()), (KEPT, Some(&300), Some(&11)));
+        let kept: Vec<usize> = answers.pool.iter().map(Vec::capacity).collect();
+        assert_eq!((kept.len(), kept.last(), kept.iter().min()), (MAX_POOLED, Some(&300), Some(&11)));
     }
 }

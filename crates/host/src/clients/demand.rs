@@ -11,42 +11,42 @@ use wire::{Level, Request, RequestBody, Roster};
 
 #[derive(Debug, Default)]
 pub(crate) struct Demand {
-    asked: BTreeMap<(ShardId, NodeId), Asked>,
-    spans: bool,
+    counts: BTreeMap<(ShardId, NodeId), Asked>,
+    is_multi_region: bool,
 }
 
 impl Demand {
-    pub fn hear_roster(&mut self, roster: &Roster) {
+    pub fn note_roster(&mut self, roster: &Roster) {
         let mut regions = roster.nodes.values().map(|location| &location.region);
         let first = regions.next();
-        self.spans = regions.any(|region| Some(region) != first);
+        self.is_multi_region = regions.any(|region| Some(region) != first);
     }
 
     /// Counts the requests of a client whose nearest node is `near`. `leads` is `None` for a shard without a replica here.
     pub fn count(&mut self, near: NodeId, requests: &[Request], leads: impl Fn(ShardId) -> Option<bool>) {
-        if !self.spans {
+        if !self.is_multi_region {
             return;
         }
         for request in requests {
-            let (shard, decides) = match (&request.body, request.body.read()) {
+            let (shard, needs_leader) = match (&request.body, request.body.read()) {
                 (RequestBody::Command { shard, .. }, _) => (*shard, true),
                 (_, Some((shard, _, level))) => (shard, level == Level::Strong),
                 _ => continue,
             };
             match leads(shard) {
-                Some(true) if decides => self.entry(shard, near).decisions += 1,
-                Some(_) if !decides => self.entry(shard, near).looks += 1,
+                Some(true) if needs_leader => self.entry(shard, near).decisions += 1,
+                Some(_) if !needs_leader => self.entry(shard, near).looks += 1,
                 _ => {}
             }
         }
     }
 
     fn entry(&mut self, shard: ShardId, near: NodeId) -> &mut Asked {
-        self.asked.entry((shard, near)).or_insert(Asked { shard, near, decisions: 0, looks: 0 })
+        self.counts.entry((shard, near)).or_insert(Asked { shard, near, decisions: 0, looks: 0 })
     }
 
     pub fn take(&mut self) -> Vec<Asked> {
-        std::mem::take(&mut self.asked).into_values().collect()
+        std::mem::take(&mut self.counts).into_values().collect()
     }
 }
 
@@ -66,15 +66,15 @@ mod tests {
             Request { id: 1, body }
         };
         let mut demand = Demand::default();
-        let asked = [read(Level::Strong), read(Level::Eventual), read(Level::Strong)];
-        demand.count(NodeId(2), &asked, |_| Some(true));
+        let requests = [read(Level::Strong), read(Level::Eventual), read(Level::Strong)];
+        demand.count(NodeId(2), &requests, |_| Some(true));
         assert_eq!(demand.take(), [], "there is one region");
         let location = |region: &str| Location { region: region.to_owned(), ..Location::default() };
         let nodes = [(NodeId(1), location("a")), (NodeId(2), location("b"))].into();
-        demand.hear_roster(&Roster { nodes, ..Roster::default() });
-        demand.count(NodeId(2), &asked, |_| Some(true));
-        demand.count(NodeId(1), &asked, |_| Some(false));
-        demand.count(NodeId(1), &asked, |_| None);
+        demand.note_roster(&Roster { nodes, ..Roster::default() });
+        demand.count(NodeId(2), &requests, |_| Some(true));
+        demand.count(NodeId(1), &requests, |_| Some(false));
+        demand.count(NodeId(1), &requests, |_| None);
         let near = |near, decisions, looks| Asked { shard: ShardId(1), near: NodeId(near), decisions, looks };
         assert_eq!(demand.take(), [near(1, 0, 1), near(2, 2, 1)]);
         assert_eq!(demand.take(), []);

@@ -97,7 +97,7 @@ impl Clients {
     }
 
     pub fn note_roster(&mut self, roster: &Roster) {
-        self.demand.hear_roster(roster);
+        self.demand.note_roster(roster);
     }
 
     pub fn begin_turn(&mut self) {

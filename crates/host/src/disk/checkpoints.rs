@@ -10,25 +10,25 @@ use placement::ShardId;
 use shard::{CheckpointDelta, Replica};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-/// A shard is checkpointed no more often than this: a busy shard changes the same chunks over and over, and each
-/// checkpoint is a durable write.
+/// A busy shard rewrites the same chunks over and over, and each checkpoint is a durable write.
 const MIN_CHECKPOINT_INTERVAL: Micros = Micros::from_secs(1);
 /// The minimum interval is ignored at this multiple of the threshold, to bound the replay after a restart.
-const MUCH: usize = 8;
+const BACKLOG_FACTOR: usize = 8;
 /// This many checkpoints may be in flight whatever their size, so that one is encoded while another is written.
-const LARGE: usize = 2;
+const MIN_IN_FLIGHT: usize = 2;
 /// The most checkpoints in flight. With many shards each delta is small, and a commit for each would be mostly overhead.
-const MANY: usize = 32;
+const MAX_IN_FLIGHT: usize = 32;
 /// The most bytes of log that further checkpoints in flight may cover together, since they are encoded within one turn.
-const BYTES: usize = 1 << 20;
+const MAX_IN_FLIGHT_BYTES: usize = 1 << 20;
 
 /// The checkpoints in flight, with the bytes of log that each covers.
 #[derive(Debug, Default)]
-struct UnderWay(BTreeMap<ShardId, usize>);
+struct InFlight(BTreeMap<ShardId, usize>);
 
-impl UnderWay {
+impl InFlight {
     fn has_room(&self) -> bool {
-        self.0.len() < LARGE || self.0.len() < MANY && self.0.values().sum::<usize>() < BYTES
+        self.0.len() < MIN_IN_FLIGHT
+            || self.0.len() < MAX_IN_FLIGHT && self.0.values().sum::<usize>() < MAX_IN_FLIGHT_BYTES
     }
 }
 
@@ -36,53 +36,55 @@ impl UnderWay {
 pub(crate) struct Checkpoints {
     me: NodeId,
     /// The average number of log bytes after which a shard is due; see [`Checkpoints::threshold`].
-    enough: usize,
+    threshold: usize,
     due: BTreeSet<ShardId>,
     /// The shard at which the next round-robin search starts.
     next: ShardId,
-    cut_at: BTreeMap<ShardId, Mono>,
-    under_way: UnderWay,
+    taken_at: BTreeMap<ShardId, Mono>,
+    in_flight: InFlight,
     /// Deltas that wait for the log write with this id.
     waiting: VecDeque<(u64, ShardId, CheckpointDelta)>,
     ready: Vec<(ShardId, CheckpointDelta)>,
     /// The truncation point of each shard.
     released: BTreeMap<ShardId, Slot>,
     /// Truncations that have yet to be emitted.
-    releases: Vec<(ShardId, Slot)>,
+    truncations: Vec<(ShardId, Slot)>,
 }
 
 impl Checkpoints {
-    pub fn new(me: NodeId, enough: usize) -> Self {
+    pub fn new(me: NodeId, threshold: usize) -> Self {
         Self {
             me,
-            enough,
+            threshold,
             due: BTreeSet::new(),
             next: ShardId(0),
-            cut_at: BTreeMap::new(),
-            under_way: UnderWay::default(),
+            taken_at: BTreeMap::new(),
+            in_flight: InFlight::default(),
             waiting: VecDeque::new(),
             ready: Vec::new(),
             released: BTreeMap::new(),
-            releases: Vec::new(),
+            truncations: Vec::new(),
         }
     }
 
     /// The bytes of log after which `shard` is due: the configured value with a jitter of ±50%. Busy shards fill their logs equally
     /// fast, and if all were checkpointed at once on every node, players would wait for seconds.
-    pub fn enough(&self, shard: ShardId) -> usize {
-        let scattered = (shard.0 ^ self.me.0.rotate_left(16)).wrapping_mul(0x9e37_79b1) >> 26;
-        self.enough.div_ceil(2) + self.enough / 64 * scattered as usize
+    pub fn threshold(&self, shard: ShardId) -> usize {
+        let jitter = (shard.0 ^ self.me.0.rotate_left(16)).wrapping_mul(0x9e37_79b1) >> 26;
+        self.threshold.div_ceil(2) + self.threshold / 64 * jitter as usize
     }
 
-    pub fn want(&mut self, shards: impl IntoIterator<Item = ShardId>) {
+    pub fn request(&mut self, shards: impl IntoIterator<Item = ShardId>) {
         self.due.extend(shards);
     }
 
     /// Checks whether the stepped `replica` is due or may truncate its log. A peer still needs the slots after `needed`.
     pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
-        let (uncut, enough) = (replica.bytes_since_delta(), self.enough(shard));
-        let rested = || self.cut_at.get(&shard).is_none_or(|at| now.since(*at) >= MIN_CHECKPOINT_INTERVAL);
-        if uncut >= enough && (uncut / MUCH >= enough || rested()) || replica.has_unstored_range_change() {
+        let (bytes, threshold) = (replica.bytes_since_delta(), self.threshold(shard));
+        let is_interval_over = || self.taken_at.get(&shard).is_none_or(|at| now.since(*at) >= MIN_CHECKPOINT_INTERVAL);
+        if bytes >= threshold && (bytes / BACKLOG_FACTOR >= threshold || is_interval_over())
+            || replica.has_unstored_range_change()
+        {
             self.due.insert(shard);
         }
         replica.release(false, needed);
@@ -91,13 +93,13 @@ impl Checkpoints {
         debug_assert!(released >= *before, "{shard}: truncation went back from {before:?} to {released:?}");
         if released > *before {
             *before = released;
-            self.releases.push((shard, released));
+            self.truncations.push((shard, released));
         }
     }
 
     /// Takes the deltas of due shards, up to the limits. They wait for the log write `log`, if one is in flight.
     pub fn start(&mut self, now: Mono, replicas: &mut Replicas, log: Option<u64>) {
-        while self.under_way.has_room() {
+        while self.in_flight.has_room() {
             // Round robin: a shard that fills its log fast must not keep the others waiting.
             let next = self.due.range(self.next..).next().or_else(|| self.due.first());
             let Some(&shard) = next else { break };
@@ -105,12 +107,12 @@ impl Checkpoints {
             self.next = ShardId(shard.0.wrapping_add(1));
             let Some(replica) = replicas.get_mut(shard) else { continue };
             let bytes = replica.bytes_since_delta();
-            if let Some(cut) = replica.take_delta() {
-                self.under_way.0.insert(shard, bytes);
-                self.cut_at.insert(shard, now);
+            if let Some(delta) = replica.take_delta() {
+                self.in_flight.0.insert(shard, bytes);
+                self.taken_at.insert(shard, now);
                 match log {
-                    Some(write) => self.waiting.push_back((write, shard, cut)),
-                    None => self.ready.push((shard, cut)),
+                    Some(write) => self.waiting.push_back((write, shard, delta)),
+                    None => self.ready.push((shard, delta)),
                 }
             }
         }
@@ -118,8 +120,8 @@ impl Checkpoints {
 
     /// Write `id` and all writes before it are durable.
     pub fn note_written(&mut self, id: u64) {
-        while let Some((_, shard, cut)) = self.waiting.pop_front_if(|(write, ..)| *write <= id) {
-            self.ready.push((shard, cut));
+        while let Some((_, shard, delta)) = self.waiting.pop_front_if(|(write, ..)| *write <= id) {
+            self.ready.push((shard, delta));
         }
     }
 
@@ -127,16 +129,16 @@ impl Checkpoints {
         std::mem::take(&mut self.ready)
     }
 
-    pub fn take_releases(&mut self) -> Vec<(ShardId, Slot)> {
-        std::mem::take(&mut self.releases)
+    pub fn take_truncations(&mut self) -> Vec<(ShardId, Slot)> {
+        std::mem::take(&mut self.truncations)
     }
 
     pub fn done(&mut self, shard: ShardId) {
-        self.under_way.0.remove(&shard);
+        self.in_flight.0.remove(&shard);
     }
 
     pub fn len(&self) -> usize {
-        self.under_way.0.len()
+        self.in_flight.0.len()
     }
 
     pub fn is_busy(&self) -> bool {
@@ -146,7 +148,7 @@ impl Checkpoints {
     /// Also drops a delta that was not emitted yet, since it would be written after the shard's data is deleted.
     pub fn forget(&mut self, shard: ShardId) {
         self.due.remove(&shard);
-        self.cut_at.remove(&shard);
+        self.taken_at.remove(&shard);
         self.released.remove(&shard);
         let before = self.waiting.len() + self.ready.len();
         self.waiting.retain(|(_, of, _)| *of != shard);
@@ -158,8 +160,8 @@ impl Checkpoints {
 
     /// Truncates the whole log of `shard`, whose checkpoint has been durably deleted. In the other order, a crash could leave a gap
     /// between the checkpoint and the log.
-    pub fn release_all(&mut self, shard: ShardId) {
-        self.releases.push((shard, Slot(u64::MAX - 1)));
+    pub fn truncate_all(&mut self, shard: ShardId) {
+        self.truncations.push((shard, Slot(u64::MAX - 1)));
     }
 }
 
@@ -171,7 +173,7 @@ mod tests {
     fn thresholds_are_jittered_around_the_configured_value() {
         let due = |node| {
             let checkpoints = Checkpoints::new(NodeId(node), 1_000_000);
-            (1..=64).map(|shard| checkpoints.enough(ShardId(shard))).collect::<Vec<usize>>()
+            (1..=64).map(|shard| checkpoints.threshold(ShardId(shard))).collect::<Vec<usize>>()
         };
         let [here, there] = [due(1), due(2)];
         assert!(here.iter().all(|bytes| (500_000..1_500_000).contains(bytes)));
@@ -186,16 +188,18 @@ mod tests {
 
     #[test]
     fn two_large_or_many_small_checkpoints_are_in_flight() {
-        for (bytes, expected) in [(8 << 20, 2), (BYTES / 2, 2), (BYTES / 8, 8), (100, MANY)] {
-            let mut under_way = UnderWay::default();
+        for (bytes, expected) in
+            [(8 << 20, 2), (MAX_IN_FLIGHT_BYTES / 2, 2), (MAX_IN_FLIGHT_BYTES / 8, 8), (100, MAX_IN_FLIGHT)]
+        {
+            let mut in_flight = InFlight::default();
             let mut shard = ShardId(0);
-            while under_way.has_room() {
+            while in_flight.has_room() {
                 shard = ShardId(shard.0 + 1);
-                under_way.0.insert(shard, bytes);
+                in_flight.0.insert(shard, bytes);
             }
-            assert_eq!(under_way.0.len(), expected, "{bytes} bytes each");
-            under_way.0.remove(&shard);
-            assert!(under_way.has_room());
+            assert_eq!(in_flight.0.len(), expected, "{bytes} bytes each");
+            in_flight.0.remove(&shard);
+            assert!(in_flight.has_room());
         }
     }
 }

@@ -9,23 +9,23 @@ const MAX_LOADS: usize = 1_024;
 #[derive(Debug, Default)]
 pub(crate) struct ChunkLoads {
     waiting: VecDeque<(ShardId, ChunkId)>,
-    under_way: usize,
+    in_flight: usize,
 }
 
 impl ChunkLoads {
-    pub fn want(&mut self, shard: ShardId, chunk: ChunkId) {
+    pub fn request(&mut self, shard: ShardId, chunk: ChunkId) {
         self.waiting.push_back((shard, chunk));
     }
 
     /// Takes the next chunks to read, in arrival order.
     pub fn begin(&mut self) -> Vec<(ShardId, ChunkId)> {
-        let begun = self.waiting.len().min(MAX_LOADS - self.under_way);
-        self.under_way += begun;
+        let begun = self.waiting.len().min(MAX_LOADS - self.in_flight);
+        self.in_flight += begun;
         self.waiting.drain(..begun).collect()
     }
 
     pub fn done(&mut self) {
-        self.under_way = self.under_way.saturating_sub(1);
+        self.in_flight = self.in_flight.saturating_sub(1);
     }
 }
 
@@ -38,7 +38,7 @@ mod tests {
         let chunk = |nth: usize| ChunkId::new(u32::try_from(nth).expect("small"), 0).expect("in the world");
         let mut loads = ChunkLoads::default();
         for nth in 0..2_000 {
-            loads.want(ShardId(1), chunk(nth));
+            loads.request(ShardId(1), chunk(nth));
         }
         assert_eq!(loads.begin().len(), MAX_LOADS);
         assert_eq!(loads.begin(), []);

@@ -7,7 +7,7 @@ use shard::Replica;
 use std::collections::BTreeSet;
 
 /// The most replicas that evict chunks in one turn.
-const ASKED_AT_ONCE: usize = 8;
+const EVICTORS_PER_TURN: usize = 8;
 
 #[derive(Debug)]
 pub(crate) struct Memory {
@@ -16,18 +16,18 @@ pub(crate) struct Memory {
     /// The round-robin cursor.
     next: ShardId,
     /// The replicas that evict chunks in this turn.
-    asked: BTreeSet<ShardId>,
+    selected: BTreeSet<ShardId>,
     evicted: u64,
 }
 
 impl Memory {
     pub fn new(budget: usize) -> Self {
-        Self { budget, bytes: Tally::default(), next: ShardId(0), asked: BTreeSet::new(), evicted: 0 }
+        Self { budget, bytes: Tally::default(), next: ShardId(0), selected: BTreeSet::new(), evicted: 0 }
     }
 
     pub fn forget(&mut self, shard: ShardId) {
-        self.bytes.note(shard, 0);
-        self.asked.remove(&shard);
+        self.bytes.set(shard, 0);
+        self.selected.remove(&shard);
     }
 
     /// The memory that the chunks of all replicas take, in bytes.
@@ -52,28 +52,28 @@ impl Memory {
 
     /// If the budget is exceeded, selects the replicas that evict after their step. Evicting any earlier could drop chunks that a
     /// pending batch or read has loaded, because the step is what pins them.
-    pub fn choose(&mut self, replicas: &mut Replicas) {
+    pub fn select_evictors(&mut self, replicas: &mut Replicas) {
         if self.excess() == 0 {
             return;
         }
-        for _ in 0..ASKED_AT_ONCE.min(self.bytes.len()) {
+        for _ in 0..EVICTORS_PER_TURN.min(self.bytes.len()) {
             let Some(shard) = self.next() else { return };
-            self.asked.insert(shard);
+            self.selected.insert(shard);
             replicas.wake([shard]);
         }
     }
 
     /// Lets a selected replica evict. Returns whether it needs a checkpoint first, because only durable chunks can be evicted.
     pub fn note_step(&mut self, shard: ShardId, replica: &mut Replica) -> bool {
-        let asked = self.asked.remove(&shard);
+        let selected = self.selected.remove(&shard);
         let excess = self.excess();
         let mut wants_checkpoint = false;
-        if asked && excess > 0 {
+        if selected && excess > 0 {
             let evicted = replica.evict_cold(excess);
             self.evicted += evicted as u64;
             wants_checkpoint = evicted == 0 && replica.applied() > replica.checkpointed();
         }
-        self.bytes.note(shard, replica.chunk_bytes());
+        self.bytes.set(shard, replica.chunk_bytes());
         wants_checkpoint
     }
 }
@@ -86,7 +86,7 @@ mod tests {
     fn replicas_with_chunks_are_selected_round_robin() {
         let mut memory = Memory::new(100);
         for (shard, bytes) in [(1, 40), (5, 60), (7, 5)] {
-            memory.bytes.note(ShardId(shard), bytes);
+            memory.bytes.set(ShardId(shard), bytes);
         }
         assert_eq!(memory.excess(), 5);
         let turns: Vec<u32> = std::iter::from_fn(|| memory.next()).take(4).map(|shard| shard.0).collect();

@@ -73,7 +73,7 @@ impl Disk {
 
     /// Voids the earlier records of `shard`. Returns the id of the write that makes this durable.
     pub fn retire(&mut self, shard: ShardId) -> u64 {
-        self.writes.mark(shard, Record::Retire)
+        self.writes.append(shard, Record::Retire)
     }
 
     /// Sends a message once this turn's write is durable.
@@ -97,15 +97,15 @@ impl Disk {
     }
 
     pub fn load(&mut self, shard: ShardId, chunk: ChunkId) {
-        self.loads.want(shard, chunk);
+        self.loads.request(shard, chunk);
     }
 
     pub fn handle_loaded(&mut self) {
         self.loads.done();
     }
 
-    pub fn want_checkpoints(&mut self, shards: impl IntoIterator<Item = ShardId>) {
-        self.checkpoints.want(shards);
+    pub fn request_checkpoints(&mut self, shards: impl IntoIterator<Item = ShardId>) {
+        self.checkpoints.request(shards);
     }
 
     pub fn handle_checkpointed(&mut self, shard: ShardId) {
@@ -114,7 +114,7 @@ impl Disk {
 
     /// The checkpoint of `shard` has been durably deleted, so its whole log may go.
     pub fn handle_deleted(&mut self, shard: ShardId) {
-        self.checkpoints.release_all(shard);
+        self.checkpoints.truncate_all(shard);
     }
 
     /// The replica of `shard` is gone.
@@ -124,14 +124,14 @@ impl Disk {
     }
 
     pub fn begin_turn(&mut self, replicas: &mut Replicas) {
-        self.memory.choose(replicas);
+        self.memory.select_evictors(replicas);
     }
 
     /// `replica` has been stepped. A peer that fetches a snapshot needs the log after slot `needed`.
     pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
         self.checkpoints.note_step(now, shard, replica, needed);
         if self.memory.note_step(shard, replica) {
-            self.checkpoints.want([shard]);
+            self.checkpoints.request([shard]);
         }
     }
 
@@ -140,7 +140,7 @@ impl Disk {
         let write = self.writes.close(now, outbox);
         outbox.emit_all(write.map(Effect::Write));
         self.checkpoints.start(now, replicas, self.writes.last());
-        let (truncations, deltas) = (self.checkpoints.take_releases(), self.checkpoints.take_ready());
+        let (truncations, deltas) = (self.checkpoints.take_truncations(), self.checkpoints.take_ready());
         outbox.emit_all(truncations.into_iter().map(|(shard, slot)| Effect::Truncate(shard, slot)));
         outbox.emit_all(self.loads.begin().into_iter().map(|(shard, chunk)| Effect::LoadChunk(shard, chunk)));
         outbox.emit_all(deltas.into_iter().map(|(shard, delta)| Effect::Checkpoint(shard, delta)));

@@ -19,7 +19,7 @@ type Tokens = BTreeMap<ShardId, Token>;
 type Held = Vec<(NodeId, PeerMessage)>;
 
 #[derive(Debug)]
-struct Writing {
+struct InFlight {
     id: u64,
     since: Mono,
     tokens: Tokens,
@@ -30,9 +30,9 @@ struct Writing {
 
 #[derive(Debug)]
 pub(crate) struct Writes {
-    /// A disk that has not finished a write after this long counts as stuck.
-    patience: Micros,
-    under_way: VecDeque<Writing>,
+    /// A write that takes longer than this marks the disk as stuck.
+    timeout: Micros,
+    in_flight: VecDeque<InFlight>,
     /// The records that this turn adds.
     records: Vec<(ShardId, Record)>,
     tokens: Tokens,
@@ -43,9 +43,9 @@ pub(crate) struct Writes {
 }
 
 impl Writes {
-    pub fn new(patience: Micros) -> Self {
-        let (under_way, records, tokens, held) = Default::default();
-        Self { patience, under_way, records, tokens, held, next: 1, full: false }
+    pub fn new(timeout: Micros) -> Self {
+        let (in_flight, records, tokens, held) = Default::default();
+        Self { timeout, in_flight, records, tokens, held, next: 1, full: false }
     }
 
     /// Adds a record of `shard`, whose replica waits for `token`.
@@ -55,7 +55,7 @@ impl Writes {
     }
 
     /// Adds a record that no replica waits for. Returns the id of its write.
-    pub fn mark(&mut self, shard: ShardId, record: Record) -> u64 {
+    pub fn append(&mut self, shard: ShardId, record: Record) -> u64 {
         self.records.push((shard, record));
         self.next
     }
@@ -69,7 +69,7 @@ impl Writes {
     pub fn close(&mut self, now: Mono, outbox: &mut Outbox) -> Option<Write> {
         let held = std::mem::take(&mut self.held);
         if self.records.is_empty() {
-            match self.under_way.back_mut() {
+            match self.in_flight.back_mut() {
                 Some(writing) => held.into_iter().for_each(|message| writing.hold(message)),
                 None => held.into_iter().for_each(|(to, message)| outbox.send(to, message)),
             }
@@ -77,7 +77,7 @@ impl Writes {
         }
         let id = self.next;
         self.next += 1;
-        self.under_way.push_back(Writing {
+        self.in_flight.push_back(InFlight {
             id,
             since: now,
             tokens: std::mem::take(&mut self.tokens),
@@ -90,16 +90,16 @@ impl Writes {
     /// Takes the tokens and the held messages of the oldest write up to `id`, which is durable.
     pub fn finish(&mut self, id: u64) -> Option<(Tokens, Held)> {
         debug_assert!(id < self.next, "write {id} was never begun");
-        self.under_way.pop_front_if(|writing| writing.id <= id).map(|writing| (writing.tokens, writing.held))
+        self.in_flight.pop_front_if(|writing| writing.id <= id).map(|writing| (writing.tokens, writing.held))
     }
 
     /// The id of the last write in flight.
     pub fn last(&self) -> Option<u64> {
-        self.under_way.back().map(|writing| writing.id)
+        self.in_flight.back().map(|writing| writing.id)
     }
 
     pub fn len(&self) -> usize {
-        self.under_way.len()
+        self.in_flight.len()
     }
 
     pub fn is_behind(&self) -> bool {
@@ -113,7 +113,7 @@ impl Writes {
 
     /// When the disk will count as stuck.
     pub fn stuck_at(&self) -> Option<Mono> {
-        self.under_way.front().map(|writing| writing.since.plus(self.patience))
+        self.in_flight.front().map(|writing| writing.since.plus(self.timeout))
     }
 
     pub fn is_full(&self) -> bool {
@@ -125,7 +125,7 @@ impl Writes {
     }
 }
 
-impl Writing {
+impl InFlight {
     /// Holds a message. A newer acknowledgement replaces an older one, so that the queue behind a stuck disk stays bounded.
     fn hold(&mut self, (to, message): (NodeId, PeerMessage)) {
         let held = &mut self.held;
@@ -162,7 +162,7 @@ mod tests {
         let message = Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO };
         let refuse = PeerMessage::Paxos { shard: ShardId(7), configuration: 0, message };
         let held = vec![(NodeId(1), ack(7, 1))];
-        let mut writing = Writing { id: 1, since: Mono(0), tokens: BTreeMap::new(), held, acks: None };
+        let mut writing = InFlight { id: 1, since: Mono(0), tokens: BTreeMap::new(), held, acks: None };
         for message in [refuse.clone(), ack(7, 2), refuse.clone()] {
             writing.hold((NodeId(1), message));
         }

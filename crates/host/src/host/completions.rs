@@ -21,7 +21,7 @@ impl Host {
     }
 
     /// The node's log is durable up to this position.
-    pub fn handle_reached(&mut self, reached: u64) {
+    pub fn handle_log_reached(&mut self, reached: u64) {
         self.cluster.handle_log_reached(reached);
     }
 
@@ -59,21 +59,21 @@ impl Host {
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
     pub fn handle_part_read(&mut self, read: &PartRead, found: Option<PartOf>) {
-        self.snapshots.note_read(read, found, &mut self.outbox);
+        self.snapshots.handle_part_read(read, found, &mut self.outbox);
     }
 
     /// A part of a snapshot is stored. If it does not fit the earlier parts, the transfer starts over.
     pub fn handle_staged(&mut self, shard: ShardId, fits: bool) {
-        self.snapshots.note_staged(shard, fits, &mut self.replicas);
+        self.snapshots.handle_staged(shard, fits, &mut self.replicas);
     }
 
     /// A whole snapshot is durably in place, with this state; `None` if the store refused it as too old.
     pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>) {
-        self.snapshots.note_installed(shard, restored, &mut self.replicas);
+        self.snapshots.handle_installed(shard, restored, &mut self.replicas);
     }
 
     /// These joins and departures are durable.
-    pub fn handle_moved(&mut self, memberships: &[(ShardId, Membership)]) {
+    pub fn handle_memberships_stored(&mut self, memberships: &[(ShardId, Membership)]) {
         let (membership, mut cx) = self.membership();
         membership.handle_stored(memberships, &mut cx);
     }
@@ -113,7 +113,7 @@ impl Host {
     /// the log is `pressed` for space, it is truncated anyway, and a peer that lacks those slots must fetch a snapshot.
     pub fn handle_laggard(&mut self, shard: ShardId, through: Slot, pressed: bool) {
         if self.replicas.get(shard).is_some_and(|replica| replica.checkpointed() < through) {
-            self.disk.want_checkpoints([shard]);
+            self.disk.request_checkpoints([shard]);
         } else if pressed && let Some(replica) = self.replicas.touch(shard) {
             replica.release(true, None);
         }
@@ -121,6 +121,6 @@ impl Host {
 
     /// Checkpoints every shard that has changed, so that the start after a clean stop is short.
     pub fn checkpoint_all(&mut self) {
-        self.disk.want_checkpoints(self.replicas.ids());
+        self.disk.request_checkpoints(self.replicas.ids());
     }
 }

@@ -116,7 +116,7 @@ impl Host {
     fn follow_read_levels(&mut self) {
         let book =
             self.cluster.roster().record.policy.book.clone().or_else(|| self.cluster.policy_files().of_majority().book);
-        self.routing.follow_reads(book.unwrap_or_default(), self.cluster.founding().shards);
+        self.routing.set_read_levels(book.unwrap_or_default(), self.cluster.founding().shards);
     }
 
     /// Wakes the leaders whose logs are below the cluster's feature level or rules.

@@ -60,10 +60,10 @@ impl Host {
             }
 
             PeerMessage::Pay { from: payer, to, payment } => {
-                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment })
+                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment });
             }
             PeerMessage::Paid { to, bucket, player, seq } => {
-                self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq })
+                self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq });
             }
             PeerMessage::Errand { home, to, errand } => {
                 self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand });
@@ -79,7 +79,7 @@ impl Host {
                 let (sent, changes) = cluster.handle_probe_answer(now.mono, from, &answer);
                 if let Some(sent) = sent {
                     leadership.handle_probe_answer(from, sent, &answer, replicas);
-                    replicas.wake(self.schedule.awaiting());
+                    replicas.wake(self.schedule.awaiting_proof());
                 }
                 self.handle_liveness(now.mono, &changes);
             }
@@ -91,20 +91,20 @@ impl Host {
             PeerMessage::MembersHeard { shard, number, boot } => {
                 // A node forgets the members when it restarts.
                 if cluster.detector().boot(from) == Some(boot) {
-                    self.routing.was_heard(from, shard, number);
+                    self.routing.handle_announcement_ack(from, shard, number);
                 }
             }
 
             PeerMessage::Pull { shard, slot, after } => {
-                snapshots.asked(
+                snapshots.handle_pull(
                     now.mono,
                     PartRead { shard, to: from, slot, after },
                     replicas.get(shard).is_some(),
                     outbox,
                 );
             }
-            PeerMessage::Part(part) => snapshots.hear_part(now.mono, from, *part, replicas),
-            PeerMessage::NoPart { shard, slot } => snapshots.hear_no_part(now.mono, from, (shard, slot), replicas),
+            PeerMessage::Part(part) => snapshots.handle_part(now.mono, from, *part, replicas),
+            PeerMessage::NoPart { shard, slot } => snapshots.handle_no_part(now.mono, from, (shard, slot), replicas),
 
             PeerMessage::Introduction(introduction) => {
                 if cluster.handle_introduction(now.mono, (from, sender.incarnation), *introduction, outbox) {

@@ -79,7 +79,7 @@ impl Host {
                 let state = led_directory(&self.routing, &self.replicas);
                 match self.controller.handle_request(now.mono, &self.cluster, self.routing.map(), state, ask) {
                     Ok(Reply::Propose(order)) => {
-                        self.replicas.touch(self.routing.directory_shard())?.handle_order(Some(origin), order)
+                        self.replicas.touch(self.routing.directory_shard())?.handle_order(Some(origin), order);
                     }
                     Ok(Reply::Answer(answer)) => return Some(AnswerBody::Directory(Box::new(answer))),
                     Err(refusal) => return Some(AnswerBody::Refused(refusal)),
@@ -174,7 +174,7 @@ impl Host {
                 && replica.paxos().inherited().is_some_and(|slot| slot <= replica.applied())
                 && self.leadership.lease_until(shard, replica).is_some_and(|until| until > now);
             if let Some(holdings) =
-                replica.state().game().filter(|_| is_current).and_then(|game| game.settled_holdings(player))
+                replica.state().game().filter(|_| is_current).and_then(|game| game.committed_holdings(player))
             {
                 found.holdings.fields += holdings.fields;
                 found.holdings.pending.0 += holdings.pending.0;

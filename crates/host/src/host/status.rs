@@ -10,7 +10,7 @@ use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{PeerRefusal, Receipt, UpgradeReport};
 
-/// How long clients wait for a node that does not know for certain how the cluster was founded.
+/// How long the greeting of clients waits for the founding to become certain.
 const FOUNDING_WAIT: Micros = Micros::from_secs(10);
 
 /// The state of a node at one moment.
@@ -31,7 +31,7 @@ pub struct NodeStatus {
     /// Whether this node differs from the majority in the policies of `world.toml`, and in `replace_after_s` of `live.toml`.
     pub files_differ: [bool; 2],
     /// How many of the replicas have a member that is unreachable, or whose votes do not count.
-    pub short: usize,
+    pub degraded: usize,
     /// How many of the leaders have a lease.
     pub leases: usize,
     /// How many of the replicas have no vote.
@@ -39,7 +39,7 @@ pub struct NodeStatus {
     /// Log writes in progress.
     pub writes: usize,
     /// Checkpoints in progress.
-    pub cuts: usize,
+    pub checkpoints: usize,
     /// The memory that chunks take, in bytes.
     pub chunk_bytes: usize,
     /// Chunks evicted since the start.
@@ -69,8 +69,8 @@ pub struct PeerStatus {
     pub round_trip: Option<Micros>,
     /// Its greatest lag in any shard that this node leads, in slots.
     pub lag: u64,
-    /// The remaining time of its lease grant to this node, in microseconds.
-    pub support: Micros,
+    /// The remaining time of its lease grant to this node.
+    pub lease_grant: Micros,
 }
 
 /// The state of one replica.
@@ -98,7 +98,7 @@ pub struct ReplicaStatus {
     pub waiting_reads: usize,
     /// Watchers waiting for a change.
     pub watchers: usize,
-    /// The remaining time of its lease, in microseconds; 0 without one.
+    /// The remaining time of its lease; zero without one.
     pub lease: Micros,
     /// How many slots its slowest voter lacks, if it leads.
     pub lag: u64,
@@ -132,12 +132,12 @@ impl Host {
     pub fn without_quorum(&self) -> usize {
         let is_lost = |shard: &ShardId| {
             self.replicas.get(*shard).map(|replica| replica.paxos().configuration()).is_some_and(|configuration| {
-                let is_there = |node| {
+                let can_vote = |node| {
                     node == self.cluster.me()
                         || self.heard().contains(&node) && !self.cluster.has_stale_incarnation(configuration, node)
                 };
-                !configuration.quorum.accept_quorum_where(is_there)
-                    || !configuration.quorum.prepare_quorum_where(is_there)
+                !configuration.quorum.accept_quorum_where(can_vote)
+                    || !configuration.quorum.prepare_quorum_where(can_vote)
             })
         };
         self.leadership.timers().waiting().filter(is_lost).count()
@@ -174,13 +174,13 @@ impl Host {
     }
 
     /// Whether the last turn's read budget ran out, so that the next turn should follow at once.
-    pub fn is_cut_short(&self) -> bool {
-        self.schedule.is_cut_short()
+    pub fn is_over_read_budget(&self) -> bool {
+        self.schedule.is_over_read_budget()
     }
 
     /// A shard with unacknowledged messages; an idle cluster has none.
-    pub fn restless(&self) -> Option<ShardId> {
-        self.schedule.restless()
+    pub fn retrying_shard(&self) -> Option<ShardId> {
+        self.schedule.retrying_shard()
     }
 
     /// Whether checkpoints are being written or are due.
@@ -352,7 +352,7 @@ impl Host {
         let shards: Vec<ReplicaStatus> =
             self.replicas.iter().map(|(shard, replica)| self.replica_status(now, shard, replica)).collect();
         let stands_by = |replica: &Replica| !replica.paxos().quorum().voters().contains(&self.cluster.me());
-        let is_short = |replica: &Replica| {
+        let is_degraded = |replica: &Replica| {
             let mut others = replica.paxos().configuration().members().filter(|&member| member != self.cluster.me());
             others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
@@ -367,11 +367,11 @@ impl Host {
             unmet: self.controller.unmet().by_requirement().map(|(_, shards)| shards.len()),
             files_differ: file_groups
                 .map(|groups| groups.first().is_some_and(|most| !most.contains(&self.cluster.me()))),
-            short: self.replicas.iter().filter(|(_, replica)| is_short(replica)).count(),
+            degraded: self.replicas.iter().filter(|(_, replica)| is_degraded(replica)).count(),
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
             writes: self.disk.writes().len(),
-            cuts: self.disk.checkpoints().len(),
+            checkpoints: self.disk.checkpoints().len(),
             chunk_bytes: self.disk.memory().total(),
             evicted: self.disk.memory().evicted(),
             disk_full: self.is_disk_full(),
@@ -390,7 +390,11 @@ impl Host {
             heard: self.cluster.detector().is_reachable(now.mono, node),
             round_trip: self.cluster.detector().round_trip(node),
             lag: led.filter_map(|replica| replica.paxos().lag(node)).max().unwrap_or(0),
-            support: self.leadership.grants().received(node).map_or(Micros::ZERO, |(_, until)| until.since(now.mono)),
+            lease_grant: self
+                .leadership
+                .grants()
+                .received(node)
+                .map_or(Micros::ZERO, |(_, until)| until.since(now.mono)),
         }
     }
 

@@ -37,10 +37,10 @@ impl Host {
 fn three_nodes_elect_leaders_serve_and_become_idle() {
     let mut nodes = Nodes::serving(3, 4);
     let leader = nodes.leader(SHARD).unwrap();
-    let (register, look) = (nodes.register(leader, SHARD), nodes.look(leader, SHARD, Level::Strong));
-    nodes.settle();
+    let (register, read) = (nodes.register(leader, SHARD), nodes.read(leader, SHARD, Level::Strong));
+    nodes.run_until_idle();
     assert!(matches!(nodes.answer(register), Some(AnswerBody::Applied { .. })), "{:?}", nodes.answers);
-    assert!(matches!(nodes.answer(look), Some(AnswerBody::Read { .. })), "{:?}", nodes.answers);
+    assert!(matches!(nodes.answer(read), Some(AnswerBody::Read { .. })), "{:?}", nodes.answers);
     let leads: Vec<usize> = nodes.hosts.iter().map(Host::leads).collect();
     assert_eq!((leads.iter().sum::<usize>(), nodes.hosts[0].leaderless()), (4, 0), "{leads:?}");
     assert_eq!(nodes.host(N1).replicas().count(), 4);
@@ -57,55 +57,55 @@ fn elected() -> (Nodes, NodeId, NodeId) {
 /// The same, between two rounds of probes.
 fn one_shard() -> (Nodes, NodeId, NodeId) {
     let (mut nodes, leader, follower) = elected();
-    nodes.pass(100 * MS);
+    nodes.advance(100 * MS);
     (nodes, leader, follower)
 }
 
 #[test]
 fn unacknowledged_messages_are_retried_at_the_probe_interval() {
     let (mut nodes, leader, _) = one_shard();
-    nodes.cut_off = [N1, N2, N3].into();
+    nodes.partitioned = [N1, N2, N3].into();
     let asked = nodes.now;
     nodes.register(leader, SHARD);
-    nodes.pass(150 * MS);
-    assert_eq!(nodes.host(leader).restless(), Some(SHARD));
+    nodes.advance(150 * MS);
+    assert_eq!(nodes.host(leader).retrying_shard(), Some(SHARD));
     assert_eq!(nodes.host(leader).next_tick(), asked.plus(250 * MS));
-    nodes.cut_off.clear();
-    nodes.pass(100 * MS - Micros(1));
-    assert!(nodes.host(leader).restless().is_some());
-    nodes.pass(SECOND);
-    assert_eq!((nodes.host(leader).restless(), nodes.answer(1).is_some()), (None, true));
+    nodes.partitioned.clear();
+    nodes.advance(100 * MS - Micros(1));
+    assert!(nodes.host(leader).retrying_shard().is_some());
+    nodes.advance(SECOND);
+    assert_eq!((nodes.host(leader).retrying_shard(), nodes.answer(1).is_some()), (None, true));
 }
 
 #[test]
 fn a_watermark_is_flushed_if_no_accept_carries_it() {
     let (mut nodes, leader, follower) = one_shard();
     nodes.register(leader, SHARD);
-    nodes.settle();
+    nodes.run_until_idle();
     let slot = nodes.replica(leader).applied();
     assert_eq!(nodes.replica(follower).applied(), slot.prev());
     assert_eq!(nodes.host(leader).next_tick(), nodes.now.plus(5 * MS));
-    nodes.pass(5 * MS - Micros(1));
+    nodes.advance(5 * MS - Micros(1));
     assert_eq!(nodes.replica(follower).applied(), slot.prev());
-    nodes.pass(Micros(1));
+    nodes.advance(Micros(1));
     assert_eq!(nodes.replica(follower).applied(), slot);
 }
 
 #[test]
 fn waiting_reads_and_watchers_set_timers() {
     let (mut nodes, leader, follower) = one_shard();
-    nodes.cut_off = [leader].into();
-    let bounded = nodes.look(follower, SHARD, Level::Bounded(1));
-    nodes.settle();
+    nodes.partitioned = [leader].into();
+    let bounded = nodes.read(follower, SHARD, Level::Bounded(1));
+    nodes.run_until_idle();
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS));
     let early = at(nodes.now.plus(10 * MS));
     nodes.host(follower).handle_tick(early);
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "an early tick does not move the timer");
-    nodes.pass(25 * MS);
+    nodes.advance(25 * MS);
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(25 * MS), "the read still waits");
-    nodes.pass(225 * MS - Micros(1));
+    nodes.advance(225 * MS - Micros(1));
     assert_eq!(nodes.answer(bounded), None);
-    nodes.pass(Micros(1));
+    nodes.advance(Micros(1));
     assert!(matches!(nodes.answer(bounded), Some(AnswerBody::Refused(_))), "{:?}", nodes.answers);
 
     let (mut nodes, _, follower) = one_shard();
@@ -113,9 +113,9 @@ fn waiting_reads_and_watchers_set_timers() {
     let query = Query::Changes { rect, seen: Some(nodes.replica(follower).applied()), wait_ms: 40 };
     let read = RequestBody::Read { shard: SHARD, query, level: Level::Eventual, after: Slot::ZERO, past: Vec::new() };
     let watch = nodes.ask(follower, read);
-    nodes.settle();
+    nodes.run_until_idle();
     assert_eq!(nodes.host(follower).next_tick(), nodes.now.plus(40 * MS));
-    nodes.pass(40 * MS);
+    nodes.advance(40 * MS);
     assert!(matches!(nodes.answer(watch), Some(AnswerBody::Read { .. })), "{:?}", nodes.answers);
 }
 
@@ -124,38 +124,38 @@ fn a_leader_with_a_stuck_disk_steps_down() {
     let (mut nodes, leader, _) = one_shard();
     nodes.stuck = [leader].into();
     nodes.register(leader, SHARD);
-    nodes.settle();
+    nodes.run_until_idle();
     let since = nodes.now;
-    nodes.pass(SECOND - Micros(1));
+    nodes.advance(SECOND - Micros(1));
     assert_eq!((nodes.host(leader).leads(), nodes.host(leader).next_tick()), (1, since.plus(SECOND)));
-    nodes.pass(Micros(1));
+    nodes.advance(Micros(1));
     assert_eq!(nodes.host(leader).leads(), 0);
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     assert!(nodes.leader(SHARD).is_some_and(|next| next != leader));
 }
 
 #[test]
 fn a_shard_that_pins_old_log_is_checkpointed_and_under_pressure_leaves_lagging_replicas_behind() {
     let (mut nodes, leader, follower) = one_shard();
-    nodes.cut_off = [follower].into();
+    nodes.partitioned = [follower].into();
     nodes.register(leader, SHARD);
-    nodes.settle();
+    nodes.run_until_idle();
     let applied = nodes.replica(leader).applied();
-    let told = |nodes: &mut Nodes, pressed| {
-        nodes.told.clear();
+    let effects = |nodes: &mut Nodes, pressed| {
+        nodes.turns.clear();
         nodes.host(leader).handle_laggard(SHARD, applied, pressed);
-        nodes.settle();
+        nodes.run_until_idle();
 
-        let (mut cuts, mut releases) = (Vec::new(), Vec::new());
+        let (mut checkpoints, mut truncations) = (Vec::new(), Vec::new());
         for turn in nodes.turns_of(leader) {
-            cuts.extend(turn.cuts.iter().map(|(_, cut)| cut.slot));
-            releases.extend(turn.releases.iter().map(|(_, slot)| *slot));
+            checkpoints.extend(turn.checkpoints.iter().map(|(_, delta)| delta.slot));
+            truncations.extend(turn.truncations.iter().map(|(_, slot)| *slot));
         }
-        (cuts, releases)
+        (checkpoints, truncations)
     };
-    assert_eq!(told(&mut nodes, true), (vec![applied], vec![]), "what is not in a checkpoint stays");
-    assert_eq!(told(&mut nodes, false), (vec![], vec![]), "the partitioned follower lacks the slot");
-    assert_eq!(told(&mut nodes, true), (vec![], vec![applied]));
+    assert_eq!(effects(&mut nodes, true), (vec![applied], vec![]), "what is not in a checkpoint stays");
+    assert_eq!(effects(&mut nodes, false), (vec![], vec![]), "the partitioned follower lacks the slot");
+    assert_eq!(effects(&mut nodes, true), (vec![], vec![applied]));
 }
 
 #[test]
@@ -163,33 +163,33 @@ fn a_node_with_a_full_disk_rejects_writes_but_serves_reads() {
     let (mut nodes, leader, _) = one_shard();
     nodes.set_disk_full(leader, true);
     assert!(nodes.host(leader).is_disk_full() && !nodes.host(leader).is_ready());
-    nodes.pass(3 * SECOND);
+    nodes.advance(3 * SECOND);
     let next = nodes.leader(SHARD).unwrap();
     assert!(next != leader && nodes.host(next).heard().contains(&leader), "it still answers probes");
     let before = nodes.replica(leader).applied();
     nodes.register(next, SHARD);
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     assert!(
         nodes.replica(next).applied() > before && nodes.replica(leader).applied() == before,
         "it accepts no writes"
     );
-    let look = nodes.look(leader, SHARD, Level::Eventual);
-    nodes.settle();
-    assert!(matches!(nodes.answer(look), Some(AnswerBody::Read { .. })));
+    let read = nodes.read(leader, SHARD, Level::Eventual);
+    nodes.run_until_idle();
+    assert!(matches!(nodes.answer(read), Some(AnswerBody::Read { .. })));
     nodes.set_disk_full(leader, false);
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     assert!(nodes.host(leader).is_ready());
 }
 
 #[test]
 fn a_node_is_ready_when_all_it_holds_is_led_and_all_it_leads_serves() {
     let mut nodes = Nodes::new(3, 4);
-    nodes.settle();
+    nodes.run_until_idle();
     assert!(nodes.hosts.iter().all(|host| !host.is_ready()), "nobody leads yet");
-    nodes.pass(3 * SECOND);
+    nodes.advance(3 * SECOND);
     assert!(nodes.hosts.iter().all(Host::is_ready));
-    nodes.cut_off = [N1].into();
-    nodes.pass(3 * SECOND);
+    nodes.partitioned = [N1].into();
+    nodes.advance(3 * SECOND);
     assert_eq!(nodes.hosts.iter().map(Host::is_ready).collect::<Vec<_>>(), [false, true, true]);
     assert_eq!((nodes.host(N1).leaderless(), nodes.host(N1).without_quorum()), (4, 4));
 }
@@ -198,28 +198,28 @@ fn a_node_is_ready_when_all_it_holds_is_led_and_all_it_leads_serves() {
 fn a_node_serves_what_it_can_when_some_shards_lose_their_quorum() {
     let mut nodes = Nodes::serving_by((5, 16, 3));
     let now = nodes.now();
-    assert_eq!(nodes.host(N1).status(now).short, 0);
+    assert_eq!(nodes.host(N1).status(now).degraded, 0);
     // Each shard is held by three of the five nodes: some have lost their quorum, and others have not.
-    nodes.cut_off = [NodeId(4), NodeId(5)].into();
-    nodes.pass(5 * SECOND);
+    nodes.partitioned = [NodeId(4), NodeId(5)].into();
+    nodes.advance(5 * SECOND);
     let now = nodes.now();
     let mut lost = 0;
     for node in [N1, N2, N3] {
-        let survey = nodes.host(node).status(now);
+        let status = nodes.host(node).status(now);
         let (all, possible) = (nodes.host(node).is_ready(), nodes.host(node).serves_what_it_can());
-        assert!(possible && survey.leaderless == survey.without_quorum, "{node}: {survey:?}");
-        assert!(all == (survey.without_quorum == 0) && survey.short > survey.without_quorum, "{node}: {survey:?}");
-        lost += survey.without_quorum;
+        assert!(possible && status.leaderless == status.without_quorum, "{node}: {status:?}");
+        assert!(all == (status.without_quorum == 0) && status.degraded > status.without_quorum, "{node}: {status:?}");
+        lost += status.without_quorum;
     }
     assert!(lost > 0);
     assert!(!nodes.host(NodeId(4)).serves_what_it_can());
 }
 
 /// Whether `node` stands for election at any time within this many milliseconds.
-fn stands(nodes: &mut Nodes, node: NodeId, ms: u64) -> bool {
+fn campaigns(nodes: &mut Nodes, node: NodeId, ms: u64) -> bool {
     (0..ms / 10).any(|_| {
-        nodes.pass(10 * MS);
-        nodes.under_way.clear();
+        nodes.advance(10 * MS);
+        nodes.in_flight.clear();
         nodes.replica(node).paxos().is_campaigning()
     })
 }
@@ -227,16 +227,16 @@ fn stands(nodes: &mut Nodes, node: NodeId, ms: u64) -> bool {
 #[test]
 fn a_node_that_reaches_no_quorum_or_cannot_write_does_not_stand_for_election() {
     let (mut nodes, leader, _) = one_shard();
-    nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, leader, 4_000), "partitioned");
+    nodes.partitioned = [leader].into();
+    assert!(!campaigns(&mut nodes, leader, 4_000), "partitioned");
     let (mut nodes, leader, follower) = one_shard();
     nodes.set_disk_full(follower, true);
-    nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, follower, 4_000), "full disk");
+    nodes.partitioned = [leader].into();
+    assert!(!campaigns(&mut nodes, follower, 4_000), "full disk");
     let (mut nodes, leader, follower) = one_shard();
     nodes.stuck = [follower].into();
     nodes.register(leader, SHARD);
-    nodes.pass(1_100 * MS);
-    nodes.cut_off = [leader].into();
-    assert!(!stands(&mut nodes, follower, 4_000), "stuck disk");
+    nodes.advance(1_100 * MS);
+    nodes.partitioned = [leader].into();
+    assert!(!campaigns(&mut nodes, follower, 4_000), "stuck disk");
 }

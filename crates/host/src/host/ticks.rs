@@ -10,7 +10,7 @@ use placement::ShardId;
 impl Host {
     /// When [`Host::handle_tick`] is next needed.
     pub fn next_tick(&self) -> Mono {
-        if self.is_cut_short() {
+        if self.is_over_read_budget() {
             return Mono(0);
         }
         let timers = [
@@ -45,7 +45,7 @@ impl Host {
             self.step_down(now);
         }
         self.elector(now.mono).campaign_due(is_writable);
-        self.replicas.wake(self.schedule.take_looks(now.mono));
+        self.replicas.wake(self.schedule.take_rechecks(now.mono));
         for shard in self.schedule.take_retries(now.mono) {
             self.retry(now.mono, shard);
         }
@@ -77,7 +77,7 @@ impl Host {
     pub(super) fn handle_liveness(&mut self, now: Mono, changes: &Changes) {
         for &node in changes.restarted.iter().chain(&changes.recovered) {
             for (shard, replica) in self.replicas.among(self.leadership.leads()) {
-                self.routing.tell_again(node, shard, replica.paxos().configuration());
+                self.routing.announce_again(node, shard, replica.paxos().configuration());
             }
         }
         self.elector(now).handle_changes(changes);
@@ -101,8 +101,13 @@ impl Host {
         let Self { cluster, leadership, replicas, routing, disk, outbox, .. } = self;
         leadership.probe_all(now, seq, cluster, outbox);
         cluster.gossip(now.mono, leadership.leads(), replicas, outbox);
-        for (shard, replica) in routing.untold().filter_map(|shard| Some((shard, replicas.get(shard)?))) {
-            routing.tell(shard, replica.paxos().configuration(), &|node| cluster.is_reachable(now.mono, node), outbox);
+        for (shard, replica) in routing.unannounced().filter_map(|shard| Some((shard, replicas.get(shard)?))) {
+            routing.announce(
+                shard,
+                replica.paxos().configuration(),
+                &|node| cluster.is_reachable(now.mono, node),
+                outbox,
+            );
         }
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
         self.poll_status(now);
@@ -128,7 +133,7 @@ impl Host {
         let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.is_reachable(now, *node);
         let sources: Vec<NodeId> = replica.paxos().configuration().members().filter(is_source).collect();
         if let Some(&source) = sources.get(self.schedule.rounds() % sources.len().max(1)) {
-            self.snapshots.want(shard, source);
+            self.snapshots.fetch(shard, source);
         }
         self.elector(now).resign(shard);
     }

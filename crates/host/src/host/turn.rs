@@ -28,8 +28,8 @@ impl Host {
         self.disk.begin_turn(&mut self.replicas);
         let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().reachable());
         let mut budget = self.schedule.read_budget();
-        for shard in self.schedule.take_unread() {
-            self.replicas.settle(shard);
+        for shard in self.schedule.take_over_budget() {
+            self.replicas.untouch(shard);
             self.step(now, time, shard, &mut budget);
         }
         // A message to another shard on this node touches that shard, so this repeats until none is left.
@@ -63,8 +63,8 @@ impl Host {
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
         replica.step(time, may_propose, &context, budget);
-        if replica.is_cut_short() {
-            schedule.cut_short(shard, had_budget);
+        if replica.is_over_read_budget() {
+            schedule.note_over_budget(shard, had_budget);
         }
         if !may_propose && replica.has_queued() {
             schedule.stall(shard);
@@ -75,7 +75,7 @@ impl Host {
         let follow_ups = self.take_replica_effects(shard);
         self.note_step(now, shard);
         if let Some(from) = follow_ups.snapshot_from {
-            self.snapshots.want(shard, from);
+            self.snapshots.fetch(shard, from);
         }
         if let Some(leader) = leader.filter(|_| follow_ups.wants_proof) {
             self.leadership.probe_now(now, leader, false, &mut self.cluster, &mut self.outbox);
@@ -99,11 +99,11 @@ impl Host {
                 shard::Effect::Answer { conn, answer, until } => clients.push_answer(conn, answer, until),
                 shard::Effect::LoadChunk { chunk } => disk.load(shard, chunk),
                 shard::Effect::ReadLog { to, after, through } => {
-                    outbox.emit(Effect::ReadLog(LogRead { shard, to, after, through }))
+                    outbox.emit(Effect::ReadLog(LogRead { shard, to, after, through }));
                 }
                 shard::Effect::Proposed { items } => outbox.emit(Effect::Proposed(items)),
                 shard::Effect::Unreadable { slot, why } => {
-                    outbox.emit(Effect::Fail(HostError::Unreadable { shard, slot, why }))
+                    outbox.emit(Effect::Fail(HostError::Unreadable { shard, slot, why }));
                 }
                 shard::Effect::WantSnapshot { from } => follow_ups.snapshot_from = Some(from),
                 shard::Effect::WantFresh => follow_ups.wants_proof = true,

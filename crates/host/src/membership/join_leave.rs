@@ -28,7 +28,7 @@ impl Membership {
         {
             return;
         }
-        self.is_map_changed |= cx.routing.meet(shard);
+        self.is_map_changed |= cx.routing.add_child(shard);
         if cx.routing.map().get(shard).is_some() {
             self.transitions.join(shard, number);
         }
@@ -36,12 +36,12 @@ impl Membership {
 
     /// These joins and departures are durable.
     pub fn handle_stored(&mut self, memberships: &[(ShardId, placement::Membership)], cx: &mut Context<'_>) {
-        self.transitions.noted();
+        self.transitions.handle_stored();
         for &(shard, membership) in memberships {
             match membership {
                 placement::Membership::Joined(number) => self.finish_join(shard, number, None, cx),
                 placement::Membership::Left(_) => {
-                    self.transitions.gone(shard);
+                    self.transitions.handle_deleted(shard);
                     cx.disk.handle_deleted(shard);
                 }
             }
@@ -50,7 +50,7 @@ impl Membership {
 
     /// This node has durably joined `shard` in configuration `number`. A child shard that was split off here brings its `state`.
     pub fn finish_join(&mut self, shard: ShardId, number: u64, state: Option<Restored>, cx: &mut Context<'_>) {
-        if let Err(left) = self.transitions.joined(shard, number) {
+        if let Err(left) = self.transitions.finish_join(shard, number) {
             return self.leave(shard, left, cx);
         }
         let Some(info) = self.first_map.get(shard).or_else(|| cx.routing.map().get(shard)) else {
@@ -100,7 +100,7 @@ impl Membership {
         }
         if cx.routing.note_step(shard, paxos, cx.cluster.peers().iter().copied()) {
             cx.leadership.note_reconfigured(shard);
-            cx.routing.tell(shard, paxos.configuration(), &|node| cx.cluster.is_reachable(now, node), cx.outbox);
+            cx.routing.announce(shard, paxos.configuration(), &|node| cx.cluster.is_reachable(now, node), cx.outbox);
         }
     }
 
@@ -113,17 +113,17 @@ impl Membership {
         cx: &mut Context<'_>,
     ) {
         let (number, is_member) = (configuration.number, configuration.contains(cx.cluster.me()));
-        self.is_map_changed |= cx.routing.meet(shard);
-        cx.routing.learn(shard, configuration);
+        self.is_map_changed |= cx.routing.add_child(shard);
+        cx.routing.set_members(shard, configuration);
         let has_voted = |replica: &Replica| cx.cluster.takes_part(replica) && replica.paxos().has_joined();
         match cx.replicas.get(shard) {
             None if is_member => {}
-            None => self.transitions.stay_away(shard, number),
+            None => self.transitions.exclude(shard, number),
             // The node was about to join, or its disk was emptied after it had left.
             Some(replica) if !is_member && !has_voted(replica) && number >= replica.paxos().floor() => {
-                self.leave(shard, number, cx)
+                self.leave(shard, number, cx);
             }
-            Some(_) => _ = cx.replicas.touch(shard).map(|replica| replica.fall_behind(from, number)),
+            Some(_) => _ = cx.replicas.touch(shard).map(|replica| replica.handle_later_configuration(from, number)),
         }
         cx.outbox.send(from, PeerMessage::MembersHeard { shard, number, boot: cx.cluster.boot() });
     }

@@ -106,7 +106,7 @@ impl Membership {
 
     /// Adds the records of new joins to this turn's write, and emits what must be stored or dropped.
     pub fn finish_turn(&mut self, disk: &mut Disk, outbox: &mut Outbox) {
-        self.transitions.mark(|shard| disk.retire(shard));
+        self.transitions.write_retire_records(|shard| disk.retire(shard));
         let (memberships, removed) = (self.transitions.take(), std::mem::take(&mut self.removed));
         outbox.emit_all((!memberships.is_empty()).then_some(Effect::StoreMemberships(memberships)));
         outbox.emit_all((!removed.is_empty()).then_some(Effect::DropReplicas(removed)));

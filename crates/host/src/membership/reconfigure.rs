@@ -45,13 +45,13 @@ impl Membership {
             incarnations.extend(cluster.detector().incarnation(node).map(|incarnation| (node, incarnation)));
         }
         let unheeded = cluster.stale_members(paxos.configuration());
-        let votes = |node| {
+        let can_vote = |node| {
             cluster.is_reachable(now.mono, node) && cluster.rollback().is_boot_stored(node) && !unheeded.contains(&node)
         };
         let is_by_hand = origin.is_some() && is_placement(&change, paxos.configuration());
         let deadline = cx.leadership.handover_deadline(now.mono);
         if let Some(replica) = cx.replicas.touch(shard)
-            && replica.handle_change(origin, change, &incarnations, &votes, deadline)
+            && replica.handle_change(origin, change, &incarnations, &can_vote, deadline)
             && is_by_hand
         {
             self.placed_by_hand = now.wall;

@@ -14,7 +14,7 @@ impl Membership {
     /// Takes the children that stepping `shard` has split off.
     pub fn collect_children(&mut self, shard: ShardId, cx: &mut Context<'_>) {
         for child in cx.replicas.get_mut(shard).map(Replica::take_children).unwrap_or_default() {
-            self.is_map_changed |= cx.routing.meet(child.shard);
+            self.is_map_changed |= cx.routing.add_child(child.shard);
             self.children.insert(child.shard, (shard, child));
         }
     }
@@ -84,7 +84,7 @@ impl Membership {
             && !cx.replicas.get(shard).is_some_and(Replica::is_installing)
             && !self.has_unstored_child(frozen);
         if let Some(replica) = is_ready.then(|| remove_replica(frozen, cx)).flatten() {
-            self.transitions.stay_away(frozen, u64::MAX);
+            self.transitions.exclude(frozen, u64::MAX);
             if let Some(survivor) = cx.replicas.touch(shard) {
                 survivor.supply_frozen(replica.into_frozen());
             }

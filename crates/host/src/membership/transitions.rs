@@ -10,7 +10,7 @@ use placement::{Membership, ShardId};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The most joins and departures per write, since each departure may delete much data.
-const MOVES: usize = 256;
+const MAX_PER_WRITE: usize = 256;
 
 #[derive(Clone, Copy, Debug)]
 struct Joining {
@@ -30,7 +30,7 @@ pub(crate) struct Transitions {
     /// Joins and departures to store next, in order.
     waiting: VecDeque<(ShardId, Membership)>,
     /// Whether the previous ones are still being stored.
-    noting: bool,
+    is_storing: bool,
 }
 
 impl Transitions {
@@ -51,7 +51,7 @@ impl Transitions {
     }
 
     /// Calls `retire` once for each new join. It returns the id of the write with the retire record.
-    pub fn mark(&mut self, mut retire: impl FnMut(ShardId) -> u64) {
+    pub fn write_retire_records(&mut self, mut retire: impl FnMut(ShardId) -> u64) {
         for (shard, joining) in self.joining.iter_mut().filter(|(_, joining)| joining.write.is_none()) {
             joining.write = Some(retire(*shard));
         }
@@ -69,21 +69,21 @@ impl Transitions {
 
     /// Takes the next batch to store, unless one is in flight. A node may join thousands of shards at once.
     pub fn take(&mut self) -> Vec<(ShardId, Membership)> {
-        if self.noting || self.waiting.is_empty() {
+        if self.is_storing || self.waiting.is_empty() {
             return Vec::new();
         }
-        self.noting = true;
-        self.waiting.drain(..self.waiting.len().min(MOVES)).collect()
+        self.is_storing = true;
+        self.waiting.drain(..self.waiting.len().min(MAX_PER_WRITE)).collect()
     }
 
     /// The last batch is durable.
-    pub fn noted(&mut self) {
-        self.noting = false;
+    pub fn handle_stored(&mut self) {
+        self.is_storing = false;
     }
 
     /// The join in configuration `number` is durable. Fails with the number of a later configuration that has excluded the node
     /// meanwhile. The node must then leave by itself: the leader will not repeat the announcement, and the earlier members may be gone.
-    pub fn joined(&mut self, shard: ShardId, number: u64) -> Result<(), u64> {
+    pub fn finish_join(&mut self, shard: ShardId, number: u64) -> Result<(), u64> {
         debug_assert!(!self.leaving.contains(&shard), "{shard} is joined while its data is being removed");
         self.joining.remove(&shard);
         match self.left.get(&shard) {
@@ -101,12 +101,12 @@ impl Transitions {
         self.waiting.push_back((shard, Membership::Left(number)));
     }
 
-    pub fn gone(&mut self, shard: ShardId) {
+    pub fn handle_deleted(&mut self, shard: ShardId) {
         self.leaving.remove(&shard);
     }
 
     /// Records that the node is no member in configuration `number`, so that stale messages up to that number do not make it join.
-    pub fn stay_away(&mut self, shard: ShardId, number: u64) {
+    pub fn exclude(&mut self, shard: ShardId, number: u64) {
         let left = self.left.entry(shard).or_default();
         *left = number.max(*left);
     }
@@ -120,38 +120,38 @@ mod tests {
 
     #[test]
     fn a_node_rejoins_only_in_a_later_configuration() {
-        let joins = |moves: &Transitions, number| {
-            let mut moves = moves.clone();
-            moves.join(SHARD, number);
-            moves.mark(|_| 1);
-            moves.note_written(1);
-            moves.take() == [(SHARD, Membership::Joined(number))]
+        let joins = |transitions: &Transitions, number| {
+            let mut transitions = transitions.clone();
+            transitions.join(SHARD, number);
+            transitions.write_retire_records(|_| 1);
+            transitions.note_written(1);
+            transitions.take() == [(SHARD, Membership::Joined(number))]
         };
-        let mut moves = Transitions::new([(SHARD, 4)].into());
-        assert!(!joins(&moves, 4) && joins(&moves, 5));
-        moves.leave(SHARD, 4);
-        assert!(!joins(&moves, 5), "its old data must be deleted first");
+        let mut transitions = Transitions::new([(SHARD, 4)].into());
+        assert!(!joins(&transitions, 4) && joins(&transitions, 5));
+        transitions.leave(SHARD, 4);
+        assert!(!joins(&transitions, 5), "its old data must be deleted first");
     }
 
     #[test]
     fn transitions_are_stored_one_batch_at_a_time() {
-        let mut moves = Transitions::default();
+        let mut transitions = Transitions::default();
         let left = [1, 2, 3].map(|shard| (ShardId(shard), Membership::Left(1)));
-        assert_eq!(moves.take(), []);
-        moves.leave(ShardId(1), 1);
-        moves.leave(ShardId(2), 1);
-        assert_eq!(moves.take(), left[..2]);
-        moves.leave(ShardId(3), 1);
-        assert_eq!(moves.take(), []);
-        moves.noted();
-        assert_eq!(moves.take(), left[2..]);
+        assert_eq!(transitions.take(), []);
+        transitions.leave(ShardId(1), 1);
+        transitions.leave(ShardId(2), 1);
+        assert_eq!(transitions.take(), left[..2]);
+        transitions.leave(ShardId(3), 1);
+        assert_eq!(transitions.take(), []);
+        transitions.handle_stored();
+        assert_eq!(transitions.take(), left[2..]);
     }
 
     #[test]
     fn a_join_fails_if_the_node_was_excluded_meanwhile() {
-        let mut moves = Transitions::default();
-        moves.join(SHARD, 2);
-        moves.stay_away(SHARD, 3);
-        assert_eq!((moves.joined(SHARD, 2), moves.joined(SHARD, 4)), (Err(3), Ok(())));
+        let mut transitions = Transitions::default();
+        transitions.join(SHARD, 2);
+        transitions.exclude(SHARD, 3);
+        assert_eq!((transitions.finish_join(SHARD, 2), transitions.finish_join(SHARD, 4)), (Err(3), Ok(())));
     }
 }

@@ -18,40 +18,40 @@ use std::collections::{BTreeMap, BTreeSet};
 
 #[derive(Debug)]
 pub(crate) struct Replicas {
-    of: BTreeMap<ShardId, Replica>,
+    by_shard: BTreeMap<ShardId, Replica>,
     touched: BTreeSet<ShardId>,
 }
 
 impl Replicas {
     /// All of these replicas are stepped in the first turn.
-    pub fn new(of: BTreeMap<ShardId, Replica>) -> Self {
-        let touched = of.keys().copied().collect();
-        Self { of, touched }
+    pub fn new(by_shard: BTreeMap<ShardId, Replica>) -> Self {
+        let touched = by_shard.keys().copied().collect();
+        Self { by_shard, touched }
     }
 
     pub fn len(&self) -> usize {
-        self.of.len()
+        self.by_shard.len()
     }
 
     pub fn get(&self, shard: ShardId) -> Option<&Replica> {
-        self.of.get(&shard)
+        self.by_shard.get(&shard)
     }
 
     /// Gives access for changes that need no step.
     pub fn get_mut(&mut self, shard: ShardId) -> Option<&mut Replica> {
-        self.of.get_mut(&shard)
+        self.by_shard.get_mut(&shard)
     }
 
     /// Gives access for input: the replica is stepped in this turn.
     pub fn touch(&mut self, shard: ShardId) -> Option<&mut Replica> {
-        let replica = self.of.get_mut(&shard)?;
+        let replica = self.by_shard.get_mut(&shard)?;
         self.touched.insert(shard);
         Some(replica)
     }
 
     /// Like [`Replicas::touch`], if the replica meets the condition.
     pub fn touch_if(&mut self, shard: ShardId, needed: impl Fn(&Replica) -> bool) -> Option<&mut Replica> {
-        self.of.get(&shard).is_some_and(needed).then(|| self.touch(shard)).flatten()
+        self.by_shard.get(&shard).is_some_and(needed).then(|| self.touch(shard)).flatten()
     }
 
     /// Schedules a step for these shards, because their context has changed.
@@ -60,7 +60,7 @@ impl Replicas {
     }
 
     pub fn wake_all(&mut self) {
-        self.touched.extend(self.of.keys().copied());
+        self.touched.extend(self.by_shard.keys().copied());
     }
 
     pub fn take_touched(&mut self) -> BTreeSet<ShardId> {
@@ -68,25 +68,25 @@ impl Replicas {
     }
 
     /// Cancels the scheduled step of `shard`, which is being stepped early.
-    pub fn settle(&mut self, shard: ShardId) {
+    pub fn untouch(&mut self, shard: ShardId) {
         self.touched.remove(&shard);
     }
 
     pub fn insert(&mut self, shard: ShardId, replica: Replica) {
-        self.of.insert(shard, replica);
+        self.by_shard.insert(shard, replica);
         self.touched.insert(shard);
     }
 
     pub fn remove(&mut self, shard: ShardId) -> Option<Replica> {
-        self.of.remove(&shard)
+        self.by_shard.remove(&shard)
     }
 
     pub fn ids(&self) -> Vec<ShardId> {
-        self.of.keys().copied().collect()
+        self.by_shard.keys().copied().collect()
     }
 
     pub fn iter(&self) -> impl Iterator<Item = (ShardId, &Replica)> {
-        self.of.iter().map(|(&shard, replica)| (shard, replica))
+        self.by_shard.iter().map(|(&shard, replica)| (shard, replica))
     }
 
     pub fn among<'a>(&'a self, shards: &'a BTreeSet<ShardId>) -> impl Iterator<Item = (ShardId, &'a Replica)> {
@@ -101,7 +101,7 @@ impl Replicas {
     /// `node` has restarted and leads nothing any more; returns whether any replica here followed it.
     pub fn forget_leader(&mut self, node: NodeId) -> bool {
         let mut followed = false;
-        for replica in self.of.values_mut() {
+        for replica in self.by_shard.values_mut() {
             followed |= replica.forget_leader(node);
         }
         followed

@@ -9,19 +9,19 @@ use placement::ShardId;
 use shard::Replica;
 use std::collections::BTreeSet;
 
-/// A watermark that no Accept has carried is sent by itself after this.
+/// How long a commit watermark waits for an Accept to carry it.
 const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
-/// How often reads that wait for news from other nodes are tried again.
+/// How often the reads that wait for a proof of freshness are checked again.
 const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
 
 /// One timer for a set of shards. The first shard to join the set starts it.
 #[derive(Debug, Default)]
-struct Together {
+struct SharedTimer {
     shards: BTreeSet<ShardId>,
     at: Mono,
 }
 
-impl Together {
+impl SharedTimer {
     fn set(&mut self, shard: ShardId, waits: bool, at: Mono) {
         if !waits {
             self.shards.remove(&shard);
@@ -53,25 +53,25 @@ pub(crate) struct Schedule {
     /// The number of retry rounds so far, by which retries rotate through the voters.
     rounds: usize,
     /// Shards with unacknowledged messages.
-    retries: Together,
+    retries: SharedTimer,
     /// Shards whose watermark is not known to every voter.
-    flushes: Together,
+    flushes: SharedTimer,
     /// Shards with reads that wait for a message from another node.
-    proofs: Together,
+    proofs: SharedTimer,
     /// The deadlines of watchers, and of deferred and blocked items.
-    watches: Timers,
+    deadlines: Timers,
     /// Shards with commands that wait for the disk to catch up.
     stalled: BTreeSet<ShardId>,
     /// Shards whose reads exceeded the last turn's budget. The next turn serves them round-robin from `next_read`.
-    unread: BTreeSet<ShardId>,
+    over_budget: BTreeSet<ShardId>,
     next_read: ShardId,
 }
 
 impl Schedule {
     pub fn new(retry_every: Micros, read_budget: usize) -> Self {
-        let (retries, flushes, proofs, watches, stalled, unread) = Default::default();
+        let (retries, flushes, proofs, deadlines, stalled, over_budget) = Default::default();
         let (rounds, next_read) = (0, ShardId(0));
-        Self { retry_every, read_budget, rounds, retries, flushes, proofs, watches, stalled, unread, next_read }
+        Self { retry_every, read_budget, rounds, retries, flushes, proofs, deadlines, stalled, over_budget, next_read }
     }
 
     /// Updates the timers of the stepped `replica`. `needs_retry` forces a retry that the replica itself does not ask for.
@@ -79,13 +79,13 @@ impl Schedule {
         &mut self,
         now: Mono,
         (shard, replica): (ShardId, &Replica),
-        unsettled: bool,
-        hears: &dyn Fn(NodeId) -> bool,
+        needs_retry: bool,
+        is_reachable: &dyn Fn(NodeId) -> bool,
     ) {
         self.proofs.set(shard, replica.awaits_proof(), now.plus(PROOF_RETRY_INTERVAL));
-        self.watches.set(shard, replica.next_step(now));
-        self.retries.set(shard, unsettled || replica.wants_retry(hears), now.plus(self.retry_every));
-        self.flushes.set(shard, replica.wants_flush(hears), now.plus(WATERMARK_FLUSH_DELAY));
+        self.deadlines.set(shard, replica.next_step(now));
+        self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every));
+        self.flushes.set(shard, replica.wants_flush(is_reachable), now.plus(WATERMARK_FLUSH_DELAY));
     }
 
     /// About how many fields reads may return in one turn.
@@ -94,24 +94,24 @@ impl Schedule {
     }
 
     /// The budget ran out before all reads of `shard` were served. `had_budget` is false if an earlier shard had used it up.
-    pub fn cut_short(&mut self, shard: ShardId, had_room: bool) {
-        self.unread.insert(shard);
-        if had_room {
+    pub fn note_over_budget(&mut self, shard: ShardId, had_budget: bool) {
+        self.over_budget.insert(shard);
+        if had_budget {
             // The shards after this one got nothing.
             self.next_read = ShardId(shard.0.wrapping_add(1));
         }
     }
 
     /// Whether the last turn's read budget ran out.
-    pub fn is_cut_short(&self) -> bool {
-        !self.unread.is_empty()
+    pub fn is_over_read_budget(&self) -> bool {
+        !self.over_budget.is_empty()
     }
 
     /// Takes the shards to be stepped first in this turn, in order.
-    pub fn take_unread(&mut self) -> impl Iterator<Item = ShardId> + use<> {
-        let mut unread = std::mem::take(&mut self.unread);
-        let late = unread.split_off(&self.next_read);
-        late.into_iter().chain(unread)
+    pub fn take_over_budget(&mut self) -> impl Iterator<Item = ShardId> + use<> {
+        let mut over_budget = std::mem::take(&mut self.over_budget);
+        let late = over_budget.split_off(&self.next_read);
+        late.into_iter().chain(over_budget)
     }
 
     /// The disk is behind, and `shard` has commands that wait for it.
@@ -139,33 +139,36 @@ impl Schedule {
     }
 
     /// Takes the shards whose waiting reads or items must be checked again.
-    pub fn take_looks(&mut self, now: Mono) -> BTreeSet<ShardId> {
+    pub fn take_rechecks(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut due = BTreeSet::new();
         if self.proofs.is_due(now) {
             self.proofs.at = now.plus(PROOF_RETRY_INTERVAL);
             due.clone_from(&self.proofs.shards);
         }
-        due.extend(std::iter::from_fn(|| self.watches.poll_due(now)));
+        due.extend(std::iter::from_fn(|| self.deadlines.poll_due(now)));
         due
     }
 
-    pub fn awaiting(&self) -> impl Iterator<Item = ShardId> + '_ {
+    pub fn awaiting_proof(&self) -> impl Iterator<Item = ShardId> + '_ {
         self.proofs.shards.iter().copied()
     }
 
     /// A shard with unacknowledged messages.
-    pub fn restless(&self) -> Option<ShardId> {
+    pub fn retrying_shard(&self) -> Option<ShardId> {
         self.retries.shards.first().copied()
     }
 
     pub fn next_tick(&self) -> Option<Mono> {
-        [self.retries.next(), self.flushes.next(), self.proofs.next(), self.watches.next()].into_iter().flatten().min()
+        [self.retries.next(), self.flushes.next(), self.proofs.next(), self.deadlines.next()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     pub fn forget(&mut self, shard: ShardId) {
-        self.watches.set(shard, None);
-        let together = [&mut self.retries, &mut self.flushes, &mut self.proofs].map(|together| &mut together.shards);
-        for shards in together.into_iter().chain([&mut self.stalled, &mut self.unread]) {
+        self.deadlines.set(shard, None);
+        let timer = [&mut self.retries, &mut self.flushes, &mut self.proofs].map(|timer| &mut timer.shards);
+        for shards in timer.into_iter().chain([&mut self.stalled, &mut self.over_budget]) {
             shards.remove(&shard);
         }
     }

@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 /// Counts of zero are not stored.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
-    of: BTreeMap<ShardId, usize>,
+    counts: BTreeMap<ShardId, usize>,
     total: usize,
 }
 
 impl Tally {
-    pub fn note(&mut self, shard: ShardId, much: usize) {
-        let before = if much == 0 { self.of.remove(&shard) } else { self.of.insert(shard, much) };
-        self.total = self.total - before.unwrap_or(0) + much;
+    pub fn set(&mut self, shard: ShardId, count: usize) {
+        let before = if count == 0 { self.counts.remove(&shard) } else { self.counts.insert(shard, count) };
+        self.total = self.total - before.unwrap_or(0) + count;
     }
 
     pub fn total(&self) -> usize {
@@ -22,12 +22,12 @@ impl Tally {
 
     /// The number of replicas with a nonzero count.
     pub fn len(&self) -> usize {
-        self.of.len()
+        self.counts.len()
     }
 
     /// The first such replica at or after `shard`, wrapping around.
     pub fn next_from(&self, shard: ShardId) -> Option<ShardId> {
-        let next = self.of.range(shard..).next().or_else(|| self.of.first_key_value());
+        let next = self.counts.range(shard..).next().or_else(|| self.counts.first_key_value());
         next.map(|(&shard, _)| shard)
     }
 }
@@ -39,8 +39,8 @@ mod tests {
     #[test]
     fn the_total_is_the_sum_of_the_latest_counts() {
         let mut tally = Tally::default();
-        for (shard, much) in [(1, 40), (5, 30), (9, 50), (5, 60), (9, 0)] {
-            tally.note(ShardId(shard), much);
+        for (shard, count) in [(1, 40), (5, 30), (9, 50), (5, 60), (9, 0)] {
+            tally.set(ShardId(shard), count);
         }
         assert_eq!((tally.total(), tally.len()), (100, 2));
         let next = |shard| tally.next_from(ShardId(shard)).map(|shard| shard.0);

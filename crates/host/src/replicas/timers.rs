@@ -49,14 +49,14 @@ mod tests {
 
     #[test]
     fn each_shard_is_due_once_at_the_last_moment_set() {
-        let mut alarms = Timers::default();
-        alarms.set(ShardId(1), Some(Mono(10)));
-        alarms.set(ShardId(2), Some(Mono(5)));
-        alarms.set(ShardId(1), Some(Mono(20)));
-        alarms.set(ShardId(3), Some(Mono(7)));
-        alarms.set(ShardId(3), None);
-        assert_eq!((alarms.next(), alarms.poll_due(Mono(4))), (Some(Mono(5)), None));
-        assert_eq!((alarms.poll_due(Mono(5)), alarms.poll_due(Mono(30))), (Some(ShardId(2)), Some(ShardId(1))));
-        assert_eq!((alarms.poll_due(Mono(30)), alarms.next()), (None, None));
+        let mut timers = Timers::default();
+        timers.set(ShardId(1), Some(Mono(10)));
+        timers.set(ShardId(2), Some(Mono(5)));
+        timers.set(ShardId(1), Some(Mono(20)));
+        timers.set(ShardId(3), Some(Mono(7)));
+        timers.set(ShardId(3), None);
+        assert_eq!((timers.next(), timers.poll_due(Mono(4))), (Some(Mono(5)), None));
+        assert_eq!((timers.poll_due(Mono(5)), timers.poll_due(Mono(30))), (Some(ShardId(2)), Some(ShardId(1))));
+        assert_eq!((timers.poll_due(Mono(30)), timers.next()), (None, None));
     }
 }

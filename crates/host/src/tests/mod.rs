@@ -92,15 +92,15 @@ pub(crate) struct Nodes {
     /// The configuration that each node started with.
     configs: Vec<HostConfig>,
     pub now: Mono,
-    pub under_way: VecDeque<(NodeId, NodeId, Frame)>,
+    pub in_flight: VecDeque<(NodeId, NodeId, Frame)>,
     /// Nodes that are partitioned from all others.
-    pub cut_off: BTreeSet<NodeId>,
+    pub partitioned: BTreeSet<NodeId>,
     /// Nodes whose disks are stuck, so that their writes wait.
     pub stuck: BTreeSet<NodeId>,
     /// The writes that wait for those disks.
     unwritten: Vec<(NodeId, Write)>,
     /// The turns that had any effect besides frames and the log write.
-    pub told: Vec<(NodeId, Turn)>,
+    pub turns: Vec<(NodeId, Turn)>,
     pub answers: Vec<(NodeId, Answer)>,
     logs: BTreeMap<(NodeId, ShardId), BTreeMap<Slot, Value>>,
     requests: u64,
@@ -126,11 +126,11 @@ impl Nodes {
             hosts: configs.iter().map(|config| start(config.clone(), Mono(0))).collect(),
             configs,
             now: Mono(0),
-            under_way: VecDeque::new(),
-            cut_off: BTreeSet::new(),
+            in_flight: VecDeque::new(),
+            partitioned: BTreeSet::new(),
             stuck: BTreeSet::new(),
             unwritten: Vec::new(),
-            told: Vec::new(),
+            turns: Vec::new(),
             answers: Vec::new(),
             logs: BTreeMap::new(),
             requests: 0,
@@ -148,16 +148,16 @@ impl Nodes {
         for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
             nodes.connect_both(one, other);
         }
-        nodes.pass(5 * SECOND);
+        nodes.advance(5 * SECOND);
         nodes
     }
 
     /// Like [`Nodes::serving`], with the numbers of nodes, shards and voters per shard.
     pub fn serving_by(sizes: (u32, u32, u32)) -> Self {
         let mut nodes = Self::tuned(sizes, |_| ());
-        nodes.pass(3 * SECOND);
-        assert!(nodes.hosts.iter().all(|host| host.is_ready() && host.restless().is_none()));
-        nodes.told.clear();
+        nodes.advance(3 * SECOND);
+        assert!(nodes.hosts.iter().all(|host| host.is_ready() && host.retrying_shard().is_none()));
+        nodes.turns.clear();
         nodes
     }
 
@@ -207,7 +207,7 @@ impl Nodes {
 
     /// The recorded turns of `node`.
     pub fn turns_of(&self, node: NodeId) -> impl Iterator<Item = &Turn> {
-        self.told.iter().filter(move |(of, _)| *of == node).map(|(_, turn)| turn)
+        self.turns.iter().filter(move |(of, _)| *of == node).map(|(_, turn)| turn)
     }
 
     /// Ends a turn of `node` without carrying out its effects.
@@ -224,22 +224,22 @@ impl Nodes {
     /// Ends a turn of `node` and carries out its effects. Returns whether any disk operation completed.
     pub fn turn(&mut self, node: NodeId) -> bool {
         let now = self.now();
-        let (cut_off, stuck) = (self.cut_off.contains(&node), self.stuck.contains(&node));
+        let (partitioned, stuck) = (self.partitioned.contains(&node), self.stuck.contains(&node));
         let mut turn = Turn::of(self.host(node), now);
-        for (to, frame) in turn.frames.drain(..).chain(turn.bulk.drain(..)) {
-            if !cut_off && !self.cut_off.contains(&to) {
-                self.under_way.push_back((node, to, frame));
+        for (to, frame) in turn.frames.drain(..).chain(turn.parts.drain(..)) {
+            if !partitioned && !self.partitioned.contains(&to) {
+                self.in_flight.push_back((node, to, frame));
             }
         }
         let host = self.host(node);
-        let mut busy = !turn.meetings.is_empty() || !turn.memberships.is_empty() || !turn.cuts.is_empty();
+        let mut busy = !turn.incarnations.is_empty() || !turn.memberships.is_empty() || !turn.checkpoints.is_empty();
         let answers: Vec<Answer> = host.take_answers(now.mono).into_iter().flat_map(|(_, answers)| answers).collect();
         let written = turn.write.take();
         self.unwritten.extend(written.map(|write| (node, write)));
         while let Some(first) = self.unwritten.iter().position(|(of, _)| *of == node && !stuck) {
             let (_, write) = self.unwritten.remove(first);
             self.host(node).handle_written(write.id);
-            self.keep(node, write.records);
+            self.append_to_log(node, write.records);
             busy = true;
         }
         for read in turn.log_reads.drain(..) {
@@ -250,17 +250,17 @@ impl Nodes {
             busy = true;
         }
         let host = self.host(node);
-        for (shard, cut) in &turn.cuts {
-            host.handle_checkpointed(*shard, cut.slot);
+        for (shard, delta) in &turn.checkpoints {
+            host.handle_checkpointed(*shard, delta.slot);
         }
-        for (met, life) in &turn.meetings {
-            host.handle_met(*met, *life);
+        for (met, incarnation) in &turn.incarnations {
+            host.handle_met(*met, *incarnation);
         }
         if !turn.memberships.is_empty() {
-            host.handle_moved(&turn.memberships);
+            host.handle_memberships_stored(&turn.memberships);
         }
-        if let Some(kept) = turn.keep {
-            host.handle_levels_stored(kept);
+        if let Some(levels) = turn.levels {
+            host.handle_levels_stored(levels);
         }
         if turn.stores_boots {
             host.handle_boots_stored();
@@ -268,12 +268,12 @@ impl Nodes {
         }
         self.answers.extend(answers.into_iter().map(|answer| (node, answer)));
         if turn.is_notable {
-            self.told.push((node, turn));
+            self.turns.push((node, turn));
         }
         busy
     }
 
-    fn keep(&mut self, node: NodeId, records: Vec<(ShardId, Record)>) {
+    fn append_to_log(&mut self, node: NodeId, records: Vec<(ShardId, Record)>) {
         for (shard, record) in records {
             let log = self.logs.entry((node, shard)).or_default();
             match record {
@@ -285,27 +285,27 @@ impl Nodes {
     }
 
     /// Runs turns and delivers frames until the cluster is idle, without advancing the clock.
-    pub fn settle(&mut self) {
+    pub fn run_until_idle(&mut self) {
         for _ in 0..2_000 {
             let mut busy = false;
             for node in (1..=self.hosts.len()).map(|nth| NodeId(u32::try_from(nth).unwrap())) {
                 busy |= self.turn(node);
             }
             let now = self.now();
-            match self.under_way.pop_front() {
+            match self.in_flight.pop_front() {
                 Some((from, to, frame)) => self.host(to).handle_frame(now, from, frame),
                 None if busy => {}
                 None => return,
             }
         }
-        panic!("the cluster never became idle: {:?}", self.under_way);
+        panic!("the cluster never became idle: {:?}", self.in_flight);
     }
 
     /// Advances the clock, and ticks each node when its timer is due.
-    pub fn pass(&mut self, duration: Micros) {
+    pub fn advance(&mut self, duration: Micros) {
         let end = self.now.plus(duration);
         for _ in 0..5_000 {
-            self.settle();
+            self.run_until_idle();
             let due = self.hosts.iter().map(Host::next_tick).min().unwrap().max(self.now);
             if due > end {
                 self.now = end;
@@ -342,7 +342,7 @@ impl Nodes {
     /// Sends a player's command to the only shard, and runs until the cluster is idle.
     pub fn command(&mut self, node: NodeId, command: Command) {
         self.submit(node, ShardId(1), PlayerName::new("scrat").unwrap(), command);
-        self.settle();
+        self.run_until_idle();
     }
 
     /// Claims one field in each of this many chunks of the only shard; returns the fields.
@@ -360,7 +360,7 @@ impl Nodes {
     }
 
     /// Reads a field of `shard`.
-    pub fn look(&mut self, node: NodeId, shard: ShardId, level: Level) -> u64 {
+    pub fn read(&mut self, node: NodeId, shard: ShardId, level: Level) -> u64 {
         let query = Query::Field(field_of(&self.configs[0].map, shard));
         self.ask(node, RequestBody::Read { shard, query, level, after: Slot::ZERO, past: Vec::new() })
     }

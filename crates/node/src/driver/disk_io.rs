@@ -35,7 +35,7 @@ impl Node {
         match done {
             LogDone::Written(id, stats, took) => {
                 self.telemetry.synced(took, stats);
-                self.host.handle_reached(stats.reached);
+                self.host.handle_log_reached(stats.reached);
                 self.host.handle_written(id);
             }
             LogDone::Read(read, values) => self.host.handle_log_read(read, values),
@@ -81,7 +81,7 @@ impl Node {
                         Membership::Left(configuration) => tracing::info!(%shard, configuration, "left"),
                     }
                 }
-                self.host.handle_moved(&moves);
+                self.host.handle_memberships_stored(&moves);
             }
             PageDone::Failed(error) => return Err(error.into()),
         }

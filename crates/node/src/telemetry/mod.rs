@@ -321,7 +321,7 @@ impl Telemetry {
             if let Some(peer) = self.peers.get(&seen.node) {
                 peer.heard.set(f64::from(u8::from(seen.heard)));
                 peer.lag.set(float(seen.lag));
-                peer.lease_grant.set(float(seen.support.0) / 1e6);
+                peer.lease_grant.set(float(seen.lease_grant.0) / 1e6);
                 if let Some(micros) = seen.round_trip {
                     peer.round_trip.set(Duration::from_micros(micros.0).as_secs_f64());
                 }

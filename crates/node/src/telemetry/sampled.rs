@@ -20,9 +20,9 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_shards_led", status.leads);
     set("icefarm_shards_leaderless", status.leaderless);
     set("icefarm_shards_without_quorum", status.without_quorum);
-    set("icefarm_shards_short", status.short);
+    set("icefarm_shards_short", status.degraded);
     set("icefarm_log_writes_under_way", status.writes);
-    set("icefarm_checkpoints_under_way", status.cuts);
+    set("icefarm_checkpoints_under_way", status.checkpoints);
     set("icefarm_queued_commands", sum(|shard| shard.queued));
     set("icefarm_waiting_reads", sum(|shard| shard.waiting_reads));
     set("icefarm_client_connections", clients);

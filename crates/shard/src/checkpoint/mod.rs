@@ -63,7 +63,7 @@ pub struct ChildCheckpoint {
 
 impl ChildCheckpoint {
     /// Whether the parent keeps the page with this key, and whether the child gets it.
-    pub fn share(&self, key: &[u8]) -> (bool, bool) {
+    pub fn page_homes(&self, key: &[u8]) -> (bool, bool) {
         let home = match key.first() {
             Some(&CLIENT_TAG) => PageHome::Both,
             Some(&DIRECTORY_TAG) => PageHome::Parent,

@@ -9,9 +9,9 @@ use crate::game::Input;
 use crate::log::Item;
 use crate::log::proposals::Waiter;
 
-/// How long a command waits; then the rules refuse it. An outcome that was lost is sent again every quarter of a second.
+/// After this, the rules refuse a blocked command. A lost commit or abort is resent every 250 ms.
 const COMMAND_WAIT: Micros = Micros::from_ms(600);
-/// How long a trade waits for another: long enough to elect a leader, but it must not be given up meanwhile.
+/// How long a transaction waits for another: longer than an election, and shorter than its own time-out.
 const TRANSACTION_WAIT: Micros = Micros::from_secs(2);
 /// Beyond this many blocked items, an item is queued at once and the rules refuse it.
 const MAX_BLOCKED: usize = 1_024;

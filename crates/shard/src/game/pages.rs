@@ -48,7 +48,7 @@ impl Game {
                 prefixes.push((chunk, &prefix[..]));
             }
         }
-        let mut game = Self(Land::restore(seed, rules, pages.into_iter(), prefixes.into_iter())?);
+        let mut game = Self(Land::restore(seed, rules, pages, prefixes)?);
         game.raise(level);
         Ok(game)
     }

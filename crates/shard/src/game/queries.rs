@@ -114,7 +114,7 @@ impl Game {
     }
 
     /// What `player` holds in this shard; `None` while an unresolved transaction could change that.
-    pub fn settled_holdings(&self, player: &PlayerName) -> Option<Holdings> {
+    pub fn committed_holdings(&self, player: &PlayerName) -> Option<Holdings> {
         (!self.0.is_undecided_for(player, u64::MAX)).then(|| self.holdings(player))
     }
 

@@ -15,8 +15,7 @@ const MAX_IN_FLIGHT: usize = 32;
 /// The most bytes in slots that are not chosen. A new leader receives all of them in one message, whose size is limited.
 const MAX_OPEN_BYTES: usize = 4 << 20;
 const MAX_BATCH_ITEMS: usize = 1_024;
-/// How long an item that can wait is put off so that it shares a batch with others. (With many shards, most batches have few
-/// items, and each costs about as much as many.)
+/// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
 pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(10);
 
 /// The recipient of an item's result.

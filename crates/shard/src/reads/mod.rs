@@ -234,7 +234,7 @@ impl Reads {
         self.waiting.iter().any(|read| read.level != Level::Strong || read.blocked_at.is_some())
     }
 
-    pub fn is_cut_short(&self) -> bool {
+    pub fn is_over_read_budget(&self) -> bool {
         self.over_budget
     }
 
@@ -394,7 +394,7 @@ fn ask_quorum(read: &mut Read, paxos: &mut paxos::Replica) -> bool {
     read.ticket.is_some()
 }
 
-/// The proven upper bound on the applied state's age in microseconds, and the end of the lease if a lease is the proof.
+/// The proven upper bound on the applied state's age, and the end of the lease if a lease is the proof.
 pub(crate) fn proven_age(
     paxos: &paxos::Replica,
     applied: Slot,

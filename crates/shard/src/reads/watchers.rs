@@ -30,7 +30,7 @@ pub(super) struct Watcher {
 
 #[derive(Debug, Default)]
 pub(super) struct Watchers {
-    watchers: BTreeMap<u64, Watcher>,
+    by_id: BTreeMap<u64, Watcher>,
     next: u64,
     by_chunk: BTreeMap<ChunkId, BTreeSet<u64>>,
     due: BTreeSet<(Mono, u64)>,
@@ -40,20 +40,20 @@ pub(super) struct Watchers {
 
 impl Watchers {
     pub fn wake_all(&mut self) {
-        self.ready.extend(self.watchers.keys());
+        self.ready.extend(self.by_id.keys());
     }
 
     /// `field` has changed at `slot`.
     pub fn changed(&mut self, slot: Slot, field: FieldId) {
         for id in self.by_chunk.get(&field.chunk()).into_iter().flatten() {
-            if self.watchers[id].rect.contains(field) && self.watchers[id].seen < slot {
+            if self.by_id[id].rect.contains(field) && self.by_id[id].seen < slot {
                 self.ready.insert(*id);
             }
         }
     }
 
     pub fn has_room(&self) -> bool {
-        self.watchers.len() < MAX_WATCHERS
+        self.by_id.len() < MAX_WATCHERS
     }
 
     /// Parks a watcher. `chunks` are the chunks of its rectangle that this shard holds.
@@ -64,7 +64,7 @@ impl Watchers {
             self.by_chunk.entry(chunk).or_default().insert(id);
         }
         self.due.insert((watcher.until, id));
-        self.watchers.insert(id, watcher);
+        self.by_id.insert(id, watcher);
     }
 
     /// Takes the watchers that have a change or have timed out.
@@ -76,7 +76,7 @@ impl Watchers {
             self.ready.insert(id);
         }
         let woken = std::mem::take(&mut self.ready).into_iter().filter_map(|id| {
-            let watcher = self.watchers.remove(&id)?;
+            let watcher = self.by_id.remove(&id)?;
             self.due.remove(&(watcher.until, id));
             for chunk in watcher.rect.chunks() {
                 if let Some(ids) = self.by_chunk.get_mut(&chunk) {
@@ -96,7 +96,7 @@ impl Watchers {
     }
 
     pub fn len(&self) -> usize {
-        self.watchers.len()
+        self.by_id.len()
     }
 }
 

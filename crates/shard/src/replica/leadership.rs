@@ -12,7 +12,7 @@ use paxos::{Ballot, Liveness, NodeId, Value};
 use primitives::{FeatureLevel, Millis};
 use wire::Refusal;
 
-/// A successor that has not caught up in time is not waited for again for this long: nothing is proposed meanwhile.
+/// After a handover has timed out, the leader does not stall for the same successor again for this long.
 const HANDOVER_BACKOFF: Micros = Micros::from_secs(10);
 
 /// Volatile state that is reset whenever the leader's ballot changes.
@@ -106,7 +106,7 @@ impl Replica {
     }
 
     /// Notes that `from` leads this shard in the configuration of this number.
-    pub fn fall_behind(&mut self, from: NodeId, number: u64) {
+    pub fn handle_later_configuration(&mut self, from: NodeId, number: u64) {
         self.paxos.hear_of_configuration(from, number);
     }
 

@@ -95,8 +95,8 @@ impl Replica {
     }
 
     /// Whether the last step left reads unanswered because the turn's budget of fields ran out.
-    pub fn is_cut_short(&self) -> bool {
-        self.reads.is_cut_short()
+    pub fn is_over_read_budget(&self) -> bool {
+        self.reads.is_over_read_budget()
     }
 
     /// The receipt that an eventual read would get now.

@@ -146,9 +146,9 @@ fn full_queues_refuse_the_excess_and_answer_the_rest() {
     let mut budget = 100;
     solo.replica.step(Millis(1_000), true, &StepContext::at(Mono(0)), &mut budget);
     assert_eq!((budget, solo.replica.waiting_reads()), (0, all - 100));
-    assert!(solo.replica.is_cut_short());
+    assert!(solo.replica.is_over_read_budget());
     solo.run();
-    assert!(!solo.replica.is_cut_short() && solo.replica.waiting_reads() == 0);
+    assert!(!solo.replica.is_over_read_budget() && solo.replica.waiting_reads() == 0);
     assert_eq!(solo.answers()[0], (most + 1, &refused));
     assert!(solo.answers().into_iter().skip(1).map(|(id, _)| id).eq(1..=most));
 }

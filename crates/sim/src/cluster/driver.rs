@@ -141,7 +141,7 @@ impl Cluster {
             Err(error) => self.store_failed(node, &error),
             Ok(Completion::Nothing | Completion::Full) => {}
             Ok(Completion::Written(id, reached)) => {
-                host.handle_reached(reached);
+                host.handle_log_reached(reached);
                 host.handle_written(id);
             }
             Ok(Completion::Read(read, values)) => {
@@ -224,7 +224,7 @@ impl Cluster {
         self.stats.turns += 1;
         self.carry_out(node, turn);
         let machine = &mut self.machines[index(node)];
-        self.stats.truncated_turns += u64::from(machine.host().is_some_and(Host::is_cut_short));
+        self.stats.truncated_turns += u64::from(machine.host().is_some_and(Host::is_over_read_budget));
         if let Some(at) = machine.schedule_tick(self.now) {
             self.queue.schedule(at, Event::Tick(node, machine.generation()));
         }

@@ -178,7 +178,7 @@ impl Cluster {
             return Some(format!("client {player} still waits for {:?}", self.players[player].first_pending()));
         }
         self.machines.iter().find_map(|machine| {
-            let shard = machine.host()?.restless()?;
+            let shard = machine.host()?.retrying_shard()?;
             Some(format!("{} still retransmits messages of the idle shard {shard}", machine.id()))
         })
     }

@@ -108,7 +108,7 @@ impl Disk {
                 let cut = storage::Cut { shard, slot, head, pages };
                 let other =
                     storage::Cut { shard: child.shard, slot, head: child.head.clone(), pages: child.pages.clone() };
-                let begins = self.pages.split(&cut, &other, child.number, &|key| child.share(key))?;
+                let begins = self.pages.split(&cut, &other, child.number, &|key| child.page_homes(key))?;
                 if begins {
                     self.model.install(child.shard, slot);
                 }

@@ -86,7 +86,7 @@ impl Machine {
     /// Tells the node that its joins and departures are durable.
     pub fn moved(&mut self, moves: &[(ShardId, Membership)]) {
         let Some(process) = &mut self.process else { return };
-        process.host.handle_moved(moves);
+        process.host.handle_memberships_stored(moves);
         for (shard, membership) in moves {
             process.applied.remove(shard);
             if matches!(membership, Membership::Left(_)) {

@@ -53,7 +53,7 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     let (leader, follower) = (survey(&cluster, N1), survey(&cluster, N2));
     assert_eq!((leader.replicas, leader.leads, leader.leaderless, leader.leases, leader.standbys), (1, 1, 0, 1, 0));
     assert_eq!((follower.replicas, follower.leads, follower.leaderless, follower.leases), (1, 0, 0, 0));
-    assert_eq!((leader.writes, leader.cuts, leader.disk_full), (0, 0, false));
+    assert_eq!((leader.writes, leader.checkpoints, leader.disk_full), (0, 0, false));
     assert!(leader.clock_lead_ms.abs() <= 2, "{leader:?}");
     assert!(leader.chunk_bytes > 0 && leader.evicted == 0, "{leader:?}");
     let nodes: Vec<_> = leader.peers.iter().map(|peer| peer.node).collect();
@@ -61,7 +61,7 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     for peer in &leader.peers {
         assert!(peer.heard && peer.lag == 0, "{peer:?}");
         assert!(peer.round_trip.is_some_and(|micros| (100..50_000).contains(&micros.0)), "{peer:?}");
-        assert!((500 * MS..SECOND).contains(&peer.support), "{peer:?}");
+        assert!((500 * MS..SECOND).contains(&peer.lease_grant), "{peer:?}");
     }
     let [shard] = leader.shards[..] else { panic!("{:?}", leader.shards) };
     assert_eq!((shard.shard, shard.leader), (SHARD, Some(N1)));
@@ -78,7 +78,10 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     cluster.run_for(3 * SECOND);
     let leader = survey(&cluster, N1);
     let [heard, silent] = leader.peers[..] else { panic!("{:?}", leader.peers) };
-    assert!(heard.heard && !silent.heard && silent.support.0 == 0 && silent.lag > 0 && heard.lag == 0, "{leader:?}");
+    assert!(
+        heard.heard && !silent.heard && silent.lease_grant.0 == 0 && silent.lag > 0 && heard.lag == 0,
+        "{leader:?}"
+    );
     assert_eq!(leader.shards[0].lag, silent.lag);
     cluster.start(N3);
     recover_and_check(&mut cluster);

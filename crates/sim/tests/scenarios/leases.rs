@@ -258,9 +258,10 @@ fn a_voter_with_a_new_disk_counts_for_leases_again_and_retransmissions_stop() {
     };
     assert!(cluster.run_until(20 * SECOND, votes), "{:?}", cluster.oracle().configuration(SHARD));
     cluster.run_for(2 * SECOND);
-    let restless =
-        |cluster: &Cluster| cluster.machines().iter().find_map(|machine| machine.host().and_then(host::Host::restless));
-    assert_eq!(restless(&cluster), None, "a node still retransmits lease messages");
+    let retrying_shard = |cluster: &Cluster| {
+        cluster.machines().iter().find_map(|machine| machine.host().and_then(host::Host::retrying_shard))
+    };
+    assert_eq!(retrying_shard(&cluster), None, "a node still retransmits lease messages");
     recover_and_check(&mut cluster);
 }
 

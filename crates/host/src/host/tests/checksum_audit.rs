@@ -8,7 +8,7 @@ fn nodes() -> Nodes {
     let mut nodes = Nodes::levelled();
     let leader = nodes.leader(SHARD).unwrap();
     nodes.claim(leader, 70);
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     nodes
 }
 
@@ -22,8 +22,8 @@ fn equal_replicas_report_equal_checksums() {
     let mut nodes = nodes();
     let reports = [N1, N2, N3].map(|node| report(&mut nodes, node));
     assert!(reports[0][0].checksums.len() == 2 && reports[0] == reports[1] && reports[1] == reports[2], "{reports:?}");
-    nodes.pass(20 * SECOND);
-    assert!(nodes.told.iter().all(|(_, turn)| turn.differing.is_empty()));
+    nodes.advance(20 * SECOND);
+    assert!(nodes.turns.iter().all(|(_, turn)| turn.diverged.is_empty()));
 }
 
 #[test]
@@ -42,8 +42,8 @@ fn divergence_is_reported_once_and_clears_on_a_match() {
         let found = differs(&mut nodes, &[wrong, Checksum { slot: right.slot.next(), ..wrong }]);
         assert_eq!(found, (1, Some((leader, right.slot))));
     }
-    nodes.settle();
-    let reported: Vec<_> = nodes.told.iter().flat_map(|(_, turn)| turn.differing.clone()).collect();
+    nodes.run_until_idle();
+    let reported: Vec<_> = nodes.turns.iter().flat_map(|(_, turn)| turn.diverged.clone()).collect();
     assert_eq!(reported, [(SHARD, right.slot, leader)]);
     assert_eq!(differs(&mut nodes, &[right]), (0, None));
 }

@@ -27,21 +27,21 @@ fn begin(edit: impl Fn(&mut HostConfig)) -> Nodes {
 #[test]
 fn conflicting_files_prevent_the_founding() {
     let mut nodes = nodes();
-    nodes.pass(5 * SECOND);
+    nodes.advance(5 * SECOND);
     let differs = |nodes: &mut Nodes, node| nodes.host(node).contradicted().map(|(by, said)| (by, said.shards));
     assert_eq!(ALL.map(|node| differs(&mut nodes, node)), [Some((N3, 8)), Some((N3, 8)), Some((N1, 4))]);
     assert!(ALL.into_iter().all(|node| !nodes.host(node).is_founded()));
-    assert!(nodes.told.iter().all(|(_, turn)| turn.founding.is_none()), "no founding is certain");
+    assert!(nodes.turns.iter().all(|(_, turn)| turn.founding.is_none()), "no founding is certain");
 }
 
 #[test]
 fn a_new_node_adopts_the_certain_founding() {
     let mut nodes = begin(|_| {});
-    nodes.pass(3 * SECOND);
+    nodes.advance(3 * SECOND);
     assert!(ALL.into_iter().all(|node| nodes.host(node).is_founded()));
     // The founding as a node with a new disk has it.
     let right = nodes.host(N3).founding().clone();
-    let mut foundation = FoundingAgreement::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
-    assert!(!foundation.hear(N1, right.clone(), true) && foundation.mismatch().is_none());
-    assert_eq!(foundation.take_kept(), Some(right));
+    let mut agreement = FoundingAgreement::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
+    assert!(!agreement.hear(N1, right.clone(), true) && agreement.mismatch().is_none());
+    assert_eq!(agreement.take_kept(), Some(right));
 }

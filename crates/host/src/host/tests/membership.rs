@@ -14,7 +14,7 @@ const N4: NodeId = NodeId(4);
 fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
     let leader = nodes.leader(SHARD).unwrap();
     let id = nodes.ask(leader, RequestBody::Change { shard: SHARD, change });
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     nodes.answer(id).cloned().unwrap_or_else(|| panic!("{change:?} is not answered"))
 }
 
@@ -23,8 +23,8 @@ fn unheeded(host: &Host) -> Vec<NodeId> {
     host.cluster.stale_members(host.replica(SHARD).unwrap().paxos().configuration())
 }
 
-fn untold(nodes: &mut Nodes, node: NodeId) -> Vec<ShardId> {
-    nodes.host(node).routing.untold().collect()
+fn unannounced(nodes: &mut Nodes, node: NodeId) -> Vec<ShardId> {
+    nodes.host(node).routing.unannounced().collect()
 }
 
 fn memberships(nodes: &Nodes, node: NodeId) -> Vec<(ShardId, Membership)> {
@@ -54,16 +54,15 @@ fn a_node_joins_leaves_and_rejoins() {
     assert_eq!(memberships(&nodes, outsider), [(SHARD, Membership::Joined(1))]);
     assert_eq!(change(&mut nodes, Change::Remove(outsider)), AnswerBody::Changed);
     assert_eq!(number(&mut nodes, outsider), None);
-    let told = memberships(&nodes, outsider);
-    assert_eq!(told[1..], [(SHARD, Membership::Left(2))]);
-    let truncates_all = |turn: &&Turn| turn.releases.contains(&(SHARD, Slot(u64::MAX - 1)));
+    assert_eq!(memberships(&nodes, outsider)[1..], [(SHARD, Membership::Left(2))]);
+    let truncates_all = |turn: &&Turn| turn.truncations.contains(&(SHARD, Slot(u64::MAX - 1)));
     assert_eq!(nodes.turns_of(outsider).filter(truncates_all).count(), 1, "its whole log is truncated");
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
     assert_eq!(memberships(&nodes, outsider)[2..], [(SHARD, Membership::Joined(3))]);
     let replica = nodes.replica(outsider);
     assert_eq!(replica.paxos().floor(), 3, "it ignores earlier configurations");
-    let restless: Vec<_> = nodes.hosts.iter().map(Host::restless).collect();
-    assert_eq!(restless, [None; 4], "everybody knows");
+    let retrying_shard: Vec<_> = nodes.hosts.iter().map(Host::retrying_shard).collect();
+    assert_eq!(retrying_shard, [None; 4], "everybody knows");
 }
 
 #[test]
@@ -88,15 +87,15 @@ fn a_voter_that_is_replaced_leaves_once_the_others_have_gone_on() {
 fn a_node_removed_during_a_partition_leaves_afterwards() {
     let (mut nodes, outsider) = with_an_outsider();
     change(&mut nodes, Change::Add(outsider));
-    nodes.cut_off = [outsider].into();
+    nodes.partitioned = [outsider].into();
     change(&mut nodes, Change::Remove(outsider));
     assert_eq!(number(&mut nodes, outsider), Some(1));
     let leader = nodes.leader(SHARD).unwrap();
-    assert_eq!(untold(&mut nodes, leader), [SHARD]);
-    nodes.cut_off.clear();
-    nodes.pass(SECOND);
+    assert_eq!(unannounced(&mut nodes, leader), [SHARD]);
+    nodes.partitioned.clear();
+    nodes.advance(SECOND);
     assert_eq!(number(&mut nodes, outsider), None);
-    assert_eq!(untold(&mut nodes, leader), []);
+    assert_eq!(unannounced(&mut nodes, leader), []);
 }
 
 #[test]
@@ -104,7 +103,7 @@ fn a_node_that_is_added_again_before_it_could_leave_stays() {
     let mut nodes = Nodes::levelled();
     let (now, leader, at) = (nodes.now(), nodes.leader(SHARD).unwrap(), Bucket(0x8000));
     nodes.host(leader).with_membership(|part, cx| part.change(now, None, SHARD, ShardChange::Split(at), cx));
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     // The child shard is not durable yet, which delays the departure.
     let other = [N1, N2, N3].into_iter().find(|node| *node != leader).unwrap();
     assert_eq!(change(&mut nodes, Change::Remove(other)), AnswerBody::Changed);
@@ -112,7 +111,7 @@ fn a_node_that_is_added_again_before_it_could_leave_stays() {
     assert_eq!(change(&mut nodes, Change::Add(other)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(other)), AnswerBody::Changed);
     nodes.host(other).handle_split(ShardId::split_off(at, 0), true);
-    nodes.settle();
+    nodes.run_until_idle();
     assert_eq!(number(&mut nodes, other), Some(3), "a voter must keep its log");
 }
 
@@ -123,9 +122,9 @@ fn a_node_removed_during_a_slow_join_leaves_again() {
     change(&mut nodes, Change::Add(outsider));
     change(&mut nodes, Change::Remove(outsider));
     let leader = nodes.leader(SHARD).unwrap();
-    assert_eq!(untold(&mut nodes, leader), [], "the announcement was acknowledged");
+    assert_eq!(unannounced(&mut nodes, leader), [], "the announcement was acknowledged");
     nodes.stuck.clear();
-    nodes.settle();
+    nodes.run_until_idle();
     assert_eq!(number(&mut nodes, outsider), None, "a replica of a non-member would never be contacted");
     assert_eq!(memberships(&nodes, outsider), [(SHARD, Membership::Joined(1)), (SHARD, Membership::Left(2))]);
     assert_eq!(change(&mut nodes, Change::Add(outsider)), AnswerBody::Changed);
@@ -137,13 +136,13 @@ fn a_new_incarnation_does_not_vote_until_it_is_added_again() {
     let mut nodes = Nodes::serving(3, 2);
     change(&mut nodes, Change::Add(N2));
     nodes.wipe(N3);
-    nodes.pass(2 * SECOND);
+    nodes.advance(2 * SECOND);
     for other in [N1, N2] {
         assert_eq!(unheeded(nodes.host(other)), [N3]);
         assert!(nodes.host(other).disowned().is_none());
     }
     let reports = nodes.ask(N1, RequestBody::Shards);
-    nodes.settle();
+    nodes.run_until_idle();
     let Some(AnswerBody::Shards(reports)) = nodes.answer(reports) else { panic!("{:?}", nodes.answers) };
     assert!(reports.iter().all(|report| report.unheeded == [N3]), "{reports:?}");
     let (shards, by) = nodes.host(N3).disowned().unwrap();
@@ -158,11 +157,11 @@ fn a_new_incarnation_does_not_vote_until_it_is_added_again() {
     assert!(matches!(refused, AnswerBody::Refused(_)), "{refused:?}");
     assert!(!nodes.replica(leader).is_handing_over());
     let id = nodes.register(leader, SHARD);
-    nodes.cut_off = [if leader == N1 { N2 } else { N1 }].into();
-    nodes.pass(500 * MS);
+    nodes.partitioned = [if leader == N1 { N2 } else { N1 }].into();
+    nodes.advance(500 * MS);
     assert_eq!(nodes.answer(id), None);
-    nodes.cut_off.clear();
-    nodes.pass(3 * SECOND);
+    nodes.partitioned.clear();
+    nodes.advance(3 * SECOND);
     assert!(nodes.answer(id).is_some());
     assert_eq!(change(&mut nodes, Change::Add(N3)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(N3)), AnswerBody::Changed);
@@ -177,11 +176,11 @@ fn a_wiped_node_reaches_a_later_member_while_a_founder_is_down() {
     let mut nodes = Nodes::serving_by((4, 1, 3));
     nodes.config(N3).nodes.retain(|node| *node != N4);
     nodes.wipe(N3);
-    nodes.cut_off = [N1].into();
+    nodes.partitioned = [N1].into();
     for other in [N2, N4] {
         nodes.connect_both(N3, other);
     }
-    nodes.pass(2 * SECOND);
+    nodes.advance(2 * SECOND);
     assert!(nodes.host(N3).heard().contains(&N4) && nodes.host(N4).heard().contains(&N3));
 }
 
@@ -191,7 +190,7 @@ fn repairing_a_node_is_no_manual_placement() {
     let leader = nodes.leader(SHARD).unwrap();
     let back = [N1, N2, N3, N4].into_iter().find(|node| ![leader, outsider].contains(node)).unwrap();
     nodes.wipe(back);
-    nodes.pass(2 * SECOND);
+    nodes.advance(2 * SECOND);
     let placed = |nodes: &mut Nodes| {
         let now = nodes.now().mono;
         nodes.host(leader).status_report(now).by_hand
@@ -209,24 +208,24 @@ fn repairing_a_node_is_no_manual_placement() {
 #[test]
 fn founders_elect_no_leader_until_all_have_met() {
     let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
-    nodes.cut_off = [N3].into();
-    nodes.pass(3 * SECOND);
+    nodes.partitioned = [N3].into();
+    nodes.advance(3 * SECOND);
     assert!([1, 2].into_iter().all(|shard| nodes.leader(ShardId(shard)).is_none()), "two empty disks found nothing");
     assert_eq!((nodes.host(N1).is_founded(), nodes.host(N1).unmet()), (false, vec![N3]));
     assert!(!nodes.host(N1).is_ready());
-    nodes.cut_off.clear();
-    nodes.pass(3 * SECOND);
+    nodes.partitioned.clear();
+    nodes.advance(3 * SECOND);
     assert!(nodes.hosts.iter().all(|host| host.is_founded() && host.unmet().is_empty() && host.is_ready()));
     let mut again = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
     while !again.hosts.iter().all(Host::is_founded) {
-        again.pass(MS);
+        again.advance(MS);
     }
-    again.pass(SECOND / 16);
+    again.advance(SECOND / 16);
     assert!(again.hosts.iter().all(Host::is_ready), "elections follow the founding at once");
-    let met: Vec<u32> = nodes.turns_of(N1).flat_map(|turn| &turn.meetings).map(|(met, _)| met.0).collect();
+    let met: Vec<u32> = nodes.turns_of(N1).flat_map(|turn| &turn.incarnations).map(|(met, _)| met.0).collect();
     assert_eq!(met, [2, 3, 1], "each once, and itself when all have met it");
     let mut alone = Nodes::tuned((1, 1, 1), |config| config.first_incarnations.clear());
-    alone.pass(SECOND);
+    alone.advance(SECOND);
     assert!(alone.host(N1).is_founded() && alone.host(N1).is_ready());
 }
 
@@ -239,7 +238,7 @@ fn configuration(number: u64, voters: &[NodeId]) -> Configuration {
 #[test]
 fn the_founding_wakes_all_replicas() {
     let mut nodes = Nodes::tuned((3, 2, 3), |config| config.first_incarnations.clear());
-    nodes.settle();
+    nodes.run_until_idle();
     let host = nodes.host(N1);
     host.handle_met(N2, Incarnation(200));
     assert!(host.replicas.take_touched().is_empty() && !host.is_founded());
@@ -272,17 +271,17 @@ fn configuration_changes_are_announced_to_non_members() {
     let member = [N1, N2, N3, N4].into_iter().find(|node| ![leader, outsider].contains(node)).unwrap();
     let number = |nodes: &mut Nodes, node| number(nodes, node).unwrap();
     // Returns whether an announcement was due, and acknowledges it for all nodes.
-    let hush = |nodes: &mut Nodes, of| {
-        let (told, number) = (!untold(nodes, of).is_empty(), number(nodes, of));
+    let acknowledge = |nodes: &mut Nodes, of| {
+        let (announced, number) = (!unannounced(nodes, of).is_empty(), number(nodes, of));
         for node in [N1, N2, N3, N4] {
-            nodes.host(of).routing.was_heard(node, SHARD, number);
+            nodes.host(of).routing.handle_announcement_ack(node, SHARD, number);
         }
-        told
+        announced
     };
     let again = |nodes: &mut Nodes, node| {
         let now = nodes.now;
         nodes.host(leader).handle_liveness(now, &Changes { recovered: vec![node], ..Changes::default() });
-        hush(nodes, leader)
+        acknowledge(nodes, leader)
     };
     // As if the members had just changed.
     let noticed = |nodes: &mut Nodes, node| {
@@ -290,7 +289,7 @@ fn configuration_changes_are_announced_to_non_members() {
         let host = nodes.host(node);
         host.routing.forget(SHARD);
         host.with_membership(|part, cx| part.check_members(now.mono, SHARD, cx));
-        hush(nodes, node)
+        acknowledge(nodes, node)
     };
     assert!(!noticed(&mut nodes, leader) && !again(&mut nodes, outsider), "the first configuration is not announced");
     change(&mut nodes, Change::Add(outsider));
@@ -304,10 +303,10 @@ fn configuration_changes_are_announced_to_non_members() {
     // A wiped node starts from the founding map, and gets the announcement again.
     nodes.wipe(outsider);
     assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 0);
-    nodes.pass(2 * SECOND);
+    nodes.advance(2 * SECOND);
     assert_eq!(nodes.host(outsider).routing.map().get(SHARD).unwrap().configuration, 2);
     // A follower announces nothing.
-    assert_eq!(untold(&mut nodes, member), []);
+    assert_eq!(unannounced(&mut nodes, member), []);
 }
 
 #[test]
@@ -317,7 +316,7 @@ fn an_announcement_without_this_node_blocks_stale_joins() {
     let left = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
         let members = configuration(number, voters);
         nodes.host(node).with_membership(|part, cx| part.handle_members(leader, SHARD, &members, cx));
-        nodes.host(node).membership.transitions().clone().joined(SHARD, 0).err()
+        nodes.host(node).membership.transitions().clone().finish_join(SHARD, 0).err()
     };
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
     assert_eq!(left(&mut nodes, outsider, 5, &others), Some(5));
@@ -333,20 +332,21 @@ fn leaving_drops_unwritten_checkpoints() {
     let leader = nodes.leader(SHARD).unwrap();
     nodes.stuck = [leader].into();
     nodes.register(leader, SHARD);
-    nodes.settle();
+    nodes.run_until_idle();
     nodes.host(leader).checkpoint_all();
-    nodes.settle();
+    nodes.run_until_idle();
     let host = nodes.host(leader);
     assert_eq!(host.disk.checkpoints().len(), 2);
     host.with_membership(|part, cx| part.leave(SHARD, 3, cx));
     host.handle_written(host.disk.writes().last().unwrap());
-    let cuts: Vec<ShardId> = Turn::of(host, Now::default()).cuts.iter().map(|(shard, _)| *shard).collect();
-    assert_eq!((cuts, host.disk.checkpoints().len()), (vec![ShardId(2)], 1));
+    let checkpoints: Vec<ShardId> =
+        Turn::of(host, Now::default()).checkpoints.iter().map(|(shard, _)| *shard).collect();
+    assert_eq!((checkpoints, host.disk.checkpoints().len()), (vec![ShardId(2)], 1));
 }
 
 #[test]
 fn an_excluded_replica_leaves_at_once_only_if_it_never_voted() {
-    let tell = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
+    let announce = |nodes: &mut Nodes, node, number, voters: &[NodeId]| {
         nodes.host(node).with_membership(|part, cx| part.handle_members(N1, SHARD, &configuration(number, voters), cx));
         nodes.host(node).replica(SHARD).is_some()
     };
@@ -354,15 +354,15 @@ fn an_excluded_replica_leaves_at_once_only_if_it_never_voted() {
     let (mut nodes, outsider) = with_an_outsider();
     let others: Vec<NodeId> = [N1, N2, N3, N4].into_iter().filter(|node| *node != outsider).collect();
     nodes.host(outsider).with_membership(|part, cx| part.finish_join(SHARD, 3, None, cx));
-    assert!(tell(&mut nodes, outsider, 2, &others), "an earlier configuration");
-    assert!(tell(&mut nodes, outsider, 3, &[outsider, N1]), "it is to take part");
-    assert!(!tell(&mut nodes, outsider, 3, &others));
+    assert!(announce(&mut nodes, outsider, 2, &others), "an earlier configuration");
+    assert!(announce(&mut nodes, outsider, 3, &[outsider, N1]), "it is to take part");
+    assert!(!announce(&mut nodes, outsider, 3, &others));
     // A wiped replica has never voted.
     let mut nodes = Nodes::serving(3, 1);
     nodes.wipe(N3);
-    assert!(tell(&mut nodes, N3, 5, &[N1, N3]) && !tell(&mut nodes, N3, 5, &[N1, N2]));
+    assert!(announce(&mut nodes, N3, 5, &[N1, N3]) && !announce(&mut nodes, N3, 5, &[N1, N2]));
     // A voter must first learn what was chosen.
-    assert!(tell(&mut nodes, N2, 5, &[N1, N3]) && nodes.host(N2).replicas.take_touched().contains(&SHARD));
+    assert!(announce(&mut nodes, N2, 5, &[N1, N3]) && nodes.host(N2).replicas.take_touched().contains(&SHARD));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::disk::memory::Memory;
 /// One node with this memory budget, and four chunks with a player's land, all durable.
 fn four_chunks(memory_bytes: usize) -> (Nodes, Vec<world::FieldId>) {
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.memory_bytes = memory_bytes);
-    nodes.pass(3 * SECOND);
+    nodes.advance(3 * SECOND);
     let fields = nodes.claim(N1, 4);
     written(&mut nodes);
     (nodes, fields)
@@ -15,9 +15,9 @@ fn four_chunks(memory_bytes: usize) -> (Nodes, Vec<world::FieldId>) {
 /// Makes everything durable; chunks are weighed when they are written.
 fn written(nodes: &mut Nodes) {
     nodes.host(N1).checkpoint_all();
-    nodes.settle();
+    nodes.run_until_idle();
     nodes.host(N1).replicas.wake_all();
-    nodes.settle();
+    nodes.run_until_idle();
 }
 
 #[test]
@@ -29,7 +29,7 @@ fn chunks_over_the_budget_are_evicted_once_they_are_durable_and_no_more_than_tha
     let (mut nodes, _) = four_chunks(all * 5 / 8);
     for _ in 0..8 {
         nodes.register(N1, SHARD);
-        nodes.settle();
+        nodes.run_until_idle();
     }
     let disk = &mut nodes.host(N1).disk;
     assert_eq!((disk.memory().evicted(), disk.memory().total()), (2, all / 2));
@@ -47,7 +47,7 @@ fn only_selected_replicas_evict_and_dirty_chunks_need_a_checkpoint() {
         let mut memory = Memory::new(budget);
         memory.note_step(SHARD, replicas.get_mut(SHARD).unwrap());
         if asked {
-            memory.choose(replicas);
+            memory.select_evictors(replicas);
         }
         let wants = memory.note_step(SHARD, replicas.get_mut(SHARD).unwrap());
         (memory.evicted(), wants)
@@ -61,7 +61,7 @@ fn only_selected_replicas_evict_and_dirty_chunks_need_a_checkpoint() {
     assert_eq!(evicts(&mut nodes, 0, true), (0, true), "all has changed and must be written first");
     written(&mut nodes);
     nodes.register(N1, SHARD);
-    nodes.settle();
+    nodes.run_until_idle();
     assert_eq!(evicts(&mut nodes, 0, true), (0, true), "used, and the shard has changed");
     assert_eq!(evicts(&mut nodes, 0, true), (4, false));
 }

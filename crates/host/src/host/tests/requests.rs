@@ -6,7 +6,7 @@ use wire::codec::encode_named;
 use wire::{Change, Greeting, Refusal};
 
 fn refusal(nodes: &mut Nodes, id: u64) -> Option<Refusal> {
-    nodes.settle();
+    nodes.run_until_idle();
     match nodes.answer(id) {
         Some(AnswerBody::Refused(refusal)) => Some(refusal.clone()),
         _ => None,
@@ -21,14 +21,14 @@ fn only_the_leader_accepts_writes_and_strong_reads() {
     let id = nodes.register(follower, SHARD);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NotLeader { leader: Some(leader) }));
     for level in [Level::Eventual, Level::Bounded(1_000)] {
-        let id = nodes.look(follower, SHARD, level);
+        let id = nodes.read(follower, SHARD, level);
         assert_eq!(refusal(&mut nodes, id), None, "{level:?}");
     }
-    let id = nodes.look(follower, SHARD, Level::Strong);
+    let id = nodes.read(follower, SHARD, Level::Strong);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NotLeader { leader: Some(leader) }));
 
-    nodes.cut_off = [leader].into();
-    nodes.pass(SECOND + Micros(250_000));
+    nodes.partitioned = [leader].into();
+    nodes.advance(SECOND + Micros(250_000));
     let id = nodes.register(leader, SHARD);
     let missing = [N1, N2, N3].into_iter().filter(|node| *node != leader).collect();
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing }));
@@ -43,7 +43,7 @@ fn no_leader_is_named_while_an_election_is_due() {
     let (mut nodes, leader, follower) = one_shard();
     let now = nodes.now();
     nodes.host(leader).step_down(now);
-    nodes.settle();
+    nodes.run_until_idle();
     for node in [leader, follower] {
         let id = nodes.register(node, SHARD);
         assert_eq!(refusal(&mut nodes, id), Some(Refusal::NotLeader { leader: None }), "{node}");
@@ -57,7 +57,7 @@ fn a_node_without_a_replica_names_a_voter() {
     let elsewhere = (1..=4).map(ShardId).find(|shard| !voters(&mut nodes, *shard).contains(&N1)).unwrap();
     let first = voters(&mut nodes, elsewhere)[0];
     for level in [Level::Strong, Level::Eventual] {
-        let id = nodes.look(N1, elsewhere, level);
+        let id = nodes.read(N1, elsewhere, level);
         let Some(Refusal::Moved { hint, .. }) = refusal(&mut nodes, id) else { panic!("{:?}", nodes.answers) };
         assert_eq!(hint, Some(first));
     }
@@ -71,12 +71,12 @@ fn a_partitioned_node_reports_no_quorum_even_without_a_replica() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
     let map = nodes.host(N1).routing.map().clone();
     let elsewhere = map.shards().iter().find(|info| !info.voters.contains(&N1)).unwrap();
-    nodes.cut_off = [N1].into();
-    nodes.pass(SECOND + Micros(250_000));
-    let id = nodes.look(N1, elsewhere.shard, Level::Strong);
+    nodes.partitioned = [N1].into();
+    nodes.advance(SECOND + Micros(250_000));
+    let id = nodes.read(N1, elsewhere.shard, Level::Strong);
     assert_eq!(refusal(&mut nodes, id), Some(Refusal::NoQuorum { missing: elsewhere.voters.clone() }));
     // A weak read is redirected, since a nearby replica may still serve it.
-    let id = nodes.look(N1, elsewhere.shard, Level::Eventual);
+    let id = nodes.read(N1, elsewhere.shard, Level::Eventual);
     assert!(matches!(refusal(&mut nodes, id), Some(Refusal::Moved { .. })), "{:?}", nodes.answers);
 }
 
@@ -85,7 +85,7 @@ fn a_node_locates_shards_that_it_does_not_hold() {
     let mut nodes = Nodes::serving_by((4, 4, 3));
     for info in nodes.host(N1).routing.map().shards().to_vec() {
         let id = nodes.ask(N1, RequestBody::Locate(info.last));
-        nodes.settle();
+        nodes.run_until_idle();
         let Some(AnswerBody::Located(located)) = nodes.answer(id) else { panic!("{:?}", nodes.answers) };
         assert_eq!(located.row.as_ref(), Some(&info));
     }
@@ -107,7 +107,7 @@ fn a_node_reports_itself_and_its_replicas() {
     let figures = wire::NodeFigures { syncs: 7, ..wire::NodeFigures::default() };
     nodes.host(N2).note_figures(figures);
     let (node, shards) = (nodes.ask(N2, RequestBody::Node), nodes.ask(N2, RequestBody::Shards));
-    nodes.settle();
+    nodes.run_until_idle();
     let Some(AnswerBody::Node(report)) = nodes.answer(node) else { panic!("{:?}", nodes.answers) };
     let leads = nodes.hosts[1].leads();
     assert_eq!((report.node, report.leads as usize, report.replicas), (N2, leads, 4));
@@ -120,7 +120,7 @@ fn a_node_reports_itself_and_its_replicas() {
 #[test]
 fn every_replica_reports_its_staleness() {
     let mut nodes = Nodes::serving(3, 2);
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     let now = nodes.now();
     let leader = nodes.leader(SHARD).unwrap();
     for node in [N1, N2, N3] {
@@ -133,9 +133,9 @@ fn every_replica_reports_its_staleness() {
             assert!(node != leader || receipt.shard != SHARD || bound == 0);
         }
     }
-    nodes.cut_off = [N3].into();
-    nodes.pass(2_000 * MS);
+    nodes.partitioned = [N3].into();
+    nodes.advance(2_000 * MS);
     let now = nodes.now();
-    let cut_off = nodes.host(N3).freshness(now)[0].bound_ms;
-    assert!(cut_off.is_none_or(|bound| bound >= 2_000), "the bound grows during a partition: {cut_off:?}");
+    let partitioned = nodes.host(N3).freshness(now)[0].bound_ms;
+    assert!(partitioned.is_none_or(|bound| bound >= 2_000), "the bound grows during a partition: {partitioned:?}");
 }

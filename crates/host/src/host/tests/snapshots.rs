@@ -2,27 +2,27 @@
 
 use super::*;
 use crate::effect::PartRead;
-use crate::snapshots::{ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
+use crate::snapshots::{MAX_ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
 use bytes::Bytes;
 use wire::peer::{PartOf, PeerMessage};
 
 /// Node n3 of three, which leads no shard, with a clock of its own.
-struct Taker {
+struct Receiver {
     nodes: Nodes,
     now: Mono,
     /// A node that n3 cannot reach.
     silent: Option<NodeId>,
 }
 
-impl Taker {
+impl Receiver {
     fn new() -> Self {
         let mut nodes = Nodes::serving(3, 8);
         for shard in (1..=8).map(ShardId).filter(|shard| nodes.leader(*shard) == Some(N3)).collect::<Vec<_>>() {
             let now = nodes.now();
             nodes.host(N3).transfer(now, shard, N1).unwrap();
-            nodes.settle();
+            nodes.run_until_idle();
         }
-        nodes.pass(100 * MS);
+        nodes.advance(100 * MS);
         Self { now: nodes.now, nodes, silent: None }
     }
 
@@ -59,22 +59,22 @@ impl Taker {
         let after = after.map(Bytes::from_static);
         let part = PartOf { shard: SHARD, slot, after, head: Bytes::new(), pages, last };
         let Host { snapshots, replicas, .. } = self.host();
-        snapshots.hear_part(now, from, part, replicas);
+        snapshots.handle_part(now, from, part, replicas);
         self.turn()
     }
 
     fn no_part(&mut self, from: NodeId, slot: Option<Slot>) {
         let now = self.now;
         let Host { snapshots, replicas, .. } = self.host();
-        snapshots.hear_no_part(now, from, (SHARD, slot), replicas);
+        snapshots.handle_no_part(now, from, (SHARD, slot), replicas);
     }
 
     /// A receiver that has requested the first part from n1.
     fn asking() -> Self {
-        let mut taker = Self::new();
-        taker.host().snapshots.want(SHARD, N1);
-        assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
-        taker
+        let mut receiver = Self::new();
+        receiver.host().snapshots.fetch(SHARD, N1);
+        assert_eq!(pulls(&receiver.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
+        receiver
     }
 }
 
@@ -97,166 +97,166 @@ fn refusals(turn: &Turn) -> Vec<(NodeId, ShardId, Option<Slot>)> {
 }
 
 fn stored(turn: &Turn) -> Vec<Bytes> {
-    turn.stagings.iter().map(|part| part.pages[0].0.clone()).collect()
+    turn.staged_parts.iter().map(|part| part.pages[0].0.clone()).collect()
 }
 
 #[test]
 fn a_part_request_is_retried_a_limited_number_of_times() {
-    let mut taker = Taker::new();
-    assert_eq!((taker.next_tick(), taker.host().incoming_snapshots()), (None, 0));
-    taker.host().snapshots.want(SHARD, N1);
-    taker.host().snapshots.want(SHARD, N2);
-    assert_eq!((taker.next_tick(), taker.host().incoming_snapshots()), (Some(Mono(0)), 1));
+    let mut receiver = Receiver::new();
+    assert_eq!((receiver.next_tick(), receiver.host().incoming_snapshots()), (None, 0));
+    receiver.host().snapshots.fetch(SHARD, N1);
+    receiver.host().snapshots.fetch(SHARD, N2);
+    assert_eq!((receiver.next_tick(), receiver.host().incoming_snapshots()), (Some(Mono(0)), 1));
     let again = vec![(N1, SHARD, None, None)];
-    assert_eq!(pulls(&taker.tick(Micros::ZERO)), again);
-    for _ in 1..ATTEMPTS {
-        let asked = taker.now;
-        assert_eq!(taker.next_tick(), Some(asked.plus(PART_TIMEOUT)));
-        assert_eq!(pulls(&taker.tick(PART_TIMEOUT - Micros(1))), []);
-        taker.tick(Micros(1));
-        assert_eq!(taker.next_tick(), Some(taker.now));
-        assert_eq!(pulls(&taker.tick(Micros::ZERO)), again);
+    assert_eq!(pulls(&receiver.tick(Micros::ZERO)), again);
+    for _ in 1..MAX_ATTEMPTS {
+        let asked = receiver.now;
+        assert_eq!(receiver.next_tick(), Some(asked.plus(PART_TIMEOUT)));
+        assert_eq!(pulls(&receiver.tick(PART_TIMEOUT - Micros(1))), []);
+        receiver.tick(Micros(1));
+        assert_eq!(receiver.next_tick(), Some(receiver.now));
+        assert_eq!(pulls(&receiver.tick(Micros::ZERO)), again);
     }
-    taker.tick(PART_TIMEOUT);
-    assert_eq!((taker.host().incoming_snapshots(), taker.next_tick()), (0, None));
+    receiver.tick(PART_TIMEOUT);
+    assert_eq!((receiver.host().incoming_snapshots(), receiver.next_tick()), (0, None));
 }
 
 #[test]
 fn an_unreachable_sender_is_dropped_before_the_first_part() {
-    let mut taker = Taker::asking();
-    taker.silent = Some(N1);
-    taker.tick(MS);
-    assert_eq!(taker.host().incoming_snapshots(), 0);
+    let mut receiver = Receiver::asking();
+    receiver.silent = Some(N1);
+    receiver.tick(MS);
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
     // After the first part, the sender gets time to come back.
-    taker.silent = None;
-    taker.host().snapshots.want(SHARD, N1);
-    taker.tick(Micros::ZERO);
-    taker.part(N1, 10, None, b"a", false);
-    taker.silent = Some(N1);
-    taker.tick(MS);
-    assert_eq!(taker.host().incoming_snapshots(), 1);
+    receiver.silent = None;
+    receiver.host().snapshots.fetch(SHARD, N1);
+    receiver.tick(Micros::ZERO);
+    receiver.part(N1, 10, None, b"a", false);
+    receiver.silent = Some(N1);
+    receiver.tick(MS);
+    assert_eq!(receiver.host().incoming_snapshots(), 1);
 }
 
 #[test]
 fn parts_are_pipelined_and_rate_limited() {
-    let mut taker = Taker::asking();
-    let slot = Slot(taker.applied().0 + 10);
-    let first = taker.part(N1, 10, None, b"a", false);
+    let mut receiver = Receiver::asking();
+    let slot = Slot(receiver.applied().0 + 10);
+    let first = receiver.part(N1, 10, None, b"a", false);
     assert_eq!(stored(&first), [b"a".as_slice()]);
     // A thousand bytes, at a million bytes a second.
-    assert_eq!(taker.next_tick(), Some(taker.now.plus(MS)));
-    assert_eq!(pulls(&taker.tick(MS - Micros(1))), []);
-    assert_eq!(pulls(&taker.tick(Micros(1))), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
-    let second = taker.part(N1, 10, Some(b"a"), b"b", false);
+    assert_eq!(receiver.next_tick(), Some(receiver.now.plus(MS)));
+    assert_eq!(pulls(&receiver.tick(MS - Micros(1))), []);
+    assert_eq!(pulls(&receiver.tick(Micros(1))), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
+    let second = receiver.part(N1, 10, Some(b"a"), b"b", false);
     assert!(stored(&second).is_empty(), "the first is being stored");
-    assert_eq!((pulls(&taker.tick(SECOND)), taker.next_tick()), (vec![], None), "and one waits");
-    taker.host().handle_staged(SHARD, true);
-    assert_eq!(taker.next_tick(), Some(Mono(0)));
-    assert_eq!(stored(&taker.tick(Micros::ZERO)), [b"b".as_slice()]);
-    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"b")))]);
-    taker.host().handle_staged(SHARD, true);
-    let last = taker.part(N1, 10, Some(b"b"), b"c", true);
+    assert_eq!((pulls(&receiver.tick(SECOND)), receiver.next_tick()), (vec![], None), "and one waits");
+    receiver.host().handle_staged(SHARD, true);
+    assert_eq!(receiver.next_tick(), Some(Mono(0)));
+    assert_eq!(stored(&receiver.tick(Micros::ZERO)), [b"b".as_slice()]);
+    assert_eq!(pulls(&receiver.tick(Micros::ZERO)), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"b")))]);
+    receiver.host().handle_staged(SHARD, true);
+    let last = receiver.part(N1, 10, Some(b"b"), b"c", true);
     assert_eq!(stored(&last), [b"c".as_slice()]);
-    assert_eq!(pulls(&taker.tick(SECOND)), [], "nothing follows");
-    taker.host().handle_installed(SHARD, None);
-    assert_eq!(taker.host().incoming_snapshots(), 0);
+    assert_eq!(pulls(&receiver.tick(SECOND)), [], "nothing follows");
+    receiver.host().handle_installed(SHARD, None);
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
 }
 
 #[test]
 fn a_part_that_was_not_asked_for_is_not_stored() {
-    let mut taker = Taker::asking();
-    assert!(stored(&taker.part(N2, 10, None, b"a", false)).is_empty(), "from another");
-    assert!(stored(&taker.part(N1, 10, Some(b"x"), b"a", false)).is_empty(), "wrong position");
-    taker.no_part(N2, None);
-    taker.no_part(N1, Some(Slot(3)));
-    assert_eq!(taker.host().incoming_snapshots(), 1);
-    assert!(!stored(&taker.part(N1, 10, None, b"a", false)).is_empty());
-    assert!(stored(&taker.part(N1, 10, None, b"a", false)).is_empty(), "nor twice");
-    taker.host().handle_staged(SHARD, true);
-    taker.tick(MS);
-    assert!(stored(&taker.part(N1, 11, Some(b"a"), b"b", false)).is_empty(), "of another checkpoint");
-    assert!(!stored(&taker.part(N1, 10, Some(b"a"), b"b", false)).is_empty());
+    let mut receiver = Receiver::asking();
+    assert!(stored(&receiver.part(N2, 10, None, b"a", false)).is_empty(), "from another");
+    assert!(stored(&receiver.part(N1, 10, Some(b"x"), b"a", false)).is_empty(), "wrong position");
+    receiver.no_part(N2, None);
+    receiver.no_part(N1, Some(Slot(3)));
+    assert_eq!(receiver.host().incoming_snapshots(), 1);
+    assert!(!stored(&receiver.part(N1, 10, None, b"a", false)).is_empty());
+    assert!(stored(&receiver.part(N1, 10, None, b"a", false)).is_empty(), "nor twice");
+    receiver.host().handle_staged(SHARD, true);
+    receiver.tick(MS);
+    assert!(stored(&receiver.part(N1, 11, Some(b"a"), b"b", false)).is_empty(), "of another checkpoint");
+    assert!(!stored(&receiver.part(N1, 10, Some(b"a"), b"b", false)).is_empty());
 }
 
 #[test]
 fn a_fetch_ends_if_the_replica_has_caught_up() {
-    let mut taker = Taker::asking();
-    assert!(stored(&taker.part(N1, 0, None, b"a", false)).is_empty());
-    assert_eq!(taker.host().incoming_snapshots(), 0);
+    let mut receiver = Receiver::asking();
+    assert!(stored(&receiver.part(N1, 0, None, b"a", false)).is_empty());
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
 }
 
 #[test]
 fn a_fetch_restarts_on_a_lost_or_mismatched_snapshot_and_ends_without_one() {
-    let mut taker = Taker::asking();
-    let slot = Slot(taker.applied().0 + 10);
-    taker.part(N1, 10, None, b"a", false);
-    taker.host().handle_staged(SHARD, true);
-    taker.tick(MS);
-    taker.no_part(N1, Some(slot));
-    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
-    taker.part(N1, 12, None, b"a", false);
-    taker.host().handle_staged(SHARD, false);
-    assert_eq!(pulls(&taker.tick(MS)), [(N1, SHARD, None, None)]);
-    taker.no_part(N1, None);
-    assert_eq!((taker.host().incoming_snapshots(), pulls(&taker.tick(PART_TIMEOUT))), (0, vec![]));
+    let mut receiver = Receiver::asking();
+    let slot = Slot(receiver.applied().0 + 10);
+    receiver.part(N1, 10, None, b"a", false);
+    receiver.host().handle_staged(SHARD, true);
+    receiver.tick(MS);
+    receiver.no_part(N1, Some(slot));
+    assert_eq!(pulls(&receiver.tick(Micros::ZERO)), [(N1, SHARD, None, None)]);
+    receiver.part(N1, 12, None, b"a", false);
+    receiver.host().handle_staged(SHARD, false);
+    assert_eq!(pulls(&receiver.tick(MS)), [(N1, SHARD, None, None)]);
+    receiver.no_part(N1, None);
+    assert_eq!((receiver.host().incoming_snapshots(), pulls(&receiver.tick(PART_TIMEOUT))), (0, vec![]));
 }
 
 #[test]
 fn a_suspended_fetch_resumes_from_the_same_sender() {
-    let mut taker = Taker::asking();
-    let slot = Slot(taker.applied().0 + 10);
-    taker.part(N1, 10, None, b"a", false);
-    taker.host().handle_staged(SHARD, true);
-    for _ in 0..ATTEMPTS {
-        taker.tick(PART_TIMEOUT);
-        taker.tick(PART_TIMEOUT);
+    let mut receiver = Receiver::asking();
+    let slot = Slot(receiver.applied().0 + 10);
+    receiver.part(N1, 10, None, b"a", false);
+    receiver.host().handle_staged(SHARD, true);
+    for _ in 0..MAX_ATTEMPTS {
+        receiver.tick(PART_TIMEOUT);
+        receiver.tick(PART_TIMEOUT);
     }
-    assert_eq!(taker.host().incoming_snapshots(), 0);
-    taker.nodes.now = taker.now;
-    taker.nodes.pass(SECOND);
-    taker.now = taker.nodes.now;
-    taker.host().snapshots.want(SHARD, N2);
-    let asked = taker.tick(Micros::ZERO);
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
+    receiver.nodes.now = receiver.now;
+    receiver.nodes.advance(SECOND);
+    receiver.now = receiver.nodes.now;
+    receiver.host().snapshots.fetch(SHARD, N2);
+    let asked = receiver.tick(Micros::ZERO);
     assert_eq!(pulls(&asked), [(N1, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
     // The sender makes no progress this time, so the next attempt does not prefer it.
-    for _ in 0..ATTEMPTS {
-        taker.tick(PART_TIMEOUT);
-        taker.tick(Micros::ZERO);
+    for _ in 0..MAX_ATTEMPTS {
+        receiver.tick(PART_TIMEOUT);
+        receiver.tick(Micros::ZERO);
     }
-    assert_eq!(taker.host().incoming_snapshots(), 0);
-    taker.host().snapshots.want(SHARD, N2);
-    assert_eq!(pulls(&taker.tick(Micros::ZERO)), [(N2, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
+    assert_eq!(receiver.host().incoming_snapshots(), 0);
+    receiver.host().snapshots.fetch(SHARD, N2);
+    assert_eq!(pulls(&receiver.tick(Micros::ZERO)), [(N2, SHARD, Some(slot), Some(Bytes::from_static(b"a")))]);
 }
 
 #[test]
 fn concurrent_fetches_are_limited_and_cancelled_on_leaving() {
-    let mut taker = Taker::new();
+    let mut receiver = Receiver::new();
     let shards: Vec<ShardId> = (1..).take(MAX_PULLS + 2).map(ShardId).collect();
     for shard in &shards {
-        taker.host().snapshots.want(*shard, N1);
+        receiver.host().snapshots.fetch(*shard, N1);
     }
-    let asked: Vec<ShardId> = pulls(&taker.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
-    assert_eq!((asked, taker.host().incoming_snapshots()), (shards[..MAX_PULLS].to_vec(), shards.len()));
-    assert_ne!(taker.next_tick(), Some(Mono(0)), "the others wait");
-    taker.host().snapshots.forget(shards[0]);
-    taker.host().snapshots.forget(shards[MAX_PULLS]);
-    assert_eq!(taker.host().incoming_snapshots(), shards.len() - 2);
-    let asked: Vec<ShardId> = pulls(&taker.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
+    let asked: Vec<ShardId> = pulls(&receiver.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
+    assert_eq!((asked, receiver.host().incoming_snapshots()), (shards[..MAX_PULLS].to_vec(), shards.len()));
+    assert_ne!(receiver.next_tick(), Some(Mono(0)), "the others wait");
+    receiver.host().snapshots.forget(shards[0]);
+    receiver.host().snapshots.forget(shards[MAX_PULLS]);
+    assert_eq!(receiver.host().incoming_snapshots(), shards.len() - 2);
+    let asked: Vec<ShardId> = pulls(&receiver.tick(Micros::ZERO)).into_iter().map(|(_, shard, ..)| shard).collect();
     assert_eq!(asked, [shards[MAX_PULLS + 1]]);
 }
 
 #[test]
 fn a_snapshot_is_not_installed_while_a_delta_is_written() {
-    let mut taker = Taker::asking();
-    taker.host().checkpoint_all();
-    let cuts = (0..8).flat_map(|_| taker.turn().cuts).find(|(shard, _)| *shard == SHARD);
-    let (_, cut) = cuts.unwrap();
-    assert!(stored(&taker.part(N1, 10, None, b"a", true)).is_empty());
-    assert_eq!(taker.next_tick(), Some(taker.now.plus(STORE_RETRY_DELAY)));
-    assert!(stored(&taker.tick(STORE_RETRY_DELAY)).is_empty());
-    taker.host().handle_checkpointed(SHARD, cut.slot);
-    assert!(stored(&taker.tick(STORE_RETRY_DELAY - Micros(1))).is_empty());
-    assert_eq!(stored(&taker.tick(Micros(1))), [b"a".as_slice()]);
+    let mut receiver = Receiver::asking();
+    receiver.host().checkpoint_all();
+    let checkpoints = (0..8).flat_map(|_| receiver.turn().checkpoints).find(|(shard, _)| *shard == SHARD);
+    let (_, delta) = checkpoints.unwrap();
+    assert!(stored(&receiver.part(N1, 10, None, b"a", true)).is_empty());
+    assert_eq!(receiver.next_tick(), Some(receiver.now.plus(STORE_RETRY_DELAY)));
+    assert!(stored(&receiver.tick(STORE_RETRY_DELAY)).is_empty());
+    receiver.host().handle_checkpointed(SHARD, delta.slot);
+    assert!(stored(&receiver.tick(STORE_RETRY_DELAY - Micros(1))).is_empty());
+    assert_eq!(stored(&receiver.tick(Micros(1))), [b"a".as_slice()]);
 }
 
 /// `from` requests a part from n1.
@@ -264,11 +264,11 @@ fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> T
     let now = nodes.now();
     let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
     let read = PartRead { shard, to: from, slot, after: None };
-    snapshots.asked(now.mono, read, replicas.get(shard).is_some(), outbox);
+    snapshots.handle_pull(now.mono, read, replicas.get(shard).is_some(), outbox);
     Turn::of(nodes.host(N1), now)
 }
 
-fn give(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
+fn complete_read(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
     let part = PartOf { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
     nodes.host(N1).handle_part_read(read, Some(part));
     nodes.take_turn(N1)
@@ -277,7 +277,7 @@ fn give(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
 /// n1 sends the first part.
 fn begin(nodes: &mut Nodes, to: NodeId, shard: ShardId, last: bool) {
     let read = ask(nodes, to, shard, None).part_reads.remove(0);
-    give(nodes, &read, last);
+    complete_read(nodes, &read, last);
 }
 
 #[test]
@@ -286,26 +286,26 @@ fn a_snapshot_stays_pinned_until_all_receivers_are_idle() {
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
     assert_eq!((read.shard, read.to, read.slot), (SHARD, N2, None));
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None, "the snapshot's slot is not known yet");
-    let given = give(&mut nodes, &read, false);
-    let [(N2, frame)] = &given.bulk[..] else { panic!("{:?}", given.bulk) };
+    let given = complete_read(&mut nodes, &read, false);
+    let [(N2, frame)] = &given.parts[..] else { panic!("{:?}", given.parts) };
     assert!(matches!(frame.messages[..], [PeerMessage::Part(_)]));
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), Some(Slot(2)));
     assert_eq!(nodes.host(N1).snapshots.needed(ShardId(2)), None);
     // A second receiver starts later.
     let kept = nodes.config(N1).snapshot_retention;
     let began = nodes.now;
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     ask(&mut nodes, N3, SHARD, None);
     assert_eq!(nodes.host(N1).snapshots.next_tick(), Some(began.plus(kept)));
-    let let_go = |nodes: &mut Nodes, at: Mono| {
+    let unpinned = |nodes: &mut Nodes, at: Mono| {
         let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
         snapshots.tick(at, &|_| true, replicas, outbox);
         let now = crate::tests::at(at);
-        Turn::of(nodes.host(N1), now).let_go
+        Turn::of(nodes.host(N1), now).unpinned
     };
-    assert_eq!(let_go(&mut nodes, began.plus(kept)), [], "one of two is gone");
-    assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND - Micros(1))), []);
-    assert_eq!(let_go(&mut nodes, began.plus(kept + SECOND)), [SHARD]);
+    assert_eq!(unpinned(&mut nodes, began.plus(kept)), [], "one of two is gone");
+    assert_eq!(unpinned(&mut nodes, began.plus(kept + SECOND - Micros(1))), []);
+    assert_eq!(unpinned(&mut nodes, began.plus(kept + SECOND)), [SHARD]);
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None);
 }
 
@@ -338,7 +338,7 @@ fn concurrent_outgoing_snapshots_are_limited() {
     let now = nodes.now;
     for shard in &shards[..2] {
         let read = PartRead { shard: *shard, to: N2, slot: Some(Slot(2)), after: None };
-        give(&mut nodes, &read, true);
+        complete_read(&mut nodes, &read, true);
     }
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), []);
     assert_eq!(refusals(&ask(&mut nodes, N2, ShardId(7), None)), [(N2, ShardId(7), None)]);
@@ -353,16 +353,16 @@ fn concurrent_outgoing_snapshots_are_limited() {
 fn concurrent_part_reads_are_limited() {
     let mut nodes = Nodes::serving(3, 8);
     let mut reads = Vec::new();
-    let takers: Vec<(NodeId, ShardId)> =
+    let receivers: Vec<(NodeId, ShardId)> =
         (0..).take(MAX_READS + 1).map(|nth| (if nth < 8 { N2 } else { N3 }, ShardId(nth % 8 + 1))).collect();
-    for &(taker, shard) in &takers {
-        begin(&mut nodes, taker, shard, true);
+    for &(receiver, shard) in &receivers {
+        begin(&mut nodes, receiver, shard, true);
     }
-    for &(taker, shard) in &takers {
-        reads.extend(ask(&mut nodes, taker, shard, Some(Slot(2))).part_reads);
+    for &(receiver, shard) in &receivers {
+        reads.extend(ask(&mut nodes, receiver, shard, Some(Slot(2))).part_reads);
     }
     assert_eq!(reads.len(), MAX_READS, "further requests are dropped");
-    give(&mut nodes, &reads[0], false);
+    complete_read(&mut nodes, &reads[0], false);
     assert_eq!(ask(&mut nodes, N3, SHARD, Some(Slot(2))).part_reads.len(), 1);
     assert_eq!(ask(&mut nodes, N3, SHARD, Some(Slot(2))).part_reads.len(), 0);
 }

@@ -4,8 +4,8 @@ use super::*;
 use crate::disk::checkpoints::Checkpoints;
 
 /// Ends a turn of n1 whose checkpoints are not written yet; returns their shards.
-fn cuts(nodes: &mut Nodes) -> Vec<u32> {
-    nodes.take_turn(N1).cuts.iter().map(|(shard, _)| shard.0).collect()
+fn checkpoints(nodes: &mut Nodes) -> Vec<u32> {
+    nodes.take_turn(N1).checkpoints.iter().map(|(shard, _)| shard.0).collect()
 }
 
 #[test]
@@ -18,29 +18,29 @@ fn small_checkpoints_are_written_many_at_a_time_and_in_turn() {
     assert!(!nodes.host(N1).is_checkpointing());
     nodes.host(N1).checkpoint_all();
     assert!(nodes.host(N1).is_checkpointing());
-    assert!(cuts(&mut nodes).into_iter().eq(1..=32));
-    assert_eq!(cuts(&mut nodes), [0; 0]);
+    assert!(checkpoints(&mut nodes).into_iter().eq(1..=32));
+    assert_eq!(checkpoints(&mut nodes), [0; 0]);
     done(&mut nodes, 2);
-    assert_eq!(cuts(&mut nodes), [33]);
+    assert_eq!(checkpoints(&mut nodes), [33]);
     // A busy shard waits until the others have had their turn.
     let leader = nodes.leader(ShardId(2)).unwrap();
     nodes.register(leader, ShardId(2));
-    nodes.pass(10 * MS);
-    nodes.host(N1).disk.want_checkpoints([ShardId(2)]);
+    nodes.advance(10 * MS);
+    nodes.host(N1).disk.request_checkpoints([ShardId(2)]);
     for shard in [1, 3, 4, 5] {
         done(&mut nodes, shard);
     }
-    assert_eq!(cuts(&mut nodes), [34, 35, 36, 37]);
+    assert_eq!(checkpoints(&mut nodes), [34, 35, 36, 37]);
     for shard in 6..=37 {
         done(&mut nodes, shard);
     }
     let last: Vec<u32> = (38..=64).chain([2]).collect();
-    assert_eq!(cuts(&mut nodes), last);
+    assert_eq!(checkpoints(&mut nodes), last);
     assert!(nodes.host(N1).is_checkpointing());
     for shard in last {
         done(&mut nodes, shard);
     }
-    assert_eq!((cuts(&mut nodes), nodes.host(N1).is_checkpointing()), (vec![], false));
+    assert_eq!((checkpoints(&mut nodes), nodes.host(N1).is_checkpointing()), (vec![], false));
 }
 
 #[test]
@@ -58,33 +58,33 @@ fn checkpoints_follow_the_byte_threshold_and_the_minimum_interval() {
     let one = {
         let mut nodes = Nodes::serving(1, 1);
         nodes.host(N1).checkpoint_all();
-        nodes.settle();
+        nodes.run_until_idle();
         nodes.register(N1, SHARD);
-        nodes.settle();
+        nodes.run_until_idle();
         nodes.replica(N1).bytes_since_delta()
     };
     // The threshold is such that two requests reach it.
-    let two = (1..4 * one).find(|bytes| Checkpoints::new(N1, *bytes).enough(SHARD) > one).unwrap();
+    let two = (1..4 * one).find(|bytes| Checkpoints::new(N1, *bytes).threshold(SHARD) > one).unwrap();
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.checkpoint_bytes = two);
-    nodes.pass(3 * SECOND);
+    nodes.advance(3 * SECOND);
     nodes.host(N1).checkpoint_all();
-    nodes.settle();
+    nodes.run_until_idle();
     nodes.register(N1, SHARD);
-    nodes.settle();
-    nodes.told.clear();
+    nodes.run_until_idle();
+    nodes.turns.clear();
     let after = |nodes: &mut Nodes, requests: usize| {
         for _ in 0..requests {
             nodes.register(N1, SHARD);
-            nodes.settle();
+            nodes.run_until_idle();
         }
-        nodes.told.drain(..).map(|(_, turn)| turn.cuts.len()).sum::<usize>()
+        nodes.turns.drain(..).map(|(_, turn)| turn.checkpoints.len()).sum::<usize>()
     };
-    nodes.pass(SECOND);
+    nodes.advance(SECOND);
     assert_eq!(after(&mut nodes, 1), 1, "the second");
     assert_eq!(after(&mut nodes, 4), 0, "within the minimum interval");
-    nodes.pass(SECOND - Micros(1));
+    nodes.advance(SECOND - Micros(1));
     assert_eq!(after(&mut nodes, 1), 0);
-    nodes.pass(Micros(1));
+    nodes.advance(Micros(1));
     assert_eq!(after(&mut nodes, 1), 1);
     assert!((8..=12).contains(&(1..=16).find(|_| after(&mut nodes, 1) == 1).unwrap()), "eight times as much");
 }
@@ -94,36 +94,36 @@ fn a_checkpoint_waits_until_its_log_is_durable() {
     let (mut nodes, leader, _) = elected();
     nodes.stuck = [leader].into();
     nodes.register(leader, SHARD);
-    nodes.settle();
-    nodes.told.clear();
+    nodes.run_until_idle();
+    nodes.turns.clear();
     nodes.host(leader).checkpoint_all();
-    nodes.settle();
-    let cut = |nodes: &Nodes| nodes.turns_of(leader).any(|turn| !turn.cuts.is_empty());
-    assert!(!cut(&nodes), "its log is not durable yet");
+    nodes.run_until_idle();
+    let delta = |nodes: &Nodes| nodes.turns_of(leader).any(|turn| !turn.checkpoints.is_empty());
+    assert!(!delta(&nodes), "its log is not durable yet");
     let write = nodes.host(leader).disk.writes().last().unwrap();
     nodes.host(leader).handle_written(write);
-    nodes.settle();
-    assert!(cut(&nodes));
+    nodes.run_until_idle();
+    assert!(delta(&nodes));
 }
 
 #[test]
 fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
     let mut nodes = Nodes::serving(3, 8);
-    nodes.pass(100 * MS);
+    nodes.advance(100 * MS);
     let led: Vec<ShardId> = (1..=8).map(ShardId).filter(|shard| nodes.leader(*shard) == Some(N1)).collect();
     let [busy, other, ..] = led[..] else { panic!("n1 leads {led:?}") };
     nodes.stuck = [N1].into();
     for nth in 1..=64 {
         assert!(!nodes.host(N1).is_stalled(), "{nth}");
         nodes.register(N1, busy);
-        nodes.settle();
+        nodes.run_until_idle();
     }
     assert!(
         nodes.host(N1).is_stalled() && nodes.host(N1).schedule.take_stalled().is_empty(),
         "no shard is stalled yet"
     );
     let late = [busy, other].map(|shard| nodes.register(N1, shard));
-    nodes.settle();
+    nodes.run_until_idle();
     let stalled = nodes.host(N1).schedule.take_stalled();
     assert_eq!(stalled, [busy, other].into());
     for shard in stalled {
@@ -132,15 +132,15 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
     assert!(late.iter().all(|id| nodes.answer(*id).is_none()));
     let first = nodes.host(N1).disk.writes().last().unwrap() - 63;
     nodes.host(N1).handle_written(first);
-    nodes.settle();
+    nodes.run_until_idle();
     assert!(late.iter().all(|id| nodes.answer(*id).is_some()));
 }
 
 #[test]
 fn reads_over_budget_come_first_in_the_next_turn() {
     let mut nodes = Nodes::tuned((1, 4, 1), |config| config.turn_fields = 2);
-    nodes.pass(3 * SECOND);
-    let asked: Vec<u64> = [1, 1, 1, 2, 2, 3].map(|shard| nodes.look(N1, ShardId(shard), Level::Eventual)).into();
+    nodes.advance(3 * SECOND);
+    let asked: Vec<u64> = [1, 1, 1, 2, 2, 3].map(|shard| nodes.read(N1, ShardId(shard), Level::Eventual)).into();
     let answered = |nodes: &mut Nodes| {
         nodes.answers.clear();
         nodes.turn(N1);
@@ -149,11 +149,11 @@ fn reads_over_budget_come_first_in_the_next_turn() {
         answered
     };
     assert_eq!(answered(&mut nodes), asked[..2]);
-    assert!(nodes.host(N1).is_cut_short());
+    assert!(nodes.host(N1).is_over_read_budget());
     assert_eq!(nodes.host(N1).next_tick(), Mono(0));
     assert_eq!(answered(&mut nodes), asked[3..5], "the next shard, for the first had its turn");
     assert_eq!(answered(&mut nodes), [asked[2], asked[5]]);
-    assert!(!nodes.host(N1).is_cut_short());
+    assert!(!nodes.host(N1).is_over_read_budget());
 }
 
 #[test]
@@ -161,16 +161,16 @@ fn each_truncation_is_emitted_once() {
     let mut nodes = Nodes::serving(3, 1);
     for _ in 0..3 {
         nodes.register(N1, SHARD);
-        nodes.pass(10 * MS);
+        nodes.advance(10 * MS);
     }
-    nodes.pass(SECOND);
-    nodes.told.clear();
+    nodes.advance(SECOND);
+    nodes.turns.clear();
     for node in [N1, N2, N3] {
         nodes.host(node).checkpoint_all();
     }
-    nodes.pass(2 * SECOND);
+    nodes.advance(2 * SECOND);
     nodes.register(N1, SHARD);
-    nodes.pass(2 * SECOND);
-    let releases: Vec<Slot> = nodes.turns_of(N1).flat_map(|turn| &turn.releases).map(|(_, slot)| *slot).collect();
-    assert!(!releases.is_empty() && releases.is_sorted_by(|a, b| a < b), "{releases:?}");
+    nodes.advance(2 * SECOND);
+    let truncations: Vec<Slot> = nodes.turns_of(N1).flat_map(|turn| &turn.truncations).map(|(_, slot)| *slot).collect();
+    assert!(!truncations.is_empty() && truncations.is_sorted_by(|a, b| a < b), "{truncations:?}");
 }

@@ -18,7 +18,7 @@ fn call(nodes: &mut Nodes, listed: bool) {
     host.handle_connected(now, N4, KeyId(4), FeatureLevel::NEWEST);
     let messages = vec![PeerMessage::Introduction(Box::new(said))];
     host.handle_frame(now, N4, Frame { incarnation: Incarnation(400), messages, ..Frame::default() });
-    nodes.cut_off.insert(N4);
+    nodes.partitioned.insert(N4);
 }
 
 #[test]
@@ -32,12 +32,12 @@ fn a_new_node_is_accepted_at_once() {
 fn a_claimed_member_unknown_to_the_controller_is_refused() {
     let mut nodes = Nodes::levelled();
     call(&mut nodes, true);
-    nodes.pass(6 * SECOND);
-    let refused: Vec<_> = nodes.told.iter().flat_map(|(_, turn)| &turn.refused).collect();
+    nodes.advance(6 * SECOND);
+    let refused: Vec<_> = nodes.turns.iter().flat_map(|(_, turn)| &turn.refused).collect();
     assert_eq!(refused, [&(N4, PeerRefusal::Stray)]);
     // The verdict holds while there is no controller.
-    nodes.cut_off.insert(N1);
-    nodes.pass(6 * SECOND);
+    nodes.partitioned.insert(N1);
+    nodes.advance(6 * SECOND);
     call(&mut nodes, true);
     assert!(!nodes.host(N1).accepts(N4));
 }
@@ -45,8 +45,8 @@ fn a_claimed_member_unknown_to_the_controller_is_refused() {
 #[test]
 fn a_claimed_member_is_accepted_without_a_controller() {
     let mut nodes = Nodes::levelled();
-    nodes.cut_off.insert(N1);
-    nodes.pass(6 * SECOND);
+    nodes.partitioned.insert(N1);
+    nodes.advance(6 * SECOND);
     call(&mut nodes, true);
     assert!(nodes.host(N1).accepts(N4));
 }

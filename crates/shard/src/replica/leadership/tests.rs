@@ -144,7 +144,7 @@ fn a_read_that_one_leader_could_not_prove_is_proven_by_the_next() {
 #[test]
 fn a_replica_fetches_a_later_configuration() {
     let mut solo = Solo::leading();
-    solo.replica.fall_behind(N2, 3);
+    solo.replica.handle_later_configuration(N2, 3);
     solo.run();
     let asks = |effect: &Effect| matches!(effect, Effect::Send { to: N2, message: paxos::Message::Fetch { .. }, .. });
     assert!(solo.effects.iter().any(asks), "{:?}", solo.effects);
