@@ -136,7 +136,7 @@ impl TargetCluster {
         Ok(Self::Own(Box::new(Cluster::start(args.data.clone(), shape)?)))
     }
 
-    /// Connects the players, and returns the token of whoever they are.
+    /// Connects the players, and returns the token of the client profile.
     async fn connect(&self, profile: &Profile) -> Result<(Vec<Client>, String), Failure> {
         let file = match self {
             Self::Running(file) => file.clone(),

@@ -73,7 +73,7 @@ impl Operator {
                 led.entry(leader).or_default().insert(shard.shard);
             }
         }
-        led.into_iter().max_by_key(|(_, shards)| shards.len()).expect("somebody leads something")
+        led.into_iter().max_by_key(|(_, shards)| shards.len()).expect("some shard has a leader")
     }
 
     /// Waits until every voter of every shard answers and has applied everything that is chosen.

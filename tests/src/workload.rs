@@ -201,7 +201,7 @@ impl History {
         }
         let asked: BTreeSet<FieldId> = self.claims.iter().map(|claim| claim.field).collect();
         assert_eq!(owners.len(), asked.len(), "a field without a winner");
-        assert_eq!(losers, self.claims.len() - asked.len(), "whoever did not win has lost");
+        assert_eq!(losers, self.claims.len() - asked.len(), "every claim has either won or lost");
         ownership
     }
 
@@ -360,7 +360,7 @@ async fn claim(
                 // was applied twice.
                 return match owner == me {
                     true if unknown => definite(Verdict::Won, receipt),
-                    true => Err(format!("{me} claimed {field} once, and heard that it has it already")),
+                    true => Err(format!("{me} claimed {field} once, and was rejected as its owner")),
                     false if contested => definite(Verdict::LostTo(owner), receipt),
                     false => Err(format!("{field} went to {owner}, but only {me} claimed it")),
                 };

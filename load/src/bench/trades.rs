@@ -24,11 +24,11 @@ const WARM_UP: Duration = Duration::from_millis(500);
 const PRICE: Acorns = Acorns(1);
 /// How long an offer stands.
 const OFFER_LIFETIME: Duration = Duration::from_mins(10);
-/// The fields that a crowd fights over.
+/// The number of fields that all bidders want.
 const CONTESTED_FIELDS: usize = 10;
 /// How many players the owner of such a field offers it to at once.
 const BIDDERS: u32 = 4;
-/// The time between two looks of a player in the crowd at its offers.
+/// How often a bidder polls its offers.
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Serialize)]
@@ -47,7 +47,7 @@ struct Row {
     trades_to_claims: f64,
 }
 
-/// What a crowd did with a few fields.
+/// The results of many bidders who compete for a few fields.
 #[derive(Debug, Serialize)]
 struct Contention {
     players: usize,
@@ -164,7 +164,7 @@ async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration)
     Ok(Summary::new(&all, time))
 }
 
-/// A player of the crowd: accepts whatever it is offered, and offers to others what it owns. Returns how often it traded.
+/// A bidder: accepts whatever it is offered, and offers to others what it owns. Returns how often it traded.
 async fn bid(client: Client, me: u32, crowd: u32, until: Instant) -> Result<u64, Error> {
     let player = client.player(&bidder(me))?;
     let mut rng = Rng::new(0, me, 0);

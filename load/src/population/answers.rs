@@ -49,7 +49,7 @@ impl Population {
                 Request::Read(client::Read::View(rect) | client::Read::Watch(rect), level),
                 Success::View { fields, .. },
             ) => self.check_view(player, action, level, rect, &fields.unpack()),
-            (request, other) => wrong!("{} asked {request:?} and heard {other:?}", self.name(player)),
+            (request, other) => wrong!("{} asked {request:?} and got {other:?}", self.name(player)),
         }
     }
 
@@ -78,7 +78,7 @@ impl Population {
         match outcome {
             Outcome::Registered { player: view, .. } => {
                 if action.kind != ActionKind::Enter || view.name != name {
-                    wrong!("{name} asked for {command:?} and heard {outcome:?}");
+                    wrong!("{name} asked for {command:?} and got {outcome:?}");
                 }
                 self.players[player as usize].entered = true;
                 self.entered_with(self.group(player), view.acorns.0);
@@ -91,7 +91,7 @@ impl Population {
                     || field.owner != owner
                     || matches!(deed, Deed::Bought(price) if *price != PRICE)
                 {
-                    wrong!("{name} asked for {command:?} and heard {outcome:?}");
+                    wrong!("{name} asked for {command:?} and got {outcome:?}");
                 }
                 self.on_applied(player, action, field, now_ms)?;
                 Ok(Verdict::Done)
@@ -101,7 +101,7 @@ impl Population {
                 Ok(Verdict::Rejected)
             }
             Outcome::UnderWay(_) | Outcome::Trade(_) | Outcome::Agreed => {
-                wrong!("{name} asked for {command:?} and heard {outcome:?}")
+                wrong!("{name} asked for {command:?} and got {outcome:?}")
             }
         }
     }
@@ -183,7 +183,7 @@ impl Population {
                 _ => false,
             };
             if !possible {
-                wrong!("{name} did {action:?} and heard: {why}");
+                wrong!("{name} did {action:?} and got: {why}");
             }
             let me = &mut self.players[player as usize];
             match (action.target, why) {
@@ -224,7 +224,7 @@ impl Population {
             | Rejection::OddTrade(_) => false,
         };
         if !possible {
-            wrong!("{name} did {action:?} and heard: {why}");
+            wrong!("{name} did {action:?} and got: {why}");
         }
         let me = &mut self.players[player as usize];
         match why {
@@ -311,7 +311,7 @@ impl Population {
         if (owner == player && there) || self.contested.binary_search(&field.field).is_ok() {
             return Ok(());
         }
-        Err(Violation(format!("{} is said to own {}, where it has never been", self.name(owner), field.field)))
+        Err(Violation(format!("{} is shown as the owner of {}, which it never claimed", self.name(owner), field.field)))
     }
 
     /// The players who only buy and sell, and the acorns that they were granted together: their sum must not change. `None` if there
@@ -328,7 +328,7 @@ impl Population {
         Some((entered.map(|player| self.name(player)).collect(), traders().map(|(_, granted)| granted).sum()))
     }
 
-    /// A sample of the fields that players were told they own, to be read again at the end.
+    /// A sample of the fields whose claims were acknowledged, to be read again at the end.
     pub fn sample(&self, most: usize) -> Vec<(FieldId, PlayerName)> {
         let has_land = |player: &&super::Player| player.owned & !player.given_up != 0;
         let owners = self.players.iter().filter(has_land).count();

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::Receipt;
 use world::rules::World;
-use world::{Deed, FieldView, Outcome, Rejection};
+use world::{CharacterId, Deed, FieldView, Outcome, Rejection};
 
 const VILLAGE: &str = "
 about = ''

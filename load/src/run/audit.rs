@@ -16,7 +16,7 @@ const COUNTED: usize = 10_000;
 const DEPTH: usize = 256;
 
 impl Run {
-    /// Reads fields that players were told they own, and contested fields. Returns how many fields that were.
+    /// Reads fields whose claims were acknowledged, and contested fields. Returns their number.
     pub async fn read_back(&mut self, client: &Client) -> Result<usize, Failure> {
         let own: BTreeMap<FieldId, PlayerName> = self.actions.population().sample(VERIFIED).into_iter().collect();
         let fields: Vec<FieldId> = own.keys().chain(self.actions.remembered()).copied().collect();
@@ -31,7 +31,7 @@ impl Run {
             match own.get(&asked) {
                 Some(owner) if field.owner != Some(*owner) => {
                     actions.wrong(Violation(format!(
-                        "{owner} was told that {asked} is theirs, and in the end it is {field:?}"
+                        "the claim of {asked} by {owner} was acknowledged, but the final read shows {field:?}"
                     )));
                 }
                 Some(_) => {}

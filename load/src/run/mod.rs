@@ -171,8 +171,7 @@ async fn prepare(plan: &Plan, clients: &[Client], progress: &mut Progress) -> Re
     Ok(Ready { population, arrivals, bytes_per_player })
 }
 
-/// Checks in the end whether the cluster knows what players were told. Returns how many fields were read again, and how many players'
-/// acorns were counted.
+/// Runs the final checks. Returns the numbers of fields read back and of wallets counted.
 async fn check(run: &mut Run, client: &Client, progress: &mut Progress) -> Result<(usize, usize), Failure> {
     let verified = run.read_back(client).await?;
     let wallets = run.count_acorns(client).await.unwrap_or_else(|failure| {
@@ -473,7 +472,7 @@ groups = [{ name = 'pages', players = 10, through = 'websocket', storms = ['3s']
 
     #[tokio::test]
     async fn a_run_that_is_interrupted_begins_nothing_more() {
-        // A gateway that stands still, in case somebody comes.
+        // A stalled gateway, in case a player connects.
         let still = TcpListener::bind("127.0.0.1:0").unwrap();
         let (world, profile) = (World::ice_age(), Profile::parse("test", PAGES).unwrap());
         let (terrain, group, end) = (TerrainMap::new(world.seed), &profile.groups[0], 2 * SECOND);

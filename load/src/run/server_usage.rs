@@ -70,7 +70,8 @@ mod tests {
     fn generators_that_share_a_run_share_what_the_servers_used() {
         let now = Instant::now();
         let at = |cpu_s, syncs| vec![Some(Metrics { cpu_s, syncs, ..Metrics::nothing(now) }); 3];
-        let usage = ProcessHistory::new(3).between(&at(1.0, 10.0), &at(3.0, 50.0)).expect("all have said").shared_by(2);
+        let usage =
+            ProcessHistory::new(3).between(&at(1.0, 10.0), &at(3.0, 50.0)).expect("all were scraped").shared_by(2);
         assert_eq!((usage.cpu_s, usage.syncs), (3.0, 60.0));
     }
 
@@ -86,7 +87,7 @@ mod tests {
         for look in [look(0, 100.0, 50.0), look(1, 101.0, 1.0), look(4, 101.0, 4.0), [None], look(6, 106.0, 2.0)] {
             processes_seen.note(&look);
         }
-        let usage = processes_seen.between(&look(2, 101.0, 2.0), &look(9, 106.0, 5.0)).expect("it has said");
+        let usage = processes_seen.between(&look(2, 101.0, 2.0), &look(9, 106.0, 5.0)).expect("it was scraped");
         assert_eq!((usage.cpu_s, usage.syncs), (7.0, 70.0));
         assert!(
             ProcessHistory::new(1).between(&look(2, 101.0, 2.0), &[None]).is_none(),

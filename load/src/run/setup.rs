@@ -21,7 +21,7 @@ impl Population {
         .into())
     }
 
-    /// Lets each settler enter the world and claim its first `fields` fields, with so many commands in flight.
+    /// Lets each settler enter the world and claim its first `fields` fields, with `in_flight` commands in flight.
     pub async fn settle(&mut self, client: &Client, fields: u32, in_flight: usize) -> Result<(), Failure> {
         let (population, mut granted) = (&*self, vec![0; self.groups().len()]);
         // What strangers have there, from an earlier run.
@@ -37,7 +37,7 @@ impl Population {
         });
         closed_loop::run(client, in_flight, jobs, |(player, name, asked), success, _| {
             let Success::Command { outcome, .. } = success else {
-                return Err(WrongAnswer(format!("{name} settles and hears {success:?}")).into());
+                return Err(WrongAnswer(format!("{name} settles and got {success:?}")).into());
             };
             match (outcome, asked) {
                 (Outcome::Registered { player: view, .. }, None) => {
@@ -55,7 +55,7 @@ impl Population {
                     taken.push((player, bit));
                     Ok(())
                 }
-                _ => Err(WrongAnswer(format!("{name} settles on {asked:?} and hears {outcome:?}")).into()),
+                _ => Err(WrongAnswer(format!("{name} settles on {asked:?} and got {outcome:?}")).into()),
             }
         })
         .await?;

@@ -81,10 +81,7 @@ impl Histories {
         }
         let Outcome::Done { field, .. } = outcome else { return Ok(()) };
         if !self.versions[invocation.place].record(field.version) {
-            return Err(format!(
-                "two commands were told that they led to version {} of {}",
-                field.version, field.field
-            ));
+            return Err(format!("two commands both produced version {} of {}", field.version, field.field));
         }
         if field.version <= invocation.above {
             let above = invocation.above;

@@ -151,8 +151,7 @@ fn five_nodes_only_one_of_which_reaches_a_majority_leads_everything() {
     all_agree(&mut cluster, &history);
 }
 
-/// The same with so many shards that a workload cannot cover each of them, so the test asks who leads them. Time-outs and limit are three times
-/// as long: a slow machine has much to do from one to the next.
+/// The same with more shards than a workload can cover, so the test asks who leads them. Timeouts and limit are tripled for slow machines.
 #[test]
 fn five_nodes_only_one_of_which_reaches_a_majority_leads_a_thousand_shards_soon() {
     let cluster = Cluster::prepare_exclusive("cut-wide-star", Size { nodes: 5, shards: 1_024 });

@@ -1,4 +1,4 @@
-//! Trades while nodes are killed: all of a trade takes place, or nothing does, whoever dies at which moment.
+//! Trades while nodes are killed: every trade is atomic, whichever node dies at whichever moment.
 
 use client::{Client, Error, Player, Profile, ReadOptions};
 use cluster_tests::{Cluster, LONG, Operator, Size, until};

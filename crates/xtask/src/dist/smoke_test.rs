@@ -118,8 +118,8 @@ impl Image {
             .stdout(Stdio::piped())
             .spawn()
             .map_err(|source| Failure::Start { program: words.join(" "), source })?;
-        let said = child.stdout.take().map(BufReader::new);
-        let ready = said.is_some_and(|said| said.lines().map_while(Result::ok).any(|line| line == "ready"));
+        let stdout = child.stdout.take().map(BufReader::new);
+        let ready = stdout.is_some_and(|stdout| stdout.lines().map_while(Result::ok).any(|line| line == "ready"));
         if ready {
             Ok(child)
         } else {

@@ -101,7 +101,7 @@ pub struct Race {
 }
 
 impl Race {
-    /// A race with so many whole rounds and these samples, run on this machine.
+    /// A race with `finished` complete rounds and these samples, run on this machine.
     pub fn new(args: &RunArgs, finished: u32, samples: Vec<Sample>) -> Self {
         let ask = |program: &Path, arguments: &[&str]| version(program, arguments).unwrap_or_else(|| "?".to_owned());
         let versions = args.peers.iter().map(|peer| {

@@ -61,7 +61,7 @@ impl Topology {
         Ok(self.rtt(from, receipt.node)? + majority.unwrap_or_default())
     }
 
-    /// The least that a claim from this region could take if its shard had the best leader and so many voters in the best places.
+    /// The lower bound for a claim from this region, with the best leader and the best placement of this many voters.
     pub fn best(&self, from: &RegionName, voters: usize) -> Result<Duration, Failure> {
         let names = || self.regions.iter().map(|(name, _)| name);
         let led_from = |home: &RegionName| {

@@ -5,7 +5,7 @@ use cluster_tests::viewer::Viewer;
 
 #[test]
 fn an_invalid_message_closes_only_its_socket_with_a_reason() {
-    let cluster = Cluster::start("gateway-nonsense", SMALL);
+    let cluster = Cluster::start("gateway-invalid", SMALL);
     let http = cluster.http(N1);
     let (mut bystander, _) = Viewer::welcomed(&http, "somebody-who-behaves", None);
     let hello = json!({"type": "hello", "protocol": 1, "client": "somebody-who-does-not"});
