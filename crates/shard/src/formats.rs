@@ -8,7 +8,6 @@
 use crate::checkpoint::Head;
 use crate::exactly_once::ClientRecord;
 use crate::log::{Batch, Item};
-use serde::Deserialize;
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;
 use world::FeatureLevel;
@@ -45,10 +44,6 @@ fn formats_of_earlier_levels_are_still_read_and_new_formats_have_a_level() {
     );
 }
 
-fn trace<'de, T: Deserialize<'de>>(tracer: &mut Tracer, samples: &'de Samples) {
-    tracer.trace_type::<T>(samples).unwrap_or_else(|error| panic!("{}: {error}", std::any::type_name::<T>()));
-}
-
 /// The format lines of this program.
 fn lines() -> BTreeSet<String> {
     // The smallest values that all our types allow.
@@ -60,55 +55,23 @@ fn lines() -> BTreeSet<String> {
         .default_u32_value(1)
         .default_u64_value(1);
     let (mut tracer, samples) = (Tracer::new(config), Samples::new());
+    macro_rules! trace {
+        ($($type:ty),*) => {
+            $(tracer.trace_type::<$type>(&samples).expect(stringify!($type));)*
+        };
+    }
     // The tracer finds all variants of a nested enum only if that enum is also traced on its own.
-    trace::<wire::Level>(&mut tracer, &samples);
-    trace::<world::Terrain>(&mut tracer, &samples);
-    trace::<world::Deed>(&mut tracer, &samples);
-    trace::<world::command::EntryKind>(&mut tracer, &samples);
-    trace::<world::trade::Odd>(&mut tracer, &samples);
-    trace::<world::TradeState>(&mut tracer, &samples);
-    trace::<world::Bargain>(&mut tracer, &samples);
-    trace::<world::Rejection>(&mut tracer, &samples);
-    trace::<world::Outcome>(&mut tracer, &samples);
-    trace::<world::Command>(&mut tracer, &samples);
-    trace::<world::errand::Site>(&mut tracer, &samples);
-    trace::<world::errand::Chore>(&mut tracer, &samples);
-    trace::<paxos::quorum::QuorumSpec>(&mut tracer, &samples);
-    trace::<paxos::Value>(&mut tracer, &samples);
-    trace::<paxos::Message>(&mut tracer, &samples);
-    trace::<wire::peer::PeerMessage>(&mut tracer, &samples);
-    trace::<wire::Change>(&mut tracer, &samples);
-    trace::<wire::peer::ShardChange>(&mut tracer, &samples);
-    trace::<wire::Query>(&mut tracer, &samples);
-    trace::<wire::Reply>(&mut tracer, &samples);
-    trace::<wire::Refusal>(&mut tracer, &samples);
-    trace::<wire::UpgradeOrder>(&mut tracer, &samples);
-    trace::<placement::directory::Duty>(&mut tracer, &samples);
-    trace::<placement::directory::Reason>(&mut tracer, &samples);
-    trace::<placement::directory::Ending>(&mut tracer, &samples);
-    trace::<placement::directory::Task>(&mut tracer, &samples);
-    trace::<placement::homes::Chosen>(&mut tracer, &samples);
-    trace::<placement::Seat>(&mut tracer, &samples);
-    trace::<placement::Survive>(&mut tracer, &samples);
-    trace::<placement::Deciding>(&mut tracer, &samples);
-    trace::<wire::PolicySource>(&mut tracer, &samples);
-    trace::<wire::PeerRefusal>(&mut tracer, &samples);
-    trace::<wire::Order>(&mut tracer, &samples);
-    trace::<wire::JobState>(&mut tracer, &samples);
-    trace::<wire::DirectoryAsk>(&mut tracer, &samples);
-    trace::<wire::DirectoryAnswer>(&mut tracer, &samples);
-    trace::<wire::RequestBody>(&mut tracer, &samples);
-    trace::<wire::AnswerBody>(&mut tracer, &samples);
-    trace::<Item>(&mut tracer, &samples);
-    trace::<Head>(&mut tracer, &samples);
-    trace::<ClientRecord>(&mut tracer, &samples);
-    trace::<Batch>(&mut tracer, &samples);
-    trace::<paxos::Configuration>(&mut tracer, &samples);
-    trace::<wire::peer::Frame>(&mut tracer, &samples);
-    trace::<wire::Hello>(&mut tracer, &samples);
-    trace::<wire::Greeting>(&mut tracer, &samples);
-    trace::<Vec<wire::Request>>(&mut tracer, &samples);
-    trace::<Vec<wire::Answer>>(&mut tracer, &samples);
+    trace! {
+        wire::Level, world::Terrain, world::Deed, world::command::EntryKind, world::trade::Odd, world::TradeState,
+        world::Bargain, world::Rejection, world::Outcome, world::Command, world::errand::Site, world::errand::Chore,
+        paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
+        wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
+        placement::directory::Duty, placement::directory::Reason, placement::directory::Ending,
+        placement::directory::Task, placement::homes::Chosen, placement::Seat, placement::Survive, placement::Deciding,
+        wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
+        wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
+        wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
+    }
     let registry = tracer.registry().expect("every nested enum is traced");
     registry.iter().flat_map(|(name, format)| container(name, format)).collect()
 }

@@ -57,7 +57,7 @@ impl Router<'_> {
         let has_stale_incarnation = |node: NodeId| cluster.has_stale_incarnation(replica.paxos().configuration(), node);
         let may_answer = |node: NodeId| !cluster.detector().suspects(now, node) && !has_stale_incarnation(node);
         if quorum.accept_quorum_where(may_answer) && quorum.prepare_quorum_where(may_answer) {
-            // An election is due, or this node has only just started and has not heard its peers yet.
+            // An election is due, or this node has only just started and has not reached its peers yet.
             return Some(Refusal::NotLeader { leader: None });
         }
         // In a partial partition, the leader may reach a quorum that this node cannot.
@@ -89,10 +89,7 @@ impl Router<'_> {
 
     fn no_replica(&self, shard: ShardId) -> Option<Refusal> {
         let hint = || self.map.get(shard).and_then(|info| info.voters.first().copied());
-        self.service
-            .replicas
-            .get(shard)
-            .is_none()
-            .then(|| Refusal::Moved { hint: hint(), map_version: self.map.version() })
+        let is_missing = self.service.replicas.get(shard).is_none();
+        is_missing.then(|| Refusal::Moved { hint: hint(), map_version: self.map.version() })
     }
 }

@@ -53,18 +53,8 @@ pub(crate) struct Checkpoints {
 
 impl Checkpoints {
     pub fn new(me: NodeId, threshold: usize) -> Self {
-        Self {
-            me,
-            threshold,
-            due: BTreeSet::new(),
-            next: ShardId(0),
-            taken_at: BTreeMap::new(),
-            in_flight: InFlight::default(),
-            waiting: VecDeque::new(),
-            ready: Vec::new(),
-            released: BTreeMap::new(),
-            truncations: Vec::new(),
-        }
+        let (due, taken_at, in_flight, waiting, ready, released, truncations) = Default::default();
+        Self { me, threshold, due, next: ShardId(0), taken_at, in_flight, waiting, ready, released, truncations }
     }
 
     /// The bytes of log after which `shard` is due: the configured value with a jitter of ±50%. Busy shards fill their logs equally

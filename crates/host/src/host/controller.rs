@@ -14,8 +14,8 @@ impl Host {
         if !self.controller.is_poll_due(now.mono, state.directory().is_busy()) {
             return;
         }
-        let heard = self.cluster.peers().iter().copied().filter(|peer| self.cluster.is_reachable(now.mono, *peer));
-        if self.controller.begin_poll(now.mono, heard) {
+        let reachable = self.cluster.peers().iter().copied().filter(|peer| self.cluster.is_reachable(now.mono, *peer));
+        if self.controller.begin_poll(now.mono, reachable) {
             self.step_controller(now);
         }
         for &peer in self.cluster.peers() {

@@ -9,7 +9,7 @@
 //! | `turn` | the end of a turn, which steps the replicas and returns the effects |
 //! | `cross_shard` | messages from one shard to another |
 //! | `controller` | status polls, and the controller's actions |
-//! | `status` | the driver's questions about the node |
+//! | `status` | readiness and metrics, for the driver |
 
 mod completions;
 mod controller;

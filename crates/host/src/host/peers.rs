@@ -96,12 +96,8 @@ impl Host {
             }
 
             PeerMessage::Pull { shard, slot, after } => {
-                snapshots.handle_pull(
-                    now.mono,
-                    PartRead { shard, to: from, slot, after },
-                    replicas.get(shard).is_some(),
-                    outbox,
-                );
+                let read = PartRead { shard, to: from, slot, after };
+                snapshots.handle_pull(now.mono, read, replicas.get(shard).is_some(), outbox);
             }
             PeerMessage::Part(part) => snapshots.handle_part(now.mono, from, *part, replicas),
             PeerMessage::NoPart { shard, slot } => snapshots.handle_no_part(now.mono, from, (shard, slot), replicas),

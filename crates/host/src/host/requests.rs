@@ -138,7 +138,7 @@ impl Host {
         NodeReport {
             leads: u32::try_from(self.leads()).unwrap_or(u32::MAX),
             replicas: u32::try_from(self.replicas.len()).unwrap_or(u32::MAX),
-            hears: self.heard().iter().copied().collect(),
+            hears: self.reachable().iter().copied().collect(),
             ..self.clients.about().clone()
         }
     }

@@ -134,7 +134,7 @@ impl Host {
             self.replicas.get(*shard).map(|replica| replica.paxos().configuration()).is_some_and(|configuration| {
                 let can_vote = |node| {
                     node == self.cluster.me()
-                        || self.heard().contains(&node) && !self.cluster.has_stale_incarnation(configuration, node)
+                        || self.reachable().contains(&node) && !self.cluster.has_stale_incarnation(configuration, node)
                 };
                 !configuration.quorum.accept_quorum_where(can_vote)
                     || !configuration.quorum.prepare_quorum_where(can_vote)
@@ -159,7 +159,7 @@ impl Host {
     }
 
     /// The reachable peers.
-    pub fn heard(&self) -> &BTreeSet<NodeId> {
+    pub fn reachable(&self) -> &BTreeSet<NodeId> {
         self.cluster.detector().reachable()
     }
 
@@ -253,7 +253,7 @@ impl Host {
     pub fn upgrade_report(&self, now: Mono) -> UpgradeReport {
         let level = self.cluster.upgrade().cluster();
         let behind = self.replicas.iter().filter(|(_, replica)| replica.state().level() < level).count();
-        self.cluster.upgrade().report(now, self.heard(), u32::try_from(behind).unwrap_or(u32::MAX))
+        self.cluster.upgrade().report(now, self.reachable(), u32::try_from(behind).unwrap_or(u32::MAX))
     }
 
     /// Whether `node` is accepted as a peer, or has not connected yet.
@@ -269,11 +269,11 @@ impl Host {
     /// A peer that refuses this node, with its reason, if this node is isolated or in a refused minority. Such a node must not serve
     /// clients, since its data may not be the cluster's.
     pub fn shut_out(&self) -> Option<(NodeId, PeerRefusal)> {
-        let is_alone = self.heard().is_empty() && self.leads() == 0;
+        let is_alone = self.reachable().is_empty() && self.leads() == 0;
         self.cluster
             .vetting()
             .refused_by()
-            .filter(|_| is_alone || self.cluster.vetting().stray_votes() > self.heard().len() + 1)
+            .filter(|_| is_alone || self.cluster.vetting().stray_votes() > self.reachable().len() + 1)
     }
 
     /// Whether the cluster lists this node, or has no roster yet.

@@ -44,7 +44,7 @@ fn three_nodes_elect_leaders_serve_and_become_idle() {
     let leads: Vec<usize> = nodes.hosts.iter().map(Host::leads).collect();
     assert_eq!((leads.iter().sum::<usize>(), nodes.hosts[0].leaderless()), (4, 0), "{leads:?}");
     assert_eq!(nodes.host(N1).replicas().count(), 4);
-    assert_eq!(nodes.host(N1).heard().iter().collect::<Vec<_>>(), [&N2, &N3]);
+    assert_eq!(nodes.host(N1).reachable().iter().collect::<Vec<_>>(), [&N2, &N3]);
 }
 
 /// Three nodes with one shard, its leader, and a follower.
@@ -80,8 +80,7 @@ fn unacknowledged_messages_are_retried_at_the_probe_interval() {
 #[test]
 fn a_watermark_is_flushed_if_no_accept_carries_it() {
     let (mut nodes, leader, follower) = one_shard();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     let slot = nodes.replica(leader).applied();
     assert_eq!(nodes.replica(follower).applied(), slot.prev());
     assert_eq!(nodes.host(leader).next_tick(), nodes.now.plus(5 * MS));
@@ -123,8 +122,7 @@ fn waiting_reads_and_watchers_set_timers() {
 fn a_leader_with_a_stuck_disk_steps_down() {
     let (mut nodes, leader, _) = one_shard();
     nodes.stuck = [leader].into();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     let since = nodes.now;
     nodes.advance(SECOND - Micros(1));
     assert_eq!((nodes.host(leader).leads(), nodes.host(leader).next_tick()), (1, since.plus(SECOND)));
@@ -138,8 +136,7 @@ fn a_leader_with_a_stuck_disk_steps_down() {
 fn a_shard_that_pins_old_log_is_checkpointed_and_under_pressure_leaves_lagging_replicas_behind() {
     let (mut nodes, leader, follower) = one_shard();
     nodes.partitioned = [follower].into();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     let applied = nodes.replica(leader).applied();
     let effects = |nodes: &mut Nodes, pressed| {
         nodes.turns.clear();
@@ -165,7 +162,7 @@ fn a_node_with_a_full_disk_rejects_writes_but_serves_reads() {
     assert!(nodes.host(leader).is_disk_full() && !nodes.host(leader).is_ready());
     nodes.advance(3 * SECOND);
     let next = nodes.leader(SHARD).unwrap();
-    assert!(next != leader && nodes.host(next).heard().contains(&leader), "it still answers probes");
+    assert!(next != leader && nodes.host(next).reachable().contains(&leader), "it still answers probes");
     let before = nodes.replica(leader).applied();
     nodes.register(next, SHARD);
     nodes.advance(SECOND);

@@ -137,10 +137,8 @@ impl Host {
         self.outbox.emit_all(effects);
         for (to, part) in parts.into_iter().filter(|(to, _)| self.cluster.vetting().accepts(*to)) {
             let (epoch, incarnation) = (self.leadership.grants().epoch(to), self.cluster.incarnations().own());
-            self.outbox.emit(Effect::SendPart(
-                to,
-                Frame { epoch, incarnation, messages: vec![PeerMessage::Part(Box::new(part))] },
-            ));
+            let messages = vec![PeerMessage::Part(Box::new(part))];
+            self.outbox.emit(Effect::SendPart(to, Frame { epoch, incarnation, messages }));
         }
     }
 
@@ -170,9 +168,7 @@ impl Host {
     /// members could otherwise leave in the belief that this node has it.
     fn is_void_ack(&self, message: &PeerMessage) -> bool {
         let PeerMessage::Paxos { shard, message: Message::Ack { ballot, .. }, .. } = message else { return false };
-        !self
-            .replicas
-            .get(*shard)
-            .is_some_and(|replica| replica.awaited_merge().is_none() && replica.paxos().follows(*ballot))
+        let Some(replica) = self.replicas.get(*shard) else { return true };
+        replica.awaited_merge().is_some() || !replica.paxos().follows(*ballot)
     }
 }

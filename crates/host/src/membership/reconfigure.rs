@@ -44,9 +44,9 @@ impl Membership {
             incarnations.remove(&node);
             incarnations.extend(cluster.detector().incarnation(node).map(|incarnation| (node, incarnation)));
         }
-        let unheeded = cluster.stale_members(paxos.configuration());
+        let stale = cluster.stale_members(paxos.configuration());
         let can_vote = |node| {
-            cluster.is_reachable(now.mono, node) && cluster.rollback().is_boot_stored(node) && !unheeded.contains(&node)
+            cluster.is_reachable(now.mono, node) && cluster.rollback().is_boot_stored(node) && !stale.contains(&node)
         };
         let is_by_hand = origin.is_some() && is_placement(&change, paxos.configuration());
         let deadline = cx.leadership.handover_deadline(now.mono);

@@ -75,10 +75,10 @@ impl Membership {
 
     /// Hands the replica of `frozen` to that of `shard`, whose next batch merges it in.
     fn supply_frozen(&mut self, now: Mono, shard: ShardId, frozen: ShardId, cx: &mut Context<'_>) {
-        let hears = |node| cx.cluster.is_reachable(now, node);
-        if let Some(replica) = cx.replicas.touch_if(frozen, |replica| replica.wants_flush(&hears)) {
+        let is_reachable = |node| cx.cluster.is_reachable(now, node);
+        if let Some(replica) = cx.replicas.touch_if(frozen, |replica| replica.wants_flush(&is_reachable)) {
             // Without its leader's last watermark, the frozen shard's followers would need a whole snapshot.
-            return replica.flush_watermark(&hears);
+            return replica.flush_watermark(&is_reachable);
         }
         let is_ready = cx.replicas.get(frozen).is_some_and(Replica::is_ready_to_merge)
             && !cx.replicas.get(shard).is_some_and(Replica::is_installing)

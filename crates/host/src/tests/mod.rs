@@ -333,6 +333,12 @@ impl Nodes {
         self.submit(node, shard, resident(&self.configs[0].map, shard), Command::Register)
     }
 
+    /// Registers a player, and runs until the cluster is idle.
+    pub fn write(&mut self, node: NodeId, shard: ShardId) {
+        self.register(node, shard);
+        self.run_until_idle();
+    }
+
     fn submit(&mut self, node: NodeId, shard: ShardId, player: PlayerName, command: Command) -> u64 {
         let (client, number, deadline) = (ClientId(9), RequestNo(self.requests + 1), self.now().wall.plus(10_000));
         let envelope = Envelope { client, number, floor: number, deadline, player, command };

@@ -61,7 +61,7 @@ impl CrossShard {
             ShardMessage::Payment { sender, payment } => self.handle_payment(sender, payment, cx),
             ShardMessage::PaymentAck { bucket, player, seq } => {
                 if cx.paxos.is_leader() && cx.proposals.has_room() && self.payments.accept_ack((bucket, player), seq) {
-                    cx.proposals.defer(Item::Settle { bucket, player, seq }, Waiter::Nobody);
+                    cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody);
                 }
             }
             ShardMessage::Errand { sender, errand } => self.handle_errand(sender, errand, cx),

@@ -196,10 +196,8 @@ impl RequestTable {
     /// Takes the pages that changed since the last call; `None` for a client that was dropped.
     pub fn take_changes(&mut self) -> Vec<(ClientId, Option<Vec<u8>>)> {
         let changed = std::mem::take(&mut self.changed);
-        changed
-            .into_iter()
-            .map(|client| (client, self.clients.get(&client).map(|record| wire::codec::encode(record).to_vec())))
-            .collect()
+        let page = |client| self.clients.get(&client).map(|record| wire::codec::encode(record).to_vec());
+        changed.into_iter().map(|client| (client, page(client))).collect()
     }
 
     pub fn restore(&mut self, client: ClientId, page: &[u8]) -> Result<(), wire::codec::CodecError> {

@@ -28,7 +28,8 @@ pub enum Item {
     /// Credits a payment from another shard to a wallet here.
     Receive(Payment),
     /// Records the acknowledgement of a payment from this shard.
-    Settle {
+    #[serde(rename = "Settle")]
+    PaymentAck {
         /// The bucket that paid.
         bucket: Bucket,
         /// The player who was paid.
@@ -91,7 +92,7 @@ impl Item {
             Self::Bargain(ticket, bargain) => Kind::Game(Input::Bargain(ticket, bargain)),
             Self::Purchase(ticket, purchase) => Kind::Game(Input::Purchase(ticket, purchase)),
             Self::Receive(payment) => Kind::Game(Input::Payment(payment)),
-            Self::Settle { bucket, player, seq } => Kind::Game(Input::PaymentAck(*bucket, player, *seq)),
+            Self::PaymentAck { bucket, player, seq } => Kind::Game(Input::PaymentAck(*bucket, player, *seq)),
             Self::Errand(errand) => Kind::Game(Input::Errand(errand)),
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),

@@ -3,7 +3,7 @@
 
 use super::Replica;
 use crate::checkpoint::CheckpointDelta;
-use crate::game::PageError;
+use crate::game::{Game, PageError};
 use crate::state::Restored;
 use paxos::{Configuration, NodeId, Slot};
 use primitives::ChunkId;
@@ -127,7 +127,7 @@ impl Replica {
 
     /// The bytes of the chunks in memory and of the cached views.
     pub fn chunk_bytes(&self) -> usize {
-        self.machine.chunk_bytes() + self.reads.view_bytes()
+        self.machine.game().map_or(0, Game::chunk_bytes) + self.reads.view_bytes()
     }
 
     /// Frees about `bytes` and returns the number of evicted chunks. Cached views go first, because they are cheap to rebuild. No chunk

@@ -130,12 +130,8 @@ fn next_configuration(
         ShardChange::Quorum(quorum) if quorum.voters() == current.quorum.voters() => {
             // Such quorums tolerate fewer failures, so no voter may be lagging.
             if !quorum.is_majority() {
-                current
-                    .quorum
-                    .voters()
-                    .iter()
-                    .filter(|voter| **voter != paxos.me())
-                    .try_for_each(|voter| check_lag(paxos, *voter))?;
+                let mut others = current.quorum.voters().iter().filter(|voter| **voter != paxos.me());
+                others.try_for_each(|voter| check_lag(paxos, *voter))?;
             }
             Configuration { quorum: *quorum, ..current.clone() }
         }

@@ -83,10 +83,8 @@ impl Replica {
 
     /// When [`Replica::step`] is due even if nothing arrives: for a watcher, a deferred item or a blocked one.
     pub fn next_step(&self, now: Mono) -> Option<Mono> {
-        [self.reads.next_watch(), self.proposals.next_due(now), self.cross_shard.next_deadline()]
-            .into_iter()
-            .flatten()
-            .min()
+        let deadlines = [self.reads.next_watch(), self.proposals.next_due(now), self.cross_shard.next_deadline()];
+        deadlines.into_iter().flatten().min()
     }
 
     /// Whether a read waits for a time-out or for a message from another node.

@@ -256,10 +256,6 @@ impl StateMachine {
         self.state.load_chunk(chunk, page)
     }
 
-    pub fn chunk_bytes(&self) -> usize {
-        self.game().map_or(0, Game::chunk_bytes)
-    }
-
     pub fn evict_cold(&mut self, bytes: usize) -> usize {
         self.state.game.as_mut().map_or(0, |game| game.evict_cold(bytes))
     }

@@ -225,7 +225,7 @@ impl State {
                 | Item::Bargain(..)
                 | Item::Purchase(..)
                 | Item::Receive(_)
-                | Item::Settle { .. }
+                | Item::PaymentAck { .. }
                 | Item::Errand(_)
                 | Item::Report(..)
                 | Item::Abort(_),

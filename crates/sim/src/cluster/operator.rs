@@ -89,7 +89,7 @@ impl Cluster {
 
     /// Whether the controller may make `node` one of a shard's two voters before it detects that the node is gone.
     pub(super) fn may_become_voter(&self, node: NodeId) -> bool {
-        let is_heard = || self.member_machines().filter_map(Machine::host).any(|host| host.heard().contains(&node));
+        let is_heard = || self.member_machines().filter_map(Machine::host).any(|host| host.reachable().contains(&node));
         (self.machines[index(node)].host().is_some() || is_heard()) && self.is_any_small()
     }
 

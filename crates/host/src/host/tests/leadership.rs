@@ -252,8 +252,7 @@ fn a_held_ack_is_dropped_after_promising_another_leader() {
         panic!("three nodes")
     };
     nodes.stuck = [slow].into();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     nodes.partitioned = [leader].into();
     nodes.advance(3 * SECOND);
     assert_ne!(nodes.replica(slow).paxos().promised().node, leader, "{next} has campaigned");

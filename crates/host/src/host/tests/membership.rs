@@ -19,7 +19,7 @@ fn change(nodes: &mut Nodes, change: Change) -> AnswerBody {
 }
 
 /// The members whose votes `host` ignores.
-fn unheeded(host: &Host) -> Vec<NodeId> {
+fn stale_members(host: &Host) -> Vec<NodeId> {
     host.cluster.stale_members(host.replica(SHARD).unwrap().paxos().configuration())
 }
 
@@ -138,7 +138,7 @@ fn a_new_incarnation_does_not_vote_until_it_is_added_again() {
     nodes.wipe(N3);
     nodes.advance(2 * SECOND);
     for other in [N1, N2] {
-        assert_eq!(unheeded(nodes.host(other)), [N3]);
+        assert_eq!(stale_members(nodes.host(other)), [N3]);
         assert!(nodes.host(other).disowned().is_none());
     }
     let reports = nodes.ask(N1, RequestBody::Shards);
@@ -166,7 +166,7 @@ fn a_new_incarnation_does_not_vote_until_it_is_added_again() {
     assert_eq!(change(&mut nodes, Change::Add(N3)), AnswerBody::Changed);
     assert_eq!(change(&mut nodes, Change::Promote(N3)), AnswerBody::Changed);
     for other in [N1, N2] {
-        assert_eq!(unheeded(nodes.host(other)), []);
+        assert_eq!(stale_members(nodes.host(other)), []);
     }
     assert_eq!(nodes.host(N3).disowned().map(|(shards, _)| shards), Some(1), "in the other shard nobody has added it");
 }
@@ -181,7 +181,7 @@ fn a_wiped_node_reaches_a_later_member_while_a_founder_is_down() {
         nodes.connect_both(N3, other);
     }
     nodes.advance(2 * SECOND);
-    assert!(nodes.host(N3).heard().contains(&N4) && nodes.host(N4).heard().contains(&N3));
+    assert!(nodes.host(N3).reachable().contains(&N4) && nodes.host(N4).reachable().contains(&N3));
 }
 
 #[test]
@@ -331,8 +331,7 @@ fn leaving_drops_unwritten_checkpoints() {
     let mut nodes = Nodes::serving(3, 2);
     let leader = nodes.leader(SHARD).unwrap();
     nodes.stuck = [leader].into();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     nodes.host(leader).checkpoint_all();
     nodes.run_until_idle();
     let host = nodes.host(leader);

@@ -28,8 +28,7 @@ fn chunks_over_the_budget_are_evicted_once_they_are_durable_and_no_more_than_tha
     // Room for two and a half of the four chunks.
     let (mut nodes, _) = four_chunks(all * 5 / 8);
     for _ in 0..8 {
-        nodes.register(N1, SHARD);
-        nodes.run_until_idle();
+        nodes.write(N1, SHARD);
     }
     let disk = &mut nodes.host(N1).disk;
     assert_eq!((disk.memory().evicted(), disk.memory().total()), (2, all / 2));
@@ -60,8 +59,7 @@ fn only_selected_replicas_evict_and_dirty_chunks_need_a_checkpoint() {
     assert_eq!(evicts(&mut nodes, all, true), (0, false), "it is not too much");
     assert_eq!(evicts(&mut nodes, 0, true), (0, true), "all has changed and must be written first");
     written(&mut nodes);
-    nodes.register(N1, SHARD);
-    nodes.run_until_idle();
+    nodes.write(N1, SHARD);
     assert_eq!(evicts(&mut nodes, 0, true), (0, true), "used, and the shard has changed");
     assert_eq!(evicts(&mut nodes, 0, true), (4, false));
 }

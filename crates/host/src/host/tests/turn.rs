@@ -59,8 +59,7 @@ fn checkpoints_follow_the_byte_threshold_and_the_minimum_interval() {
         let mut nodes = Nodes::serving(1, 1);
         nodes.host(N1).checkpoint_all();
         nodes.run_until_idle();
-        nodes.register(N1, SHARD);
-        nodes.run_until_idle();
+        nodes.write(N1, SHARD);
         nodes.replica(N1).bytes_since_delta()
     };
     // The threshold is such that two requests reach it.
@@ -69,13 +68,11 @@ fn checkpoints_follow_the_byte_threshold_and_the_minimum_interval() {
     nodes.advance(3 * SECOND);
     nodes.host(N1).checkpoint_all();
     nodes.run_until_idle();
-    nodes.register(N1, SHARD);
-    nodes.run_until_idle();
+    nodes.write(N1, SHARD);
     nodes.turns.clear();
     let after = |nodes: &mut Nodes, requests: usize| {
         for _ in 0..requests {
-            nodes.register(N1, SHARD);
-            nodes.run_until_idle();
+            nodes.write(N1, SHARD);
         }
         nodes.turns.drain(..).map(|(_, turn)| turn.checkpoints.len()).sum::<usize>()
     };
@@ -93,8 +90,7 @@ fn checkpoints_follow_the_byte_threshold_and_the_minimum_interval() {
 fn a_checkpoint_waits_until_its_log_is_durable() {
     let (mut nodes, leader, _) = elected();
     nodes.stuck = [leader].into();
-    nodes.register(leader, SHARD);
-    nodes.run_until_idle();
+    nodes.write(leader, SHARD);
     nodes.turns.clear();
     nodes.host(leader).checkpoint_all();
     nodes.run_until_idle();
@@ -115,8 +111,7 @@ fn a_write_that_frees_the_disk_lets_other_shards_go_on() {
     nodes.stuck = [N1].into();
     for nth in 1..=64 {
         assert!(!nodes.host(N1).is_stalled(), "{nth}");
-        nodes.register(N1, busy);
-        nodes.run_until_idle();
+        nodes.write(N1, busy);
     }
     assert!(
         nodes.host(N1).is_stalled() && nodes.host(N1).schedule.take_stalled().is_empty(),

@@ -4,7 +4,7 @@ use super::*;
 use crate::ShardMessage;
 use crate::clock::Mono;
 use crate::log::proposals::MAX_QUEUED;
-use crate::tests::{ME, N2, Pair, Solo, ack, envelope, named, origin};
+use crate::tests::{N2, Pair, Solo, ack, envelope, named, origin};
 use paxos::Slot;
 use placement::ShardId;
 use std::ops::Bound;
@@ -77,9 +77,10 @@ fn queued_payments_and_acks_are_deduplicated() {
     assert!(payments.acks.is_empty());
 }
 
-/// The first payment from another shard's land to `player`.
-fn first(player: PlayerName) -> Payment {
-    Payment { from: Bucket(9), player, seq: 1, amount: Acorns(5) }
+/// A payment from another shard's land to `player`.
+fn payment(player: PlayerName, seq: u64) -> ShardMessage {
+    let payment = Payment { from: Bucket(9), player, seq, amount: Acorns(5) };
+    ShardMessage::Payment { sender: (N2, ShardId(2)), payment }
 }
 
 fn fill(solo: &mut Solo, player: PlayerName, from: u64) {
@@ -99,16 +100,16 @@ fn a_payment_is_credited_once_and_dropped_by_a_full_queue() {
     let player = named("scrat");
     solo.command(player, Command::Register);
     fill(&mut solo, player, 2);
-    solo.replica.handle_shard_message(ShardMessage::Payment { sender: (N2, ShardId(2)), payment: first(player) });
+    solo.replica.handle_shard_message(payment(player, 1));
     assert_eq!(solo.replica.queued(), MAX_QUEUED, "the payment is dropped");
     solo.run();
     for _ in 0..2 {
-        solo.replica.handle_shard_message(ShardMessage::Payment { sender: (N2, ShardId(2)), payment: first(player) });
+        solo.replica.handle_shard_message(payment(player, 1));
     }
     assert_eq!(solo.replica.queued(), 1);
     solo.run();
     assert_eq!(paid(&solo), 1);
-    solo.replica.handle_shard_message(ShardMessage::Payment { sender: (N2, ShardId(2)), payment: first(player) });
+    solo.replica.handle_shard_message(payment(player, 1));
     solo.run();
     assert_eq!((paid(&solo), solo.replica.queued()), (2, 0), "a duplicate is acknowledged again");
     let wallet = solo.replica.state().game().unwrap().land().player(&player).unwrap().acorns;
@@ -119,7 +120,7 @@ fn a_payment_is_credited_once_and_dropped_by_a_full_queue() {
 fn a_replica_that_does_not_lead_takes_no_payment() {
     let mut pair = Pair::led();
     let player = named("scrat");
-    pair.replicas[1].handle_shard_message(ShardMessage::Payment { sender: (ME, ShardId(2)), payment: first(player) });
+    pair.replicas[1].handle_shard_message(payment(player, 1));
     assert_eq!(pair.replicas[1].queued(), 0);
 }
 
@@ -145,10 +146,7 @@ fn a_payment_is_deferred_until_another_item_a_strong_read_or_a_timeout() {
     let player = named("scrat");
     solo.command(player, Command::Register);
     let pay = |solo: &mut Solo, seq| {
-        solo.replica.handle_shard_message(ShardMessage::Payment {
-            sender: (N2, ShardId(2)),
-            payment: Payment { seq, ..first(player) },
-        });
+        solo.replica.handle_shard_message(payment(player, seq));
         solo.run_now();
         assert_eq!((solo.replica.queued(), paid(solo)), (1, 0), "it can wait");
         solo.replica.batches()

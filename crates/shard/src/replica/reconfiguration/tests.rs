@@ -124,9 +124,9 @@ fn a_configuration_needs_live_prepare_and_accept_quorums() {
     let voters = || (1..=4).map(NodeId);
     for (prepare, accept) in [(3, 2), (2, 3)] {
         let quorum = QuorumSystem::flexible(voters(), prepare, accept).unwrap();
-        let heard = |most: u32| check_live_quorums(&quorum, &|node| node.0 <= most);
-        assert_eq!(heard(3), Ok(()));
-        let Err(Refusal::CannotChange { reason }) = heard(2) else { panic!("{prepare} and {accept}") };
+        let with_live = |most: u32| check_live_quorums(&quorum, &|node| node.0 <= most);
+        assert_eq!(with_live(3), Ok(()));
+        let Err(Refusal::CannotChange { reason }) = with_live(2) else { panic!("{prepare} and {accept}") };
         assert!(reason.starts_with("of n1, n2, n3, n4, ") && reason.ends_with("start or replace n3, n4"), "{reason}");
     }
 }
