@@ -17,100 +17,49 @@ use Kind::{Deterministic, Io, Pure};
 pub struct Layer {
     pub name: &'static str,
     pub kind: Kind,
-    /// The crates of this workspace that it may use.
-    pub imports: &'static [&'static str],
+    /// The crates of this workspace that it may use, separated by spaces.
+    pub imports: &'static str,
 }
 
-const fn layer(name: &'static str, kind: Kind, imports: &'static [&'static str]) -> Layer {
+const fn layer(name: &'static str, kind: Kind, imports: &'static str) -> Layer {
     Layer { name, kind, imports }
 }
 
 /// From the lowest layer up: each crate may use only those listed before it, so there can be no cycle. `ARCHITECTURE.md` explains why.
 pub const LAYERS: &[Layer] = &[
-    layer("primitives", Pure, &[]),
-    layer("world", Pure, &["primitives"]),
-    layer("paxos", Pure, &[]),
-    layer("placement", Pure, &["primitives", "paxos"]),
-    layer("wire", Pure, &["world", "paxos", "placement"]),
-    layer("shard", Pure, &["world", "paxos", "placement", "wire"]),
-    layer("host", Pure, &["world", "paxos", "placement", "wire", "shard"]),
-    layer("client-proto", Pure, &["world", "paxos", "placement", "wire"]),
-    layer("checker", Pure, &["world", "paxos", "placement", "wire"]),
-    layer("paths", Pure, &["world", "paxos", "placement", "wire"]),
-    layer("lab", Pure, &["paxos", "placement"]),
-    layer("storage", Io, &["primitives", "paxos", "placement"]),
-    layer("transport", Io, &["primitives", "paxos", "placement"]),
-    layer("auth", Io, &["primitives", "paxos", "placement", "transport"]),
-    layer("client", Io, &["world", "paxos", "placement", "wire", "client-proto", "transport", "auth"]),
-    layer("icefarm-client", Io, &["world", "paxos", "placement", "wire", "client"]),
-    layer("json", Io, &["world", "paxos", "placement", "wire", "client"]),
-    layer("gateway", Io, &["world", "paxos", "placement", "wire", "transport", "auth", "client", "json"]),
-    layer(
-        "node",
-        Io,
-        &[
-            "world",
-            "paxos",
-            "placement",
-            "wire",
-            "shard",
-            "host",
-            "storage",
-            "transport",
-            "auth",
-            "client",
-            "json",
-            "gateway",
-        ],
-    ),
-    layer(
-        "icefarm",
-        Io,
-        &["world", "paxos", "placement", "wire", "storage", "transport", "auth", "client", "json", "node", "lab"],
-    ),
-    layer(
-        "sim",
-        Deterministic,
-        &["world", "paxos", "placement", "wire", "shard", "host", "client-proto", "checker", "storage"],
-    ),
-    layer("harness", Io, &["paxos"]),
+    layer("primitives", Pure, ""),
+    layer("world", Pure, "primitives"),
+    layer("paxos", Pure, ""),
+    layer("placement", Pure, "primitives paxos"),
+    layer("wire", Pure, "world paxos placement"),
+    layer("shard", Pure, "primitives world paxos placement wire"),
+    layer("host", Pure, "primitives world paxos placement wire shard"),
+    layer("client-proto", Pure, "world paxos placement wire"),
+    layer("checker", Pure, "world paxos placement wire"),
+    layer("paths", Pure, "world paxos placement wire"),
+    layer("lab", Pure, "paxos placement"),
+    layer("storage", Io, "primitives paxos placement"),
+    layer("transport", Io, "primitives paxos placement"),
+    layer("auth", Io, "primitives paxos placement transport"),
+    layer("client", Io, "world paxos placement wire client-proto transport auth"),
+    layer("icefarm-client", Io, "world paxos placement wire client"),
+    layer("json", Io, "world paxos placement wire client"),
+    layer("gateway", Io, "world paxos placement wire transport auth client json"),
+    layer("node", Io, "primitives world paxos placement wire shard host storage transport auth client json gateway"),
+    layer("icefarm", Io, "world paxos placement wire storage transport auth client json node lab"),
+    layer("sim", Deterministic, "primitives world paxos placement wire shard host client-proto checker storage"),
+    layer("harness", Io, "paxos"),
     layer(
         "icefarm-load",
         Io,
-        &[
-            "harness",
-            "world",
-            "paxos",
-            "placement",
-            "wire",
-            "checker",
-            "paths",
-            "storage",
-            "transport",
-            "auth",
-            "client-proto",
-            "client",
-        ],
+        "harness world paxos placement wire checker paths storage transport auth client-proto client",
     ),
     layer(
         "cluster-tests",
         Io,
-        &[
-            "world",
-            "paxos",
-            "placement",
-            "wire",
-            "checker",
-            "storage",
-            "transport",
-            "auth",
-            "client-proto",
-            "client",
-            "icefarm-client",
-            "harness",
-        ],
+        "world paxos placement wire checker storage transport auth client-proto client icefarm-client harness",
     ),
-    layer("xtask", Io, &[]),
+    layer("xtask", Io, ""),
 ];
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
@@ -177,7 +126,7 @@ pub fn check(tree: &Tree) -> Vec<Finding> {
             error(format!("'{}' has no layer: give it one in crates/xtask/src/tidy/layers.rs", member.name));
             continue;
         };
-        for sibling in member.siblings.iter().filter(|sibling| !layer.imports.contains(&sibling.as_str())) {
+        for sibling in member.siblings.iter().filter(|sibling| !layer.imports.split(' ').any(|name| name == *sibling)) {
             error(format!("{} must not import {sibling} (see LAYERS in crates/xtask/src/tidy/layers.rs)", member.name));
         }
         if layer.kind == Pure {
@@ -232,8 +181,8 @@ mod tests {
     #[test]
     fn every_row_imports_only_rows_above_it() {
         for (at, layer) in LAYERS.iter().enumerate() {
-            for known in layer.imports {
-                assert!(LAYERS[..at].iter().any(|above| above.name == *known), "{} imports {known}", layer.name);
+            for known in layer.imports.split_whitespace() {
+                assert!(LAYERS[..at].iter().any(|above| above.name == known), "{} imports {known}", layer.name);
             }
         }
     }
@@ -241,7 +190,7 @@ mod tests {
     #[test]
     fn a_pure_crate_imports_only_pure_crates() {
         for layer in LAYERS.iter().filter(|layer| layer.kind == Pure) {
-            for known in layer.imports {
+            for known in layer.imports.split_whitespace() {
                 assert!(of(known).is_some_and(|known| known.kind == Pure), "{} imports {known}", layer.name);
             }
         }
