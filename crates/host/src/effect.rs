@@ -71,36 +71,53 @@ pub enum Effect {
 }
 
 impl Effect {
-    /// Effects are carried out by ascending phase, and within a phase in the order in which they were emitted.
-    pub(crate) fn phase(&self) -> u8 {
+    pub(crate) fn phase(&self) -> Phase {
         match self {
-            Self::DiscardDisk(_) => 0,
-            Self::StoreFounding(_) => 1,
-            Self::Fail(_) => 2,
-            Self::Send(..) => 3,
-            Self::SendPart(..) => 4,
-            Self::Truncate(..) => 5,
-            Self::Write(_) => 6,
-            Self::ReadLog(_) => 7,
-            Self::LoadChunk(..) => 8,
-            Self::ReadPart(_) => 9,
-            Self::ReleaseSnapshot(_) => 10,
-            Self::StagePart(_) => 11,
-            Self::StoreMemberships(_) => 12,
-            Self::StoreIncarnation(..) | Self::Diverged(..) => 13,
-            Self::StoreBoots(_) | Self::TrustDisk => 14,
-            Self::StoreLevels(_) => 15,
-            Self::Checkpoint(..) => 16,
+            Self::Fail(_) | Self::DiscardDisk(_) | Self::StoreFounding(_) => Phase::MayRestart,
+            Self::Send(..) => Phase::Send,
+            Self::Truncate(..) => Phase::Truncate,
+            Self::Write(_) => Phase::Write,
+            Self::SendAnswers => Phase::Answer,
+            Self::ReadLog(_) | Self::LoadChunk(..) => Phase::Read,
             Self::Disconnect(..)
             | Self::Publish(_)
             | Self::MapChanged
+            | Self::ReadPart(_)
+            | Self::SendPart(..)
+            | Self::StagePart(_)
+            | Self::ReleaseSnapshot(_)
+            | Self::StoreMemberships(_)
             | Self::DropReplicas(_)
+            | Self::Checkpoint(..)
+            | Self::StoreIncarnation(..)
+            | Self::StoreBoots(_)
+            | Self::TrustDisk
+            | Self::StoreLevels(_)
+            | Self::Diverged(..)
             | Self::OrderApplied(..)
-            | Self::Proposed(_) => 17,
-            Self::SendAnswers => 18,
-            Self::StoreRoster(_) => 19,
+            | Self::Proposed(_) => Phase::Background,
+
+            Self::StoreRoster(_) => Phase::MayLeave,
         }
     }
+}
+
+/// The order of a turn's effects. Within a phase, effects keep the order in which they were emitted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Phase {
+    /// Nothing else may happen if one of these ends the process.
+    MayRestart,
+    /// Followers write a slot while the leader does.
+    Send,
+    /// The write may be for a shard that the node has left and now joins again.
+    Truncate,
+    Write,
+    Answer,
+    /// Clients and peers wait for these reads, which share their queues with slow writes.
+    Read,
+    Background,
+    /// A node that was removed finishes its turn first.
+    MayLeave,
 }
 
 /// The feature levels that a node stores.

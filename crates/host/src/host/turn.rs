@@ -41,9 +41,10 @@ impl Host {
             }
         }
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
+        // A part of a snapshot is staged before its shard is left, so that leaving deletes it.
+        self.emit_snapshot_effects();
         self.membership.finish_turn(&mut self.disk, &mut self.outbox);
         self.disk.finish_turn(now.mono, &mut self.replicas, &mut self.outbox);
-        self.emit_snapshot_effects();
         self.cluster.finish_turn(&mut self.outbox);
         self.clients.finish_turn(&mut self.outbox);
         self.emit_frames();
