@@ -1,4 +1,4 @@
-//! What a node starts from: its settings, and what its disk remembers.
+//! What a node starts from: its settings, and the state recovered from its disk.
 
 use crate::clock::Micros;
 use bytes::Bytes;
@@ -10,20 +10,20 @@ use shard::game::RuleBook;
 use std::collections::BTreeMap;
 use wire::{Hold, NodeReport, Roster};
 
-/// What a node is told about itself and its cluster.
+/// A node's settings, and what it knows about its cluster at boot.
 #[derive(Clone, Debug)]
 pub struct HostConfig {
     /// The node's id.
     pub me: NodeId,
-    /// The number of this start.
+    /// The number of this boot.
     pub boot: u64,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeId>,
-    /// The nodes that belong to the cluster, as this node last heard.
+    /// The latest roster that this node has stored.
     pub roster: Roster,
     /// The policies in this node's world file.
     pub policies: PolicyBook,
-    /// The value in this node's file: see [`placement::ClusterPolicy`].
+    /// The setting in this node's file; see [`placement::ClusterPolicy`].
     pub replace_after_s: u64,
     /// The fingerprint of this node's key.
     pub key: KeyId,
@@ -33,15 +33,15 @@ pub struct HostConfig {
     pub former_world: Option<WorldId>,
     /// The incarnation of this node's disk.
     pub incarnation: Incarnation,
-    /// For each other node, the incarnation of its disk that this node met first.
+    /// For each other node, the first incarnation of its disk that this node has seen.
     pub first_incarnations: BTreeMap<NodeId, Incarnation>,
-    /// What this node's disk remembers of its own starts and of the others'.
+    /// The stored boots of this node and of its peers.
     pub boots: BootRecords,
     /// The shards that this node has left, and the configuration in which it left each.
     pub departed: BTreeMap<ShardId, u64>,
     /// How the cluster was founded, as far as this node knows.
     pub founding: Founding,
-    /// Whether `founding` comes from the disk, where it is kept once it is certain; otherwise it comes from a file.
+    /// Whether `founding` was stored on disk, and so is final. Otherwise it comes from a file.
     pub is_founding_final: bool,
     /// The shard map that the cluster was founded with.
     pub first_map: ShardMap,
@@ -53,60 +53,58 @@ pub struct HostConfig {
     pub probe_interval: Micros,
     /// A peer that has not answered for this long is suspected.
     pub election_timeout: Micros,
-    /// A node supports another for this long at a time: a leader may answer alone for as long after it was last heard. It
-    /// should not be longer than the election time-out, or failover waits for both.
+    /// The length of the lease grants that this node gives. If it exceeds the election time-out, it delays failover.
     pub lease_grant: Micros,
-    /// Whether leaders here may answer alone while they are supported. Without this every strong read asks a quorum, and nothing rests on
-    /// clocks.
+    /// Whether leaders here serve strong reads under a lease. Otherwise each one asks a quorum, and no read depends on clocks.
     pub leases: bool,
     /// No clock of the cluster runs fast or slow by more than this, in parts per million.
     pub clock_drift_ppm: u64,
-    /// How long after its start the node may still be bound by promises that it made before.
+    /// How long after this boot the lease grants of earlier boots may remain valid.
     pub quarantine: Micros,
     /// The most bytes a second at which checkpoints are fetched from other nodes.
     pub snapshot_rate: u64,
-    /// How long after its last request, a checkpoint and the log behind it are kept for the node that fetches it: the
-    /// node may be cut off for a while, and a large checkpoint takes a while to install.
+    /// How long a checkpoint and the log after it are retained after a fetching node's last request. That node may be cut off for a while,
+    /// and a large checkpoint is slow to install.
     pub snapshot_retention: Micros,
     /// A shard is checkpointed after this many bytes of log.
     pub checkpoint_bytes: usize,
     /// The memory budget for the chunks of all replicas together, in bytes; cold chunks are evicted.
     pub memory_bytes: usize,
-    /// About how many fields reads may return in one turn: messages that arrive during a turn must not wait for long, least of all probes.
+    /// About how many fields reads may return in one turn. It bounds the wait of messages that arrive meanwhile, above all probes.
     pub turn_fields: usize,
     /// The seed for random back-off.
     pub random_seed: u64,
-    /// The answer to [`wire::RequestBody::Node`]; the host fills in what it knows better.
+    /// The static part of the answer to [`wire::RequestBody::Node`].
     pub report: NodeReport,
     /// The node's program and the feature level of its data.
     pub upgrade: UpgradeConfig,
 }
 
-/// A replica as the stores hold it.
+/// A replica as recovered from disk.
 #[derive(Debug)]
 pub struct RecoveredShard {
     /// The shard's row of the map.
     pub info: ShardInfo,
-    /// What the log holds of it.
+    /// Its log.
     pub recovered: Recovered,
-    /// What the checkpoint holds of it.
+    /// Its checkpoint.
     pub stored: Option<StoredCheckpoint>,
     /// How much of another node's checkpoint has been fetched: its slot, and the last key.
     pub staged: Option<(Slot, Bytes)>,
 }
 
-/// What a node's disk remembers of its own starts and of the others'.
+/// The boots of this node and of its peers, as stored on its disk.
 #[derive(Clone, Debug, Default)]
 pub struct BootRecords {
-    /// This node's own starts, including the present one.
+    /// This node's boots, including the current one.
     pub history: Past,
     /// The files are copies, and no operator or node has confirmed that they are the newest.
     pub copied: bool,
-    /// The other nodes' starts.
+    /// The other nodes' boots.
     pub peer_boots: BTreeMap<NodeId, Lives>,
 }
 
-/// What a node starts with.
+/// The node's program and feature levels at boot.
 #[derive(Clone, Debug)]
 pub struct UpgradeConfig {
     /// The program's version, for people.
@@ -115,11 +113,11 @@ pub struct UpgradeConfig {
     pub reads: FeatureLevel,
     /// The level of the data directory.
     pub data: FeatureLevel,
-    /// The lowest level that a program which ran in the cluster read, as far as this disk remembers: to begin with, what the program read
-    /// that created the data directory.
+    /// The level of the oldest program that ever ran in the cluster, as far as this disk records. Initially that of the program that
+    /// created the data directory.
     pub oldest: FeatureLevel,
-    /// Whether an operator holds the cluster at its level, as far as this node has heard.
+    /// Whether an operator holds the cluster at its level, as last stored.
     pub hold: Hold,
-    /// The cluster raises its level by itself once every node was heard and able for this long.
+    /// The cluster raises its level by itself once every node has been reachable and able to read it for this long.
     pub finalize_after: Micros,
 }

@@ -25,9 +25,10 @@ impl Cluster {
     /// Whether there are signs of an earlier founding in which no founder confirms this disk. All nodes that this one has met may then
     /// have been emptied.
     fn suspects_earlier_world(&self) -> bool {
-        let said = |node: &NodeId| self.vetting.accepted(*node).and_then(|(.., said)| said);
-        let has_signs = self.vetting.world().is_some() || self.peers.iter().filter_map(said).any(|said| said.emptied);
-        has_signs && !self.founding().nodes.iter().filter_map(said).any(|said| said.founded)
+        let introduction = |node: &NodeId| self.vetting.accepted(*node).and_then(|(.., introduction)| introduction);
+        let has_signs = self.vetting.world().is_some()
+            || self.peers.iter().filter_map(introduction).any(|introduction| introduction.emptied);
+        has_signs && !self.founding().nodes.iter().filter_map(introduction).any(|introduction| introduction.founded)
     }
 
     /// A founder whose file has other rules than this node's. That prevents the founding, since each shard would begin with the rules
@@ -45,7 +46,7 @@ impl Cluster {
 
     /// Whether `node` has the same founding, as far as its program can say.
     pub fn agrees(&self, node: NodeId) -> bool {
-        !self.rollback.remembers(node) || self.agreement.is_shared_by(node)
+        !self.rollback.stores_boots(node) || self.agreement.is_shared_by(node)
     }
 
     pub(super) fn consider_founding(&mut self) {
@@ -55,50 +56,50 @@ impl Cluster {
             && !self.suspects_earlier_world()
             && self.incarnations.found()
         {
-            self.agreement.keep();
+            self.agreement.request_store();
         }
     }
 
     /// Asks `node` for its founding, unless it is known to agree.
     pub(super) fn ask_founding(&self, node: NodeId, outbox: &mut Outbox) {
         if !self.agrees(node) {
-            self.agreement.tell(node, true, outbox);
+            self.agreement.send(node, true, outbox);
         }
     }
 
-    /// `from` reports its founding, whether it is `certain` of it, and whether it `asks` for this node's.
+    /// `from` reports its founding, whether that is final, and whether it `asks` for this node's.
     pub fn handle_founding(
         &mut self,
         from: NodeId,
         founding: Founding,
-        (certain, asks): (bool, bool),
+        (is_final, asks): (bool, bool),
         outbox: &mut Outbox,
     ) {
-        if self.agreement.hear(from, founding, certain) {
+        if self.agreement.compare(from, founding, is_final) {
             self.consider_founding();
         }
         if asks {
-            self.agreement.tell(from, false, outbox);
+            self.agreement.send(from, false, outbox);
         }
     }
 
-    /// Adopts a peer's certain founding without a restart, if this node is not one of its founders and differs in nothing else. Returns
-    /// the founding's shard map if so.
+    /// Adopts a peer's final founding without a restart, if this node is not one of its founders and differs in nothing else. Returns the
+    /// founding's shard map if so.
     pub fn join_founded(&mut self, theirs: &Founding) -> Option<ShardMap> {
         let ours = self.founding();
         let joins = !self.agreement.is_final()
             && !theirs.nodes.contains(&self.me)
             && (theirs.seed, theirs.shards, theirs.voters) == (ours.seed, ours.shards, ours.voters);
         let first_map = joins.then(|| theirs.map())?.ok()?;
-        self.agreement.correct(theirs.clone());
+        self.agreement.replace(theirs.clone());
         Some(first_map)
     }
 
     /// The first incarnation of `node` is stored. This node's own incarnation is stored when it is founded.
     pub fn handle_incarnation_stored(&mut self, node: NodeId, incarnation: Incarnation, outbox: &mut Outbox) {
-        self.incarnations.remember(node, incarnation);
+        self.incarnations.note_stored(node, incarnation);
         if node == self.me {
-            self.agreement.make_certain();
+            self.agreement.finalize();
             self.introduce_again(outbox);
         }
     }

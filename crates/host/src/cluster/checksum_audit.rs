@@ -1,8 +1,7 @@
-//! Replicas compare their state: from time to time the leader of each shard sends the other members checksums of its state after certain
-//! slots, and a member reports if its own differ. Nothing is decided by this: a difference means a bug, or a disk that was set back
-//! unnoticed, and an operator should hear of it.
+//! Detects replicas that have diverged. Each shard's leader periodically sends the other members checksums of its state at certain slots,
+//! and a member reports a mismatch. A mismatch means a bug or an undetected disk rollback; it alerts the operator and has no other effect.
 //!
-//! Invariant: a difference is reported once, and stands until that node's checksums and this node's agree again.
+//! Invariant: a mismatch is reported once, and stands until the checksums of the same two nodes match again.
 
 use crate::clock::{Micros, Mono};
 use crate::outbox::Outbox;
@@ -14,18 +13,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::PeerMessage;
 use wire::{Checksum, ReplicaChecksums};
 
-/// How often checksums are sent.
 const AUDIT_INTERVAL: Micros = Micros::from_secs(10);
-/// How many checksums are sent for each shard: a member that has not applied the last slot can compare an earlier one.
-const TOLD: usize = 2;
+/// Checksums sent per shard. A member that has not applied the latest slot can compare an earlier one.
+const CHECKSUMS_PER_SHARD: usize = 2;
 
-/// The differences found.
 #[derive(Debug, Default)]
 pub(crate) struct ChecksumAudit {
     next: Mono,
     /// For each differing shard, the node whose state differs from this node's, and the slot.
     differing: BTreeMap<ShardId, (NodeId, Slot)>,
-    news: Vec<(ShardId, Slot, NodeId)>,
+    unreported: Vec<(ShardId, Slot, NodeId)>,
 }
 
 impl ChecksumAudit {
@@ -34,34 +31,33 @@ impl ChecksumAudit {
         self.differing.len()
     }
 
-    /// If it is time, sends the other members of the shards led here the checksums to compare.
-    pub fn tell(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
+    /// Once per interval, sends the checksums of the shards led here to their other members.
+    pub fn send_if_due(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
         if now < self.next {
             return;
         }
         self.next = now.plus(AUDIT_INTERVAL);
-        let mut told: BTreeMap<NodeId, Vec<(ShardId, Checksum)>> = BTreeMap::new();
+        let mut by_member: BTreeMap<NodeId, Vec<(ShardId, Checksum)>> = BTreeMap::new();
         for &shard in leads {
             let Some(replica) = replicas.get(shard) else { continue };
             let checksums = replica.checksums();
-            let last = &checksums[checksums.len().saturating_sub(TOLD)..];
+            let last = &checksums[checksums.len().saturating_sub(CHECKSUMS_PER_SHARD)..];
             for member in replica.paxos().configuration().members().filter(|&member| member != replica.me()) {
-                told.entry(member).or_default().extend(last.iter().map(|checksum| (shard, *checksum)));
+                by_member.entry(member).or_default().extend(last.iter().map(|checksum| (shard, *checksum)));
             }
         }
-        for (member, checksums) in told.into_iter().filter(|(_, checksums)| !checksums.is_empty()) {
+        for (member, checksums) in by_member.into_iter().filter(|(_, checksums)| !checksums.is_empty()) {
             outbox.send(member, PeerMessage::Checksums(checksums));
         }
     }
 
-    /// `from` has sent the checksums of its replicas.
-    pub fn hear(&mut self, from: NodeId, checksums: &[(ShardId, Checksum)], replicas: &Replicas) {
+    pub fn compare(&mut self, from: NodeId, checksums: &[(ShardId, Checksum)], replicas: &Replicas) {
         for &(shard, theirs) in checksums {
             let ours = replicas.get(shard).map(Replica::checksums).unwrap_or_default();
             let Some(ours) = ours.into_iter().find(|ours| ours.slot == theirs.slot) else { continue };
             if ours != theirs {
                 if self.differing.insert(shard, (from, theirs.slot)).is_none() {
-                    self.news.push((shard, theirs.slot, from));
+                    self.unreported.push((shard, theirs.slot, from));
                 }
             } else if self.differing.get(&shard).is_some_and(|(other, _)| *other == from) {
                 self.differing.remove(&shard);
@@ -69,12 +65,11 @@ impl ChecksumAudit {
         }
     }
 
-    /// Takes the differences found since the last call: the shard, the slot, and the node whose replica differs.
-    pub fn take_news(&mut self) -> Vec<(ShardId, Slot, NodeId)> {
-        std::mem::take(&mut self.news)
+    /// Takes the mismatches found since the last call: the shard, the slot and the other node.
+    pub fn take_unreported(&mut self) -> Vec<(ShardId, Slot, NodeId)> {
+        std::mem::take(&mut self.unreported)
     }
 
-    /// The checksums of every replica here.
     pub fn report(&self, replicas: &Replicas) -> Vec<ReplicaChecksums> {
         let report = |(shard, replica): (ShardId, &Replica)| ReplicaChecksums {
             shard,

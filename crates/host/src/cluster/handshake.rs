@@ -43,7 +43,7 @@ impl Cluster {
         }
         self.vet(now, from, outbox);
         let Some((.., Some(&Introduction { world, files, .. }))) = self.vetting.accepted(from) else { return false };
-        self.policy_files.hear(from, Some(files));
+        self.policy_files.set(from, Some(files));
         if !self.incarnations.is_founded() {
             // Otherwise an empty node could bridge two worlds.
             self.learn_world(now, world, outbox);
@@ -69,7 +69,7 @@ impl Cluster {
 
     /// A controller has polled this node, so its roster is current.
     pub fn note_polled(&mut self, now: Mono) {
-        self.vetting.note_survey(now);
+        self.vetting.note_polled(now);
     }
 
     /// Adopts `roster` if it is newer and of this world. Returns whether it was adopted.
@@ -114,7 +114,7 @@ impl Cluster {
         self.peers.push(node);
         self.detector.add(node);
         self.upgrade.add(node);
-        self.rollback.meet(node);
+        self.rollback.add(node);
     }
 
     fn remove_peer(&mut self, node: NodeId) {
@@ -124,7 +124,7 @@ impl Cluster {
         self.rollback.forget(node);
         self.vetting.forget(node);
         self.health.forget(node);
-        self.policy_files.hear(node, None);
+        self.policy_files.set(node, None);
     }
 
     /// Adopts the world's id unless one is known, and tells the peers.
@@ -176,13 +176,13 @@ impl Cluster {
     fn vet(&mut self, now: Mono, node: NodeId, outbox: &mut Outbox) {
         let evidence = Evidence {
             me: self.me,
-            disk: (self.incarnations.own(), self.rollback.past()),
+            disk: (self.incarnations.own(), self.rollback.history()),
             founded: self.incarnations.is_founded(),
             founders: &self.agreement.founding().nodes,
-            met: self.incarnations.first_seen(),
+            first_seen: self.incarnations.first_seen(),
             roster: &self.roster,
         };
-        match self.vetting.judge(now, node, &evidence) {
+        match self.vetting.evaluate(now, node, &evidence) {
             None | Some(Verdict::Pending) => {}
             Some(Verdict::Accepted(speaks)) => self.accept(node, speaks, outbox),
             Some(Verdict::Refused(why)) => {
@@ -194,14 +194,14 @@ impl Cluster {
 
     fn accept(&mut self, node: NodeId, speaks: FeatureLevel, outbox: &mut Outbox) {
         self.admit(node);
-        self.detector.renew(node);
+        self.detector.connected(node);
         self.upgrade.connected(node, speaks);
         self.rollback.connected(node, speaks, outbox);
         self.health.forget(node);
         let files = self.vetting.accepted(node).and_then(|(.., introduction)| Some(introduction?.files));
-        self.policy_files.hear(node, files);
+        self.policy_files.set(node, files);
         // The node may have restarted with another disk.
-        self.agreement.doubt(node);
+        self.agreement.forget(node);
         self.ask_founding(node, outbox);
     }
 }

@@ -1,8 +1,8 @@
-//! Which shards are served: their leader has measured that a write would be chosen now.
+//! Health reports: which shards each node *serves*, meaning that it leads them and a write would be chosen now.
 //!
-//! A leader needs a quorum of voters that it hears, whose votes count and whose disks take writes. As a last check, whatever it has
-//! proposed must be applied in time. With each round of probes it tells the other nodes the result, so that every node knows what its
-//! clients would experience. Nothing in this module is needed for safety.
+//! A leader needs a reachable quorum of voters whose votes count and whose disks take writes, and its proposals must be applied in time.
+//! Nodes exchange the result with each round of probes, so every node knows what its clients would experience. Safety does not depend on
+//! this module.
 
 use crate::clock::{Micros, Mono};
 use paxos::{NodeId, Slot};
@@ -10,7 +10,7 @@ use placement::ShardId;
 use std::collections::BTreeMap;
 use wire::peer;
 
-/// What a peer has reported on its present connection.
+/// What a peer has reported on its current connection.
 #[derive(Debug)]
 struct Peer {
     writable: bool,
@@ -21,11 +21,10 @@ struct Peer {
     acknowledged: Option<u64>,
 }
 
-/// See the module.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Health {
     election_timeout: Micros,
-    /// For each leader here that has work to do: a slot that it had to apply, and since when.
+    /// For each leader here with unapplied slots: a slot that it has yet to apply, and since when.
     busy: BTreeMap<ShardId, (Slot, Mono)>,
     /// The followers here whose leader does not list their shard as served: that leader, and since when.
     unconfirmed: BTreeMap<ShardId, (NodeId, Mono)>,
@@ -38,28 +37,21 @@ pub(crate) struct Health {
 impl Health {
     /// `first_version` is random, so that no version is repeated after a restart.
     pub fn new(election_timeout: Micros, first_version: u64) -> Self {
-        Self {
-            election_timeout,
-            busy: BTreeMap::new(),
-            unconfirmed: BTreeMap::new(),
-            measured_at: None,
-            version: first_version,
-            served: Vec::new(),
-            peers: BTreeMap::new(),
-        }
+        Self { election_timeout, version: first_version, ..Self::default() }
     }
 
-    /// Whether a node with this many replicas is to measure them now. A pass over many is made only once per election time-out.
+    /// Whether to measure the replicas now. A pass over many is made only once per election time-out.
     pub fn is_due(&mut self, now: Mono, replicas: usize) -> bool {
-        const FEW: usize = 4_096;
-        let is_due = replicas <= FEW || self.measured_at.is_none_or(|at| now.since(at) >= self.election_timeout);
+        const MAX_REPLICAS_PER_ROUND: usize = 4_096;
+        let is_due = replicas <= MAX_REPLICAS_PER_ROUND
+            || self.measured_at.is_none_or(|at| now.since(at) >= self.election_timeout);
         if is_due {
             self.measured_at = Some(now);
         }
         is_due
     }
 
-    /// These are the leaders here, each with the last slot that it has applied and the last that it has to apply.
+    /// Records each leader's last applied slot, and the last slot that it has to apply.
     pub fn note_leaders(&mut self, now: Mono, leaders: impl Iterator<Item = (ShardId, Slot, Slot)>) {
         let oldest = |(shard, applied, last)| {
             let waiting = self.busy.get(&shard).filter(|(slot, _)| applied < *slot);
@@ -68,13 +60,13 @@ impl Health {
         self.busy = leaders.filter(|(_, applied, last)| applied < last).map(oldest).collect();
     }
 
-    /// Whether the leader of `shard`, which has applied this much, has been at one slot for two election time-outs.
+    /// Whether the leader of `shard` has waited for one slot for two election time-outs.
     pub fn is_stuck(&self, now: Mono, shard: ShardId, applied: Slot) -> bool {
-        let patience = Micros(self.election_timeout.0.saturating_mul(2));
-        self.busy.get(&shard).is_some_and(|(slot, since)| applied < *slot && now.since(*since) > patience)
+        let limit = Micros(self.election_timeout.0.saturating_mul(2));
+        self.busy.get(&shard).is_some_and(|(slot, since)| applied < *slot && now.since(*since) > limit)
     }
 
-    /// These are the followers here, each with the leader that it follows.
+    /// Records each follower's leader.
     pub fn note_followers(&mut self, now: Mono, followers: impl Iterator<Item = (ShardId, NodeId)>) {
         let since = |(shard, leader)| {
             let before = self.unconfirmed.get(&shard).filter(|(before, _)| *before == leader);
@@ -84,7 +76,7 @@ impl Health {
     }
 
     /// Whether `leader` has not listed `shard` as served for an election time-out. It is stalled, or was deposed by a node that this one
-    /// does not hear. A new leader lists its shard sooner.
+    /// does not reach. A new leader lists its shard sooner.
     pub fn is_denied(&self, now: Mono, shard: ShardId, leader: NodeId) -> bool {
         let is_late = |(node, since): &(NodeId, Mono)| *node == leader && now.since(*since) > self.election_timeout;
         self.unconfirmed.get(&shard).is_some_and(is_late) && self.omits(leader, shard)
@@ -102,7 +94,8 @@ impl Health {
         }
     }
 
-    /// The report for `to`. It has the list of shards from the first report of `to` until `to` acknowledges it, so its size is constant in a steady cluster.
+    /// The report for `to`. It includes the list of shards only from the peer's first report until the peer acknowledges the list, so its
+    /// size is constant in a steady cluster.
     pub fn report(&self, to: NodeId, writable: bool, founded: bool) -> peer::Health {
         let peer = self.peers.get(&to);
         let is_known = peer.is_none_or(|peer| peer.acknowledged == Some(self.version));
@@ -115,8 +108,7 @@ impl Health {
         }
     }
 
-    /// Takes a report from `from`.
-    pub fn hear(&mut self, from: NodeId, report: peer::Health) {
+    pub fn handle_report(&mut self, from: NodeId, report: peer::Health) {
         let peer::Health { writable, founded, version, served, acknowledged } = report;
         let before = self.peers.remove(&from).and_then(|peer| peer.served);
         let served = served.map(|served| (version, served)).or(before);

@@ -79,12 +79,12 @@ impl Cluster {
         let peers: Vec<NodeId> = config.nodes.iter().copied().filter(|&node| node != me).collect();
         let mut upgrade = Upgrade::new(me, config.nodes.iter().copied(), &config.upgrade);
         for (_, replica) in replicas.iter() {
-            upgrade.saw_log(replica.state().level());
+            upgrade.note_log_level(replica.state().level());
         }
         // Random for each boot, and in the lower half of the range, to leave room for the numbers after it.
         let first_probe = random_seed >> 1;
-        let remembers_boots = config.upgrade.reads >= FeatureLevel::LEVELLED;
-        let witnesses = peers.iter().copied().filter(|_| remembers_boots).collect();
+        let stores_boots = config.upgrade.reads >= FeatureLevel::LEVELLED;
+        let storing_peers = peers.iter().copied().filter(|_| stores_boots).collect();
         let this_boot = Start { boot, name: random_seed, reached: 0 };
         // The data takes precedence over the mark, since the data may be a copy from before the world had an id.
         let world = config.roster.record.world.or(config.former_world.filter(|_| !config.is_founding_final));
@@ -113,7 +113,7 @@ impl Cluster {
                 config.first_incarnations.clone(),
                 config.may_found,
             ),
-            rollback: RollbackDetector::new(witnesses, config.boots.clone(), (now, election_timeout), this_boot),
+            rollback: RollbackDetector::new(storing_peers, config.boots.clone(), (now, election_timeout), this_boot),
             agreement: FoundingAgreement::new(config.founding.clone(), config.is_founding_final),
             upgrade,
             policy_files: PolicyFiles::new(me, &config.rules, config.policies.clone(), config.replace_after_s),
@@ -121,7 +121,7 @@ impl Cluster {
             checksums: ChecksumAudit::default(),
         };
         if cluster.is_founded() {
-            cluster.agreement.make_certain();
+            cluster.agreement.finalize();
             // A single node founds the cluster alone, and must store that before others join.
             cluster.incarnations.found();
         }
@@ -199,18 +199,18 @@ impl Cluster {
         self.detector.is_reachable(now, node)
     }
 
-    /// Whether `member` is heard with an incarnation that may not vote in `configuration`.
+    /// Whether `member` is reachable with an incarnation that may not vote in `configuration`.
     pub fn has_stale_incarnation(&self, configuration: &Configuration, member: NodeId) -> bool {
         let incarnation = self.detector.incarnation(member);
-        incarnation.is_some_and(|incarnation| !self.incarnations.is_genuine(configuration, member, incarnation))
+        incarnation.is_some_and(|incarnation| !self.incarnations.may_vote(configuration, member, incarnation))
     }
 
-    /// The members of which that is true.
+    /// The members with a stale incarnation.
     pub fn stale_members(&self, configuration: &Configuration) -> Vec<NodeId> {
         configuration.members().filter(|member| self.has_stale_incarnation(configuration, *member)).collect()
     }
 
-    /// Whether this node hears enough voters, in the right incarnations, to be elected in `configuration` and to decide.
+    /// Whether this node reaches enough voters, in valid incarnations, to be elected in `configuration` and to decide.
     pub fn reaches_quorum(&self, now: Mono, configuration: &Configuration) -> bool {
         let counts = |voter| self.is_reachable(now, voter) && !self.has_stale_incarnation(configuration, voter);
         configuration.quorum.accept_quorum_where(counts) && configuration.quorum.prepare_quorum_where(counts)
@@ -222,16 +222,16 @@ impl Cluster {
 
     /// Emits what must be stored or reported.
     pub fn finish_turn(&mut self, outbox: &mut Outbox) {
-        outbox.emit_all(self.agreement.take_kept().map(Effect::StoreFounding));
+        outbox.emit_all(self.agreement.take_unstored().map(Effect::StoreFounding));
         outbox.emit_all(
-            self.incarnations.take_meetings().into_iter().map(|(node, met)| Effect::StoreIncarnation(node, met)),
+            self.incarnations.take_unstored().into_iter().map(|(node, met)| Effect::StoreIncarnation(node, met)),
         );
         outbox.emit_all(
-            self.checksums.take_news().into_iter().map(|(shard, slot, node)| Effect::Diverged(shard, slot, node)),
+            self.checksums.take_unreported().into_iter().map(|(shard, slot, node)| Effect::Diverged(shard, slot, node)),
         );
-        outbox.emit_all(self.rollback.take_lives().map(Effect::StoreBoots));
+        outbox.emit_all(self.rollback.take_unstored().map(Effect::StoreBoots));
         outbox.emit_all(self.rollback.take_trusted().then_some(Effect::TrustDisk));
-        outbox.emit_all(self.upgrade.poll_keep().map(Effect::StoreLevels));
+        outbox.emit_all(self.upgrade.take_unstored().map(Effect::StoreLevels));
         if std::mem::take(&mut self.is_roster_new) {
             outbox.emit(Effect::StoreRoster(Box::new(self.roster.clone())));
         }
@@ -242,17 +242,17 @@ impl Cluster {
 impl Cluster {
     /// Checks which peers have fallen silent.
     pub fn check_liveness(&mut self, now: Mono) -> Changes {
-        self.detector.look(now)
+        self.detector.check(now)
     }
 
     /// A frame has arrived from `node` in this incarnation.
     pub fn meet(&mut self, node: NodeId, incarnation: Incarnation) -> Changes {
-        self.incarnations.meet(node, incarnation);
+        self.incarnations.observe(node, incarnation);
         self.detector.note_incarnation(node, incarnation)
     }
 
     pub fn handle_probe(&mut self, now: Mono, from: NodeId, probe: &Probe) -> Changes {
-        let changes = self.detector.on_probe(now, from, &probe.word);
+        let changes = self.detector.handle_header(now, from, &probe.word);
         if self.incarnations.note_known_as(from, probe.you) {
             self.consider_founding();
         }
@@ -261,61 +261,61 @@ impl Cluster {
 
     /// Also returns when the answered probe was sent, unless the answer is too late to count.
     pub fn handle_probe_answer(&mut self, now: Mono, from: NodeId, answer: &Heard) -> (Option<Mono>, Changes) {
-        self.detector.on_heard(now, from, answer.seq, &answer.word)
+        self.detector.handle_reply(now, from, answer.seq, &answer.word)
     }
 
     /// The number of the next round of probes, if one is due.
     pub fn begin_probe_round(&mut self, now: Mono, outbox: &mut Outbox) -> Option<u64> {
         let seq = self.detector.poll_probe(now)?;
         self.vet_pending(now, outbox);
-        self.upgrade.look(now, self.detector.reachable());
+        self.upgrade.check(now, self.detector.reachable());
         Some(seq)
     }
 
     /// The number of an extra probe of `node`. Unless it `is_urgent`, there is none right after another probe.
     pub fn extra_probe(&mut self, now: Mono, node: NodeId, is_urgent: bool) -> Option<u64> {
-        if is_urgent { self.detector.insist(now, node) } else { self.detector.ask(now, node) }
+        if is_urgent { self.detector.urgent_probe(now, node) } else { self.detector.extra_probe(now, node) }
     }
 
     /// The header of the next probe or answer.
     pub fn heartbeat_header(&mut self, now: Now) -> Word {
-        self.detector.word(now)
+        self.detector.next_header(now)
     }
 
     /// Sends the peers this node's levels, its boot and its founding, and the checksums of the shards that it `leads`.
     pub fn gossip(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
-        for (&peer, standing) in self.peers.iter().filter_map(|peer| Some((peer, self.upgrade.standing()?))) {
-            outbox.send(peer, PeerMessage::Standing(Box::new(standing.clone())));
+        for (&peer, version) in self.peers.iter().filter_map(|peer| Some((peer, self.upgrade.own_version()?))) {
+            outbox.send(peer, PeerMessage::Standing(Box::new(version.clone())));
         }
-        self.rollback.tell_all(&self.peers, outbox);
+        self.rollback.send_all(&self.peers, outbox);
         for &peer in &self.peers {
             self.ask_founding(peer, outbox);
         }
-        self.checksums.tell(now, leads, replicas, outbox);
+        self.checksums.send_if_due(now, leads, replicas, outbox);
     }
 
     pub fn handle_checksums(&mut self, from: NodeId, checksums: &[(ShardId, Checksum)], replicas: &Replicas) {
-        self.checksums.hear(from, checksums, replicas);
+        self.checksums.compare(from, checksums, replicas);
     }
 }
 
 /// Feature levels.
 impl Cluster {
-    pub fn handle_version(&mut self, from: NodeId, standing: Standing, outbox: &mut Outbox) {
-        outbox.emit_all(self.upgrade.hear(from, standing).err().map(Effect::Fail));
+    pub fn handle_version(&mut self, from: NodeId, version: Standing, outbox: &mut Outbox) {
+        outbox.emit_all(self.upgrade.handle_version(from, version).err().map(Effect::Fail));
     }
 
     pub fn handle_upgrade_order(&mut self, order: UpgradeOrder) -> Result<(), String> {
-        self.upgrade.order(order, self.detector.reachable())
+        self.upgrade.handle_order(order, self.detector.reachable())
     }
 
     pub fn handle_levels_stored(&mut self, levels: StoredLevels) {
-        self.upgrade.kept(levels);
+        self.upgrade.note_stored(levels);
     }
 
     /// A log of this node is at `level`, so the cluster is too.
     pub fn note_log_level(&mut self, level: FeatureLevel) {
-        self.upgrade.saw_log(level);
+        self.upgrade.note_log_level(level);
     }
 }
 
@@ -323,16 +323,16 @@ impl Cluster {
 impl Cluster {
     /// `from` reports its current boot. Returns whether that boot is new to this node.
     pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Start) -> bool {
-        self.rollback.hear_start(from, incarnation, boot)
+        self.rollback.handle_boot(from, incarnation, boot)
     }
 
-    /// `from` reports the boots of this node that it remembers, and whether its own disk is beyond doubt.
-    pub fn handle_known_boots(&mut self, from: NodeId, boots: &Lives, is_sound: bool) {
-        self.rollback.hear_lives(from, self.incarnations.own(), (boots, is_sound));
+    /// `from` reports the boots of this node that it knows, and whether its own disk is confirmed.
+    pub fn handle_known_boots(&mut self, from: NodeId, boots: &Lives, is_confirmed: bool) {
+        self.rollback.handle_known_boots(from, self.incarnations.own(), (boots, is_confirmed));
     }
 
     pub fn handle_boots_stored(&mut self) {
-        self.rollback.note_kept();
+        self.rollback.note_stored();
     }
 
     pub fn handle_log_reached(&mut self, reached: u64) {
@@ -341,8 +341,8 @@ impl Cluster {
 
     /// Re-evaluates whether this node may vote, and whether its disk must be discarded. Returns whether the former has changed.
     pub fn check_rollback(&mut self, now: Mono, replicas: &Replicas, outbox: &mut Outbox) -> bool {
-        let has_changed = self.rollback.look(now);
-        outbox.emit_all(self.rollback.give_up(replicas).map(Effect::DiscardDisk));
+        let has_changed = self.rollback.check(now);
+        outbox.emit_all(self.rollback.poll_discard(replicas).map(Effect::DiscardDisk));
         has_changed
     }
 }

@@ -1,5 +1,4 @@
-//! What the nodes' files say about the whole cluster. One node's file decides nothing: the directory adopts a setting only when all
-//! nodes are heard with it.
+//! Compares the cluster-wide settings in the nodes' files. The directory adopts a setting only when all nodes report it.
 
 use paxos::NodeId;
 use placement::{ClusterPolicy, PolicyBook};
@@ -23,20 +22,18 @@ impl PolicyFiles {
         Self { book, own, nodes: [(me, own)].into() }
     }
 
-    /// The fingerprints of this node's files.
     pub fn digests(&self) -> FileDigests {
         self.own
     }
 
-    /// `node` has these files; `None` if its program does not say, or it has left the cluster.
-    pub fn hear(&mut self, node: NodeId, files: Option<FileDigests>) {
+    /// `files` is `None` if the program of `node` does not report them, or the node has left the cluster.
+    pub fn set(&mut self, node: NodeId, files: Option<FileDigests>) {
         match files {
             Some(files) => _ = self.nodes.insert(node, files),
             None => _ = self.nodes.remove(&node),
         }
     }
 
-    /// Whether `node` is known to have other rules in its file.
     pub fn has_other_rules(&self, node: NodeId) -> bool {
         self.nodes.get(&node).is_some_and(|files| files.rules != self.own.rules)
     }
@@ -53,12 +50,12 @@ impl PolicyFiles {
         }
     }
 
-    /// The settings that all `members` are known to share. Each is given with whether it is heard now: a node that is down may come
-    /// back with another file.
+    /// The settings that all `members` are known to share. Each member is paired with whether it is reachable: a node that is down may
+    /// return with another file.
     pub fn unanimous(&self, mut members: impl Iterator<Item = (NodeId, bool)>) -> ClusterPolicy {
-        let are_heard = members.all(|(node, heard)| heard && self.nodes.contains_key(&node));
+        let all_known = members.all(|(node, is_reachable)| is_reachable && self.nodes.contains_key(&node));
         let all =
-            |of: fn(&FileDigests) -> u64| are_heard && self.nodes.values().all(|files| of(files) == of(&self.own));
+            |of: fn(&FileDigests) -> u64| all_known && self.nodes.values().all(|files| of(files) == of(&self.own));
         ClusterPolicy {
             book: all(|files| files.policies).then(|| self.book.clone()),
             replace_after_s: all(|files| files.replace_after_s).then_some(self.own.replace_after_s),

@@ -91,7 +91,7 @@ impl Service<'_> {
 
 impl Cluster {
     pub fn handle_health(&mut self, from: NodeId, report: peer::Health) {
-        self.health.hear(from, report);
+        self.health.handle_report(from, report);
     }
 
     /// Measures the shards that this node `leads`, and reports to the peers.

@@ -1,17 +1,17 @@
-//! The cluster's feature level: which programs the nodes run, and when the cluster may move to a level that all of them read.
+//! Rolling upgrades: which programs the nodes run, and when the cluster moves to a feature level that all of them read.
 //!
-//! With every round of probes, nodes tell each other which program they run and at which level their data is ([`Standing`]). The level is
-//! raised in two steps, so that no step needs a coordinator and each can be interrupted:
+//! With every round of probes, nodes exchange their program versions and data levels ([`Standing`]). The level is raised in two steps, each
+//! of which needs no coordinator and can be interrupted:
 //!
-//! 1. An operator, or time, makes one node raise the level of its *data*: from then on no earlier program starts there. The others follow
-//!    as soon as they hear of it.
-//! 2. Once a node knows that every node has done so, the *cluster* is at that level, for ever: leaders raise the logs of their shards, and
-//!    what belongs to the level may be written.
+//! 1. An operator or a timer makes one node raise the level of its *data*; from then on no older program starts there. The other nodes
+//!    follow as soon as they learn of it.
+//! 2. Once a node knows that every node has done so, the *cluster* is permanently at that level: leaders raise the logs of their shards,
+//!    and the level's features may be written.
 //!
-//! If a node goes back to an earlier program between the two steps, that delays the second one, and nothing is lost.
+//! A node that is downgraded between the two steps only delays the second one.
 //!
-//! Invariants: a node's data never goes back to an earlier level; the cluster's level is at most that of any node's data; data is at most
-//! at the level that its own program reads.
+//! Invariants: a node's data level never falls; the cluster's level is at most any node's data level; a data level is at most what the
+//! node's program reads.
 
 use crate::clock::{Micros, Mono};
 use crate::config::UpgradeConfig;
@@ -28,37 +28,35 @@ struct Peer {
     /// The level that it showed when it connected.
     speaks: Option<FeatureLevel>,
     /// What it has reported on this connection.
-    standing: Option<Standing>,
+    version: Option<Standing>,
 }
 
 impl Peer {
     /// The highest level that it is known to read.
     fn reads(&self) -> Option<FeatureLevel> {
-        self.standing.as_ref().map(|standing| standing.reads).or(self.speaks)
+        self.version.as_ref().map(|version| version.reads).or(self.speaks)
     }
 
     fn data(&self) -> FeatureLevel {
-        self.standing.as_ref().map_or(FeatureLevel::FIRST, |standing| standing.data)
+        self.version.as_ref().map_or(FeatureLevel::FIRST, |version| version.data)
     }
 
-    fn born(&self) -> FeatureLevel {
-        self.standing.as_ref().map_or(FeatureLevel::FIRST, |standing| standing.born)
+    fn oldest(&self) -> FeatureLevel {
+        self.version.as_ref().map_or(FeatureLevel::FIRST, |version| version.born)
     }
 }
 
-/// The levels of all nodes, as this one knows them.
 #[derive(Debug)]
 pub(crate) struct Upgrade {
     me: NodeId,
     own: Standing,
     peers: BTreeMap<NodeId, Peer>,
     finalize_after: Micros,
-    /// The level to which every node could move, and since when all were heard and able.
-    able: Option<(FeatureLevel, Mono)>,
-    /// What the disk must remember.
+    /// The level to which every node could move, and since when all have been reachable and able to.
+    ready: Option<(FeatureLevel, Mono)>,
     wanted: StoredLevels,
-    /// What the disk was last told to remember.
-    told: StoredLevels,
+    /// The levels last handed to the driver for storing.
+    requested: StoredLevels,
 }
 
 impl Upgrade {
@@ -68,22 +66,21 @@ impl Upgrade {
             data <= reads,
             "data of level {data} is opened only by programs that read it, not by one that reads {reads}"
         );
-        let kept = StoredLevels { data, oldest, hold };
+        let stored = StoredLevels { data, oldest, hold };
         let mut upgrade = Self {
             me,
             own: Standing { program, reads, data, born: oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             finalize_after,
-            able: None,
-            wanted: kept,
-            told: kept,
+            ready: None,
+            wanted: stored,
+            requested: stored,
         };
-        // (A node that is alone has nobody to hear it from.)
+        // A single node gets no report that would trigger this.
         upgrade.raise_cluster();
         upgrade
     }
 
-    /// The level that the whole cluster is at.
     pub fn cluster(&self) -> FeatureLevel {
         self.own.cluster
     }
@@ -93,22 +90,21 @@ impl Upgrade {
         self.own.reads
     }
 
-    /// The level of this node's data.
     pub fn data(&self) -> FeatureLevel {
         self.own.data
     }
 
-    /// Whether the cluster reaches this level in a moment: it does, unless an earlier program has ever run in it, or still does.
+    /// Whether the cluster is at `level` or about to reach it. It waits only under a hold, or if an older program has ever run in it.
     pub fn is_near(&self, level: FeatureLevel) -> bool {
         let new = |peer: &Peer| {
             peer.reads().is_none_or(|reads| reads >= level)
-                && peer.standing.as_ref().is_none_or(|standing| standing.born >= level)
+                && peer.version.as_ref().is_none_or(|version| version.born >= level)
         };
         self.own.cluster >= level || !self.wanted.hold.on && self.wanted.oldest >= level && self.peers.values().all(new)
     }
 
     /// What this node reports of itself; `None` if its program is too old for that.
-    pub fn standing(&self) -> Option<&Standing> {
+    pub fn own_version(&self) -> Option<&Standing> {
         Some(&self.own).filter(|own| own.reads >= FeatureLevel::LEVELLED)
     }
 
@@ -117,12 +113,10 @@ impl Upgrade {
         self.peers.get(&node).and_then(Peer::reads).unwrap_or_default()
     }
 
-    /// `node` has joined the cluster.
     pub fn add(&mut self, node: NodeId) {
         self.peers.entry(node).or_default();
     }
 
-    /// `node` has left the cluster, and holds up no upgrade any more.
     pub fn remove(&mut self, node: NodeId) {
         self.peers.remove(&node);
         self.raise_cluster();
@@ -131,31 +125,30 @@ impl Upgrade {
     /// There is a new connection to `node`, whose program speaks at least the protocol of level `speaks`.
     pub fn connected(&mut self, node: NodeId, speaks: FeatureLevel) {
         if let Some(peer) = self.peers.get_mut(&node) {
-            *peer = Peer { speaks: Some(speaks), standing: None };
-            // (Whoever speaks the later protocol says itself what its program reads.)
+            *peer = Peer { speaks: Some(speaks), version: None };
+            // A newer program reports its level itself.
             if speaks < FeatureLevel::LEVELLED {
-                self.ran(speaks);
+                self.note_program(speaks);
             }
         }
     }
 
-    /// A log of this node is at `level`, so the cluster is.
-    pub fn saw_log(&mut self, level: FeatureLevel) {
+    pub fn note_log_level(&mut self, level: FeatureLevel) {
         self.own.cluster = self.own.cluster.max(level);
     }
 
-    /// `node` reports its program and levels. An error means that the cluster has left this program behind.
-    pub fn hear(&mut self, node: NodeId, standing: Standing) -> Result<(), HostError> {
+    /// Fails if the cluster's level is higher than this program reads.
+    pub fn handle_version(&mut self, node: NodeId, version: Standing) -> Result<(), HostError> {
         let Some(peer) = self.peers.get_mut(&node) else { return Ok(()) };
-        let (data, cluster, hold) = (standing.data, standing.cluster, standing.hold);
-        let ran = standing.born.min(standing.reads);
+        let (data, cluster, hold) = (version.data, version.cluster, version.hold);
+        let oldest = version.born.min(version.reads);
         if cluster > self.own.reads {
-            let (reads, program) = (self.own.reads, standing.program);
+            let (reads, program) = (self.own.reads, version.program);
             return Err(HostError::LeftBehind { cluster, reads, node, program });
         }
-        peer.standing = Some(standing);
+        peer.version = Some(version);
         self.wanted.hold = self.wanted.hold.max(hold);
-        self.ran(ran);
+        self.note_program(oldest);
         self.own.cluster = self.own.cluster.max(cluster);
         if data <= self.own.reads {
             self.raise_data(data);
@@ -164,26 +157,25 @@ impl Upgrade {
         Ok(())
     }
 
-    /// Checks whether it is time for the next level. `heard` are the nodes that answer.
-    pub fn look(&mut self, now: Mono, heard: &BTreeSet<NodeId>) {
-        let target = self.target(heard).ok().filter(|&target| target > self.wanted.data);
-        self.able = target.map(|target| match self.able {
+    /// Raises the data level if that is due.
+    pub fn check(&mut self, now: Mono, reachable: &BTreeSet<NodeId>) {
+        let target = self.target(reachable).ok().filter(|&target| target > self.wanted.data);
+        self.ready = target.map(|target| match self.ready {
             Some((before, since)) if before == target => (target, since),
             _ => (target, now),
         });
-        if let Some((target, _)) = self.able
+        if let Some((target, _)) = self.ready
             && self.due_in(now) == Some(Micros::ZERO)
         {
             self.raise_data(target);
         }
     }
 
-    /// Carries out an operator's order.
-    pub fn order(&mut self, order: UpgradeOrder, heard: &BTreeSet<NodeId>) -> Result<(), String> {
+    pub fn handle_order(&mut self, order: UpgradeOrder, reachable: &BTreeSet<NodeId>) -> Result<(), String> {
         match order {
             UpgradeOrder::Status => {}
             UpgradeOrder::Finalize => {
-                let target = self.target(heard)?;
+                let target = self.target(reachable)?;
                 self.raise_data(target);
                 if self.wanted.hold.on {
                     self.hold(false);
@@ -203,14 +195,14 @@ impl Upgrade {
         self.wanted.hold = Hold { number: self.wanted.hold.number + 1, on };
     }
 
-    /// A program that reads no more than `level` has run in the cluster: somebody may want to go back to it. This is kept, since the disks
-    /// that know it may all be replaced, one after the other.
-    fn ran(&mut self, level: FeatureLevel) {
+    /// Records that a program of `level` has run in the cluster, so an operator may want to downgrade to it. Every node stores this, since
+    /// all disks may be replaced one after another.
+    fn note_program(&mut self, level: FeatureLevel) {
         self.wanted.oldest = self.wanted.oldest.min(level);
     }
 
-    /// Reports what is known. `behind` is how many logs of this node are below the cluster's level.
-    pub fn report(&self, now: Mono, heard: &BTreeSet<NodeId>, behind: u32) -> UpgradeReport {
+    /// `behind` is how many logs of this node are below the cluster's level.
+    pub fn report(&self, now: Mono, reachable: &BTreeSet<NodeId>, behind: u32) -> UpgradeReport {
         let own = NodeLevel {
             node: self.me,
             heard: true,
@@ -220,8 +212,8 @@ impl Upgrade {
         };
         let others = self.peers.iter().map(|(&node, peer)| NodeLevel {
             node,
-            heard: heard.contains(&node),
-            program: peer.standing.as_ref().map(|standing| standing.program.clone()),
+            heard: reachable.contains(&node),
+            program: peer.version.as_ref().map(|version| version.program.clone()),
             reads: peer.reads(),
             data: peer.data(),
         });
@@ -238,30 +230,29 @@ impl Upgrade {
         }
     }
 
-    /// Takes what the disk must remember from now on, if that has changed.
-    pub fn poll_keep(&mut self) -> Option<StoredLevels> {
-        (self.wanted != self.told).then(|| {
-            self.told = self.wanted;
+    /// Takes the levels to store, if they have changed.
+    pub fn take_unstored(&mut self) -> Option<StoredLevels> {
+        (self.wanted != self.requested).then(|| {
+            self.requested = self.wanted;
             self.wanted
         })
     }
 
-    /// `kept` is durable.
-    pub fn kept(&mut self, kept: StoredLevels) {
-        debug_assert!(kept.data >= self.own.data, "data never goes back to an earlier level");
-        (self.own.data, self.own.born, self.own.hold) = (kept.data, kept.oldest, kept.hold);
+    pub fn note_stored(&mut self, stored: StoredLevels) {
+        debug_assert!(stored.data >= self.own.data, "data never goes back to an earlier level");
+        (self.own.data, self.own.born, self.own.hold) = (stored.data, stored.oldest, stored.hold);
         self.raise_cluster();
     }
 
-    /// The highest level that every node reads. An error names the nodes that are in the way.
-    fn target(&self, heard: &BTreeSet<NodeId>) -> Result<FeatureLevel, String> {
+    /// The highest level that every node reads. An error names the nodes that prevent an upgrade.
+    fn target(&self, reachable: &BTreeSet<NodeId>) -> Result<FeatureLevel, String> {
         let silent: Vec<String> =
-            self.peers.keys().filter(|node| !heard.contains(node)).map(ToString::to_string).collect();
+            self.peers.keys().filter(|node| !reachable.contains(node)).map(ToString::to_string).collect();
         if !silent.is_empty() {
             return Err(format!("{} cannot be reached: every node must report what it can read", silent.join(", ")));
         }
-        let unsure = |peer: &Peer| peer.standing.is_none() && peer.speaks != Some(FeatureLevel::FIRST);
-        if let Some((node, _)) = self.peers.iter().find(|(_, peer)| unsure(peer)) {
+        let is_unreported = |peer: &Peer| peer.version.is_none() && peer.speaks != Some(FeatureLevel::FIRST);
+        if let Some((node, _)) = self.peers.iter().find(|(_, peer)| is_unreported(peer)) {
             return Err(format!("{node} has not reported yet what it can read: try again in a moment"));
         }
         let others = self.peers.values().filter_map(Peer::reads).min();
@@ -280,9 +271,9 @@ impl Upgrade {
 
     /// The time until the cluster will raise its level by itself; `None` if it will not as things are.
     fn due_in(&self, now: Mono) -> Option<Micros> {
-        let (target, since) = self.able.filter(|_| !self.wanted.hold.on)?;
-        // If no earlier program has ever run in the cluster, there is nothing to go back to.
-        let new = self.wanted.oldest >= target && self.peers.values().all(|peer| peer.born() >= target);
+        let (target, since) = self.ready.filter(|_| !self.wanted.hold.on)?;
+        // If no older program has ever run in the cluster, there is nothing to downgrade to.
+        let new = self.wanted.oldest >= target && self.peers.values().all(|peer| peer.oldest() >= target);
         Some(if new { Micros::ZERO } else { self.finalize_after - now.since(since).min(self.finalize_after) })
     }
 

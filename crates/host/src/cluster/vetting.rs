@@ -13,18 +13,18 @@ use primitives::FeatureLevel;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Introduction, PeerRefusal, Roster};
 
-/// A working controller surveys every node within this time, and sends it the latest roster.
+/// A working controller polls every node within this time, and sends it the latest roster.
 const MAX_POLL_GAP: Micros = Micros::from_secs(3);
 
-/// What this node knows, against which a peer is judged.
+/// The facts against which a peer is checked.
 pub(crate) struct Evidence<'a> {
     pub me: NodeId,
-    /// The incarnation of this node's disk, and its starts.
+    /// The incarnation of this node's disk, and its boots.
     pub disk: (Incarnation, &'a Past),
     pub founded: bool,
     pub founders: &'a [NodeId],
-    /// The incarnation in which each node was met first.
-    pub met: &'a BTreeMap<NodeId, Incarnation>,
+    /// The first incarnation seen of each node.
+    pub first_seen: &'a BTreeMap<NodeId, Incarnation>,
     pub roster: &'a Roster,
 }
 
@@ -48,31 +48,28 @@ struct Link {
     verdict: Verdict,
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Vetting {
     world: Option<WorldId>,
     links: BTreeMap<NodeId, Link>,
-    /// Nodes that were found to be strays. They stay refused while the cluster has no controller.
+    /// Nodes that claim a membership that the roster lacks. They stay refused while the cluster has no controller.
     strays: BTreeSet<NodeId>,
     /// Peers that have refused this node and have not accepted it since.
     refused_by: BTreeMap<NodeId, PeerRefusal>,
-    /// When a controller last surveyed this node, or else when the node started.
-    surveyed_at: Mono,
+    /// When a controller last polled this node, or else when the node booted.
+    polled_at: Mono,
 }
 
 impl Vetting {
-    /// For a node that starts `now`, and knows its world's id or not.
     pub fn new(world: Option<WorldId>, now: Mono) -> Self {
-        Self { world, links: BTreeMap::new(), strays: BTreeSet::new(), refused_by: BTreeMap::new(), surveyed_at: now }
+        Self { world, links: BTreeMap::new(), strays: BTreeSet::new(), refused_by: BTreeMap::new(), polled_at: now }
     }
 
-    /// The id of this node's world, if it is known.
     pub fn world(&self) -> Option<WorldId> {
         self.world
     }
 
-    /// Takes the world's id, unless one is known. Returns whether it was taken.
+    /// Adopts the world's id, unless one is known. Returns whether it was adopted.
     pub fn learn_world(&mut self, world: Option<WorldId>) -> bool {
         let is_new = self.world.is_none() && world.is_some();
         self.world = self.world.or(world);
@@ -84,17 +81,15 @@ impl Vetting {
         self.links.insert(node, Link { key, speaks, introduced: None, verdict: Verdict::Pending });
     }
 
-    /// `node` has introduced itself, from the disk with this incarnation.
-    pub fn introduced(&mut self, now: Mono, (node, life): (NodeId, Incarnation), introduction: Introduction) {
+    pub fn introduced(&mut self, now: Mono, (node, incarnation): (NodeId, Incarnation), introduction: Introduction) {
         if let Some(link) = self.links.get_mut(&node) {
             let since = link.introduced.as_ref().map_or(now, |(since, ..)| *since);
-            link.introduced = Some((since, life, introduction));
+            link.introduced = Some((since, incarnation, introduction));
         }
     }
 
-    /// A controller has surveyed this node.
-    pub fn note_survey(&mut self, now: Mono) {
-        self.surveyed_at = now;
+    pub fn note_polled(&mut self, now: Mono) {
+        self.polled_at = now;
     }
 
     /// Whether messages may pass to and from `node`.
@@ -124,8 +119,8 @@ impl Vetting {
         open.map(|(node, link)| (*node, link.verdict == Verdict::Pending)).collect()
     }
 
-    /// Judges the connection from `node`. Returns the verdict if it has changed. A refusal is final for its connection.
-    pub fn judge(&mut self, now: Mono, node: NodeId, evidence: &Evidence<'_>) -> Option<Verdict> {
+    /// Re-evaluates the connection from `node`. Returns the verdict if it has changed. A refusal is final for its connection.
+    pub fn evaluate(&mut self, now: Mono, node: NodeId, evidence: &Evidence<'_>) -> Option<Verdict> {
         let link = self.links.get(&node).filter(|link| !matches!(link.verdict, Verdict::Refused(_)))?;
         let verdict = self.verdict(now, node, link, evidence);
         if verdict == Verdict::Refused(PeerRefusal::Stray) {
@@ -136,18 +131,19 @@ impl Vetting {
     }
 
     fn verdict(&self, now: Mono, node: NodeId, link: &Link, evidence: &Evidence<'_>) -> Verdict {
-        let Evidence { me, disk: (disk, past), founded, founders, met, roster } = *evidence;
+        let Evidence { me, disk: (disk, history), founded, founders, first_seen, roster } = *evidence;
         let accepted = Verdict::Accepted(link.speaks);
-        let said = link.introduced.as_ref();
-        if said.is_none() && link.speaks >= FeatureLevel::THIRD {
+        let intro = link.introduced.as_ref();
+        if intro.is_none() && link.speaks >= FeatureLevel::THIRD {
             return Verdict::Pending;
         }
-        if let Some((_, life, said)) = said {
-            let are_same = self.world.zip(said.world).map(|(ours, theirs)| ours == theirs);
-            // A founder can be founded only with the disk that all others met first. This also tells apart worlds that have no id yet, or
-            // of which one has picked up the other's.
-            let is_refounded =
-                said.founded && founders.contains(&node) && met.get(&node).is_some_and(|first| first != life);
+        if let Some((_, incarnation, intro)) = intro {
+            let are_same = self.world.zip(intro.world).map(|(ours, theirs)| ours == theirs);
+            // A founder can be founded only with the first incarnation that the others have seen. This also distinguishes worlds that have
+            // no id yet, or of which one has adopted the other's.
+            let is_refounded = intro.founded
+                && founders.contains(&node)
+                && first_seen.get(&node).is_some_and(|first| first != incarnation);
             let is_witness = founded || self.world.is_some() && are_same.is_none();
             if are_same == Some(false) || is_refounded && is_witness {
                 return Verdict::Refused(PeerRefusal::OtherWorld);
@@ -156,32 +152,31 @@ impl Vetting {
         if roster.record.keys.get(&node).is_some_and(|key| *key != link.key) {
             return Verdict::Refused(PeerRefusal::NumberTaken);
         }
-        let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || met.contains_key(&node);
-        let Some((since, _, said)) = said.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
+        let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || first_seen.contains_key(&node);
+        let Some((since, _, intro)) = intro.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
         // `admin adopt` overrules what members remember. It does not make a stray a member.
-        let remembers_more = said.lives.contradicts(disk, &Past::new(past.starts().to_vec(), 0)).is_some();
-        if remembers_more || said.listed && self.strays.contains(&node) {
+        let remembers_more = intro.lives.contradicts(disk, &Past::new(history.starts().to_vec(), 0)).is_some();
+        if remembers_more || intro.listed && self.strays.contains(&node) {
             return Verdict::Refused(PeerRefusal::Stray);
         }
-        // A node that joined while this one was down is in the controller's roster. Without a controller it gets the benefit of the
-        // doubt: all the nodes that this one knows may have been replaced.
-        let has_steward = now.since(self.surveyed_at) <= MAX_POLL_GAP;
-        if !said.listed || !roster.nodes.contains_key(&me) || !has_steward {
+        // A node that joined while this one was down is in the controller's roster. Without a controller it is accepted, since all nodes
+        // that this one knows may have been replaced.
+        let has_controller = now.since(self.polled_at) <= MAX_POLL_GAP;
+        if !intro.listed || !roster.nodes.contains_key(&me) || !has_controller {
             return accepted;
         }
-        if self.surveyed_at.since(*since) > MAX_POLL_GAP {
+        if self.polled_at.since(*since) > MAX_POLL_GAP {
             Verdict::Refused(PeerRefusal::Stray)
         } else {
             Verdict::Pending
         }
     }
 
-    /// `node` refuses this one.
     pub fn note_refused_by(&mut self, node: NodeId, why: PeerRefusal) {
         self.refused_by.insert(node, why);
     }
 
-    /// `node` has sent what it sends only to nodes that it accepts.
+    /// `node` has sent a message that it sends only to accepted nodes.
     pub fn note_accepted_by(&mut self, node: NodeId) {
         self.refused_by.remove(&node);
     }
@@ -196,7 +191,6 @@ impl Vetting {
         self.refused_by.values().filter(|why| **why == PeerRefusal::Stray).count()
     }
 
-    /// `node` has left the cluster.
     pub fn forget(&mut self, node: NodeId) {
         self.links.remove(&node);
         self.refused_by.remove(&node);

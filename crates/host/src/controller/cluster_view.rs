@@ -1,4 +1,4 @@
-//! The cluster at one moment, and what follows from it.
+//! The cluster as of the last status poll, and the steps of moves and jobs that follow from it.
 
 use super::Action;
 use paxos::NodeId;
@@ -10,44 +10,48 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::ShardChange;
 use wire::{Change, Directory, DirectoryAnswer, JobReport, JobState, Order};
 
-/// What operators do by hand is known after this, in milliseconds, and nodes' clocks may differ by a part of it.
+/// How late a manual placement may be reported, including the skew between the nodes' clocks.
 const MANUAL_PLACEMENT_LAG_MS: u64 = 5_000;
-/// The most replicas that move at a time.
-const MOVES: usize = 256;
-/// The most fields in the shards that move at a time: until a replica has arrived, one node more does all the work of its shard.
-const FIELDS: u64 = 200_000;
-/// So many replicas move at a time whatever their size. (Each move holds its shard up two or three times, for a moment.)
-const LARGE: usize = 4;
-/// The most leaderships that are handed over at a time, and in a large cluster the most of all, as a part: each holds its shard up for a
-/// moment.
-const HANDOVERS: usize = 64;
-const OF_ALL: usize = 16;
+const MAX_MOVES: usize = 256;
+/// The most fields in all moving shards together. Until a move ends, one more node does all the work of its shard.
+const MAX_MOVING_FIELDS: u64 = 200_000;
+/// This many moves may run whatever their size. Each move stalls its shard briefly two or three times.
+const MIN_CONCURRENT_MOVES: usize = 4;
+/// Each handover stalls its shard briefly, so a plan has at most this many, or one per `SHARDS_PER_HANDOVER` shards if that is more.
+const MAX_HANDOVERS: usize = 64;
+const SHARDS_PER_HANDOVER: usize = 16;
 
-/// See the module's description.
 pub(super) struct ClusterView<'a> {
     pub(super) directory: &'a Directory,
-    /// The moves that are under way. (The directory may yet have to hear that others have ended.)
+    /// The moves in progress. The directory may still list some that have ended.
     pub(super) moves: BTreeMap<ShardId, Move>,
     pub(super) nodes: Vec<NodeView>,
     pub(super) shards: BTreeMap<ShardId, &'a ShardView>,
     /// Whether every shard's leader has reported.
-    pub(super) whole: bool,
+    pub(super) is_complete: bool,
     /// Whether the directory lists every node that has reported.
     pub(super) lists_all: bool,
     pub(super) homes: Homes,
-    /// How many replicas each node has, and how many shards it leads, once anybody asks.
+    /// How many replicas each node has, and how many shards it leads; computed on first use.
     pub(super) loads: OnceCell<BTreeMap<NodeId, (u32, u32)>>,
 }
 
 impl ClusterView<'_> {
-    /// Which rules are in force, and in how many of the world's shards they are not yet.
+    pub(super) fn node(&self, node: NodeId) -> Option<&NodeView> {
+        self.nodes.iter().find(|view| view.node == node)
+    }
+
+    pub(super) fn is_up(&self, node: NodeId) -> bool {
+        self.node(node).is_some_and(|view| view.up)
+    }
+
+    /// The version of the rules in force, and how many of the world's `shards` have yet to adopt it.
     pub(super) fn rules(&self, shards: usize) -> DirectoryAnswer {
         let version = self.rules_version();
         let there = self.shards.values().filter(|view| view.rules >= version).count();
         DirectoryAnswer::Rules { version, behind: u32::try_from(shards - there.min(shards)).unwrap_or(u32::MAX) }
     }
 
-    /// The version of the rules in force.
     pub(super) fn rules_version(&self) -> u32 {
         let latest = self.shards.values().map(|view| view.rules).max().unwrap_or_default();
         self.directory.rules().map_or(latest, |rules| rules.version)
@@ -68,9 +72,8 @@ impl ClusterView<'_> {
         })
     }
 
-    /// The move that an operator asks for; none if it is made or under way, since an order may arrive twice. An error says why it cannot
-    /// be.
-    pub(super) fn by_hand(&self, shard: ShardId, from: NodeId, to: NodeId) -> Result<Vec<Move>, String> {
+    /// The move that an operator requests; none if it is done or in progress, since a request may arrive twice.
+    pub(super) fn manual_move(&self, shard: ShardId, from: NodeId, to: NodeId) -> Result<Vec<Move>, String> {
         let Some(view) = self.shards.get(&shard) else {
             return Err(format!("there is no shard {shard}, or it has no leader just now"));
         };
@@ -85,7 +88,7 @@ impl ClusterView<'_> {
         } else if votes(to) {
             Some(format!("{to} votes in shard {shard} already"))
         } else {
-            match self.nodes.iter().find(|node| node.node == to) {
+            match self.node(to) {
                 None => Some(format!("there is no node {to}: `icefarm admin nodes` lists them")),
                 Some(node) if !node.up => Some(format!("{to} is silent")),
                 Some(node) if node.duty == Duty::Nothing => Some(format!("{to} is drained, or about to be")),
@@ -95,48 +98,48 @@ impl ClusterView<'_> {
         why_not.map_or(Ok(vec![Move { shard, from, to, reason: Reason::Asked }]), Err)
     }
 
-    /// Takes the next step of every move, and ends those that have arrived or cannot: the cluster no longer has them.
-    pub(super) fn carry_on(mut self, is_gone: impl Fn(NodeId) -> bool) -> (Self, Vec<Action>) {
-        let (mut acts, mut ended) = (Vec::new(), Vec::new());
+    /// Takes the next step of every move, and removes the moves that are complete or cancelled from the view.
+    pub(super) fn advance_moves(mut self, is_gone: impl Fn(NodeId) -> bool) -> (Self, Vec<Action>) {
+        let (mut actions, mut ended) = (Vec::new(), Vec::new());
         for (&shard, moving) in &self.moves {
             let Some(view) = self.shards.get(&shard) else { continue };
             let &Move { from, to, reason, .. } = moving;
             let (old, new) = (view.voters.contains(&from), view.voters.contains(&to));
-            // The node is in service again.
-            let is_needless = reason == Reason::Drained && !self.holds_nothing(from) && !self.is_lost(from);
-            // It waits for an operator, and another voter is lost: that one comes first.
+            // The drain was cancelled.
+            let is_needless = reason == Reason::Drained && !self.must_be_empty(from) && !self.is_lost(from);
+            // The move is paused, and blocks the replacement of a lost voter.
             let is_in_the_way = self.is_paused(from, reason)
                 && view
                     .voters
                     .iter()
                     .any(|voter| *voter != from && self.is_lost(*voter) && !self.is_paused(*voter, Reason::Lost));
-            // An operator has given `to` a vote meanwhile: the shard keeps both. So it does if two would be left of three: they could not
-            // go on without each other. (Another node may take the old one's place.)
-            let is_idle = matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded) || is_needless;
+            // If an operator has promoted `to` meanwhile, the shard keeps both voters when the move was optional. It also keeps both when
+            // only two of three would remain, which tolerate no failure; another node may then replace `from`.
+            let is_optional = matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded) || is_needless;
             let is_needed = reason != Reason::Asked && view.voters.len() == 3;
-            let is_moot = old && new && view.voters.len() > 2 && (is_idle || is_needed);
-            let is_unwanted = !new && (self.holds_nothing(to) || is_needless || is_in_the_way);
-            if !old || is_moot || is_gone(to) || is_unwanted {
+            let keeps_both = old && new && view.voters.len() > 2 && (is_optional || is_needed);
+            let is_unwanted = !new && (self.must_be_empty(to) || is_needless || is_in_the_way);
+            if !old || keeps_both || is_gone(to) || is_unwanted {
                 if !new && view.standbys.contains(&to) {
-                    // The order may be lost, so the move stays listed until that is done.
-                    acts.push(change(view, Change::Remove(to)));
+                    // The request may be lost, so the move stays listed until the standby is gone.
+                    actions.push(change(view, Change::Remove(to)));
                 } else {
                     ended.push((shard, new && !old));
                 }
             } else if !self.is_paused(from, reason) {
-                acts.extend(self.next_change(view, from, to).map(|next| change(view, next)));
+                actions.extend(self.next_change(view, from, to).map(|next| change(view, next)));
             }
         }
         if !ended.is_empty() {
             for (shard, _) in &ended {
                 self.moves.remove(shard);
             }
-            acts.push(Action::Order(Order::Moved(ended)));
+            actions.push(Action::Order(Order::Moved(ended)));
         }
-        (self, acts)
+        (self, actions)
     }
 
-    /// The next step on the way of a replica from `from`, which votes, to `to`.
+    /// The next step in moving a replica from the voter `from` to `to`.
     fn next_change(&self, view: &ShardView, from: NodeId, to: NodeId) -> Option<Change> {
         let (votes, stands_by) = (view.voters.contains(&to), view.standbys.contains(&to));
         if !votes && !stands_by {
@@ -147,31 +150,27 @@ impl ClusterView<'_> {
         }
         Some(match (votes, view.voters.len()) {
             (true, _) => Change::Remove(from),
-            // The only voter cannot be replaced: it would be the one to decide that it is gone.
+            // The only voter cannot be replaced in one step, since it would decide its own removal.
             (false, 1) => Change::Promote(to),
             (false, _) => Change::Replace { old: from, new: to },
         })
     }
 
-    /// The voter that should lead a shard in the place of `from`: the one that is nearest to its home, and leads the least.
+    /// The voter that should lead instead of `from`: the nearest to the shard's home, and then the one that leads the fewest shards.
     pub(super) fn successor(&self, view: &ShardView, from: NodeId) -> Option<NodeId> {
         let from_home = |node: NodeId| {
             let (homes, there) = (self.homes.of.get(&view.shard)?, self.region(node)?);
             let nth = homes.iter().position(|home| home == there).map(|nth| nth as u64);
             Some(nth.unwrap_or(homes.len() as u64 + self.homes.distances.between(homes.first()?, there)))
         };
-        let may = |node: &&NodeId| {
-            let listed = self.nodes.iter().find(|listed| listed.node == **node);
-            **node != from && listed.is_some_and(|listed| listed.up)
-        };
-        // A node that was just relieved of its leaders leads the least, and gets none as long as another can take them. (If all voters are
-        // drained at once, they have to lead each other's shards until others vote.)
-        let duty = |node| self.nodes.iter().find(|listed| listed.node == node).map(|listed| listed.duty);
-        let voters = view.voters.iter().filter(may).copied();
+        // Duty ranks first, because a node whose leaders were just drained leads the fewest. It still qualifies: if all voters are drained
+        // at once, they must lead each other's shards until others vote.
+        let duty = |node| self.node(node).map(|listed| listed.duty);
+        let voters = view.voters.iter().copied().filter(|&node| node != from && self.is_up(node));
         voters.min_by_key(|&node| (duty(node), from_home(node), self.load(node).1, node))
     }
 
-    /// Begins jobs for the nodes that have been silent for too long.
+    /// Begins a job to replace each lost node.
     pub(super) fn replace_lost(&self) -> Vec<Action> {
         let lost = self.nodes.iter().filter(|node| node.lost && node.duty != Duty::Nothing).map(|node| node.node);
         let lost = lost.filter(|&node| !self.directory.jobs_under_way().any(|(_, job)| job.task.node() == Some(node)));
@@ -182,51 +181,47 @@ impl ClusterView<'_> {
         lost.filter_map(begin).collect()
     }
 
-    /// Whether `node` is to hold nothing: it was removed, or drained.
-    pub(super) fn holds_nothing(&self, node: NodeId) -> bool {
-        let drained = |view: &NodeView| view.node == node && view.duty == Duty::Nothing;
-        self.directory.was_removed(node) || self.nodes.iter().any(drained)
+    /// Whether `node` is drained or removed, and so must hold no replicas.
+    pub(super) fn must_be_empty(&self, node: NodeId) -> bool {
+        self.directory.was_removed(node) || self.node(node).is_some_and(|view| view.duty == Duty::Nothing)
     }
 
     /// Whether `node` has been silent for so long that its replicas are replaced.
     fn is_lost(&self, node: NodeId) -> bool {
-        self.nodes.iter().any(|view| view.node == node && view.lost)
+        self.node(node).is_some_and(|view| view.lost)
     }
 
-    /// Has standbys leave the nodes that are to hold nothing, and those that are lost. (Voters leave them by the planner's moves.)
-    pub(super) fn let_standbys_go(&self) -> Vec<Action> {
-        let empties = |node| self.holds_nothing(node) || self.is_lost(node);
+    /// Removes the standbys from drained, removed and lost nodes. Voters leave them by the planner's moves.
+    pub(super) fn evict_standbys(&self) -> Vec<Action> {
+        let empties = |node| self.must_be_empty(node) || self.is_lost(node);
         let goes = |node: &NodeId| empties(*node) && !self.is_paused(*node, Reason::Drained);
-        let is_carried = |moving: &Move| !self.is_paused(moving.from, moving.reason);
-        let still = self.shards.values().filter(|view| !self.moves.get(&view.shard).is_some_and(is_carried));
+        let is_active = |moving: &Move| !self.is_paused(moving.from, moving.reason);
+        let still = self.shards.values().filter(|view| !self.moves.get(&view.shard).is_some_and(is_active));
         let leaving = still.filter_map(|view| Some((view, view.standbys.iter().copied().find(goes)?)));
         leaving.map(|(view, node)| change(view, Change::Remove(node))).collect()
     }
 
-    /// Ends the jobs that have nothing left to do. `reported` is how many replicas a node says it has.
+    /// Ends the jobs that are done or have failed. `reported` is how many replicas a node reports.
     pub(super) fn end_jobs(&self, reported: impl Fn(NodeId) -> u32) -> Vec<Action> {
         let is_done = |job: &Job| {
             let gone = match job.task {
                 Task::Drain(node) | Task::Remove(node) => reported(node) == 0,
                 Task::DrainLeaders(_) | Task::Replace(_) | Task::Rebalance => true,
-                Task::Split { at, .. } => return self.beginning(at).is_some(),
-                Task::Merge(half) => return self.is_merged(half),
+                Task::Split { at, .. } => return self.starting_at(at).is_some(),
+                Task::Merge(child) => return self.is_merged(child),
             };
-            // (What is left to even out takes long to count.)
+            // The remainder of a rebalance is expensive to count.
             let may_be = job.task != Task::Rebalance || !job.paused && self.moves.is_empty();
-            // (An operator who has just added a node means that one too.)
-            self.whole && self.lists_all && gone && may_be && self.left(job.task) == 0
+            // A job includes nodes that were just added, so all must be listed.
+            self.is_complete && self.lists_all && gone && may_be && self.remaining(job.task) == 0
         };
-        let is_back = |job: &Job| match job.task {
-            Task::Replace(node) => self.nodes.iter().any(|view| view.node == node && view.up),
-            _ => false,
-        };
+        let is_back = |job: &Job| matches!(job.task, Task::Replace(node) if self.is_up(node));
         let ending = |(id, job): (JobId, &Job)| {
             let ending = if is_done(job) {
                 Ending::Done
             } else if is_back(job) {
-                let of = job.of.max(self.left(job.task));
-                let moved = of - self.left(job.task);
+                let of = job.of.max(self.remaining(job.task));
+                let moved = of - self.remaining(job.task);
                 Ending::Failed(format!("the node is back; {moved} of {of} replicas had moved"))
             } else if self.is_overruled(job) {
                 Ending::Failed("an operator has placed something by hand since".to_owned())
@@ -238,64 +233,62 @@ impl ClusterView<'_> {
         self.directory.jobs_under_way().filter_map(ending).collect()
     }
 
-    /// Whether an operator has placed something by hand while a rebalance was under way. (What was placed just before it may be reported
-    /// late.)
+    /// Whether an operator has placed something manually since this rebalance began.
     fn is_overruled(&self, job: &Job) -> bool {
         let placed = self.directory.is_left_alone().then(|| self.directory.by_hand());
         job.task == Task::Rebalance && placed.is_some_and(|at| at.0 > job.begun.0 + MANUAL_PLACEMENT_LAG_MS)
     }
 
-    /// Plans what can begin now.
-    pub(super) fn begin_moves(&self, calm: bool) -> Vec<Action> {
+    /// Plans new moves and handovers. The cluster `is_stable` if no node has come or gone lately.
+    pub(super) fn begin_moves(&self, is_stable: bool) -> Vec<Action> {
         let mut rebalances = self.directory.jobs_under_way().filter(|(_, job)| job.task == Task::Rebalance);
         let evens = match rebalances.next() {
             Some((_, job)) if job.paused || self.is_overruled(job) => Evens::Nothing,
-            // A shard without a leader is missing in the cluster, and its nodes would seem to hold too little.
-            _ if !self.whole => Evens::Nothing,
+            // A leaderless shard is missing from the view, so its nodes would seem underloaded.
+            _ if !self.is_complete => Evens::Nothing,
             Some(_) => Evens::Everything,
-            None if calm && !self.directory.is_left_alone() => Evens::Large,
+            None if is_stable && !self.directory.is_left_alone() => Evens::Large,
             None => Evens::Nothing,
         };
-        let carried = || self.moves.values().filter(|moving| !self.is_paused(moving.from, moving.reason));
-        let moves = MOVES.saturating_sub(carried().count());
-        let handovers = HANDOVERS.max(self.shards.len() / OF_ALL);
+        let active = || self.moves.values().filter(|moving| !self.is_paused(moving.from, moving.reason));
+        let moves = MAX_MOVES.saturating_sub(active().count());
+        let handovers = MAX_HANDOVERS.max(self.shards.len() / SHARDS_PER_HANDOVER);
         let plan = self.plan(Limits { moves, handovers, evens });
-        let mut acts = Vec::new();
+        let mut actions = Vec::new();
         if evens == Evens::Large && plan.moves.iter().any(|begun| begun.reason == Reason::Uneven) {
-            // It is a job of its own, so that operators see it and can pause it.
-            let of = self.left(Task::Rebalance);
+            // Rebalancing runs as a job, so that operators see it and can pause it.
+            let of = self.remaining(Task::Rebalance);
             return vec![Action::Order(Order::Begin { task: Task::Rebalance, of })];
         }
-        // (As long as the directory lists a move, what ends it would end the next one too.)
+        // While the directory lists a shard's move, the order that ends it would end the next one too.
         let mut seen: BTreeSet<ShardId> = self.directory.moves().keys().copied().collect();
         let fields = |shard: &ShardId| self.shards.get(shard).map_or(0, |view| view.fields);
-        let mut moving = carried().count();
-        let mut moved: u64 = carried().map(|moving| fields(&moving.shard)).sum();
+        let mut moving = active().count();
+        let mut moved: u64 = active().map(|moving| fields(&moving.shard)).sum();
         let begun: Vec<Move> = (plan.moves.iter().copied())
-            .filter(|begun| !self.is_paused(begun.from, begun.reason) && !self.is_bound(begun))
+            .filter(|begun| !self.is_paused(begun.from, begun.reason) && !self.is_blocked_by_merge(begun))
             .filter(|begun| seen.insert(begun.shard))
             .take_while(|begun| {
                 moving += 1;
                 moved += fields(&begun.shard);
-                moving <= LARGE || moved <= FIELDS
+                moving <= MIN_CONCURRENT_MOVES || moved <= MAX_MOVING_FIELDS
             })
             .collect();
-        // A shard whose replica is on its way gets its next leader as part of that.
+        // A moving shard changes its leader as part of the move.
         let free =
             |next: &&Handover| !self.moves.contains_key(&next.shard) && !self.is_paused(next.from, Reason::Drained);
         for handover in plan.handovers.iter().filter(free) {
             let Some(view) = self.shards.get(&handover.shard) else { continue };
             if view.voters.contains(&handover.to) && !seen.contains(&handover.shard) {
-                acts.push(change(view, Change::Lead(handover.to)));
+                actions.push(change(view, Change::Lead(handover.to)));
             }
         }
         if !begun.is_empty() {
-            acts.push(Action::Order(Order::Moves(begun)));
+            actions.push(Action::Order(Order::Moves(begun)));
         }
-        acts
+        actions
     }
 
-    /// How many shards have a replica on `node`.
     pub(super) fn held(&self, node: NodeId) -> u32 {
         self.load(node).0
     }
@@ -313,8 +306,8 @@ impl ClusterView<'_> {
         self.loads.get_or_init(count).get(&node).copied().unwrap_or_default()
     }
 
-    /// How many shards a task still has to deal with.
-    fn left(&self, task: Task) -> u32 {
+    /// How many shards a task has yet to process.
+    fn remaining(&self, task: Task) -> u32 {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         match task {
             Task::DrainLeaders(node) => count(self.shards.values().filter(|view| view.leader == node).count()),
@@ -323,14 +316,14 @@ impl ClusterView<'_> {
                 let plan = self.plan(Limits::NONE);
                 count(plan.moves.len() + plan.handovers.len() + self.moves.len())
             }
-            Task::Split { at, .. } => u32::from(self.beginning(at).is_none()),
-            Task::Merge(half) => u32::from(!self.is_merged(half)),
+            Task::Split { at, .. } => u32::from(self.starting_at(at).is_none()),
+            Task::Merge(child) => u32::from(!self.is_merged(child)),
         }
     }
 
-    /// How many shards a new job has to deal with, or why it cannot be done.
+    /// How many shards a new job has to process, or why it is impossible.
     pub(super) fn size(&self, task: Task) -> Result<u32, String> {
-        if !self.whole {
+        if !self.is_complete {
             return Err("some shards have no leader just now: see `icefarm admin status`".to_owned());
         }
         if let Some(node) = task.node().filter(|node| !self.directory.nodes().contains_key(node)) {
@@ -342,7 +335,7 @@ impl ClusterView<'_> {
         };
         match task {
             Task::DrainLeaders(_) if others(Duty::Full) == 0 => Err("no other node may lead shards".to_owned()),
-            Task::DrainLeaders(node) => self.alone_in(node).map_or(Ok(self.left(task)), |shard| {
+            Task::DrainLeaders(node) => self.sole_voter_in(node).map_or(Ok(self.remaining(task)), |shard| {
                 Err(format!(
                     "nobody but {node} votes in shard {shard}, so nobody else can lead it: give it another voter first \
                      (`icefarm admin replica add {shard} NODE`, then `promote`)"
@@ -364,14 +357,14 @@ impl ClusterView<'_> {
                         "{others} up and in service, and a shard has {needed} {voters}: add a node first{instead}"
                     ));
                 }
-                Ok(self.left(task))
+                Ok(self.remaining(task))
             }
-            _ => Ok(self.left(task)),
+            Task::Replace(_) | Task::Rebalance | Task::Split { .. } | Task::Merge(_) => Ok(self.remaining(task)),
         }
     }
 
     /// A shard of which `node` is the only voter, if there is one.
-    fn alone_in(&self, node: NodeId) -> Option<ShardId> {
+    fn sole_voter_in(&self, node: NodeId) -> Option<ShardId> {
         self.shards.values().find(|view| view.voters == [node]).map(|view| view.shard)
     }
 
@@ -380,10 +373,12 @@ impl ClusterView<'_> {
             let (state, left, reason) = match &job.ending {
                 Some(Ending::Done) => (JobState::Done, 0, String::new()),
                 Some(Ending::Failed(reason)) => (JobState::Failed, 0, reason.clone()),
-                None if job.paused => (JobState::Waiting, self.left(job.task), "an operator has paused it".to_owned()),
-                None if !self.whole => {
+                None if job.paused => {
+                    (JobState::Waiting, self.remaining(job.task), "an operator has paused it".to_owned())
+                }
+                None if !self.is_complete => {
                     let reason = "some shards have no leader just now".to_owned();
-                    (JobState::Waiting, self.left(job.task), reason)
+                    (JobState::Waiting, self.remaining(job.task), reason)
                 }
                 None => self.progress(job),
             };
@@ -395,7 +390,7 @@ impl ClusterView<'_> {
     }
 
     fn progress(&self, job: &Job) -> (JobState, u32, String) {
-        let left = self.left(job.task);
+        let left = self.remaining(job.task);
         if let Task::Split { .. } | Task::Merge(_) = job.task {
             return (JobState::Running, left, String::new());
         }

@@ -1,4 +1,5 @@
-//! Where the players are, and what follows from that and from the policy: from where a shard is led, and where its replicas are.
+//! Placement by region: tracks where requests come from, and derives each shard's home, standbys, voters and quorums from that and from the
+//! policy.
 
 use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
@@ -11,74 +12,69 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{Asked, ShardChange, Surveyed};
 use wire::{Change, Directory, RegionReport};
 
-/// The most shards that get another home, a standby or a vote at a time.
-const AT_ONCE: usize = 16;
+/// The most shards that get a new home, standby, voter or quorum system in one plan.
+const MAX_CHANGES_PER_PLAN: usize = 16;
 /// A home that follows the players stays for at least this long.
 const MIN_HOME_TENURE: Micros = Micros::from_secs(10);
-/// Where fewer requests than this came lately, nobody can tell where the players are.
-const EVIDENCE: u64 = 10;
-/// A request counts for this much at first.
-const WEIGHT: u64 = 64;
-/// With every second it counts for less by this part.
-const FADING: u64 = 32;
+/// Fewer recent requests than this do not show where the players are.
+const MIN_REQUESTS: u64 = 10;
+/// The initial weight of a request.
+const REQUEST_WEIGHT: u64 = 64;
+/// Weights decay by one part in this many per second.
+const DECAY_DIVISOR: u64 = 32;
 
-/// How busy a shard is follows from about this much time.
+/// A shard's command rate is averaged over about this long.
 const RATE_WINDOW: Micros = Micros::from_secs(60);
 
-/// How much each shard was asked for lately, by region.
+/// The decayed weight of each shard's requests, by region of origin.
 type Weights = BTreeMap<ShardId, BTreeMap<String, u64>>;
-/// The shards that have the quorums which the policy asks for, each with the configuration and the home for which that is so.
-type Fitting = BTreeMap<ShardId, (u64, String)>;
+/// The shards whose quorums meet the policy, each with the configuration and the home for which that was checked.
+type CheckedQuorums = BTreeMap<ShardId, (u64, String)>;
 
-/// How busy a shard is.
+/// A shard's command rate.
 #[derive(Clone, Copy, Debug)]
-struct Busy {
-    /// Who has counted its commands, how many there were, and when.
+struct CommandRate {
+    /// The leader that last reported, its count of commands, and when.
     leader: NodeId,
     commands: u64,
     at: Mono,
-    /// When this controller first heard of it.
+    /// When this controller first got a report of the shard.
     since: Mono,
-    /// Commands in a thousand seconds, over as long as it is known, but at most [`RATE_WINDOW`]. This outlasts a change of the leader, which
-    /// begins to count anew.
-    pace: u64,
+    /// Commands per 1,000 seconds, averaged over at most [`RATE_WINDOW`]. It survives a change of leader, which restarts the count.
+    rate: u64,
 }
 
-/// See the module.
 #[derive(Debug, Default)]
 pub(super) struct Locality {
     policies: Policies,
-    /// Where the requests come from that only each shard's leader can answer.
-    decisions: Weights,
-    /// Where each shard is looked at.
-    looks: Weights,
-    busy: BTreeMap<ShardId, Busy>,
-    /// Where each node is, or was: clients may still be near one that is gone.
+    /// Requests that only the leader can answer.
+    leader_requests: Weights,
+    /// Reads that any replica can answer.
+    reads: Weights,
+    busy: BTreeMap<ShardId, CommandRate>,
+    /// The region of each node, even of one that is gone: clients may still be near it.
     regions: BTreeMap<NodeId, String>,
     distances: Distances,
-    /// How old what the replicas in one region show of another's shards can be, in milliseconds.
+    /// The staleness bound in milliseconds, by the region of the replica and then of its leader.
     ages: BTreeMap<String, BTreeMap<String, u64>>,
     /// When this controller last chose each home.
-    settled: BTreeMap<ShardId, Mono>,
-    fitting: Fitting,
-    /// Where to go on with shards whose quorums are to change.
-    turn: usize,
+    home_chosen_at: BTreeMap<ShardId, Mono>,
+    checked: CheckedQuorums,
+    /// The round-robin position among the shards whose quorums must change.
+    cursor: usize,
 }
 
 impl Locality {
-    /// The policies in force.
     pub fn policies(&self) -> &Policies {
         &self.policies
     }
 
-    /// Follows these policies from now on.
-    pub fn follow(&mut self, policies: Policies) {
+    pub fn set_policy(&mut self, policies: Policies) {
         self.policies = policies;
-        self.fitting.clear();
+        self.checked.clear();
     }
 
-    /// `node` has reported.
-    pub fn hear(&mut self, node: NodeId, report: &mut Surveyed) {
+    pub fn handle_report(&mut self, node: NodeId, report: &mut Surveyed) {
         let region = &report.location.region;
         self.regions.insert(node, region.clone());
         for (to, micros) in &report.round_trips {
@@ -88,39 +84,41 @@ impl Locality {
             self.ages.insert(region.clone(), std::mem::take(&mut report.ages).into_iter().collect());
         }
         for Asked { shard, near, decisions, looks } in std::mem::take(&mut report.demand) {
-            // (A node that has not reported yet will soon.)
+            // The region of `near` is known from its first report on.
             let Some(from) = self.regions.get(&near) else { continue };
-            let counts = [(&mut self.decisions, decisions), (&mut self.looks, looks)];
+            let counts = [(&mut self.leader_requests, decisions), (&mut self.reads, looks)];
             for (weights, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
-                *weights.entry(shard).or_default().entry(from.clone()).or_default() += u64::from(count) * WEIGHT;
+                *weights.entry(shard).or_default().entry(from.clone()).or_default() +=
+                    u64::from(count) * REQUEST_WEIGHT;
             }
         }
     }
 
-    /// The leader of a shard has reported it.
-    pub fn count(&mut self, now: Mono, view: &ShardView) {
-        view.ended.iter().for_each(|half| _ = self.busy.remove(half));
+    /// Updates a shard's command rate from its leader's report.
+    pub fn update_rate(&mut self, now: Mono, view: &ShardView) {
+        view.ended.iter().for_each(|child| _ = self.busy.remove(child));
         let (leader, commands) = (view.leader, view.commands);
-        let busy = self.busy.entry(view.shard).or_insert(Busy { leader, commands, at: now, since: now, pace: 0 });
+        let busy =
+            self.busy.entry(view.shard).or_insert(CommandRate { leader, commands, at: now, since: now, rate: 0 });
         if busy.leader == leader && commands >= busy.commands {
             let known = now.since(busy.since).min(RATE_WINDOW);
             let passed = now.since(busy.at).min(known);
             if passed < RATE_WINDOW / 60 {
                 return;
             }
-            let pace = (commands - busy.commands).saturating_mul(1_000_000_000) / now.since(busy.at).0;
-            busy.pace = (busy.pace * (known - passed).0 + pace * passed.0) / known.0;
+            let rate = (commands - busy.commands).saturating_mul(1_000_000_000) / now.since(busy.at).0;
+            busy.rate = (busy.rate * (known - passed).0 + rate * passed.0) / known.0;
         }
-        *busy = Busy { leader, commands, at: now, ..*busy };
+        *busy = CommandRate { leader, commands, at: now, ..*busy };
     }
 
-    /// A second has passed, in which these homes were chosen.
-    pub fn fade(&mut self, now: Mono, chosen: &[(ShardId, String, Chosen)]) {
-        self.settled.extend(chosen.iter().map(|(shard, ..)| (*shard, now)));
-        for weights in [&mut self.decisions, &mut self.looks] {
+    /// Called once per plan, about every second, with the homes that it has chosen.
+    pub fn decay(&mut self, now: Mono, chosen: &[(ShardId, String, Chosen)]) {
+        self.home_chosen_at.extend(chosen.iter().map(|(shard, ..)| (*shard, now)));
+        for weights in [&mut self.leader_requests, &mut self.reads] {
             weights.retain(|_, from| {
                 from.retain(|_, weight| {
-                    *weight -= weight.div_ceil(FADING);
+                    *weight -= weight.div_ceil(DECAY_DIVISOR);
                     *weight > 0
                 });
                 !from.is_empty()
@@ -128,7 +126,7 @@ impl Locality {
         }
     }
 
-    /// What the planner has to know about these shards.
+    /// The planner's input about regions and load.
     pub fn homes(&self, directory: &Directory, shards: impl Iterator<Item = ShardId>) -> Homes {
         let failover = |shard: &ShardId| self.policies.of(*shard).failover.iter();
         let homes = directory.homes().iter();
@@ -140,11 +138,11 @@ impl Locality {
             of: of.collect(),
             spread: shards.filter(|shard| self.policies.of(*shard).survive == Survive::Region).collect(),
             distances: self.distances.clone(),
-            busy: self.busy.iter().map(|(shard, busy)| (*shard, busy.pace / 1_000)).collect(),
+            busy: self.busy.iter().map(|(shard, busy)| (*shard, busy.rate / 1_000)).collect(),
         }
     }
 
-    /// How old what the replicas in `region` show can be, by the region from where it is led.
+    /// The staleness bounds of the replicas in `region`, by the region of their leaders.
     pub fn ages(&self, region: &str) -> Vec<(String, u64)> {
         self.ages.get(region).into_iter().flatten().map(|(led, ms)| (led.clone(), *ms)).collect()
     }
@@ -162,16 +160,17 @@ impl Locality {
                 homes.get(shard).is_none_or(|home| home.chosen != Chosen::Operator && home.region != region.as_str());
             (is_new && open.contains(region.as_str())).then(|| (*shard, region.to_string(), Chosen::Policy))
         });
-        let followed = self.decisions.iter().filter_map(|(shard, from)| {
+        let followed = self.leader_requests.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard)?;
             let is_free = self.policies.of(*shard).home == Seat::Players
                 && homes.get(shard).is_none_or(|home| home.chosen != Chosen::Operator)
-                && self.settled.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
+                && self.home_chosen_at.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
                 && !cluster.moves.contains_key(shard);
-            if !is_free || from.values().sum::<u64>() < EVIDENCE * WEIGHT {
+            if !is_free || from.values().sum::<u64>() < MIN_REQUESTS * REQUEST_WEIGHT {
                 return None;
             }
-            let players = from.iter().map(|(region, weight)| (region.as_str(), weight.div_ceil(WEIGHT))).collect();
+            let players =
+                from.iter().map(|(region, weight)| (region.as_str(), weight.div_ceil(REQUEST_WEIGHT))).collect();
             let voters: Vec<&str> = view.voters.iter().filter_map(|node| regions.get(node).copied()).collect();
             let present = homes.get(shard).map(|home| home.region.as_str()).filter(|home| open.contains(home));
             let present = present.or_else(|| regions.get(&view.leader).copied())?;
@@ -181,27 +180,28 @@ impl Locality {
                 Chosen::Players,
             ))
         });
-        by_policy.chain(followed).take(AT_ONCE).collect()
+        by_policy.chain(followed).take(MAX_CHANGES_PER_PLAN).collect()
     }
 
-    /// Gives shards a standby in the regions from where people look at them, and where no replica is.
-    pub fn add_readers(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
-        let wanted = self.looks.iter().filter_map(|(shard, from)| {
+    /// Adds a standby in each region that reads a shard and has no replica of it.
+    pub fn add_read_standbys(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
+        let wanted = self.reads.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard).filter(|_| !cluster.moves.contains_key(shard))?;
             let has = |region: &str| {
                 view.voters.iter().chain(&view.standbys).any(|node| cluster.region(*node) == Some(region))
             };
-            let region = from.iter().find(|(region, weight)| **weight >= EVIDENCE * WEIGHT && !has(region))?.0;
+            let region =
+                from.iter().find(|(region, weight)| **weight >= MIN_REQUESTS * REQUEST_WEIGHT && !has(region))?.0;
             let open = |listed: &&NodeView| listed.region == *region && listed.up && listed.duty != Duty::Nothing;
             let node =
                 cluster.nodes.iter().filter(open).min_by_key(|listed| (cluster.held(listed.node), listed.node))?.node;
             Some(change(view, Change::Add(node)))
         });
-        wanted.take(AT_ONCE).collect()
+        wanted.take(MAX_CHANGES_PER_PLAN).collect()
     }
 
-    /// How many voters a shard should have, if the policy says `replicas`. With too few nodes, it is the highest odd number that there can
-    /// be: one more would have to be waited for, and no other one could fail for it.
+    /// How many voters a shard should have if the policy asks for `replicas`. With too few nodes it is the highest possible odd number: one
+    /// more voter would enlarge the quorum without tolerating another failure.
     fn voters_wanted(cluster: &ClusterView<'_>, view: &ShardView, replicas: usize) -> usize {
         if replicas <= view.voters.len() {
             return replicas;
@@ -223,20 +223,19 @@ impl Locality {
             };
             Some(change(view, next))
         };
-        cluster.shards.values().filter_map(fit).take(AT_ONCE).collect()
+        cluster.shards.values().filter_map(fit).take(MAX_CHANGES_PER_PLAN).collect()
     }
 
-    /// Lets those voters decide that the policy asks for. Once one of them `is_down`, majorities decide: they survive more. `calm` says that
-    /// no node has come or gone lately. Unless it `has_policy`, the controller leaves working quorums alone.
-    /// Returns also what [`Locality::looked`] has to know.
+    /// Gives shards the quorum system that the policy asks for, or majorities, which tolerate more failures, while a voter `is_down`.
+    /// Unless it `has_policy`, the controller leaves working quorums alone. Also returns the input of [`Locality::note_checked`].
     pub fn fit_quorums(
         &self,
         cluster: &ClusterView<'_>,
-        (calm, has_policy): (bool, bool),
+        (is_stable, has_policy): (bool, bool),
         is_down: impl Fn(NodeId) -> bool,
-    ) -> (Vec<Action>, Fitting) {
+    ) -> (Vec<Action>, CheckedQuorums) {
         let up: BTreeSet<NodeId> = cluster.nodes.iter().filter(|view| view.up).map(|view| view.node).collect();
-        let (mut acts, mut fitting) = (Vec::new(), Fitting::new());
+        let (mut actions, mut checked) = (Vec::new(), CheckedQuorums::new());
         for view in cluster.shards.values() {
             let &Policy { deciding, survive, replicas, .. } = self.policies.of(view.shard);
             let is_usual = deciding == Deciding::Majority && view.quorum.is_none();
@@ -257,58 +256,57 @@ impl Locality {
                 let home = home.map(String::as_str).or_else(|| cluster.region(view.leader)).unwrap_or_default();
                 let fits = (view.configuration, home.to_owned());
 
-                let whole = replicas
+                let is_complete = replicas
                     .is_none_or(|replicas| Self::voters_wanted(cluster, view, replicas) == voters.len())
                     && view.voters.iter().all(|voter| up.contains(voter));
-                if !calm || !whole || self.fitting.get(&view.shard) == Some(&fits) {
+                if !is_stable || !is_complete || self.checked.get(&view.shard) == Some(&fits) {
                     continue;
                 }
                 let wanted = deciding.among(&voters, home, survive);
                 if wanted == view.quorum() {
-                    fitting.insert(view.shard, fits);
+                    checked.insert(view.shard, fits);
                     continue;
                 }
                 wanted
             };
-            acts.extend(wanted.map(|quorum| change(view, ShardChange::Quorum(Box::new(quorum)))));
+            actions.extend(wanted.map(|quorum| change(view, ShardChange::Quorum(Box::new(quorum)))));
         }
-        // The leaders may refuse for now, and others must get their turn.
-        let first = self.turn % acts.len().max(1);
-        acts.rotate_left(first);
-        acts.truncate(AT_ONCE);
-        (acts, fitting)
+        // Rotate, so that shards whose leaders refuse do not starve the others.
+        let first = self.cursor % actions.len().max(1);
+        actions.rotate_left(first);
+        actions.truncate(MAX_CHANGES_PER_PLAN);
+        (actions, checked)
     }
 
-    /// Notes which shards have the quorums that they should have.
-    pub fn looked(&mut self, fitting: Fitting) {
-        self.fitting.extend(fitting);
-        self.turn = self.turn.wrapping_add(AT_ONCE);
+    pub fn note_checked(&mut self, checked: CheckedQuorums) {
+        self.checked.extend(checked);
+        self.cursor = self.cursor.wrapping_add(MAX_CHANGES_PER_PLAN);
     }
 
-    /// Has a standby vote, or makes one where the fewest voters are near.
+    /// Promotes or adds a standby in the region with the fewest voters.
     fn next_voter(cluster: &ClusterView<'_>, view: &ShardView) -> Option<Change> {
         let open =
             |listed: &&NodeView| listed.up && listed.duty != Duty::Nothing && !view.voters.contains(&listed.node);
         let rank = |listed: &&NodeView| {
             let stands_by = view.standbys.contains(&listed.node);
-            (cluster.crowd(view, &listed.region), !stands_by, cluster.held(listed.node), listed.node)
+            (cluster.voters_in(view, &listed.region), !stands_by, cluster.held(listed.node), listed.node)
         };
         let best = cluster.nodes.iter().filter(open).min_by_key(rank)?.node;
         Some(if view.standbys.contains(&best) { Change::Promote(best) } else { Change::Add(best) })
     }
 
-    /// The voter that the others miss least: not the leader, but one that is silent or drained, or where most of them are.
+    /// The voter to remove: never the leader; preferably one that is down, then a drained one, then one in the most crowded region.
     fn least_needed(cluster: &ClusterView<'_>, view: &ShardView) -> Option<NodeId> {
         let others = view.voters.iter().copied().filter(|voter| *voter != view.leader);
         others.max_by_key(|&voter| {
-            let listed = cluster.nodes.iter().find(|listed| listed.node == voter);
-            let use_of_it = listed.filter(|listed| listed.up).map(|listed| listed.duty);
-            let is_gone = use_of_it.is_none_or(|duty| duty == Duty::Nothing);
-            (use_of_it.is_none(), is_gone, cluster.region(voter).map(|region| cluster.crowd(view, region)), voter)
+            let listed = cluster.node(voter);
+            let duty = listed.filter(|listed| listed.up).map(|listed| listed.duty);
+            let is_gone = duty.is_none_or(|duty| duty == Duty::Nothing);
+            (duty.is_none(), is_gone, cluster.region(voter).map(|region| cluster.voters_in(view, region)), voter)
         })
     }
 
-    /// Refuses a task after which some shard could no longer survive what the policy says.
+    /// Refuses a task after which some shard could no longer meet the policy.
     pub fn allow(&self, task: Task, cluster: &ClusterView<'_>) -> Result<(), String> {
         let (Task::Drain(leaves) | Task::Remove(leaves)) = task else { return Ok(()) };
         let mut open: BTreeMap<&str, usize> = BTreeMap::new();
@@ -338,9 +336,8 @@ impl Locality {
 }
 
 impl ClusterView<'_> {
-    /// The region of a node.
     pub(super) fn region(&self, node: NodeId) -> Option<&str> {
-        self.nodes.iter().find(|view| view.node == node).map(|view| view.region.as_str())
+        self.node(node).map(|view| view.region.as_str())
     }
 
     /// The voters of a shard, each with its region.
@@ -348,28 +345,28 @@ impl ClusterView<'_> {
         view.voters.iter().map(|voter| (*voter, self.region(*voter).unwrap_or_default())).collect()
     }
 
-    /// What the quorums of a shard survive.
+    /// The failures that the quorums of a shard tolerate.
     pub(super) fn survival(&self, view: &ShardView) -> Option<Survival> {
         view.quorum().map(|quorum| Survival::of(&quorum, &self.placed(view)))
     }
 
     /// How many voters of a shard are in `region`.
-    fn crowd(&self, view: &ShardView, region: &str) -> usize {
+    fn voters_in(&self, view: &ShardView, region: &str) -> usize {
         view.voters.iter().filter(|voter| self.region(**voter) == Some(region)).count()
     }
 
     /// The home that an operator gives a shard: the region of `node`.
-    pub(super) fn home_by_hand(&self, shard: ShardId, node: NodeId) -> Result<(ShardId, String, Chosen), String> {
+    pub(super) fn manual_home(&self, shard: ShardId, node: NodeId) -> Result<(ShardId, String, Chosen), String> {
         if !self.shards.contains_key(&shard) {
             return Err(format!("there is no shard {shard}, or it has no leader just now"));
         }
-        let Some(view) = self.nodes.iter().find(|view| view.node == node) else {
+        let Some(view) = self.node(node) else {
             return Err(format!("there is no node {node}: `icefarm admin nodes` lists them"));
         };
         Ok((shard, view.region.clone(), Chosen::Operator))
     }
 
-    /// All regions; `ages` says how old what their replicas show can be.
+    /// A report on every region. `ages` gives the staleness bounds of a region's replicas.
     pub(super) fn regions(&self, ages: impl Fn(&str) -> Vec<(String, u64)>) -> Vec<RegionReport> {
         let names: BTreeSet<&str> = self.nodes.iter().map(|view| view.region.as_str()).collect();
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);

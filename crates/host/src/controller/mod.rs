@@ -1,23 +1,20 @@
-//! The controller looks after the directory: it asks all nodes what they lead, carries on the jobs and moves that the directory lists, and
-//! plans new ones.
+//! The controller: polls the status of all nodes, advances the jobs and moves in the directory, and plans new ones.
 //!
-//! It runs on the node that leads the shard with the directory. Whatever matters is in the directory, and how far a move has come is seen
-//! from the shard's members. So the next controller goes on where this one stopped, and a step that is ordered twice has no further effect.
+//! It runs on the leader of the directory's shard. All durable state is in the directory, and a move's progress follows from the shard's
+//! members, so the next controller resumes where this one stopped, and every step is idempotent.
 //!
-//! * A step is taken as soon as all nodes have answered, and at the latest when they are asked again: what it rests on is fresh.
-//! * Most moves are on their way for less time than their steps would wait for heartbeats. So as long as one step leads to the next, the
-//!   nodes are asked again at once, if they have few shards to report.
-//! * A node that is up but was silent a moment ago gets nothing for a while: what comes and goes must not set the cluster in motion.
-//! * A replica moves in three steps: the new node becomes a standby, catches up, and takes the old one's vote. If the old one leads, another
-//!   voter takes over first, so that no claim has to wait for an election.
-//! * A shard's leader follows its players, unless the policy or an operator says where it should be. It stays for a while before it moves
-//!   again, and few move at a time.
-//! * A shard that people look at from another region gets a standby there.
-//! * What the policy says of replicas, quorums and regions is kept, one step at a time.
-//! * What an operator has paused stays as it is. What an operator has placed by hand stays there until somebody asks for a rebalance.
+//! * A step is taken once all nodes have answered, or at the next poll, so it rests on fresh reports.
+//! * Most steps take less time than a probe interval. So in a small cluster the controller polls again at once while it makes progress.
+//! * A node that has just recovered gets nothing for a while, so that flapping moves no shards.
+//! * A replica moves in three steps: the new node becomes a standby, catches up, and takes the old one's vote. If the old one leads, it
+//!   hands over first, so that no claim waits for an election.
+//! * A shard's leader follows its players, unless the policy or an operator places it. Such changes are rate-limited.
+//! * A shard that is read from another region gets a standby there.
+//! * Replicas, quorums and regions converge on the policy, one step at a time.
+//! * Paused jobs make no progress, and manual placements stay until an operator requests a rebalance.
 //!
-//! Invariant: the controller only asks. The leader of a shard refuses what would leave it without a quorum, or was planned for another
-//! configuration.
+//! Invariant: the controller only requests changes. A shard's leader refuses one that would leave it without a quorum, or was planned for
+//! another configuration.
 //!
 //! | module | content |
 //! |---|---|
@@ -50,30 +47,28 @@ use paxos::NodeId;
 use placement::directory::Duty;
 use placement::planner::{NodeView, ShardView};
 use placement::{ClusterPolicy, ShardId};
-use primitives::FeatureLevel;
-use primitives::Millis;
+use primitives::{FeatureLevel, Millis};
 use shard::state::State;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::{ShardChange, Surveyed};
 use wire::{Directory, Order, Roster, Unmet};
 
-/// A node's report counts for this long.
+/// How long a status report stays valid.
 const REPORT_TTL: Micros = Micros::from_ms(2_500);
-/// How often the nodes are asked while nothing is under way.
+/// The time between polls while no job or move is in progress.
 const IDLE_POLL_INTERVAL: Micros = Micros::from_secs(1);
-/// The time between two questions while one step leads to the next.
+/// The time between polls while each step leads to the next.
 const MIN_POLL_GAP: Micros = Micros::from_ms(50);
-/// Nodes are evened out only after the same ones have been up for this long.
+/// Rebalancing waits until the same nodes have been up for this long.
 const STABLE_PERIOD: Micros = Micros::from_secs(10);
-/// The time between two plans. (Nodes are asked that often while nothing is under way, and take longer to answer some times
-/// than others.)
+/// The time between plans. It is below the poll interval, because the time that nodes take to answer varies.
 const PLAN_INTERVAL: Micros = Micros(IDLE_POLL_INTERVAL.0 - 100_000);
-/// The time after a plan that found nothing to do: in a large cluster a plan takes long enough to hold up claims.
+/// The pause after a plan that found nothing to do. In a large cluster, planning takes long enough to delay claims.
 const IDLE_PLAN_INTERVAL: Micros = Micros::from_secs(10);
-/// With no more shards than this, the next step does not wait for the next heartbeat, nor the next move for the next regular plan.
-const FEW: usize = 1_024;
-/// A move to a node that is silent for this long, is given up.
+/// Up to this many shards, steps do not wait for the next probe round, nor moves for the next regular plan.
+const SMALL_CLUSTER_SHARDS: usize = 1_024;
+/// A move to a node that is silent for this long is cancelled.
 const MOVE_TARGET_TIMEOUT: Micros = Micros::from_secs(30);
 
 /// The state of the directory's shard, if this node leads that shard and so runs the controller.
@@ -89,93 +84,90 @@ pub(crate) enum Action {
     Order(Order),
     /// Ask the shard's leader for this change.
     Change { leader: NodeId, shard: ShardId, configuration: u64, change: ShardChange },
-    /// Tell this node who belongs to the cluster.
+    /// Send this node the roster.
     SendRoster(NodeId, Box<Roster>),
 }
 
-/// See the module.
 #[derive(Debug)]
 pub(crate) struct Controller {
     me: NodeId,
     /// The numbers of shards and voters at founding.
     founded: (u32, usize),
     policy: ClusterPolicy,
-    /// When the shards were last judged, and those that did not meet the policy.
+    /// When the shards were last checked against the policy, and those that did not meet it.
     unmet: (Mono, Unmet),
     /// What each node has reported, except for the shards that it leads, and when.
     reports: BTreeMap<NodeId, (Mono, Surveyed)>,
-    /// Each shard as its leader last reported it, and when. While it changes its leader, no node may report it for a moment.
+    /// Each shard as its leader last reported it, and when. The entry bridges a change of leader, during which no node reports it.
     shards: BTreeMap<ShardId, (Mono, ShardView)>,
-    players: Locality,
-    /// The log time of the latest home for which there was a plan.
+    locality: Locality,
+    /// The log time of the newest home that a plan has taken into account.
     homes_at: Millis,
-    /// Since when each silent node has been silent.
-    silent: BTreeMap<NodeId, Mono>,
+    silent_since: BTreeMap<NodeId, Mono>,
     up: BTreeSet<NodeId>,
-    /// When the nodes came up that were silent a moment ago.
-    back: BTreeMap<NodeId, Mono>,
+    /// The nodes that have recovered lately, and when.
+    recovered: BTreeMap<NodeId, Mono>,
     /// Since when the same nodes have been up.
-    calm_since: Mono,
+    stable_since: Mono,
     planned_at: Mono,
-    asked_at: Mono,
-    /// Since when it has asked the nodes.
-    since: Option<Mono>,
+    polled_at: Mono,
+    first_poll: Option<Mono>,
     /// The nodes whose answers the next step waits for.
     awaited: BTreeSet<NodeId>,
-    /// The last step, and since when it has been the same: then something takes its time.
+    /// The last step's actions, and since when they have been the same. Polls back off while a step makes no progress.
     last: (Vec<Action>, Mono),
-    /// How many orders of the last step the directory has yet to take.
+    /// How many orders of the last step the directory has yet to apply.
     orders: usize,
-    /// When to ask the nodes again, if that need not wait for a heartbeat.
-    again_at: Option<Mono>,
-    /// Until then nobody looks for something to move, unless something is under way.
-    rests_until: Mono,
+    /// When to poll again ahead of the next probe round.
+    repoll_at: Option<Mono>,
+    /// Until then no moves are planned, unless a job or a move is in progress.
+    idle_until: Mono,
 }
 
 impl Controller {
-    /// A controller on node `me` that has heard of no node yet. `founded` has the numbers of shards and voters at founding.
+    /// `founded` has the numbers of shards and voters at founding.
     pub fn new(me: NodeId, founded: (u32, usize)) -> Self {
         Self {
             me,
             founded,
             policy: ClusterPolicy::default(),
             unmet: (Mono(0), Unmet::default()),
-            players: Locality::default(),
+            locality: Locality::default(),
             homes_at: Millis(0),
             reports: BTreeMap::new(),
             shards: BTreeMap::new(),
-            silent: BTreeMap::new(),
+            silent_since: BTreeMap::new(),
             up: BTreeSet::new(),
-            back: BTreeMap::new(),
-            calm_since: Mono(0),
+            recovered: BTreeMap::new(),
+            stable_since: Mono(0),
             planned_at: Mono(0),
-            asked_at: Mono(0),
-            since: None,
+            polled_at: Mono(0),
+            first_poll: None,
             awaited: BTreeSet::new(),
             last: (Vec::new(), Mono(0)),
             orders: 0,
-            again_at: None,
-            rests_until: Mono(0),
+            repoll_at: None,
+            idle_until: Mono(0),
         }
     }
 
-    /// Follows `policy` from now on.
-    pub fn follow(&mut self, policy: ClusterPolicy) {
+    pub fn set_policy(&mut self, policy: ClusterPolicy) {
         if policy.book != self.policy.book {
-            self.players.follow(policy.book.as_ref().map(|book| book.policies(self.founded.0)).unwrap_or_default());
-            self.rests_until = Mono(0);
+            self.locality
+                .set_policy(policy.book.as_ref().map(|book| book.policies(self.founded.0)).unwrap_or_default());
+            self.idle_until = Mono(0);
         }
         self.policy = policy;
     }
 
-    /// The shards that did not meet the policy when they were last judged; none if this node is not the controller.
+    /// The shards that did not meet the policy at the last check; none if this node is not the controller.
     pub fn unmet(&self) -> &Unmet {
         &self.unmet.1
     }
 
     /// The shards that do not meet the policy now.
-    pub fn judge(&self, now: Mono, directory: &Directory) -> Unmet {
-        self.view(now, directory).unmet(self.players.policies(), self.founded.1)
+    pub fn check_policy(&self, now: Mono, directory: &Directory) -> Unmet {
+        self.view(now, directory).unmet(self.locality.policies(), self.founded.1)
     }
 
     /// The replicas of a node that is silent for this long are replaced.
@@ -186,155 +178,153 @@ impl Controller {
         }
     }
 
-    /// This node does not look after the directory.
+    /// Drops all state, because this node does not lead the directory's shard.
     pub fn deactivate(&mut self) {
-        self.again_at = None;
+        self.repoll_at = None;
         if !self.reports.is_empty() {
             *self = Self::new(self.me, self.founded);
         }
     }
 
-    /// Whether to ask the nodes again: at each heartbeat while something is under way, and otherwise now and then.
+    /// Whether to poll now: in every probe round while the directory is `busy`, and otherwise at the idle interval.
     pub fn is_poll_due(&self, now: Mono, busy: bool) -> bool {
-        let is_early = !self.awaited.is_empty() && now < self.asked_at.plus(MIN_POLL_GAP);
+        let is_early = !self.awaited.is_empty() && now < self.polled_at.plus(MIN_POLL_GAP);
         let is_next = self.next_poll().is_some_and(|at| now >= at);
-        !is_early && (busy || is_next || now >= self.asked_at.plus(IDLE_POLL_INTERVAL))
+        !is_early && (busy || is_next || now >= self.polled_at.plus(IDLE_POLL_INTERVAL))
     }
 
-    /// When to ask the nodes again without waiting for a heartbeat.
+    /// When to poll ahead of the next probe round.
     pub fn next_poll(&self) -> Option<Mono> {
-        self.again_at.filter(|_| self.orders == 0 && self.awaited.is_empty())
+        self.repoll_at.filter(|_| self.orders == 0 && self.awaited.is_empty())
     }
 
-    /// The directory has taken one of the last orders.
+    /// The directory has applied one of the last step's orders.
     pub fn note_ordered(&mut self) {
         self.orders = self.orders.saturating_sub(1);
     }
 
-    /// All nodes are asked now, and these are heard. Returns whether some have not answered the last time: then the step that waited for them
-    /// is due.
-    pub fn begin_poll(&mut self, now: Mono, heard: impl Iterator<Item = NodeId>) -> bool {
-        self.asked_at = now;
-        self.again_at = None;
-        self.since.get_or_insert(now);
-        let silent = !self.awaited.is_empty();
-        self.awaited = heard.chain([self.me]).collect();
-        silent
+    /// Begins a poll that awaits the `reachable` nodes. Returns whether the last poll is incomplete, in which case its step is due now.
+    pub fn begin_poll(&mut self, now: Mono, reachable: impl Iterator<Item = NodeId>) -> bool {
+        self.polled_at = now;
+        self.repoll_at = None;
+        self.first_poll.get_or_insert(now);
+        !std::mem::replace(&mut self.awaited, reachable.chain([self.me]).collect()).is_empty()
     }
 
-    /// `node` has answered a survey. Returns whether it was the last one to do so.
+    /// Returns whether this report completes the poll.
     pub fn handle_report(&mut self, now: Mono, node: NodeId, mut report: Surveyed) -> bool {
         for view in std::mem::take(&mut report.leads) {
-            self.players.count(now, &view);
+            self.locality.update_rate(now, &view);
             let known = self.shards.get(&view.shard);
             if known.is_none_or(|(_, known)| view.configuration >= known.configuration) {
-                // Their last leaders may have reported them a moment ago.
-                view.ended.iter().for_each(|half| _ = self.shards.remove(half));
+                // The former leaders of merged shards may have reported them a moment ago.
+                view.ended.iter().for_each(|child| _ = self.shards.remove(child));
                 self.shards.insert(view.shard, (now, view));
             }
         }
-        self.players.hear(node, &mut report);
+        self.locality.handle_report(node, &mut report);
         self.reports.insert(node, (now, report));
         self.awaited.remove(&node) && self.awaited.is_empty()
     }
 
     /// Takes the next steps, and completes the cluster record. `state` is that of the directory's shard.
     pub fn reconcile(&mut self, now: Mono, cluster: &Cluster, state: &State) -> Vec<Action> {
-        self.follow(record::policy_in_force(now, cluster, state));
-        let mut acts = self.step(now, state.directory());
-        acts.extend(record::missing_orders(now, cluster, state).into_iter().map(Action::Order));
-        acts
+        self.set_policy(record::policy_in_force(now, cluster, state));
+        let mut actions = self.step(now, state.directory());
+        actions.extend(record::missing_orders(now, cluster, state).into_iter().map(Action::Order));
+        actions
     }
 
     fn step(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
-        let acts = self.next_acts(now, directory);
-        self.orders = acts.iter().filter(|act| matches!(act, Action::Order(_))).count();
-        if acts != self.last.0 {
-            self.last = (acts.clone(), now);
+        let actions = self.next_actions(now, directory);
+        self.orders = actions.iter().filter(|action| matches!(action, Action::Order(_))).count();
+        if actions != self.last.0 {
+            self.last = (actions.clone(), now);
         }
         let pause = MIN_POLL_GAP.max(now.since(self.last.1) / 2);
-        self.again_at = (!acts.is_empty() && self.shards.len() <= FEW).then(|| now.plus(pause));
-        acts
+        self.repoll_at = (!actions.is_empty() && self.shards.len() <= SMALL_CLUSTER_SHARDS).then(|| now.plus(pause));
+        actions
     }
 
-    fn next_acts(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
-        self.look(now, directory);
-        let mut acts = self.tell(directory);
-        let is_gone = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > MOVE_TARGET_TIMEOUT);
-        let (cluster, next) = self.view(now, directory).carry_on(is_gone);
-        acts.extend(next);
-        acts.extend(cluster.reshape());
-        let calm = now.since(self.calm_since) > STABLE_PERIOD;
+    fn next_actions(&mut self, now: Mono, directory: &Directory) -> Vec<Action> {
+        self.update_liveness(now, directory);
+        let mut actions = self.sync_nodes(directory);
+        let is_gone = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > MOVE_TARGET_TIMEOUT);
+        let (cluster, next) = self.view(now, directory).advance_moves(is_gone);
+        actions.extend(next);
+        actions.extend(cluster.advance_splits_and_merges());
+        let is_stable = now.since(self.stable_since) > STABLE_PERIOD;
         if now < self.planned_at.plus(PLAN_INTERVAL) {
-            if cluster.moves.len() < directory.moves().len() && cluster.shards.len() <= FEW {
-                acts.extend(cluster.begin_moves(calm));
+            if cluster.moves.len() < directory.moves().len() && cluster.shards.len() <= SMALL_CLUSTER_SHARDS {
+                actions.extend(cluster.begin_moves(is_stable));
             }
-            return acts;
+            return actions;
         }
-        acts.extend(cluster.replace_lost());
-        acts.extend(cluster.let_standbys_go());
-        acts.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(0, |(_, report)| report.replicas)));
-        let homes = self.players.choose_homes(now, &cluster);
-        acts.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
-        acts.extend(self.players.add_readers(&cluster));
-        acts.extend(self.players.fit_voters(&cluster));
-        let is_down = |node| self.silent.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
-        let (fits, fitting) = self.players.fit_quorums(&cluster, (calm, self.policy.book.is_some()), is_down);
-        acts.extend(fits);
-        let is_due = cluster.shards.len() <= FEW || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);
-        let unmet = is_due.then(|| cluster.unmet(self.players.policies(), self.founded.1));
+        actions.extend(cluster.replace_lost());
+        actions.extend(cluster.evict_standbys());
+        actions.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(0, |(_, report)| report.replicas)));
+        let homes = self.locality.choose_homes(now, &cluster);
+        actions.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
+        actions.extend(self.locality.add_read_standbys(&cluster));
+        actions.extend(self.locality.fit_voters(&cluster));
+        let is_down = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
+        let (fits, checked) = self.locality.fit_quorums(&cluster, (is_stable, self.policy.book.is_some()), is_down);
+        actions.extend(fits);
+        let is_due = cluster.shards.len() <= SMALL_CLUSTER_SHARDS || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);
+        let unmet = is_due.then(|| cluster.unmet(self.locality.policies(), self.founded.1));
         let homes_at = directory.homes().values().map(|home| home.since).max().unwrap_or_default();
-        if directory.is_busy() || now >= self.rests_until || homes_at > self.homes_at {
-            let begun = cluster.begin_moves(calm);
+        if directory.is_busy() || now >= self.idle_until || homes_at > self.homes_at {
+            let begun = cluster.begin_moves(is_stable);
             self.homes_at = homes_at;
-            // (What changes once it is calm need not wait for longer.)
-            let rest = if calm { now.plus(IDLE_PLAN_INTERVAL) } else { self.calm_since.plus(STABLE_PERIOD) };
-            self.rests_until = if begun.is_empty() { rest } else { now };
-            acts.extend(begun);
+            // Plan again as soon as the cluster is stable.
+            let pause_end =
+                if is_stable { now.plus(IDLE_PLAN_INTERVAL) } else { self.stable_since.plus(STABLE_PERIOD) };
+            self.idle_until = if begun.is_empty() { pause_end } else { now };
+            actions.extend(begun);
         }
         self.planned_at = now;
         if let Some(unmet) = unmet {
             self.unmet = (now, unmet);
         }
-        self.players.fade(now, &homes);
-        self.players.looked(fitting);
-        acts
+        self.locality.decay(now, &homes);
+        self.locality.note_checked(checked);
+        actions
     }
 
-    /// Notices which nodes are up.
-    fn look(&mut self, now: Mono, directory: &Directory) {
+    /// Expires old reports, and updates which nodes are up.
+    fn update_liveness(&mut self, now: Mono, directory: &Directory) {
         self.reports.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         self.shards.retain(|_, (at, _)| now.since(*at) <= REPORT_TTL);
         let up: BTreeSet<NodeId> = self.reports.keys().copied().filter(|node| !directory.was_removed(*node)).collect();
-        self.silent.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
+        self.silent_since.retain(|node, _| !up.contains(node) && directory.nodes().contains_key(node));
         for &node in directory.nodes().keys().filter(|node| !up.contains(node)) {
-            self.silent.entry(node).or_insert(now);
+            self.silent_since.entry(node).or_insert(now);
         }
-        // (At first, nodes come up only because nobody has asked them before.)
-        if self.since.is_some_and(|since| now.since(since) > REPORT_TTL) {
-            self.back.extend(up.difference(&self.up).map(|node| (*node, now)));
+        // A node that answers a new controller's first polls has not recovered from anything.
+        if self.first_poll.is_some_and(|since| now.since(since) > REPORT_TTL) {
+            self.recovered.extend(up.difference(&self.up).map(|node| (*node, now)));
         }
-        self.back.retain(|node, at| up.contains(node) && now.since(*at) <= STABLE_PERIOD);
+        self.recovered.retain(|node, at| up.contains(node) && now.since(*at) <= STABLE_PERIOD);
         if up != self.up {
-            (self.up, self.calm_since) = (up, now);
+            (self.up, self.stable_since) = (up, now);
         }
     }
 
-    /// Lists the nodes where they say they are, and tells them of each other. This node comes last: once it knows that a node was removed,
-    /// it can no longer tell it.
-    fn tell(&self, directory: &Directory) -> Vec<Action> {
-        let mut acts = Vec::new();
+    /// Records the nodes' locations and manual placements, and distributes the roster. This node gets it last: once it knows that a node
+    /// was removed, it can no longer send that node the roster.
+    fn sync_nodes(&self, directory: &Directory) -> Vec<Action> {
+        let mut actions = Vec::new();
         for (&node, (_, report)) in &self.reports {
             let listed = directory.nodes().get(&node);
             if listed.is_none_or(|listed| listed.location != report.location) && !directory.was_removed(node) {
-                acts.push(Action::Order(Order::List(node, report.location.clone())));
+                actions.push(Action::Order(Order::List(node, report.location.clone())));
             }
         }
         // Before there was a directory, only operators could change the members of a shard.
         let has_changed = directory.is_empty() && self.shards.values().any(|(_, view)| view.configuration > 0);
         let at_least = if has_changed { Millis(1) } else { Millis(0) };
         let placed = self.reports.values().map(|(_, report)| report.by_hand.max(at_least));
-        acts.extend(placed.max().filter(|at| *at > directory.by_hand()).map(|at| Action::Order(Order::ByHand(at))));
+        actions.extend(placed.max().filter(|at| *at > directory.by_hand()).map(|at| Action::Order(Order::ByHand(at))));
         let behind = |(&node, (_, report)): (&NodeId, &(Mono, Surveyed))| {
             Some((node, Box::new(directory.roster_after(report.roster)?)))
         };
@@ -342,8 +332,8 @@ impl Controller {
         if behind.len() > 1 {
             behind.retain(|(node, _)| *node != self.me);
         }
-        acts.extend(behind.into_iter().map(|(node, roster)| Action::SendRoster(node, roster)));
-        acts
+        actions.extend(behind.into_iter().map(|(node, roster)| Action::SendRoster(node, roster)));
+        actions
     }
 
     fn view<'a>(&'a self, now: Mono, directory: &'a Directory) -> ClusterView<'a> {
@@ -352,11 +342,11 @@ impl Controller {
             region: listed.location.region.clone(),
             duty: listed.duty,
             up: self.up.contains(&node),
-            back: self.back.contains_key(&node),
-            lost: self.silent.get(&node).is_some_and(|since| now.since(*since) >= self.replace_after()),
+            back: self.recovered.contains_key(&node),
+            lost: self.silent_since.get(&node).is_some_and(|since| now.since(*since) >= self.replace_after()),
             paused: directory.jobs_under_way().any(|(_, job)| job.paused && job.task.node() == Some(node)),
         };
-        // A shard may have let a node in just as that was removed from the cluster.
+        // A shard may have added a node just as that node was removed from the cluster.
         let voters = self.shards.values().flat_map(|(_, view)| &view.voters);
         let strays: BTreeSet<NodeId> = voters.copied().filter(|node| directory.was_removed(*node)).collect();
         let stray = |node| NodeView {
@@ -369,20 +359,12 @@ impl Controller {
             paused: false,
         };
         let nodes = directory.nodes().iter().map(node).chain(strays.into_iter().map(stray)).collect();
-        let whole = split_merge::is_whole(self.shards.values().map(|(_, view)| view.buckets));
+        let is_complete = split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets));
         let shards = self.shards.iter().map(|(&shard, (_, view))| (shard, view)).collect();
-        let homes = self.players.homes(directory, self.shards.keys().copied());
+        let homes = self.locality.homes(directory, self.shards.keys().copied());
         let lists_all = self.up.iter().all(|node| directory.nodes().contains_key(node));
-        ClusterView {
-            directory,
-            moves: directory.moves().clone(),
-            nodes,
-            shards,
-            whole,
-            lists_all,
-            homes,
-            loads: OnceCell::new(),
-        }
+        let (moves, loads) = (directory.moves().clone(), OnceCell::new());
+        ClusterView { directory, moves, nodes, shards, is_complete, lists_all, homes, loads }
     }
 }
 

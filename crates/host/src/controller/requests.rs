@@ -11,7 +11,7 @@ use shard::game::check_rules_version;
 use shard::state::State;
 use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet, Why};
 
-/// A new controller has heard of every leader after this, if there is one in each shard.
+/// Within this time, a new controller has a report from every shard that has a leader.
 const WARM_UP_PERIOD: Micros = Micros::from_secs(5);
 /// The refusal of a request that will be possible in a moment.
 const RETRY_SOON: Refusal = Refusal::Overloaded { retry_after_ms: 100 };
@@ -43,7 +43,7 @@ impl Controller {
                           (if one is lost, see \"A machine is lost\" in docs/runbook.md)";
             return Err(too_early(FeatureLevel::LEVELLED, reason));
         };
-        self.follow(record::policy_in_force(now, cluster, state));
+        self.set_policy(record::policy_in_force(now, cluster, state));
         if matches!(ask, DirectoryAsk::ApplyPolicy { .. }) && state.level() < ask.since() {
             let reason =
                 "the cluster stores its policy from feature level 3 on: run `icefarm admin upgrade finalize` first";
@@ -63,18 +63,18 @@ impl Controller {
         })
     }
 
-    /// Whether what is asked has to wait for a moment: this controller is new, and some leaders have yet to report or be listed.
+    /// Whether the request must wait, because this controller is new and some nodes have yet to report or be listed.
     pub(super) fn is_early(&self, now: Mono, directory: &Directory, ask: &DirectoryAsk) -> bool {
         let concerns_shards = matches!(
             ask,
             DirectoryAsk::Begin(_) | DirectoryAsk::Move(..) | DirectoryAsk::Home(..) | DirectoryAsk::ApplyPolicy { .. }
         );
-        let is_new = self.since.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
+        let is_new = self.first_poll.is_none_or(|since| now.since(since) < WARM_UP_PERIOD);
         let is_listed =
             self.reports.keys().all(|node| directory.nodes().contains_key(node) || directory.was_removed(*node));
         concerns_shards
             && is_new
-            && !(is_listed && split_merge::is_whole(self.shards.values().map(|(_, view)| view.buckets)))
+            && !(is_listed && split_merge::spans_all_buckets(self.shards.values().map(|(_, view)| view.buckets)))
     }
 
     /// Answers an operator. An error says why something cannot be done. `shards` is the number of shards of the world.
@@ -88,23 +88,23 @@ impl Controller {
     ) -> Result<Reply, String> {
         let cluster = self.view(now, directory);
         let answer = match ask {
-            // (Whoever was interrupted asks again.)
+            // A client that was interrupted repeats its request.
             DirectoryAsk::Begin(Task::Remove(node)) if directory.was_removed(node) => {
                 let is_that = |job: &Job| job.task == Task::Remove(node) && job.ending == Some(Ending::Done);
                 let done = directory.jobs().iter().find(|(_, job)| is_that(job)).map(|(id, _)| *id);
                 DirectoryAnswer::Done(Some(done.ok_or_else(|| format!("{node} has left the cluster already"))?))
             }
             DirectoryAsk::Begin(task) => {
-                self.players.allow(task, &cluster)?;
+                self.locality.allow(task, &cluster)?;
                 return Ok(Reply::Propose(Order::Begin { task, of: cluster.size(task)? }));
             }
             DirectoryAsk::Undrain(node) => return Ok(Reply::Propose(Order::Undrain(node))),
             DirectoryAsk::Pause(job, paused) => return Ok(Reply::Propose(Order::Pause(job, paused))),
             DirectoryAsk::Move(shard, from, to) => {
-                return Ok(Reply::Propose(Order::Moves(cluster.by_hand(shard, from, to)?)));
+                return Ok(Reply::Propose(Order::Moves(cluster.manual_move(shard, from, to)?)));
             }
             DirectoryAsk::Home(shard, node) => {
-                return Ok(Reply::Propose(Order::Homes(vec![cluster.home_by_hand(shard, node)?])));
+                return Ok(Reply::Propose(Order::Homes(vec![cluster.manual_home(shard, node)?])));
             }
             DirectoryAsk::Adopt(rules) => {
                 let checked = check_rules_version(Some(cluster.rules_version()), rules.version);
@@ -114,7 +114,7 @@ impl Controller {
                 return Err(format!("there is no shard {shard}"));
             }
             DirectoryAsk::Why(shard)
-                if cluster.whole && !cluster.shards.contains_key(&shard) && !directory.has_ended(shard) =>
+                if cluster.is_complete && !cluster.shards.contains_key(&shard) && !directory.has_ended(shard) =>
             {
                 return Err(format!("there is no shard {shard}"));
             }
@@ -125,7 +125,7 @@ impl Controller {
                 moving: directory.moves().get(&shard).copied(),
                 past: directory.past_of(shard).copied().collect(),
             }),
-            DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(|region| self.players.ages(region))),
+            DirectoryAsk::Regions => DirectoryAnswer::Regions(cluster.regions(|region| self.locality.ages(region))),
             DirectoryAsk::Rules => cluster.rules(shards),
             DirectoryAsk::ApplyPolicy { policy, dry_run } => {
                 cluster.admit(&policy, self.founded)?;
@@ -134,7 +134,7 @@ impl Controller {
                 }
                 DirectoryAnswer::Done(None)
             }
-            DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.judge(now, directory)))),
+            DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.check_policy(now, directory)))),
             DirectoryAsk::Jobs => DirectoryAnswer::Jobs(cluster.jobs()),
             DirectoryAsk::Plan => {
                 let on_hold = directory.is_left_alone();

@@ -1,16 +1,15 @@
-//! The controller alone, with made-up reports.
+//! The controller alone, with synthetic status reports.
 
 mod split_merge;
 
 use super::*;
+use crate::tests::{N1, N2, N3, SECOND};
 use placement::directory::{Job, Move, Reason, Task};
 use placement::policy::PolicyEntry;
 use placement::{Deciding, JobId, Location, PolicyBook, Survive};
 use primitives::Bucket;
-use shard::SECOND;
 use wire::peer::Asked;
-use wire::{Change, JobReport, JobState};
-use wire::{DirectoryAnswer, DirectoryAsk};
+use wire::{Change, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Why};
 
 /// A directory, its controller, and the shards as their leaders would report them.
 struct World {
@@ -23,7 +22,7 @@ struct World {
     by_hand: Millis,
     /// The changes that were ordered last.
     changes: Vec<(ShardId, ShardChange)>,
-    /// The region of each node after n1, if the cluster has several, and the milliseconds between them.
+    /// The regions, assigned to the nodes in turn, and the round trips between them in milliseconds.
     regions: Vec<&'static str>,
     rtt: BTreeMap<(&'static str, &'static str), u64>,
     /// How often a second each region writes to every shard.
@@ -33,9 +32,11 @@ struct World {
 /// A new controller that replaces nodes after a minute, with this policy for shard 1.
 fn controller(policy: Option<PolicyEntry>) -> Controller {
     let policies = policy.into_iter().map(|policy| PolicyEntry { shards: Some((1, 1)), ..policy }).collect();
-    let mut controller = Controller::new(NodeId(1), (1, 3));
-    controller
-        .follow(ClusterPolicy { book: Some(PolicyBook { reads: Vec::new(), policies }), replace_after_s: Some(60) });
+    let mut controller = Controller::new(N1, (1, 3));
+    controller.set_policy(ClusterPolicy {
+        book: Some(PolicyBook { reads: Vec::new(), policies }),
+        replace_after_s: Some(60),
+    });
     controller
 }
 
@@ -90,12 +91,18 @@ impl World {
             .ask(self.now, &self.directory, self.shards.len(), ask, |_| unreachable!("no test asks for the policy"))
     }
 
+    fn why(&self, shard: u32) -> Why {
+        let reply = self.ask(DirectoryAsk::Why(ShardId(shard)));
+        let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = reply else { panic!("{reply:?}") };
+        why
+    }
+
     fn job(&self, id: JobId) -> JobReport {
         let Ok(Reply::Answer(DirectoryAnswer::Jobs(jobs))) = self.ask(DirectoryAsk::Jobs) else { panic!("no jobs") };
         jobs.into_iter().find(|job| job.id == id).unwrap()
     }
 
-    /// Lets rounds pass, a quarter of a second each; every change is made at once.
+    /// Runs four polls per second; every change takes effect at once.
     fn pass(&mut self, seconds: u64) {
         for _ in 0..4 * seconds {
             self.now = self.now.plus(SECOND / 4);
@@ -103,12 +110,10 @@ impl World {
             for &node in &self.up {
                 let node = NodeId(node);
                 let holds = |view: &&ShardView| view.voters.contains(&node) || view.standbys.contains(&node);
+                let region = self.region(node).to_owned();
+                let location = Location { quic: format!("{node}:1"), region, ..Location::default() };
                 let report = Surveyed {
-                    location: Location {
-                        quic: format!("{node}:1"),
-                        region: self.region(node).to_owned(),
-                        ..Location::default()
-                    },
+                    location,
                     roster: u64::MAX,
                     in_doubt: false,
                     by_hand: self.by_hand,
@@ -121,8 +126,8 @@ impl World {
                 self.controller.handle_report(self.now, node, report);
             }
             let moving: Vec<ShardId> = self.directory.moves().keys().copied().collect();
-            for act in self.controller.step(self.now, &self.directory) {
-                match act {
+            for action in self.controller.step(self.now, &self.directory) {
+                match action {
                     Action::Order(order) => {
                         let begins = |shard| matches!(&order, Order::Moves(begun) if begun.iter().any(|begun| begun.shard == shard));
                         assert!(!moving.iter().any(|shard| begins(*shard)), "{order:?} while {moving:?} are listed");
@@ -136,7 +141,7 @@ impl World {
                         match change {
                             ShardChange::Split(at) => self.split(shard, at),
                             ShardChange::Freeze => self.merge(shard),
-                            change => make(view, change),
+                            change => apply(view, change),
                         }
                     }
                     Action::SendRoster(..) => {}
@@ -158,19 +163,12 @@ impl World {
         self.rtt.iter().filter_map(far).collect()
     }
 
-    /// What the leader is asked in a quarter of a second.
+    /// The requests that a leader gets in a quarter of a second.
     fn demand(&self, node: NodeId) -> Vec<Asked> {
         let led = self.shards.iter().filter(|view| view.leader == node);
-        let asked = |view: &ShardView| {
-            let shard = view.shard;
-            self.writes.iter().map(move |&(near, writes)| Asked {
-                shard,
-                near: NodeId(near),
-                decisions: writes / 4,
-                looks: 0,
-            })
-        };
-        led.flat_map(asked).collect()
+        let load =
+            |shard, &(near, writes): &(u32, u32)| Asked { shard, near: NodeId(near), decisions: writes / 4, looks: 0 };
+        led.flat_map(|view| self.writes.iter().map(move |writes| load(view.shard, writes))).collect()
     }
 
     fn held(&self, node: u32) -> usize {
@@ -182,8 +180,8 @@ impl World {
     }
 }
 
-/// Does to a shard what its leader would.
-fn make(view: &mut ShardView, change: ShardChange) {
+/// Applies a change as the shard's leader would.
+fn apply(view: &mut ShardView, change: ShardChange) {
     let change = match change {
         ShardChange::Members(change) => change,
         ShardChange::Quorum(quorum) => {
@@ -221,22 +219,19 @@ fn make(view: &mut ShardView, change: ShardChange) {
 }
 
 #[test]
-fn a_drained_node_gives_everything_up_and_its_job_ends() {
+fn a_drained_node_is_emptied_and_its_job_ends() {
     let mut world = World::new(4, 32);
-    let job = world.begin(Task::Drain(NodeId(1)));
+    let job = world.begin(Task::Drain(N1));
     assert_eq!((world.job(job).done, world.job(job).of), (0, 32));
     world.pass(8);
     assert_eq!((world.held(1), world.led(1), world.held(4)), (0, 0, 32));
     assert!(world.shards.iter().all(|view| view.voters.len() == 3 && view.standbys.is_empty()));
     assert_eq!((world.job(job).state, world.job(job).done), (JobState::Done, 32));
-    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(7))) else {
-        panic!("no reason")
-    };
-    assert_eq!(why.past[0].what.reason, Reason::Drained);
+    assert_eq!(world.why(7).past[0].what.reason, Reason::Drained);
 }
 
 #[test]
-fn a_drained_nodes_standbys_go_too_and_so_does_what_a_shard_gave_a_node_just_as_it_was_removed() {
+fn a_removed_node_loses_its_standbys_and_replicas_added_during_the_removal() {
     let mut world = World::new(5, 8);
     world.shards[2].standbys.push(NodeId(5));
     let job = world.begin(Task::Remove(NodeId(5)));
@@ -252,7 +247,7 @@ fn a_drained_nodes_standbys_go_too_and_so_does_what_a_shard_gave_a_node_just_as_
 }
 
 #[test]
-fn a_replica_that_an_operator_moves_goes_there_and_stays() {
+fn a_manual_move_is_validated_made_once_and_kept() {
     let mut world = World::new(5, 10);
     world.pass(1);
     let moves = |from, to| DirectoryAsk::Move(ShardId(3), NodeId(from), NodeId(to));
@@ -277,22 +272,19 @@ fn a_replica_that_an_operator_moves_goes_there_and_stays() {
     world.pass(30);
     assert_eq!(world.ask(moves(from, to)), nothing, "or late");
     assert!(votes(&world, to) && !votes(&world, from), "{:?}", world.shards[2]);
-    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(3))) else {
-        panic!("no reason")
-    };
-    assert_eq!(why.past.last().unwrap().what.reason, Reason::Asked);
+    assert_eq!(world.why(3).past.last().unwrap().what.reason, Reason::Asked);
 }
 
 #[test]
-fn shards_that_are_being_handed_over_are_in_the_picture_and_those_without_a_leader_are_not() {
+fn the_view_bridges_a_handover_but_drops_leaderless_shards() {
     let mut world = World::new(4, 12);
-    let drain = DirectoryAsk::Begin(Task::Drain(NodeId(1)));
-    world.controller.handle_report(world.now, NodeId(2), Surveyed::default());
+    let drain = DirectoryAsk::Begin(Task::Drain(N1));
+    world.controller.handle_report(world.now, N2, Surveyed::default());
     assert!(world.ask(drain.clone()).is_ok(), "the next leaders have yet to report");
     for _ in 0..12 {
         world.now = world.now.plus(SECOND / 4);
         for node in [1, 2, 3, 4].map(NodeId) {
-            let view = |view: &&ShardView| view.leader == node && node != NodeId(2);
+            let view = |view: &&ShardView| view.leader == node && node != N2;
             let leads = world.shards.iter().filter(view).cloned().collect();
             world.controller.handle_report(world.now, node, Surveyed { leads, ..Surveyed::default() });
         }
@@ -304,11 +296,11 @@ fn shards_that_are_being_handed_over_are_in_the_picture_and_those_without_a_lead
 #[test]
 fn a_node_that_may_not_lead_keeps_its_replicas() {
     let mut world = World::new(3, 30);
-    let job = world.begin(Task::DrainLeaders(NodeId(2)));
+    let job = world.begin(Task::DrainLeaders(N2));
     world.pass(2);
     assert_eq!((world.held(2), world.led(2)), (30, 0));
     assert_eq!(world.job(job).state, JobState::Done);
-    world.order(Order::Undrain(NodeId(2)));
+    world.order(Order::Undrain(N2));
     world.pass(15);
     assert!((8..=12).contains(&world.led(2)), "{} of 30 after it may lead again", world.led(2));
 }
@@ -323,15 +315,15 @@ fn all_voters_of_a_shard_can_be_drained_at_once() {
 }
 
 #[test]
-fn a_node_that_is_in_service_again_keeps_what_was_about_to_leave_it() {
+fn an_undrained_node_keeps_the_replicas_that_were_about_to_move() {
     let mut world = World::new(4, 32);
-    let job = world.begin(Task::Drain(NodeId(1)));
+    let job = world.begin(Task::Drain(N1));
     while world.directory.moves().is_empty() {
         world.pass(1);
     }
     world.order(Order::Pause(job, true));
     let held = world.held(1);
-    world.order(Order::Undrain(NodeId(1)));
+    world.order(Order::Undrain(N1));
     world.changes.clear();
     world.pass(5);
     assert!(world.held(1) >= held && world.directory.moves().is_empty(), "{} of {held}", world.held(1));
@@ -342,29 +334,29 @@ fn a_node_that_is_in_service_again_keeps_what_was_about_to_leave_it() {
 fn a_lost_node_is_replaced_although_a_drain_is_paused_and_its_standbys_go_too() {
     let mut world = World::new(6, 8);
     world.shards.iter_mut().for_each(|view| view.fields = 1_000_000);
-    world.shards[0].standbys.push(NodeId(3));
+    world.shards[0].standbys.push(N3);
     world.shards[0].voters[2] = NodeId(6);
-    let job = world.begin(Task::Drain(NodeId(1)));
+    let job = world.begin(Task::Drain(N1));
     while world.directory.moves().is_empty() {
         world.pass(1);
     }
     world.order(Order::Pause(job, true));
     world.up.retain(|node| *node != 3);
     for view in &mut world.shards {
-        view.leader = if view.leader == NodeId(3) { NodeId(2) } else { view.leader };
+        view.leader = if view.leader == N3 { N2 } else { view.leader };
     }
     world.pass(100);
     assert_eq!((world.held(3), &world.shards[0].standbys[..]), (0, &[][..]));
     assert!(world.held(1) > 0, "that waits for the operator");
-    let replaced = |(id, job): (&JobId, &Job)| (job.task == Task::Replace(NodeId(3))).then_some(*id);
+    let replaced = |(id, job): (&JobId, &Job)| (job.task == Task::Replace(N3)).then_some(*id);
     let replaced = world.directory.jobs().iter().find_map(replaced).expect("it began by itself");
     assert_eq!(world.job(replaced).state, JobState::Done);
 }
 
 #[test]
-fn a_new_steward_asks_operators_to_wait_until_it_has_heard_of_every_shard() {
+fn a_new_controller_defers_requests_until_every_shard_has_reported() {
     let mut world = World::new(4, 8);
-    let (drain, jobs) = (DirectoryAsk::Begin(Task::Drain(NodeId(1))), DirectoryAsk::Jobs);
+    let (drain, jobs) = (DirectoryAsk::Begin(Task::Drain(N1)), DirectoryAsk::Jobs);
     let early = |world: &World, ask| world.controller.is_early(world.now, &world.directory, ask);
     assert!(!early(&world, &drain));
     world.controller = controller(None);
@@ -377,19 +369,19 @@ fn a_new_steward_asks_operators_to_wait_until_it_has_heard_of_every_shard() {
 }
 
 #[test]
-fn a_job_that_nobody_can_take_over_from_is_refused_with_the_reason() {
+fn a_drain_without_a_spare_node_is_refused_with_the_reason() {
     let mut world = World::new(3, 4);
-    let refused = world.ask(DirectoryAsk::Begin(Task::Drain(NodeId(1)))).unwrap_err();
+    let refused = world.ask(DirectoryAsk::Begin(Task::Drain(N1))).unwrap_err();
     assert!(refused.contains("2 other nodes") && refused.contains("3 voters"), "{refused}");
     world.up = vec![1, 2, 3, 4];
     world.pass(1);
-    assert!(world.ask(DirectoryAsk::Begin(Task::Drain(NodeId(1)))).is_ok());
+    assert!(world.ask(DirectoryAsk::Begin(Task::Drain(N1))).is_ok());
 }
 
 #[test]
-fn a_paused_job_stays_as_it_is_and_the_next_steward_carries_it_on() {
+fn a_paused_job_makes_no_progress_and_the_next_controller_resumes_it() {
     let mut world = World::new(4, 4_000);
-    let job = world.begin(Task::Drain(NodeId(1)));
+    let job = world.begin(Task::Drain(N1));
     while world.held(1) == 4_000 {
         world.pass(1);
     }
@@ -407,7 +399,7 @@ fn a_paused_job_stays_as_it_is_and_the_next_steward_carries_it_on() {
 }
 
 #[test]
-fn nodes_that_come_get_their_share_only_once_it_is_calm() {
+fn new_nodes_get_their_share_only_once_the_cluster_is_stable() {
     let mut world = World::new(3, 64);
     world.up = (1..=6).collect();
     world.pass(5);
@@ -421,7 +413,7 @@ fn nodes_that_come_get_their_share_only_once_it_is_calm() {
 }
 
 #[test]
-fn what_an_operator_places_by_hand_stays_there_until_somebody_asks_for_a_rebalance() {
+fn manual_placements_stay_until_a_rebalance_is_requested() {
     let mut world = World::new(4, 32);
     world.pass(30);
     assert_eq!(world.held(4), 24);
@@ -440,7 +432,7 @@ fn what_an_operator_places_by_hand_stays_there_until_somebody_asks_for_a_rebalan
 }
 
 #[test]
-fn a_rebalance_ends_when_an_operator_places_something_and_not_because_of_what_was_placed_before() {
+fn only_a_later_manual_placement_ends_a_rebalance() {
     for (later, state) in [(0, JobState::Running), (6, JobState::Failed)] {
         let mut world = World::new(6, 4_000);
         let job = world.begin(Task::Rebalance);
@@ -451,7 +443,7 @@ fn a_rebalance_ends_when_an_operator_places_something_and_not_because_of_what_wa
 }
 
 #[test]
-fn whoever_asks_again_to_remove_a_node_that_has_left_gets_the_job_that_did_it() {
+fn a_repeated_removal_returns_the_finished_job() {
     let mut world = World::new(4, 8);
     world.pass(30);
     let removal = DirectoryAsk::Begin(Task::Remove(NodeId(4)));
@@ -497,34 +489,29 @@ fn busy_shards_are_led_by_nodes_that_lead_fewer_others() {
 }
 
 #[test]
-fn a_vote_that_an_operator_gives_meanwhile_costs_nobody_elses() {
+fn a_manual_promotion_during_a_move_removes_no_voter() {
     let mut world = World::new(4, 12);
     world.pass(30);
     let view = world.shards[0].clone();
     let to = (1..=4).map(NodeId).find(|node| !view.voters.contains(node)).unwrap();
     let from = view.voters.iter().copied().find(|node| *node != view.leader).unwrap();
     world.order(Order::Moves(vec![Move { shard: view.shard, from, to, reason: Reason::Uneven }]));
-    make(&mut world.shards[0], ShardChange::Members(Change::Add(to)));
-    make(&mut world.shards[0], ShardChange::Members(Change::Promote(to)));
+    apply(&mut world.shards[0], ShardChange::Members(Change::Add(to)));
+    apply(&mut world.shards[0], ShardChange::Members(Change::Promote(to)));
     world.by_hand = Millis(9);
     world.pass(5);
     assert_eq!((world.shards[0].voters.len(), world.directory.moves().len()), (4, 0));
 }
 
 #[test]
-fn a_drain_takes_no_vote_that_a_shard_needs_once_it_has_three_again() {
+fn a_drain_does_not_shrink_three_voters_to_two() {
     let mut world = World::new(3, 1);
     let view = &mut world.shards[0];
-    (view.leader, view.voters, view.standbys) = (NodeId(1), [1, 3].map(NodeId).to_vec(), vec![NodeId(2)]);
+    (view.leader, view.voters, view.standbys) = (N1, [1, 3].map(NodeId).to_vec(), vec![N2]);
     world.pass(1);
-    let drain = world.begin(Task::Drain(NodeId(3)));
-    world.order(Order::Moves(vec![Move {
-        shard: ShardId(1),
-        from: NodeId(3),
-        to: NodeId(2),
-        reason: Reason::Drained,
-    }]));
-    make(&mut world.shards[0], ShardChange::Members(Change::Promote(NodeId(2))));
+    let drain = world.begin(Task::Drain(N3));
+    world.order(Order::Moves(vec![Move { shard: ShardId(1), from: N3, to: N2, reason: Reason::Drained }]));
+    apply(&mut world.shards[0], ShardChange::Members(Change::Promote(N2)));
     world.pass(10);
     assert_eq!((world.shards[0].voters.len(), world.job(drain).state), (3, JobState::Waiting));
     // Another node takes what the drained one has.
@@ -546,7 +533,7 @@ fn a_node_that_flaps_moves_nothing_and_a_lost_one_is_replaced() {
     assert_eq!(world.changes, []);
     // The others lead what the lost node led.
     for view in &mut world.shards {
-        view.leader = NodeId(1);
+        view.leader = N1;
     }
     world.up = vec![1, 2, 4];
     world.pass(50);
@@ -559,10 +546,10 @@ fn a_node_that_flaps_moves_nothing_and_a_lost_one_is_replaced() {
 fn a_shard_with_one_voter_moves_too() {
     let mut world = World::new(2, 2);
     for view in &mut world.shards {
-        (view.leader, view.voters) = (NodeId(1), vec![NodeId(1)]);
+        (view.leader, view.voters) = (N1, vec![N1]);
     }
     world.pass(1);
-    world.begin(Task::Drain(NodeId(1)));
+    world.begin(Task::Drain(N1));
     world.pass(5);
     assert_eq!((world.held(1), world.held(2), world.led(2)), (0, 2, 2));
 }
@@ -581,7 +568,7 @@ fn leads_from(world: &World) -> &'static str {
 }
 
 #[test]
-fn a_shard_follows_its_players_and_rests_between_two_sides() {
+fn a_leader_follows_its_players_without_oscillating() {
     let mut world = three_regions();
     for (players, region) in [(1, "east"), (3, "west"), (1, "east")] {
         world.writes = vec![(players, 40)];
@@ -604,7 +591,7 @@ fn players_whose_node_is_gone_still_count_where_they_are() {
     let mut world = three_regions();
     world.up = vec![1, 2, 3, 4, 5];
     for view in &mut world.shards {
-        (view.leader, view.voters) = (NodeId(1), [1, 2, 3].map(NodeId).to_vec());
+        (view.leader, view.voters) = (N1, [1, 2, 3].map(NodeId).to_vec());
     }
     world.pass(10);
     world.writes = vec![(6, 40)];
@@ -613,17 +600,17 @@ fn players_whose_node_is_gone_still_count_where_they_are() {
 }
 
 #[test]
-fn a_home_that_flaps_leads_nothing_until_it_stays() {
+fn a_flapping_home_leads_nothing_until_it_is_stable() {
     let mut world = three_regions();
     world.up = vec![1, 2, 3];
     world.shards[0].voters = [1, 2, 3].map(NodeId).to_vec();
-    world.shards[0].leader = NodeId(2);
+    world.shards[0].leader = N2;
     world.writes = vec![(1, 40)];
     world.pass(40);
     assert_eq!(leads_from(&world), "east");
     for _ in 0..5 {
         world.up = vec![2, 3];
-        world.shards[0].leader = NodeId(2);
+        world.shards[0].leader = N2;
         world.pass(4);
         world.up = vec![1, 2, 3];
         world.pass(8);
@@ -634,13 +621,13 @@ fn a_home_that_flaps_leads_nothing_until_it_stays() {
 }
 
 #[test]
-fn a_leader_leaves_a_region_that_becomes_slow_and_returns_to_none_that_is_no_better() {
+fn a_leader_leaves_a_region_that_becomes_slow() {
     let mut world = three_regions();
     world.writes = vec![(1, 40), (2, 40)];
     world.pass(40);
     let first = leads_from(&world);
     assert!(first != "west");
-    // Everything to and from there takes half a second more, except for those who are there themselves.
+    // Every round trip to that region takes half a second longer.
     for ((a, b), ms) in &mut world.rtt {
         if *a == first || *b == first {
             *ms += 500;
@@ -652,7 +639,7 @@ fn a_leader_leaves_a_region_that_becomes_slow_and_returns_to_none_that_is_no_bet
 }
 
 #[test]
-fn a_shard_gets_as_many_voters_as_the_map_file_says_and_none_leaves_that_it_needs_to_survive() {
+fn a_shard_gets_the_policys_voters_and_keeps_its_fault_tolerance() {
     let mut world = three_regions();
     let policy =
         |replicas| PolicyEntry { replicas: Some(replicas), survive: Some(Survive::Region), ..PolicyEntry::default() };
@@ -689,7 +676,7 @@ fn with_too_few_nodes_a_shard_has_an_odd_number_of_voters() {
 }
 
 #[test]
-fn quorums_are_near_home_again_after_a_voter_has_moved_and_gone_once_the_map_file_says_so() {
+fn quorums_follow_the_policy_across_moves_and_failures() {
     let mut world = three_regions();
     let policy = PolicyEntry { replicas: Some(5), quorum: Some(Deciding::Any(2)), ..PolicyEntry::default() };
     world.controller = controller(Some(policy));
@@ -701,11 +688,8 @@ fn quorums_are_near_home_again_after_a_voter_has_moved_and_gone_once_the_map_fil
     world.pass(15);
     assert!(!world.shards[0].voters.contains(&voter));
     assert!(decides(&world).starts_with("4 to prepare, 2 to accept of "), "{}", decides(&world));
-    let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = world.ask(DirectoryAsk::Why(ShardId(1))) else {
-        panic!("no reason")
-    };
-    assert_eq!(why.survives.map(|survives| survives.nodes), Some(1));
-    // While one of them is down, they are to survive the loss of others.
+    assert_eq!(world.why(1).survives.map(|survives| survives.nodes), Some(1));
+    // While a voter is down, majorities decide, to tolerate another failure.
     let lost = world.shards[0].voters.iter().copied().find(|node| *node != world.shards[0].leader).unwrap();
     world.up.retain(|node| NodeId(*node) != lost);
     world.pass(8);
@@ -719,16 +703,16 @@ fn quorums_are_near_home_again_after_a_voter_has_moved_and_gone_once_the_map_fil
 }
 
 #[test]
-fn a_step_is_due_once_all_have_answered_and_waits_for_none_that_is_silent() {
+fn a_step_is_due_once_all_have_answered_or_at_the_next_poll() {
     let mut world = World::new(4, 8);
-    let mut survey = |answering: &[u32]| {
+    let mut poll = |answering: &[u32]| {
         let overdue = world.controller.begin_poll(world.now, [2, 3, 4].map(NodeId).into_iter());
-        let hear = |&node: &u32| world.controller.handle_report(world.now, NodeId(node), Surveyed::default());
-        (overdue, answering.iter().map(hear).collect::<Vec<_>>())
+        let report = |&node: &u32| world.controller.handle_report(world.now, NodeId(node), Surveyed::default());
+        (overdue, answering.iter().map(report).collect::<Vec<_>>())
     };
-    assert_eq!(survey(&[1, 2, 3, 4]), (false, vec![false, false, false, true]));
-    assert_eq!(survey(&[4, 2, 1]), (false, vec![false; 3]));
-    assert!(survey(&[]).0, "the third has not answered");
+    assert_eq!(poll(&[1, 2, 3, 4]), (false, vec![false, false, false, true]));
+    assert_eq!(poll(&[4, 2, 1]), (false, vec![false; 3]));
+    assert!(poll(&[]).0, "the third has not answered");
 }
 
 #[test]
@@ -736,16 +720,16 @@ fn large_replicas_follow_each_other_without_a_pause() {
     let mut world = World::new(4, 32);
     world.shards.iter_mut().for_each(|view| view.fields = 100_000);
     world.pass(1);
-    world.begin(Task::Drain(NodeId(1)));
+    world.begin(Task::Drain(N1));
     world.pass(8);
     assert_eq!(world.held(1), 0, "four at a time, and three steps of a quarter of a second for each");
 }
 
 #[test]
-fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
+fn polls_do_not_wait_for_a_probe_round_while_steps_make_progress() {
     let mut world = World::new(4, 8);
     assert_eq!(world.controller.next_poll(), None, "nothing is under way");
-    world.begin(Task::Drain(NodeId(1)));
+    world.begin(Task::Drain(N1));
     world.pass(1);
     let soon = Some(world.now.plus(MIN_POLL_GAP));
     assert_eq!(world.controller.next_poll(), soon);
@@ -753,7 +737,7 @@ fn while_one_step_leads_to_the_next_nobody_waits_for_a_heartbeat() {
     assert_eq!(world.controller.next_poll(), None, "the next step would not know of that order");
     world.controller.note_ordered();
     assert_eq!(world.controller.next_poll(), soon);
-    world.controller.begin_poll(world.now, [NodeId(2)].into_iter());
+    world.controller.begin_poll(world.now, [N2].into_iter());
     assert!(
         world.controller.next_poll().is_none() && !world.controller.is_poll_due(world.now, true),
         "it is about to answer"

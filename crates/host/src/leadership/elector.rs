@@ -47,7 +47,7 @@ impl<'a> Elector<'a> {
         let (cluster, Some(replica)) = (self.cluster, self.replicas.get(shard)) else { return };
         let configuration = replica.paxos().configuration();
         let counts = || {
-            cluster.incarnations().is_genuine(configuration, sender.node, sender.incarnation)
+            cluster.incarnations().may_vote(configuration, sender.node, sender.incarnation)
                 && cluster.takes_part(replica)
                 && cluster.rollback().may_vote()
                 && cluster.rollback().is_boot_stored(sender.node)
@@ -56,7 +56,7 @@ impl<'a> Elector<'a> {
         if number == configuration.number && !is_catch_up(&message) && !counts() {
             return;
         }
-        self.state.led.pledge(shard, sender.node, sender.epoch, &message);
+        self.state.led.note_ack(shard, sender.node, sender.epoch, &message);
         let mut peers = PeerLiveness { now: self.now, detector: cluster.detector(), grants: &mut self.state.grants };
         if let Some(replica) = self.replicas.touch(shard) {
             replica.handle_peer(sender.node, number, message, &mut peers);
@@ -102,7 +102,7 @@ impl<'a> Elector<'a> {
     /// The obstacle is gone that made the campaigns of `shard` fail.
     pub fn reset_backoff(&mut self, shard: ShardId) {
         let rank = self.rank(shard);
-        self.state.timers.forgive(self.now, shard, rank);
+        self.state.timers.reset_backoff(self.now, shard, rank);
     }
 
     /// Campaigns in the shards whose timers are due. Without a reachable quorum, or a disk that `is_writable`, a campaign would only

@@ -32,12 +32,12 @@ impl Leadership {
 
     /// `from` answers a probe that was sent at `sent`.
     pub fn handle_probe_answer(&mut self, from: NodeId, sent: Mono, answer: &Heard, replicas: &mut Replicas) {
-        if self.grants.got(from, (answer.epoch, Micros(answer.length)), sent) {
+        if self.grants.receive(from, (answer.epoch, Micros(answer.length)), sent) {
             // Acknowledgements under the earlier epoch are void, so the leaders here must ask for new ones.
             replicas.wake(self.leads().iter().copied());
         }
         self.freshness.learn(from, sent, &answer.cover, |shard| replicas.applied(shard));
-        self.led.was_heard(from, answer.seq);
+        self.led.releases.confirm(from, answer.seq);
     }
 
     /// Sends probe `seq` to every node, this one included.
@@ -56,7 +56,7 @@ impl Leadership {
     }
 
     fn probe(&mut self, now: Now, node: NodeId, seq: u64, cluster: &mut Cluster, outbox: &mut Outbox) {
-        let (released, known) = (self.led.releases_for(node, seq), self.freshness.known(node));
+        let (released, known) = (self.led.releases.for_probe(node, seq), self.freshness.known(node));
         let you = cluster.incarnations().first_seen().get(&node).copied();
         outbox.send(node, PeerMessage::Probe(Probe { seq, word: cluster.heartbeat_header(now), known, released, you }));
     }

@@ -52,7 +52,7 @@ impl Leadership {
         let mut grants =
             LeaseGrants::new(config.boot, config.lease_grant, config.clock_drift_ppm, now.plus(config.quarantine));
         if !config.leases {
-            grants.rely_on_none();
+            grants.disable_leases();
         }
         Self {
             election_timeout: config.election_timeout,
@@ -94,7 +94,7 @@ impl Leadership {
 
     /// The reachable voters that do not count towards the lease of `replica`; none if it does not lead.
     pub fn missing_acks(&self, now: Mono, shard: ShardId, replica: &Replica, cluster: &Cluster) -> Vec<NodeId> {
-        self.led.unpledged(now, (shard, replica), cluster.detector(), &self.grants)
+        self.led.missing_acks(now, (shard, replica), cluster.detector(), &self.grants)
     }
 
     /// This machine's clocks have diverged, so leaders ask a quorum until they get new grants.
@@ -120,12 +120,12 @@ impl Leadership {
 
     /// This node has a new replica, whose watermark it has ignored so far.
     pub fn note_new_replica(&mut self) {
-        self.freshness.ask_anew();
+        self.freshness.request_all();
     }
 
     /// The replica of `shard` is gone.
     pub fn forget(&mut self, shard: ShardId) {
-        self.timers.found(shard);
+        self.timers.cancel(shard);
         self.led.forget(shard);
         self.freshness.drop(shard);
     }

@@ -1,7 +1,7 @@
-//! Which shards this node covers. It covers a shard while it leads it under a lease, and then tells up to which slot everything is chosen.
-//! This is the leader's half of [`crate::leadership::freshness`].
+//! The commit watermarks that this node publishes: for each shard that it leads under a lease, the slot up to which the log is chosen.
+//! Peers get versioned deltas, and derive staleness bounds from them ([`super::freshness`]).
 //!
-//! Invariant: a shard is covered only under a lease that was found valid in the same turn.
+//! Invariant: a watermark is published only under a lease that was found valid in the same turn.
 
 use crate::clock::Mono;
 use paxos::{NodeId, Slot};
@@ -9,58 +9,47 @@ use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::peer::Cover;
 
-/// See the module.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Watermarks {
     first: u64,
     version: u64,
     shards: BTreeMap<ShardId, (u64, Option<Slot>)>,
     by_version: BTreeMap<u64, ShardId>,
-    /// The nodes that have been told of a shard, and so must hear when it is no longer covered.
-    told: BTreeSet<(ShardId, NodeId)>,
+    /// The nodes that were sent a shard's watermark, and so must learn of its withdrawal.
+    sent_to: BTreeSet<(ShardId, NodeId)>,
     /// Until this moment every shard led here has a lease, unless its replica is stepped.
-    sure_until: Mono,
+    leased_until: Mono,
     /// Replicas stepped since the leases were last checked.
     stepped: BTreeSet<ShardId>,
 }
 
 impl Watermarks {
-    /// Nothing is covered yet. `boot` is the number of this node's start.
     pub fn new(boot: u64) -> Self {
         let first = boot << 32;
-        Self {
-            first,
-            version: first,
-            shards: BTreeMap::new(),
-            by_version: BTreeMap::new(),
-            told: BTreeSet::new(),
-            sure_until: Mono(0),
-            stepped: BTreeSet::new(),
-        }
+        Self { first, version: first, ..Self::default() }
     }
 
-    /// `shard` has been stepped: its lease, and how far it is chosen, may have changed.
+    /// The lease and the watermark of `shard` may have changed.
     pub fn note_step(&mut self, shard: ShardId) {
         self.stepped.insert(shard);
     }
 
     /// All leases must be checked again.
     pub fn distrust(&mut self) {
-        self.sure_until = Mono(0);
+        self.leased_until = Mono(0);
     }
 
-    /// Updates which shards are covered. `lease` tells until when this node may answer for a shard alone, and up to which slot the shard
-    /// is chosen. A lease lasts at least as long as it did when last checked, unless its replica has been stepped since; so while every
-    /// shard led here had a lease, only the stepped ones are checked. (Probes are answered many times a second, and a node may lead
-    /// thousands of shards.)
+    /// Updates the watermarks. `lease` gives the end of a shard's lease and its chosen slot. Only a step shortens a lease, so while all
+    /// leases are known to last, only stepped shards are checked: probes are answered many times a second, and a node may lead thousands of
+    /// shards.
     pub fn refresh(
         &mut self,
         now: Mono,
         leads: &BTreeSet<ShardId>,
         lease: impl Fn(ShardId) -> Option<(Mono, Option<Slot>)>,
     ) {
-        let (stepped, before) = (std::mem::take(&mut self.stepped), self.sure_until);
-        let mut look = |shard: ShardId| {
+        let (stepped, before) = (std::mem::take(&mut self.stepped), self.leased_until);
+        let mut check = |shard: ShardId| {
             let lease = lease(shard).filter(|(until, _)| now < *until);
             self.set(shard, lease.and_then(|(_, chosen)| chosen));
             lease.map_or(Mono(0), |(until, _)| until)
@@ -69,57 +58,55 @@ impl Watermarks {
         if now < before {
             until = before;
             for shard in stepped {
-                let lasts = look(shard);
+                let lasts = check(shard);
                 if leads.contains(&shard) {
                     until = until.min(lasts);
                 }
             }
         } else {
             for &shard in leads {
-                until = until.min(look(shard));
+                until = until.min(check(shard));
             }
             let others: Vec<ShardId> = self.shards.keys().copied().filter(|shard| !leads.contains(shard)).collect();
             for shard in others {
                 self.set(shard, None);
             }
         }
-        self.sure_until = until;
+        self.leased_until = until;
     }
 
-    /// `shard` is covered up to this slot, or not at all.
-    pub fn set(&mut self, shard: ShardId, covered: Option<Slot>) {
-        match self.shards.get(&shard) {
-            Some(&(_, before)) if before == covered => return,
-            None if covered.is_none() => return,
-            Some(&(version, _)) => _ = self.by_version.remove(&version),
-            None => {}
+    /// Publishes the watermark of `shard`, or withdraws it.
+    pub fn set(&mut self, shard: ShardId, watermark: Option<Slot>) {
+        if self.shards.get(&shard).and_then(|&(_, before)| before) != watermark {
+            self.publish(shard, watermark);
         }
+    }
+
+    /// Publishes the watermark of `shard` again, for nodes that have become members since.
+    pub fn renew(&mut self, shard: ShardId) {
+        if let Some(&(_, watermark)) = self.shards.get(&shard) {
+            self.publish(shard, watermark);
+        }
+    }
+
+    fn publish(&mut self, shard: ShardId, watermark: Option<Slot>) {
         self.version += 1;
-        self.shards.insert(shard, (self.version, covered));
+        if let Some((replaced, _)) = self.shards.insert(shard, (self.version, watermark)) {
+            self.by_version.remove(&replaced);
+        }
         self.by_version.insert(self.version, shard);
     }
 
-    /// Marks `shard` as changed, since a node that was not told of it so far may begin to follow it.
-    pub fn renew(&mut self, shard: ShardId) {
-        if let Some(&(version, covered)) = self.shards.get(&shard) {
-            self.by_version.remove(&version);
-            self.version += 1;
-            self.shards.insert(shard, (self.version, covered));
-            self.by_version.insert(self.version, shard);
-        }
-    }
-
-    /// What has changed for `node`, which knows everything up to version `known`, in the shards in which it takes part. A shard in which
-    /// it no longer takes part is reported as not covered.
-    pub fn since(&mut self, node: NodeId, known: u64, takes_part: impl Fn(ShardId) -> bool) -> Cover {
-        // `node` must forget what it knows from an earlier start of this one.
+    /// The changes after version `known` in the shards of which `node` is a member. Those of shards that it has left are withdrawn.
+    pub fn since(&mut self, node: NodeId, known: u64, is_member: impl Fn(ShardId) -> bool) -> Cover {
+        // A version of an earlier boot gets a full update.
         let since = if known < self.first || known > self.version { 0 } else { known };
         let mut changed = Vec::new();
         for &shard in self.by_version.range(since + 1..).map(|(_, shard)| shard) {
-            if takes_part(shard) {
-                self.told.insert((shard, node));
+            if is_member(shard) {
+                self.sent_to.insert((shard, node));
                 changed.push((shard, self.shards[&shard].1));
-            } else if self.told.contains(&(shard, node)) {
+            } else if self.sent_to.contains(&(shard, node)) {
                 changed.push((shard, None));
             }
         }
@@ -136,15 +123,15 @@ mod tests {
     const B: ShardId = ShardId(2);
 
     #[test]
-    fn repeated_covers_and_shards_that_were_never_covered_are_no_news() {
-        let mut covers = Watermarks::new(1);
-        covers.set(B, None);
-        assert_eq!(covers.shards.len(), 0);
-        covers.set(A, Some(Slot(5)));
-        let known = covers.since(N2, 0, |_| true).version;
-        covers.set(A, Some(Slot(5)));
-        covers.set(B, None);
-        let cover = covers.since(N2, known, |_| true);
-        assert_eq!((cover.version, cover.changed), (known, vec![]));
+    fn an_unchanged_watermark_makes_no_new_version() {
+        let mut published = Watermarks::new(1);
+        published.set(B, None);
+        assert_eq!(published.shards.len(), 0);
+        published.set(A, Some(Slot(5)));
+        let known = published.since(N2, 0, |_| true).version;
+        published.set(A, Some(Slot(5)));
+        published.set(B, None);
+        let delta = published.since(N2, known, |_| true);
+        assert_eq!((delta.version, delta.changed), (known, vec![]));
     }
 }

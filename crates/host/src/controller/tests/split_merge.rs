@@ -9,62 +9,62 @@ impl World {
 
     /// Splits a shard as its leader would.
     pub(super) fn split(&mut self, shard: ShardId, at: Bucket) {
-        let whole = self.at(shard);
-        let mut half = self.shards[whole].clone();
-        half.shard = ShardId::split_off(at, 0);
-        half.buckets.0 = at;
-        self.shards[whole].buckets.1 = Bucket(at.0 - 1);
-        self.shards.push(half);
+        let parent = self.at(shard);
+        let mut child = self.shards[parent].clone();
+        child.shard = ShardId::split_off(at, 0);
+        child.buckets.0 = at;
+        self.shards[parent].buckets.1 = Bucket(at.0 - 1);
+        self.shards.push(child);
     }
 
-    /// Makes a frozen shard a part of the one before it, as their voters would.
+    /// Merges a frozen shard into its left neighbour, as their voters would.
     pub(super) fn merge(&mut self, shard: ShardId) {
-        let half = self.at(shard);
-        let half = self.shards.remove(half);
-        let whole = self.shards.iter_mut().find(|view| view.buckets.1.0 + 1 == half.buckets.0.0).unwrap();
+        let child = self.at(shard);
+        let child = self.shards.remove(child);
+        let parent = self.shards.iter_mut().find(|view| view.buckets.1.0 + 1 == child.buckets.0.0).unwrap();
         let sorted = |view: &ShardView| view.voters.iter().copied().collect::<BTreeSet<NodeId>>();
-        assert_eq!(sorted(whole), sorted(&half), "only shards with the same voters can merge");
-        whole.buckets.1 = half.buckets.1;
-        whole.ended.push(shard);
+        assert_eq!(sorted(parent), sorted(&child), "only shards with the same voters can merge");
+        parent.buckets.1 = child.buckets.1;
+        parent.ended.push(shard);
     }
 }
 
-#[test]
-fn a_shard_is_split_once_and_merged_after_it_has_the_voters_of_the_one_before_it() {
-    let mut world = World::new(5, 4);
-    let at = Bucket(0x6000);
+/// Five nodes and four shards, of which shard 2 is then split. Returns the child shard too.
+fn after_a_split() -> (World, ShardId) {
+    let (mut world, at) = (World::new(5, 4), Bucket(0x6000));
     let job = world.begin(Task::Split { shard: ShardId(2), at });
     world.pass(3);
     assert_eq!(world.job(job).state, JobState::Done);
     assert_eq!(world.changes, [(ShardId(2), ShardChange::Split(at))]);
-    let half = ShardId::split_off(at, 0);
-    let there = world.at(half);
+    (world, ShardId::split_off(at, 0))
+}
+
+#[test]
+fn a_child_shard_merges_once_it_has_its_left_neighbours_voters() {
+    let (mut world, child) = after_a_split();
+    let there = world.at(child);
     world.shards[there].voters = [3, 4, 5].map(NodeId).to_vec();
     world.shards[there].leader = NodeId(4);
-    let job = world.begin(Task::Merge(half));
+    let job = world.begin(Task::Merge(child));
     world.pass(5);
     assert_eq!((world.job(job).state, world.shards.len()), (JobState::Done, 4));
     assert_eq!(world.changes.iter().filter(|(_, change)| *change == ShardChange::Freeze).count(), 1);
 }
 
 #[test]
-fn a_shard_freezes_only_after_a_replica_that_is_on_its_way_has_arrived() {
-    let mut world = World::new(5, 4);
-    let at = Bucket(0x6000);
-    world.begin(Task::Split { shard: ShardId(2), at });
-    world.pass(3);
-    let half = ShardId::split_off(at, 0);
-    world.order(Order::Moves(vec![Move { shard: ShardId(2), from: NodeId(1), to: NodeId(5), reason: Reason::Asked }]));
-    let job = world.begin(Task::Merge(half));
+fn a_shard_freezes_only_after_moves_have_finished() {
+    let (mut world, child) = after_a_split();
+    world.order(Order::Moves(vec![Move { shard: ShardId(2), from: N1, to: NodeId(5), reason: Reason::Asked }]));
+    let job = world.begin(Task::Merge(child));
     world.pass(5);
     assert_eq!(world.job(job).state, JobState::Done);
-    let whole = &world.shards[world.at(ShardId(2))];
-    assert!(whole.voters.contains(&NodeId(5)) && whole.buckets.1 == Bucket(0x7fff));
+    let parent = &world.shards[world.at(ShardId(2))];
+    assert!(parent.voters.contains(&NodeId(5)) && parent.buckets.1 == Bucket(0x7fff));
 }
 
 /// A shard without a leader may have replicas there, and a split makes up for it in the number of shards.
 #[test]
-fn a_node_is_not_let_go_while_a_shard_is_missing() {
+fn a_removal_does_not_end_while_a_shard_is_missing() {
     let mut world = World::new(4, 4);
     let missing = world.shards.pop().unwrap();
     world.split(ShardId(2), Bucket(0x6000));
@@ -80,22 +80,19 @@ fn a_node_is_not_let_go_while_a_shard_is_missing() {
 
 #[test]
 fn a_merge_waits_until_a_lost_voter_is_replaced() {
-    let mut world = World::new(5, 4);
-    let at = Bucket(0x6000);
-    world.begin(Task::Split { shard: ShardId(2), at });
-    world.pass(3);
-    let (whole, half) = (world.at(ShardId(2)), world.at(ShardId::split_off(at, 0)));
-    (world.shards[whole].voters, world.shards[whole].leader) = ([1, 2, 3].map(NodeId).to_vec(), NodeId(1));
-    (world.shards[half].voters, world.shards[half].leader) = ([1, 2, 4].map(NodeId).to_vec(), NodeId(1));
+    let (mut world, child) = after_a_split();
+    let (parent, at) = (world.at(ShardId(2)), world.at(child));
+    (world.shards[parent].voters, world.shards[parent].leader) = ([1, 2, 3].map(NodeId).to_vec(), N1);
+    (world.shards[at].voters, world.shards[at].leader) = ([1, 2, 4].map(NodeId).to_vec(), N1);
     for view in &mut world.shards {
-        view.leader = if view.leader == NodeId(3) { view.voters[0] } else { view.leader };
+        view.leader = if view.leader == N3 { view.voters[0] } else { view.leader };
     }
     world.up.retain(|node| *node != 3);
     world.pass(4);
     world.changes.clear();
-    let job = world.begin(Task::Merge(ShardId::split_off(at, 0)));
+    let job = world.begin(Task::Merge(child));
     world.pass(3);
-    assert!(!world.changes.iter().any(|(_, change)| *change == ShardChange::Members(Change::Add(NodeId(3)))));
+    assert!(!world.changes.iter().any(|(_, change)| *change == ShardChange::Members(Change::Add(N3))));
     world.pass(60);
     assert_eq!(world.job(job).state, JobState::Done);
 }

@@ -42,6 +42,6 @@ fn a_new_node_adopts_the_certain_founding() {
     // The founding as a node with a new disk has it.
     let right = nodes.host(N3).founding().clone();
     let mut agreement = FoundingAgreement::new(Founding { nodes: vec![N1, N3], ..right.clone() }, false);
-    assert!(!agreement.hear(N1, right.clone(), true) && agreement.mismatch().is_none());
-    assert_eq!(agreement.take_kept(), Some(right));
+    assert!(!agreement.compare(N1, right.clone(), true) && agreement.mismatch().is_none());
+    assert_eq!(agreement.take_unstored(), Some(right));
 }
