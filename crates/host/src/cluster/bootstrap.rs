@@ -22,8 +22,8 @@ impl Cluster {
         (!self.incarnations.may_found() || self.suspects_earlier_world()) && !self.is_founded()
     }
 
-    /// Whether there are signs of an earlier founding in which no founder confirms this disk. All nodes that this one has met may then
-    /// have been emptied.
+    /// Whether there are signs of an earlier founding, and no founder confirms this disk. All nodes that this one knows may then have been
+    /// wiped.
     fn suspects_earlier_world(&self) -> bool {
         let introduction = |node: &NodeId| self.vetting.accepted(*node).and_then(|(.., introduction)| introduction);
         let has_signs = self.vetting.world().is_some()
@@ -38,7 +38,7 @@ impl Cluster {
         self.peers.iter().copied().find(|node| is_founding && self.policy_files.has_other_rules(*node))
     }
 
-    /// The nodes that must still meet this one before it is founded.
+    /// The nodes that have yet to confirm this node's incarnation and founding.
     pub fn awaited_founders(&self) -> Vec<NodeId> {
         let has_met = |node: &NodeId| self.incarnations.know_each_other(*node) && self.agrees(*node);
         self.peers.iter().copied().filter(|node| !self.is_founded() && !has_met(node)).collect()

@@ -111,15 +111,10 @@ impl FailureDetector {
         Some(self.next_seq(now))
     }
 
-    /// The number of an extra probe to send to `node`, unless it was probed a moment ago.
-    pub fn extra_probe(&mut self, now: Mono, node: NodeId) -> Option<u64> {
-        let probed = self.peers.get(&node)?.probed;
-        if probed.is_some_and(|at| now.since(at) < MIN_PROBE_GAP) { None } else { self.urgent_probe(now, node) }
-    }
-
-    /// The number of an extra probe to send to `node`, however recent the last one is.
-    pub fn urgent_probe(&mut self, now: Mono, node: NodeId) -> Option<u64> {
-        self.peers.get_mut(&node)?.probed = Some(now);
+    /// The number of an extra probe of `node`. Unless it `is_urgent`, there is none right after another probe.
+    pub fn extra_probe(&mut self, now: Mono, node: NodeId, is_urgent: bool) -> Option<u64> {
+        let may_probe = |peer: &&mut Peer| is_urgent || peer.probed.is_none_or(|at| now.since(at) >= MIN_PROBE_GAP);
+        self.peers.get_mut(&node).filter(may_probe)?.probed = Some(now);
         Some(self.next_seq(now))
     }
 
@@ -142,12 +137,8 @@ impl FailureDetector {
     /// The header of this node's next probe or answer.
     pub fn next_header(&mut self, now: Now) -> Word {
         self.headers_sent += 1;
-        Word {
-            number: self.headers_sent,
-            wall: now.wall,
-            boot: self.boot,
-            hears: self.reachable.iter().copied().collect(),
-        }
+        let hears = self.reachable.iter().copied().collect();
+        Word { number: self.headers_sent, wall: now.wall, boot: self.boot, hears }
     }
 
     /// Updates the set of reachable peers.
@@ -178,10 +169,8 @@ impl FailureDetector {
             return quorum.accept_quorum_where(|voter| self.is_reachable(now, voter))
                 && quorum.prepare_quorum_where(|voter| self.is_reachable(now, voter));
         }
-        self.is_reachable(now, node)
-            && self.peers.get(&node).is_some_and(|peer| {
-                quorum.accept_quorum_where(|voter| voter == node || peer.reachable.contains(&voter))
-            })
+        let leads = |peer: &Peer| quorum.accept_quorum_where(|voter| voter == node || peer.reachable.contains(&voter));
+        self.is_reachable(now, node) && self.peers.get(&node).is_some_and(leads)
     }
 
     /// Whether `node` could be elected with `quorum`, by what is known here.
@@ -297,6 +286,10 @@ mod tests {
         Now { mono: Mono(micros), wall: Millis(wall) }
     }
 
+    fn header(boot: u64, number: u64, reachable: &[NodeId]) -> Word {
+        Word { number, wall: Millis(0), boot, hears: reachable.to_vec() }
+    }
+
     fn quorum() -> QuorumSystem {
         QuorumSystem::majority((1..=3).map(NodeId)).unwrap()
     }
@@ -345,32 +338,29 @@ mod tests {
         assert!(one.healthy(Mono(0), N2, &quorum()), "n2 reaches n1: two of three");
         assert!(!one.healthy(Mono(0), N3, &quorum()), "n3 never answered");
         // Now n2 reports that it reaches no node.
-        let isolated = Word { number: 99, wall: Millis(0), boot: 1, hears: vec![] };
-        assert!(one.handle_header(Mono(1), N2, &isolated).view);
+        assert!(one.handle_header(Mono(1), N2, &header(1, 99, &[])).view);
         assert!(!one.healthy(Mono(1), N2, &quorum()));
     }
 
     #[test]
     fn a_new_boot_is_a_restart_and_late_headers_of_the_old_boot_are_ignored() {
         let mut one = detector(1, 1);
-        let header = |boot, number| Word { number, wall: Millis(0), boot, hears: vec![N1] };
-        assert_eq!(one.handle_header(Mono(0), N2, &header(3, 50)).restarted, []);
-        assert_eq!(one.handle_header(Mono(0), N2, &header(4, 1)).restarted, [N2]);
-        assert_eq!(one.handle_header(Mono(0), N2, &header(3, 51)), Changes::default());
+        assert_eq!(one.handle_header(Mono(0), N2, &header(3, 50, &[N1])).restarted, []);
+        assert_eq!(one.handle_header(Mono(0), N2, &header(4, 1, &[N1])).restarted, [N2]);
+        assert_eq!(one.handle_header(Mono(0), N2, &header(3, 51, &[N1])), Changes::default());
         // Nor does a late answer from before the restart count.
         let seq = one.poll_probe(Mono(0)).expect("a probe is due");
-        assert_eq!(one.handle_reply(Mono(1), N2, seq, &header(3, 52)).0, None);
-        assert_eq!(one.handle_reply(Mono(1), N2, seq, &header(4, 2)).0, Some(Mono(0)));
+        assert_eq!(one.handle_reply(Mono(1), N2, seq, &header(3, 52, &[N1])).0, None);
+        assert_eq!(one.handle_reply(Mono(1), N2, seq, &header(4, 2, &[N1])).0, Some(Mono(0)));
     }
 
     #[test]
     fn a_new_incarnation_is_a_restart_despite_the_same_boot_number() {
         let mut one = detector(1, 1);
-        let header = |number| Word { number, wall: Millis(0), boot: 1, hears: vec![N1] };
         assert_eq!(one.note_incarnation(N2, Incarnation(7)), Changes::default());
-        assert!(one.handle_header(Mono(0), N2, &header(50)).view);
+        assert!(one.handle_header(Mono(0), N2, &header(1, 50, &[N1])).view);
         assert_eq!(one.note_incarnation(N2, Incarnation(8)).restarted, [N2]);
-        assert!(one.handle_header(Mono(0), N2, &header(1)).view, "its first header counts");
+        assert!(one.handle_header(Mono(0), N2, &header(1, 1, &[N1])).view, "its first header counts");
         assert_eq!(one.note_incarnation(N2, Incarnation(8)), Changes::default());
     }
 
@@ -385,10 +375,10 @@ mod tests {
     #[test]
     fn extra_probes_are_rate_limited() {
         let mut one = detector(1, 1);
-        let first = one.extra_probe(Mono(0), N2).expect("it was never probed");
-        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0 - 1), N2), None);
-        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0), N2), Some(first + 1));
-        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0), NodeId(9)), None, "an unknown node");
+        let first = one.extra_probe(Mono(0), N2, false).expect("it was never probed");
+        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0 - 1), N2, false), None);
+        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0), N2, false), Some(first + 1));
+        assert_eq!(one.extra_probe(Mono(MIN_PROBE_GAP.0), NodeId(9), false), None, "an unknown node");
     }
 
     #[test]
@@ -471,17 +461,13 @@ mod tests {
     #[test]
     fn only_a_newer_and_different_header_changes_the_view() {
         let mut one = detector(1, 1);
-        let header = |boot, number, hears: &[u32]| {
-            let hears = hears.iter().copied().map(NodeId).collect();
-            Word { number, wall: Millis(0), boot, hears }
-        };
-        assert!(one.handle_header(Mono(0), N2, &header(1, 5, &[3])).view);
-        assert!(!one.handle_header(Mono(0), N2, &header(1, 6, &[3])).view, "the same content");
+        assert!(one.handle_header(Mono(0), N2, &header(1, 5, &[N3])).view);
+        assert!(!one.handle_header(Mono(0), N2, &header(1, 6, &[N3])).view, "the same content");
         assert!(!one.handle_header(Mono(0), N2, &header(1, 5, &[])).view, "late");
         assert!(one.handle_header(Mono(0), N2, &header(1, 6, &[])).view, "an equal number is not late");
         let restart = one.handle_header(Mono(0), N2, &header(2, 1, &[]));
         assert_eq!((restart.view, restart.restarted), (true, vec![N2]));
-        assert_eq!(one.handle_header(Mono(0), NodeId(9), &header(1, 1, &[3])), Changes::default(), "an unknown node");
+        assert_eq!(one.handle_header(Mono(0), NodeId(9), &header(1, 1, &[N3])), Changes::default(), "an unknown node");
     }
 
     #[test]

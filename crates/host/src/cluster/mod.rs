@@ -88,7 +88,7 @@ impl Cluster {
         let this_boot = Start { boot, name: random_seed, reached: 0 };
         // The data takes precedence over the mark, since the data may be a copy from before the world had an id.
         let world = config.roster.record.world.or(config.former_world.filter(|_| !config.is_founding_final));
-        let about = &config.report;
+        let (about, timing) = (&config.report, (config.probe_interval, election_timeout));
         let mut cluster = Self {
             me,
             boot,
@@ -98,14 +98,7 @@ impl Cluster {
             // The disk does not store the roster's rules. A lower version makes the controller send the roster again.
             roster: Roster { version: config.roster.version.saturating_sub(1), ..config.roster.clone() },
             is_roster_new: false,
-            detector: FailureDetector::new(
-                me,
-                boot,
-                peers.clone(),
-                (config.probe_interval, election_timeout),
-                first_probe,
-                now,
-            ),
+            detector: FailureDetector::new(me, boot, peers.clone(), timing, first_probe, now),
             peers,
             vetting: Vetting::new(world, now),
             incarnations: Incarnations::new(
@@ -223,12 +216,9 @@ impl Cluster {
     /// Emits what must be stored or reported.
     pub fn finish_turn(&mut self, outbox: &mut Outbox) {
         outbox.emit_all(self.agreement.take_unstored().map(Effect::StoreFounding));
-        outbox.emit_all(
-            self.incarnations.take_unstored().into_iter().map(|(node, met)| Effect::StoreIncarnation(node, met)),
-        );
-        outbox.emit_all(
-            self.checksums.take_unreported().into_iter().map(|(shard, slot, node)| Effect::Diverged(shard, slot, node)),
-        );
+        let (incarnations, mismatches) = (self.incarnations.take_unstored(), self.checksums.take_unreported());
+        outbox.emit_all(incarnations.into_iter().map(|(node, first)| Effect::StoreIncarnation(node, first)));
+        outbox.emit_all(mismatches.into_iter().map(|(shard, slot, node)| Effect::Diverged(shard, slot, node)));
         outbox.emit_all(self.rollback.take_unstored().map(Effect::StoreBoots));
         outbox.emit_all(self.rollback.take_trusted().then_some(Effect::TrustDisk));
         outbox.emit_all(self.upgrade.take_unstored().map(Effect::StoreLevels));
@@ -274,7 +264,7 @@ impl Cluster {
 
     /// The number of an extra probe of `node`. Unless it `is_urgent`, there is none right after another probe.
     pub fn extra_probe(&mut self, now: Mono, node: NodeId, is_urgent: bool) -> Option<u64> {
-        if is_urgent { self.detector.urgent_probe(now, node) } else { self.detector.extra_probe(now, node) }
+        self.detector.extra_probe(now, node, is_urgent)
     }
 
     /// The header of the next probe or answer.

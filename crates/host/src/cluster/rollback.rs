@@ -206,14 +206,9 @@ impl RollbackDetector {
 
     /// Why this node does not vote, if it does not.
     pub fn doubt(&self) -> Option<DiskDoubt> {
-        if self.may_vote {
-            return None;
-        }
-        let conflicts = self.conflicts.first_key_value();
-        Some(conflicts.map_or_else(
-            || DiskDoubt::Unconfirmed(self.awaited.iter().copied().collect()),
-            |(&by, &boot)| DiskDoubt::RolledBack { by, boot },
-        ))
+        let rolled_back = self.conflicts.first_key_value().map(|(&by, &boot)| DiskDoubt::RolledBack { by, boot });
+        (!self.may_vote)
+            .then(|| rolled_back.unwrap_or_else(|| DiskDoubt::Unconfirmed(self.awaited.iter().copied().collect())))
     }
 
     /// Returns, once, a peer that proves the rollback, if the disk must be discarded: it has not voted in this boot, and no quorum needs

@@ -115,10 +115,8 @@ impl Cluster {
         }
         if self.upgrade.own_reads() >= FeatureLevel::THIRD {
             for &peer in &self.peers {
-                outbox.send(
-                    peer,
-                    PeerMessage::Health(Box::new(self.health.report(peer, is_writable, self.is_founded()))),
-                );
+                let report = self.health.report(peer, is_writable, self.is_founded());
+                outbox.send(peer, PeerMessage::Health(Box::new(report)));
             }
         }
     }

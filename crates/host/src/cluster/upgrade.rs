@@ -62,10 +62,7 @@ pub(crate) struct Upgrade {
 impl Upgrade {
     pub fn new(me: NodeId, nodes: impl IntoIterator<Item = NodeId>, config: &UpgradeConfig) -> Self {
         let UpgradeConfig { program, reads, data, oldest, hold, finalize_after } = config.clone();
-        assert!(
-            data <= reads,
-            "data of level {data} is opened only by programs that read it, not by one that reads {reads}"
-        );
+        assert!(data <= reads, "a program that reads level {reads} has opened data of level {data}");
         let stored = StoredLevels { data, oldest, hold };
         let mut upgrade = Self {
             me,
@@ -232,10 +229,7 @@ impl Upgrade {
 
     /// Takes the levels to store, if they have changed.
     pub fn take_unstored(&mut self) -> Option<StoredLevels> {
-        (self.wanted != self.requested).then(|| {
-            self.requested = self.wanted;
-            self.wanted
-        })
+        (std::mem::replace(&mut self.requested, self.wanted) != self.wanted).then_some(self.wanted)
     }
 
     pub fn note_stored(&mut self, stored: StoredLevels) {

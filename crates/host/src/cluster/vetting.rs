@@ -154,9 +154,9 @@ impl Vetting {
         }
         let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || first_seen.contains_key(&node);
         let Some((since, _, intro)) = intro.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
-        // `admin adopt` overrules what members remember. It does not make a stray a member.
-        let remembers_more = intro.lives.contradicts(disk, &Past::new(history.starts().to_vec(), 0)).is_some();
-        if remembers_more || intro.listed && self.strays.contains(&node) {
+        // `admin adopt` overrules the boots that members know. It does not make a stray a member.
+        let knows_unknown_boot = intro.lives.contradicts(disk, &Past::new(history.starts().to_vec(), 0)).is_some();
+        if knows_unknown_boot || intro.listed && self.strays.contains(&node) {
             return Verdict::Refused(PeerRefusal::Stray);
         }
         // A node that joined while this one was down is in the controller's roster. Without a controller it is accepted, since all nodes

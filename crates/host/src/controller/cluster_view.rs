@@ -107,12 +107,10 @@ impl ClusterView<'_> {
             let (old, new) = (view.voters.contains(&from), view.voters.contains(&to));
             // The drain was cancelled.
             let is_needless = reason == Reason::Drained && !self.must_be_empty(from) && !self.is_lost(from);
+            let needs_replacing =
+                |&voter: &NodeId| voter != from && self.is_lost(voter) && !self.is_paused(voter, Reason::Lost);
             // The move is paused, and blocks the replacement of a lost voter.
-            let is_in_the_way = self.is_paused(from, reason)
-                && view
-                    .voters
-                    .iter()
-                    .any(|voter| *voter != from && self.is_lost(*voter) && !self.is_paused(*voter, Reason::Lost));
+            let is_in_the_way = self.is_paused(from, reason) && view.voters.iter().any(needs_replacing);
             // If an operator has promoted `to` meanwhile, the shard keeps both voters when the move was optional. It also keeps both when
             // only two of three would remain, which tolerate no failure; another node may then replace `from`.
             let is_optional = matches!(reason, Reason::Uneven | Reason::Home | Reason::Crowded) || is_needless;
@@ -347,11 +345,8 @@ impl ClusterView<'_> {
                 if left < needed {
                     let others =
                         if left == 1 { "1 other node is".to_owned() } else { format!("{left} other nodes are") };
-                    let instead = if matches!(task, Task::Drain(_)) && needed > 1 {
-                        ", or drain only the leaders (`--leaders`)"
-                    } else {
-                        ""
-                    };
+                    let has_alternative = matches!(task, Task::Drain(_)) && needed > 1;
+                    let instead = if has_alternative { ", or drain only the leaders (`--leaders`)" } else { "" };
                     let voters = if needed == 1 { "voter" } else { "voters" };
                     return Err(format!(
                         "{others} up and in service, and a shard has {needed} {voters}: add a node first{instead}"

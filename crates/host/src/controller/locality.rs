@@ -174,11 +174,8 @@ impl Locality {
             let voters: Vec<&str> = view.voters.iter().filter_map(|node| regions.get(node).copied()).collect();
             let present = homes.get(shard).map(|home| home.region.as_str()).filter(|home| open.contains(home));
             let present = present.or_else(|| regions.get(&view.leader).copied())?;
-            Some((
-                *shard,
-                better(&players, (&voters, view.waits_for()), present, &open, &self.distances)?,
-                Chosen::Players,
-            ))
+            let home = better(&players, (&voters, view.waits_for()), present, &open, &self.distances)?;
+            Some((*shard, home, Chosen::Players))
         });
         by_policy.chain(followed).take(MAX_CHANGES_PER_PLAN).collect()
     }
@@ -370,15 +367,14 @@ impl ClusterView<'_> {
     pub(super) fn regions(&self, ages: impl Fn(&str) -> Vec<(String, u64)>) -> Vec<RegionReport> {
         let names: BTreeSet<&str> = self.nodes.iter().map(|view| view.region.as_str()).collect();
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
+        let homes = || self.homes.of.values().filter_map(|homes| homes.first());
         let report = |region: &str| {
             let there = self.nodes.iter().filter(|view| view.region == region);
             let nodes: Vec<NodeId> = there.map(|view| view.node).collect();
             RegionReport {
                 region: region.to_owned(),
                 leads: count(self.shards.values().filter(|view| nodes.contains(&view.leader)).count()),
-                homes: count(
-                    self.homes.of.values().filter(|homes| homes.first().is_some_and(|home| home == region)).count(),
-                ),
+                homes: count(homes().filter(|home| *home == region).count()),
                 round_trips: self.homes.distances.from(region).map(|(to, micros)| (to.to_owned(), micros)).collect(),
                 ages: ages(region),
                 nodes,

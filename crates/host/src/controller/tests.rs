@@ -51,7 +51,7 @@ impl World {
             shard: ShardId(nth),
             configuration: 0,
             leader: NodeId(nth % 3 + 1),
-            voters: [1, 2, 3].map(NodeId).to_vec(),
+            voters: vec![N1, N2, N3],
             quorum: None,
             standbys: Vec::new(),
             fields: 10,
@@ -197,25 +197,21 @@ fn apply(view: &mut ShardView, change: ShardChange) {
             return view.leader = to;
         }
         Change::Add(node) => view.standbys.push(node),
-        Change::Promote(node) => {
-            view.standbys.retain(|standby| *standby != node);
-            view.voters.push(node);
-            view.quorum = None;
-        }
-        Change::Remove(node) => {
-            view.standbys.retain(|standby| *standby != node);
-            view.voters.retain(|voter| *voter != node);
-            view.quorum = None;
-        }
+        Change::Promote(node) => change_voters(view, None, Some(node)),
+        Change::Remove(node) => change_voters(view, Some(node), None),
         Change::Replace { old, new } => {
             assert!(view.standbys.contains(&new) && view.leader != old, "{view:?}: {old} to {new}");
-            view.standbys.retain(|standby| *standby != new);
-            view.voters.retain(|voter| *voter != old);
-            view.voters.push(new);
-            view.quorum = None;
+            change_voters(view, Some(old), Some(new));
         }
     }
     view.configuration += 1;
+}
+
+fn change_voters(view: &mut ShardView, old: Option<NodeId>, new: Option<NodeId>) {
+    view.standbys.retain(|standby| Some(*standby) != new.or(old));
+    view.voters.retain(|voter| Some(*voter) != old);
+    view.voters.extend(new);
+    view.quorum = None;
 }
 
 #[test]
@@ -591,7 +587,7 @@ fn players_whose_node_is_gone_still_count_where_they_are() {
     let mut world = three_regions();
     world.up = vec![1, 2, 3, 4, 5];
     for view in &mut world.shards {
-        (view.leader, view.voters) = (N1, [1, 2, 3].map(NodeId).to_vec());
+        (view.leader, view.voters) = (N1, vec![N1, N2, N3]);
     }
     world.pass(10);
     world.writes = vec![(6, 40)];
@@ -603,7 +599,7 @@ fn players_whose_node_is_gone_still_count_where_they_are() {
 fn a_flapping_home_leads_nothing_until_it_is_stable() {
     let mut world = three_regions();
     world.up = vec![1, 2, 3];
-    world.shards[0].voters = [1, 2, 3].map(NodeId).to_vec();
+    world.shards[0].voters = vec![N1, N2, N3];
     world.shards[0].leader = N2;
     world.writes = vec![(1, 40)];
     world.pass(40);
@@ -738,9 +734,7 @@ fn polls_do_not_wait_for_a_probe_round_while_steps_make_progress() {
     world.controller.note_ordered();
     assert_eq!(world.controller.next_poll(), soon);
     world.controller.begin_poll(world.now, [N2].into_iter());
-    assert!(
-        world.controller.next_poll().is_none() && !world.controller.is_poll_due(world.now, true),
-        "it is about to answer"
-    );
+    assert_eq!(world.controller.next_poll(), None);
+    assert!(!world.controller.is_poll_due(world.now, true), "n2 is about to answer");
     assert!(world.controller.is_poll_due(world.now.plus(MIN_POLL_GAP), true));
 }

@@ -352,21 +352,15 @@ mod tests {
             assert_eq!(pair.proven(A, applied), Some(applied * 10), "there is room for {all}");
         }
         pair.publish(A, Some(all + 1), all * 10 + 10);
-        assert_eq!(
-            (pair.proven(A, 1), pair.proven(A, all), pair.proven(A, all + 1)),
-            (Some(10), Some(all * 10), Some(all * 10 + 10))
-        );
+        assert_eq!([1, all, all + 1].map(|slot| pair.proven(A, slot)), [10, all * 10, all * 10 + 10].map(Some));
         assert_eq!(pair.proven(A, all / 2 + 1), Some(all / 2 * 10), "the previous proof applies");
     }
 
     #[test]
     fn late_answers_are_ignored_and_simultaneous_ones_count() {
         let mut pair = Pair::new();
-        assert_eq!(
-            Watermarks::new(3).since(N2, 3 << 32, |_| true).since,
-            3 << 32,
-            "nothing is new since the beginning"
-        );
+        let first = 3 << 32;
+        assert_eq!(Watermarks::new(3).since(N2, first, |_| true).since, first, "the first version is a valid base");
         pair.publish(A, Some(5), 200);
         let known = pair.fresh.known(N2);
         // An earlier probe that was answered later.

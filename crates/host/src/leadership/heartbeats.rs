@@ -82,10 +82,8 @@ impl Leadership {
                 |shard| replicas.get(shard).is_none_or(|replica| replica.paxos().configuration().contains(node));
             let cover = watermarks.since(node, known, is_member);
             let (epoch, Micros(length)) = grants.give(now.mono, node);
-            outbox.send(
-                node,
-                PeerMessage::Heard(Heard { seq, word: cluster.heartbeat_header(now), epoch, length, cover }),
-            );
+            let reply = Heard { seq, word: cluster.heartbeat_header(now), epoch, length, cover };
+            outbox.send(node, PeerMessage::Heard(reply));
         }
     }
 }

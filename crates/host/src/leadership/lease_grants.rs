@@ -136,7 +136,7 @@ impl LeaseGrants {
         self.trusted_from = now;
     }
 
-    /// `node` has another disk than before, and numbers its epochs anew.
+    /// `node` has a new disk, and may reuse its epochs.
     pub fn forget(&mut self, node: NodeId) {
         self.received.remove(&node);
     }

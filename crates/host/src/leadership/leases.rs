@@ -60,13 +60,8 @@ impl Leases {
         me: NodeId,
         grants: &LeaseGrants,
     ) -> Option<Mono> {
-        let until = quorum.highest_accepted(|voter| {
-            if voter == me {
-                Slot(u64::MAX)
-            } else {
-                Slot(self.counted(shard, ballot, voter, grants).map_or(0, |at| at.0))
-            }
-        });
+        let end = |voter| self.counted(shard, ballot, voter, grants).map_or(0, |until| until.0);
+        let until = quorum.highest_accepted(|voter| Slot(if voter == me { u64::MAX } else { end(voter) }));
         (until > Slot::ZERO).then_some(Mono(until.0))
     }
 

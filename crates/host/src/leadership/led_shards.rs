@@ -16,7 +16,7 @@ use wire::peer::Epoch;
 pub(crate) struct LedShards {
     me: NodeId,
     leads: BTreeSet<ShardId>,
-    leases: Leases,
+    pub(super) leases: Leases,
     pub(super) releases: Releases,
 }
 
@@ -69,24 +69,10 @@ impl LedShards {
         grants: &LeaseGrants,
     ) -> Vec<NodeId> {
         let paxos = replica.paxos();
-        if !paxos.is_leader() {
-            return Vec::new();
-        }
-        let lacks = |voter: &NodeId| {
-            *voter != self.me
-                && detector.is_reachable(now, *voter)
-                && self.leases.lacks(shard, paxos.promised(), *voter, grants)
-        };
-        paxos.quorum().voters().iter().copied().filter(lacks).collect()
-    }
-
-    pub fn forget_voter(&mut self, voter: NodeId) {
-        self.leases.forget(voter);
-    }
-
-    pub fn forget(&mut self, shard: ShardId) {
-        self.leads.remove(&shard);
-        self.leases.drop(shard);
+        let is_reachable_peer = |voter: &NodeId| *voter != self.me && detector.is_reachable(now, *voter);
+        let lacks = |voter: &NodeId| self.leases.lacks(shard, paxos.promised(), *voter, grants);
+        let voters = if paxos.is_leader() { paxos.quorum().voters() } else { &[] };
+        voters.iter().copied().filter(is_reachable_peer).filter(lacks).collect()
     }
 }
 
