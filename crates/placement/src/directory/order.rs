@@ -44,7 +44,7 @@ pub enum Order<R> {
     Policy(Box<ClusterPolicy>),
     /// Records the policy on which all nodes' files agree.
     PolicyFiles(Box<ClusterPolicy>),
-    /// An operator's order that was validated against this [revision](Directory::revision). At any other it is refused.
+    /// An operator's order that was validated against this [revision](super::Directory::revision). At any other it is refused.
     AtRevision(u64, Box<Self>),
 }
 

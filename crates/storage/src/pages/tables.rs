@@ -65,7 +65,7 @@ pub(super) struct PinnedCheckpoint {
 }
 
 impl PinnedCheckpoint {
-    /// See [`Pages::part`]; `None` if a page is damaged.
+    /// See [`super::Pages::part`]; `None` if a page is damaged.
     pub fn part(&self, after: Option<&[u8]>, max_bytes: usize) -> Result<Option<Part>, redb::Error> {
         let (first, end) = key_range(self.shard, self.generation);
         let from = after.map(|key| full_key(self.shard, self.generation, key));
