@@ -35,8 +35,11 @@ impl Chunk {
         self.find(offset).ok().map(|at| &self.plots[at])
     }
 
-    pub(super) fn plot_mut(&mut self, offset: u16) -> Option<&mut Plot> {
-        self.find(offset).ok().map(|at| &mut self.plots[at])
+    /// The plot at `offset` if `player` owns it; otherwise its owner.
+    pub(super) fn owned_plot(&mut self, offset: u16, player: &PlayerName) -> Result<&mut Plot, Option<PlayerName>> {
+        let at = self.find(offset).map_err(|_| None)?;
+        let owner = self.owner_of(&self.plots[at]);
+        if owner.as_ref() == Some(player) { Ok(&mut self.plots[at]) } else { Err(owner) }
     }
 
     pub(super) fn owner(&self, offset: u16) -> Option<PlayerName> {

@@ -218,9 +218,5 @@ impl Land {
 fn owned_plot(chunk: Option<&mut Chunk>, context: Context) -> Result<&mut Plot, Rejection> {
     let Context { field, player, .. } = context;
     let not_owner = |owner| Rejection::NotOwner { field, owner };
-    let chunk = chunk.ok_or(not_owner(None))?;
-    match chunk.owner(field.offset()) {
-        Some(owner) if owner == player => Ok(chunk.plot_mut(field.offset()).expect("it has an owner")),
-        owner => Err(not_owner(owner)),
-    }
+    chunk.ok_or(not_owner(None))?.owned_plot(field.offset(), &player).map_err(not_owner)
 }

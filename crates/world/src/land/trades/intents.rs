@@ -129,6 +129,9 @@ impl IntentIndex {
 
     /// How many locked fields of a chunk have this player as their recipient.
     pub fn incoming(&self, player: &PlayerName, chunk: ChunkId) -> usize {
+        if self.fields.is_empty() {
+            return 0;
+        }
         let fields = self.fields.range((chunk, 0)..=(chunk, u16::MAX));
         fields.filter(|(_, entry)| entry.to == *player).count()
     }
