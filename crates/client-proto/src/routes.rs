@@ -3,7 +3,7 @@
 //! Invariant: the rows cover every bucket exactly once, and each has a voter.
 
 use paxos::{NodeId, Slot};
-use placement::{Ended, Level, ReadLevels, ShardId, ShardInfo, ShardMap};
+use placement::{Level, MergedShards, ReadLevels, ShardId, ShardInfo, ShardMap};
 use std::collections::BTreeMap;
 use world::Bucket;
 
@@ -59,7 +59,7 @@ pub(crate) struct Routes {
     /// For each run of 2^[`RUN_BITS`] buckets, the row that holds its first bucket; then, at the end, the last row. This
     /// makes it fast to find a row, which every read and command does more than once.
     runs: Vec<usize>,
-    ended: Ended,
+    ended: MergedShards,
     /// The latest default read levels that a node has announced, with their version. They override those in a map, which
     /// may come from a node that is behind.
     read_levels: Option<(u64, ReadLevels)>,

@@ -3,7 +3,7 @@
 use crate::clock::Micros;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
-use placement::{Founding, KeyId, Lives, Past, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
+use placement::{BootHistory, Founding, KeyId, PeerBoots, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
 use primitives::FeatureLevel;
 use shard::StoredCheckpoint;
 use shard::game::RuleBook;
@@ -97,11 +97,11 @@ pub struct RecoveredShard {
 #[derive(Clone, Debug, Default)]
 pub struct BootRecords {
     /// This node's boots, including the current one.
-    pub history: Past,
+    pub history: BootHistory,
     /// The files are copies, and no operator or node has confirmed that they are the newest.
     pub copied: bool,
     /// The other nodes' boots.
-    pub peer_boots: BTreeMap<NodeId, Lives>,
+    pub peer_boots: BTreeMap<NodeId, PeerBoots>,
 }
 
 /// The node's program and feature levels at boot.

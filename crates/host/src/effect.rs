@@ -3,11 +3,11 @@
 use crate::error::HostError;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Record, Slot};
-use placement::{Founding, JobId, Lives, Membership, ShardId};
+use placement::{Founding, JobId, Membership, PeerBoots, ShardId};
 use primitives::{ChunkId, FeatureLevel};
 use shard::{CheckpointDelta, Replica};
 use std::collections::BTreeMap;
-use wire::peer::{Frame, PartOf};
+use wire::peer::{Frame, SnapshotPart};
 use wire::{Hold, News, Order, PeerRefusal, Roster};
 
 /// One thing that the driver must do. [`Host::finish_turn`](crate::Host::finish_turn) returns effects in the order in which they must be
@@ -45,7 +45,7 @@ pub enum Effect {
     /// Send a frame with a part of a snapshot, on a stream of its own.
     SendPart(NodeId, Frame),
     /// Store a part of a peer's snapshot, then call `handle_staged` or, for the last part, `handle_installed`.
-    StagePart(PartOf),
+    StagePart(SnapshotPart),
     /// Stop holding a shard's snapshot for peers.
     ReleaseSnapshot(ShardId),
     /// Record joins and departures in one durable write, delete the data of the shards that were left, then call `handle_memberships_stored`.
@@ -55,7 +55,7 @@ pub enum Effect {
     /// Store the first incarnation in which a node was met, then call `handle_met`.
     StoreIncarnation(NodeId, Incarnation),
     /// Store the peers' boots, then call `handle_boots_stored`.
-    StoreBoots(BTreeMap<NodeId, Lives>),
+    StoreBoots(BTreeMap<NodeId, PeerBoots>),
     /// Record that the files, although they are copies, are the newest: no peer knows of a later boot.
     TrustDisk,
     /// Store the feature levels, then call `handle_levels_stored`.

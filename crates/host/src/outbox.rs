@@ -62,10 +62,10 @@ impl Class {
         match message {
             PeerMessage::Introduction(_) | PeerMessage::Refused(_) => Self::Handshake,
             PeerMessage::Probe(_)
-            | PeerMessage::Heard(_)
-            | PeerMessage::Standing(_)
-            | PeerMessage::Started(_)
-            | PeerMessage::Remembered { .. }
+            | PeerMessage::ProbeReply(_)
+            | PeerMessage::Version(_)
+            | PeerMessage::Booted(_)
+            | PeerMessage::KnownBoots { .. }
             | PeerMessage::Origin { .. } => Self::Liveness,
             PeerMessage::Pull { .. } | PeerMessage::Checksums(_) | PeerMessage::Health(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
@@ -77,8 +77,8 @@ impl Class {
             | PeerMessage::Paid { .. }
             | PeerMessage::Errand { .. }
             | PeerMessage::Report { .. }
-            | PeerMessage::Survey
-            | PeerMessage::Surveyed(_)
+            | PeerMessage::StatusPoll
+            | PeerMessage::StatusReport(_)
             | PeerMessage::Roster(_)
             | PeerMessage::Change { .. } => Self::Writing,
         }
@@ -114,20 +114,20 @@ fn weight(message: &PeerMessage) -> usize {
         // A part travels in a frame of its own. The others are small, or sent at most once per turn.
         PeerMessage::Part(_)
         | PeerMessage::Probe(_)
-        | PeerMessage::Heard(_)
+        | PeerMessage::ProbeReply(_)
         | PeerMessage::Members { .. }
         | PeerMessage::MembersHeard { .. }
         | PeerMessage::Pull { .. }
         | PeerMessage::NoPart { .. }
         | PeerMessage::Pay { .. }
         | PeerMessage::Paid { .. }
-        | PeerMessage::Standing(_)
-        | PeerMessage::Started(_)
+        | PeerMessage::Version(_)
+        | PeerMessage::Booted(_)
         | PeerMessage::Checksums(_)
         | PeerMessage::Origin { .. }
-        | PeerMessage::Remembered { .. }
-        | PeerMessage::Survey
-        | PeerMessage::Surveyed(_)
+        | PeerMessage::KnownBoots { .. }
+        | PeerMessage::StatusPoll
+        | PeerMessage::StatusReport(_)
         | PeerMessage::Roster(_)
         | PeerMessage::Change { .. }
         | PeerMessage::Report { .. }
@@ -164,7 +164,7 @@ mod tests {
     use bytes::Bytes;
     use paxos::{Ballot, Slot};
     use placement::ShardId;
-    use wire::peer::{Probe, Word};
+    use wire::peer::{HeartbeatHeader, Probe};
     use world::Millis;
 
     #[test]
@@ -175,8 +175,8 @@ mod tests {
             paxos(1, Message::Learn { at: Slot(1), values, chosen: Slot(1) })
         };
         let small = paxos(2, Message::Refuse { ballot: Ballot::ZERO, promised: Ballot::ZERO });
-        let word = Word { number: 1, wall: Millis(0), boot: 1, hears: vec![] };
-        let probe = PeerMessage::Probe(Probe { seq: 1, word, known: 0, released: vec![], you: None });
+        let header = HeartbeatHeader { number: 1, wall: Millis(0), boot: 1, hears: vec![] };
+        let probe = PeerMessage::Probe(Probe { seq: 1, header, known: 0, released: vec![], you: None });
         let large = FRAME_BYTES / 2;
         let messages = vec![learn(large), learn(large), small.clone(), learn(3 * FRAME_BYTES), probe.clone()];
         let frames = frames(Epoch(7), Incarnation(8), messages);

@@ -15,7 +15,7 @@ use paxos::{NodeId, Slot};
 use placement::ShardId;
 use shard::{Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use wire::peer::{PartOf, PeerMessage};
+use wire::peer::{PeerMessage, SnapshotPart};
 
 /// The most concurrent fetches; others are queued.
 pub(crate) const MAX_PULLS: usize = 2;
@@ -46,7 +46,7 @@ struct Pull {
     request: Request,
     storing: bool,
     /// A received part that waits for the store, and the earliest time to store it.
-    arrived: Option<PartOf>,
+    arrived: Option<SnapshotPart>,
     store_at: Mono,
 }
 
@@ -114,7 +114,7 @@ pub(crate) struct Snapshots {
     /// The earliest time at which the rate limit allows another request.
     free_at: Mono,
     /// The parts to send in this turn, and its other effects.
-    parts: Vec<(NodeId, PartOf)>,
+    parts: Vec<(NodeId, SnapshotPart)>,
     effects: Vec<Effect>,
 }
 
@@ -164,7 +164,7 @@ impl Snapshots {
         self.pulls.len() + self.waiting.len()
     }
 
-    pub fn take_output(&mut self) -> (Vec<(NodeId, PartOf)>, Vec<Effect>) {
+    pub fn take_output(&mut self) -> (Vec<(NodeId, SnapshotPart)>, Vec<Effect>) {
         (std::mem::take(&mut self.parts), std::mem::take(&mut self.effects))
     }
 
@@ -264,7 +264,7 @@ impl Snapshots {
     }
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
-    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<PartOf>, outbox: &mut Outbox) {
+    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<SnapshotPart>, outbox: &mut Outbox) {
         self.reading = self.reading.saturating_sub(1);
         let &PartRead { shard, to, slot, .. } = read;
         match found {
@@ -278,7 +278,7 @@ impl Snapshots {
         }
     }
 
-    pub fn handle_part(&mut self, now: Mono, from: NodeId, part: PartOf, replicas: &mut Replicas) {
+    pub fn handle_part(&mut self, now: Mono, from: NodeId, part: SnapshotPart, replicas: &mut Replicas) {
         let (shard, slot) = (part.shard, part.slot);
         let Some(pull) = self.pulls.get_mut(&shard) else { return };
         let expected = pull.request == Request::Asked && pull.from == from && pull.after == part.after;

@@ -6,7 +6,7 @@ use placement::planner::{Plan, ShardView};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use wire::{JobReport, Why};
+use wire::{JobReport, PlacementReport};
 
 /// A change that the cluster carries out by itself.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -182,7 +182,7 @@ pub struct WhyAnswer {
 
 impl WhyAnswer {
     /// Converts the directory's answer about `shard`.
-    pub fn new(shard: ShardId, why: &Why) -> Self {
+    pub fn new(shard: ShardId, why: &PlacementReport) -> Self {
         let view = why.view.as_ref();
         let past =
             why.past.iter().map(|past| Moved { what: (&past.what).into(), at_ms: past.at.0, arrived: past.arrived });

@@ -3,7 +3,7 @@
 
 use crate::config::{Layout, NodeConfig};
 use paxos::{NodeId, Recovered};
-use placement::{Contradiction, Founding, ShardInfo};
+use placement::{Founding, FoundingMismatch, ShardInfo};
 use shard::{Genesis, StoredCheckpoint};
 use std::collections::BTreeSet;
 use std::path::PathBuf;
@@ -58,8 +58,8 @@ pub fn founding(config: &NodeConfig, data: &DataDir, seed: WorldSeed) -> Result<
     };
     let file = config.path.clone();
     match founding.contradicts(shards, voters) {
-        Some(Contradiction::Shards { says, founded }) => return Err(FoundingError::Shards { file, says, founded }),
-        Some(Contradiction::Voters { says, founded }) => return Err(FoundingError::Voters { file, says, founded }),
+        Some(FoundingMismatch::Shards { says, founded }) => return Err(FoundingError::Shards { file, says, founded }),
+        Some(FoundingMismatch::Voters { says, founded }) => return Err(FoundingError::Voters { file, says, founded }),
         None => {}
     }
     Ok(founding.clone())

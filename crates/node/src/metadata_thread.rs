@@ -4,7 +4,7 @@
 use crate::founding_marker::FoundingMarker;
 use host::StoredLevels;
 use paxos::{Incarnation, NodeId};
-use placement::{Founding, Lives};
+use placement::{Founding, PeerBoots};
 use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
@@ -26,11 +26,11 @@ pub struct MetadataBatch {
     /// Which nodes belong to the cluster.
     pub roster: Option<Roster>,
     /// The peers' boots.
-    pub boots: Option<BTreeMap<NodeId, Lives>>,
+    pub boots: Option<BTreeMap<NodeId, PeerBoots>>,
     /// The directory is a copy, and the peers have confirmed that it is current.
     pub trusted: bool,
     /// The peers' boots and log positions at shutdown. Written on a best-effort basis.
-    pub final_boots: Option<BTreeMap<NodeId, Lives>>,
+    pub final_boots: Option<BTreeMap<NodeId, PeerBoots>>,
     /// All lease grants of earlier boots have expired; outstanding grants have this duration.
     pub lease_grant: Option<Duration>,
     /// The disk was rolled back: wipe it, and continue with this incarnation.
@@ -46,20 +46,20 @@ impl MetadataBatch {
             marker.record(data.identity().incarnation, world);
         }
         if let Some(founding) = &self.founding {
-            data.keep_founding(founding)?;
+            data.store_founding(founding)?;
         }
         for &(node, incarnation) in &self.meetings {
             data.meet(node, incarnation)?;
         }
         if let Some(StoredLevels { data: level, oldest, hold }) = self.levels {
             data.raise_level(level)?;
-            data.keep_upgrade(Upgrade { born: oldest, hold: (hold.number, hold.on) })?;
+            data.store_upgrade(Upgrade { born: oldest, hold: (hold.number, hold.on) })?;
         }
         if let Some(roster) = self.roster.take() {
-            unless_full(data.keep_roster(&roster), "cannot store the roster")?;
+            unless_full(data.store_roster(&roster), "cannot store the roster")?;
         }
         if let Some(boots) = &self.boots
-            && !unless_full(data.keep_lives(boots), "cannot store the peers' boots")?
+            && !unless_full(data.store_peer_boots(boots), "cannot store the peers' boots")?
         {
             self.boots = None;
         }
@@ -67,12 +67,12 @@ impl MetadataBatch {
             data.trust()?;
         }
         if let Some(boots) = &self.final_boots
-            && let Err(error) = data.keep_lives(boots)
+            && let Err(error) = data.store_peer_boots(boots)
         {
             tracing::warn!(%error, "cannot store the peers' log positions");
         }
         if let Some(grant) = self.lease_grant {
-            data.outlived_support(grant)?;
+            data.expire_old_lease_grants(grant)?;
         }
         if let Some(incarnation) = self.reset_to {
             data.forget(incarnation)?;

@@ -11,14 +11,15 @@ use std::collections::VecDeque;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::{Duration, Instant};
-use storage::{Pages, PagesError, Part};
+use storage::{CheckpointPart, Pages, PagesError};
 use tokio::sync::mpsc;
 use wire::codec;
-use wire::peer::PartOf;
+use wire::peer::SnapshotPart;
 use world::ChunkId;
 use world::land::PageKey;
 
-const _: () = assert!(storage::HELD >= host::MAX_SERVED, "the store must pin every snapshot that the host serves");
+const _: () =
+    assert!(storage::MAX_PINNED >= host::MAX_SERVED, "the store must pin every snapshot that the host serves");
 
 /// The queue holds a few deltas at most, and the chunk loads that commands and reads wait for.
 const MAX_JOBS: usize = 65_536;
@@ -42,7 +43,7 @@ pub enum PageJob {
     /// No peer is fetching this shard's checkpoints any more.
     Unpin(ShardId),
     /// Stage a part of another node's checkpoint; after the last part, install the checkpoint.
-    Stage(PartOf),
+    Stage(SnapshotPart),
     /// Store that this node has joined or left these shards, and in which configurations.
     Memberships(Vec<(ShardId, Membership)>),
     /// Deallocate these replicas off the driver's thread.
@@ -63,7 +64,7 @@ pub enum PageDone {
     /// The page of a chunk, if there is one.
     Loaded(ShardId, ChunkId, Option<Bytes>),
     /// A part of a checkpoint, if that checkpoint is still pinned.
-    PartRead(PartRead, Option<PartOf>),
+    PartRead(PartRead, Option<SnapshotPart>),
     /// Whether a part continued the staged ones, and was staged.
     Staged(ShardId, bool),
     /// The state in a peer's checkpoint, now installed; `None` if the checkpoint was too old.
@@ -122,19 +123,19 @@ pub(crate) fn load(pages: &impl Pages, shard: ShardId) -> Result<Option<StoredCh
         slot: found.slot,
         head: found.head,
         pages: found.pages,
-        chunks: found.abridged,
+        chunks: found.prefixes,
     }))
 }
 
 /// A store operation that may have to wait for disk space.
 enum Task {
     /// Deltas that share one commit, which writes their common pages once and syncs once.
-    Deltas(Vec<storage::Cut>),
+    Deltas(Vec<storage::CheckpointDelta>),
     /// The deltas of a shard that was split and of its child.
-    Split(Box<(storage::Cut, storage::Cut, ChildCheckpoint)>),
+    Split(Box<(storage::CheckpointDelta, storage::CheckpointDelta, ChildCheckpoint)>),
     /// The deltas of a shard and of the child that merges into it.
-    Merge(Box<(storage::Cut, storage::Cut)>),
-    Stage(PartOf),
+    Merge(Box<(storage::CheckpointDelta, storage::CheckpointDelta)>),
+    Stage(SnapshotPart),
     Memberships(Vec<(ShardId, Membership)>),
     /// Reads wait only if the store could not be reopened after a failed write, for which some file systems need space. A chunk load also
     /// waits for a failed install of its shard.
@@ -142,8 +143,8 @@ enum Task {
     ReadPart(PartRead),
 }
 
-fn to_storage(shard: ShardId, CheckpointDelta { slot, head, pages, .. }: CheckpointDelta) -> storage::Cut {
-    storage::Cut { shard, slot, head, pages }
+fn to_storage(shard: ShardId, CheckpointDelta { slot, head, pages, .. }: CheckpointDelta) -> storage::CheckpointDelta {
+    storage::CheckpointDelta { shard, slot, head, pages }
 }
 
 impl Task {
@@ -156,7 +157,7 @@ impl Task {
             }
             Some(RangeChange::Split(mut child)) => {
                 let (head, pages) = (std::mem::take(&mut child.head), std::mem::take(&mut child.pages));
-                let child_delta = storage::Cut { shard: child.shard, slot: delta.slot, head, pages };
+                let child_delta = storage::CheckpointDelta { shard: child.shard, slot: delta.slot, head, pages };
                 Self::Split(Box::new((to_storage(shard, delta), child_delta, *child)))
             }
         }
@@ -207,7 +208,7 @@ impl<P: Pages> Worker<P> {
                 Ok(PageJob::Load(shard, chunk)) => self.read(Task::Load(shard, chunk))?,
                 Ok(PageJob::ReadPart(read)) => self.read(Task::ReadPart(read))?,
                 Ok(PageJob::Drop(replicas)) => drop(replicas),
-                Ok(PageJob::Unpin(shard)) => self.pages.let_go(shard),
+                Ok(PageJob::Unpin(shard)) => self.pages.unpin(shard),
                 Err(RecvTimeoutError::Timeout) => {}
                 Ok(PageJob::Stop) | Err(RecvTimeoutError::Disconnected) => return Ok(()),
             }
@@ -270,7 +271,7 @@ impl<P: Pages> Worker<P> {
                 self.pages.merge(delta, child, &shard::checkpoint::moves_in_merge)?;
                 return Ok(vec![PageDone::Committed(delta.shard, delta.slot), PageDone::Merged(child.shard)]);
             }
-            Task::Stage(PartOf { shard, slot, after, head, pages, last }) => {
+            Task::Stage(SnapshotPart { shard, slot, after, head, pages, last }) => {
                 let fits = self.pages.stage(*shard, *slot, after.as_deref(), pages)?;
                 if fits && *last {
                     match self.pages.install(*shard, *slot, head) {
@@ -297,7 +298,14 @@ impl<P: Pages> Worker<P> {
             Task::ReadPart(read) => {
                 let (shard, after) = (read.shard, read.after.clone());
                 let found = storage::next_part(&mut self.pages, shard, read.slot, after.as_deref(), PART_BYTES)?;
-                let to_part = |(slot, Part { head, pages, last })| PartOf { shard, slot, after, head, pages, last };
+                let to_part = |(slot, CheckpointPart { head, pages, last })| SnapshotPart {
+                    shard,
+                    slot,
+                    after,
+                    head,
+                    pages,
+                    last,
+                };
                 PageDone::PartRead(read.clone(), found.map(to_part))
             }
         };
@@ -326,7 +334,8 @@ mod tests {
         let (jobs, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
         worker.pages.set_full(true);
-        let delta = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
+        let delta =
+            storage::CheckpointDelta { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
         worker.write(Task::Deltas(vec![delta])).expect("it waits");
         assert!(results.try_recv().is_err(), "there is no space");
         worker.pages.set_full(false);
@@ -344,7 +353,8 @@ mod tests {
         let (_, queue) = sync_channel(10);
         let (mut worker, mut results) = idle();
         worker.pages.shut();
-        let delta = storage::Cut { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
+        let delta =
+            storage::CheckpointDelta { shard: ShardId(1), slot: Slot(7), head: Bytes::new(), pages: Vec::new() };
         worker.write(Task::Deltas(vec![delta])).expect("it waits");
         worker.read(Task::Load(ShardId(1), ChunkId::new(0, 0).expect("in the world"))).expect("it waits too");
         assert!(results.try_recv().is_err(), "there is no space");
@@ -359,7 +369,7 @@ mod tests {
     fn no_chunk_is_loaded_between_a_failed_install_and_its_retry() {
         let (mut worker, mut results) = idle();
         let (shard, slot, chunk) = (ShardId(1), Slot(7), ChunkId::new(0, 0).expect("in the world"));
-        let last = PartOf { shard, slot, after: None, head: Bytes::new(), pages: Vec::new(), last: true };
+        let last = SnapshotPart { shard, slot, after: None, head: Bytes::new(), pages: Vec::new(), last: true };
         worker.pages.set_failing_durably(true);
         worker.write(Task::Stage(last)).expect("it waits");
         worker.read(Task::Load(shard, chunk)).expect("it waits too");

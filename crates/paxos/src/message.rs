@@ -33,7 +33,8 @@ pub enum Value {
     /// The embedder's bytes; Paxos never looks inside.
     Command(Bytes),
     /// The last slot of a configuration. The configuration that it names governs every slot after it.
-    Stop(Box<Configuration>),
+    #[serde(rename = "Stop")]
+    Reconfigure(Box<Configuration>),
 }
 
 impl Value {
@@ -42,7 +43,7 @@ impl Value {
         match self {
             Self::Noop => 0,
             Self::Command(bytes) => bytes.len(),
-            Self::Stop(configuration) => configuration.encode().len(),
+            Self::Reconfigure(configuration) => configuration.encode().len(),
         }
     }
 
@@ -306,7 +307,7 @@ mod tests {
             (Value::Noop, 0),
             (Value::Command(Bytes::new()), 0),
             (Value::Command(Bytes::from_static(b"claim")), 5),
-            (Value::Stop(Box::new(next.clone())), next.encode().len()),
+            (Value::Reconfigure(Box::new(next.clone())), next.encode().len()),
         ];
         for (value, length) in lengths {
             assert_eq!((value.len(), value.is_empty()), (length, length == 0), "{value:?}");

@@ -15,7 +15,8 @@ const ADOPTION_SKIP: u64 = 1 << 20;
 
 /// One boot of a node, and how far its log has grown since.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Start {
+#[serde(rename = "Start")]
+pub struct Boot {
     /// The boot count.
     pub boot: u64,
     /// A random id. A copy of a disk continues with the same boot count, but draws another id.
@@ -24,7 +25,7 @@ pub struct Start {
     pub reached: u64,
 }
 
-impl Start {
+impl Boot {
     /// Whether both are the same boot, however far the log had grown.
     pub fn is_same(&self, other: &Self) -> bool {
         (self.boot, self.name) == (other.boot, other.name)
@@ -33,21 +34,21 @@ impl Start {
 
 /// A node's own boot history.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Past {
+pub struct BootHistory {
     /// The oldest first; the last one is the current one.
-    starts: Vec<Start>,
+    starts: Vec<Boot>,
     /// The boot count at which an operator adopted this disk, or 0. Peers' records of earlier boots are ignored.
     adopted: u64,
 }
 
-impl Past {
+impl BootHistory {
     /// A history with these boots, the oldest first, and this [`Self::adopted`] count.
-    pub fn new(starts: Vec<Start>, adopted: u64) -> Self {
+    pub fn new(starts: Vec<Boot>, adopted: u64) -> Self {
         Self { starts, adopted }
     }
 
     /// The boots, the oldest first; the last one is the current one.
-    pub fn starts(&self) -> &[Start] {
+    pub fn starts(&self) -> &[Boot] {
         &self.starts
     }
 
@@ -57,7 +58,7 @@ impl Past {
     }
 
     /// Records a boot, which found the end of the log at `start.reached`.
-    pub fn begin(&mut self, start: Start) {
+    pub fn begin(&mut self, start: Boot) {
         if let Some(last) = self.starts.last_mut() {
             last.reached = start.reached;
         }
@@ -85,9 +86,9 @@ impl Past {
     }
 
     /// Whether `known`, a boot that a peer remembers, is consistent with this history.
-    pub fn is_consistent_with(&self, known: &Start) -> bool {
+    pub fn is_consistent_with(&self, known: &Boot) -> bool {
         let Some((last, before)) = self.starts.split_last() else { return true };
-        let is_consistent_with = |start: &Start| start.is_same(known) && known.reached <= start.reached;
+        let is_consistent_with = |start: &Boot| start.is_same(known) && known.reached <= start.reached;
         known.boot < before.first().unwrap_or(last).boot || last.is_same(known) || before.iter().any(is_consistent_with)
     }
 }
@@ -95,16 +96,16 @@ impl Past {
 /// A peer's last known boot in each incarnation of its disk, the latest incarnation last.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Lives(Vec<(Incarnation, Start)>);
+pub struct PeerBoots(Vec<(Incarnation, Boot)>);
 
-impl Lives {
+impl PeerBoots {
     /// The last boot in each incarnation, the latest incarnation last.
-    pub fn iter(&self) -> impl Iterator<Item = &(Incarnation, Start)> {
+    pub fn iter(&self) -> impl Iterator<Item = &(Incarnation, Boot)> {
         self.0.iter()
     }
 
     /// Records a boot of the peer, or growth of its log. Returns whether the boot differs from the last known one.
-    pub fn note(&mut self, incarnation: Incarnation, start: Start) -> bool {
+    pub fn note(&mut self, incarnation: Incarnation, start: Boot) -> bool {
         if let Some((last, known)) = self.0.last_mut()
             && *last == incarnation
             && known.is_same(&start)
@@ -120,7 +121,7 @@ impl Lives {
     }
 
     /// Returns a known boot that proves a disk with this incarnation and history to be rolled back; `None` if it may be the newest copy.
-    pub fn contradicts(&self, incarnation: Incarnation, past: &Past) -> Option<Start> {
+    pub fn contradicts(&self, incarnation: Incarnation, past: &BootHistory) -> Option<Boot> {
         let at = self.0.iter().position(|(known, _)| *known == incarnation)?;
         let (_, known) = self.0[at];
         if known.boot < past.adopted {
@@ -132,13 +133,13 @@ impl Lives {
     }
 }
 
-impl FromIterator<(Incarnation, Start)> for Lives {
-    fn from_iter<T: IntoIterator<Item = (Incarnation, Start)>>(starts: T) -> Self {
-        let mut lives = Self::default();
+impl FromIterator<(Incarnation, Boot)> for PeerBoots {
+    fn from_iter<T: IntoIterator<Item = (Incarnation, Boot)>>(starts: T) -> Self {
+        let mut peer_boots = Self::default();
         for (incarnation, start) in starts {
-            lives.note(incarnation, start);
+            peer_boots.note(incarnation, start);
         }
-        lives
+        peer_boots
     }
 }
 
@@ -148,21 +149,21 @@ mod tests {
 
     const LIFE: Incarnation = Incarnation(7);
 
-    fn start(boot: u64, name: u64, reached: u64) -> Start {
-        Start { boot, name, reached }
+    fn start(boot: u64, name: u64, reached: u64) -> Boot {
+        Boot { boot, name, reached }
     }
 
     /// The past of a disk that was started with these names, its log growing by ten each time.
-    fn past(names: &[u64]) -> Past {
-        let mut past = Past::default();
+    fn past(names: &[u64]) -> BootHistory {
+        let mut past = BootHistory::default();
         for (boot, name) in (1..).zip(names) {
             past.begin(start(boot, *name, 10 * (boot - 1)));
         }
         past
     }
 
-    fn known(start: Start) -> Lives {
-        Lives::from_iter([(LIFE, start)])
+    fn known(start: Boot) -> PeerBoots {
+        PeerBoots::from_iter([(LIFE, start)])
     }
 
     #[test]
@@ -171,7 +172,7 @@ mod tests {
         for known_to_others in [start(1, 11, 10), start(2, 12, 15), start(2, 12, 20), start(3, 13, 99)] {
             assert_eq!(known(known_to_others).contradicts(LIFE, &past), None, "{known_to_others:?}");
         }
-        assert_eq!(Lives::default().contradicts(LIFE, &past), None);
+        assert_eq!(PeerBoots::default().contradicts(LIFE, &past), None);
         assert_eq!(
             known(start(9, 9, 9)).contradicts(Incarnation(8), &past),
             None,
@@ -189,12 +190,12 @@ mod tests {
 
     #[test]
     fn a_disk_that_was_replaced_since_is_a_copy_whatever_it_remembers() {
-        let mut lives = Lives::default();
-        assert!(lives.note(LIFE, start(2, 12, 0)) && !lives.note(LIFE, start(2, 12, 7)));
-        assert!(lives.note(Incarnation(8), start(1, 1, 0)));
-        assert_eq!(lives.contradicts(LIFE, &past(&[11, 12])), Some(start(1, 1, 0)));
-        assert_eq!(lives.contradicts(Incarnation(8), &past(&[1])), None);
-        assert_eq!(lives.0[0].1.reached, 7);
+        let mut peer_boots = PeerBoots::default();
+        assert!(peer_boots.note(LIFE, start(2, 12, 0)) && !peer_boots.note(LIFE, start(2, 12, 7)));
+        assert!(peer_boots.note(Incarnation(8), start(1, 1, 0)));
+        assert_eq!(peer_boots.contradicts(LIFE, &past(&[11, 12])), Some(start(1, 1, 0)));
+        assert_eq!(peer_boots.contradicts(Incarnation(8), &past(&[1])), None);
+        assert_eq!(peer_boots.0[0].1.reached, 7);
     }
 
     #[test]
@@ -202,11 +203,11 @@ mod tests {
         let mut past = past(&[11, 12]);
         let boots = past.adopt(2);
         past.begin(start(boots + 1, 15, 20));
-        let mut lives = known(start(7, 17, 90));
-        lives.note(Incarnation(8), start(3, 3, 0));
-        assert_eq!(lives.contradicts(LIFE, &past), None);
-        lives.note(LIFE, start(boots + 2, 16, 30));
-        assert_eq!(lives.contradicts(LIFE, &past), Some(start(boots + 2, 16, 30)));
+        let mut peer_boots = known(start(7, 17, 90));
+        peer_boots.note(Incarnation(8), start(3, 3, 0));
+        assert_eq!(peer_boots.contradicts(LIFE, &past), None);
+        peer_boots.note(LIFE, start(boots + 2, 16, 30));
+        assert_eq!(peer_boots.contradicts(LIFE, &past), Some(start(boots + 2, 16, 30)));
     }
 
     #[test]
@@ -216,6 +217,6 @@ mod tests {
         assert_eq!(past.starts.len(), MAX_BOOTS);
         assert!(past.is_consistent_with(&start(1, 99, 0)) && !past.is_consistent_with(&start(2, 99, 0)));
         assert!(past.exceeds(10 * MAX_BOOTS as u64 - 1) && !past.exceeds(10 * MAX_BOOTS as u64));
-        assert!(Past::default().is_consistent_with(&start(1, 1, 1)), "the first release remembers none");
+        assert!(BootHistory::default().is_consistent_with(&start(1, 1, 1)), "the first release remembers none");
     }
 }

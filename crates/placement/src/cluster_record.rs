@@ -1,6 +1,6 @@
 //! The cluster record: the world's id, each node's key and the policy in force.
 //!
-//! The directory owns the record from feature level 3 on, and every node keeps a copy in its cluster metadata.
+//! The directory owns the record from feature level 3 on, and every node keeps a copy in its roster.
 
 use crate::policy::PolicyBook;
 use paxos::NodeId;

@@ -13,13 +13,13 @@
 mod job;
 mod order;
 
-pub use job::{Ending, Job, JobId, Move, PastMove, Reason, Task};
+pub use job::{Job, JobId, JobOutcome, Move, PastMove, Reason, Task};
 pub use order::{Order, OrderError};
 
 use crate::cluster_record::{ClusterPolicy, ClusterRecord};
-use crate::homes::{Chosen, Home};
+use crate::homes::{Home, HomeSource};
 use crate::map::ShardId;
-use crate::merged_shards::Ended;
+use crate::merged_shards::MergedShards;
 use paxos::NodeId;
 use primitives::{Bucket, Edition, Millis};
 use serde::{Deserialize, Serialize};
@@ -58,14 +58,15 @@ pub enum Duty {
 
 /// A node as the directory lists it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Listed {
+#[serde(rename = "Listed")]
+pub struct NodeRecord {
     /// Its addresses and region.
     pub location: Location,
     /// Whether it may hold and lead shards.
     pub duty: Duty,
 }
 
-/// The cluster metadata: the part of the directory that every node caches.
+/// The roster: the part of the directory that every node caches.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Roster<R> {
     /// Grows with every change.
@@ -77,7 +78,7 @@ pub struct Roster<R> {
     /// The world's latest rules, which every shard adopts. Below feature level 3 they are listed only once they have changed.
     pub rules: Option<Box<R>>,
     /// The merged shards.
-    pub ended: Ended,
+    pub ended: MergedShards,
     /// The cluster record. It is empty, and not sent, below feature level 3.
     #[serde(default, skip_serializing_if = "ClusterRecord::is_empty")]
     pub record: ClusterRecord,
@@ -110,7 +111,7 @@ impl<R> Default for Roster<R> {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory<R> {
     version: u64,
-    nodes: BTreeMap<NodeId, Listed>,
+    nodes: BTreeMap<NodeId, NodeRecord>,
     removed: BTreeSet<NodeId>,
     last_job: JobId,
     jobs: BTreeMap<JobId, Job>,
@@ -121,7 +122,7 @@ pub struct Directory<R> {
     rules: Option<Box<R>>,
     /// When an operator last placed something manually, and whether that still suspends automatic balancing.
     by_hand: (Millis, bool),
-    ended: Ended,
+    ended: MergedShards,
     /// Not written while it is empty, so that programs of level 2 read the page.
     #[serde(default, skip_serializing_if = "Level3State::is_empty")]
     third: Level3State,
@@ -185,13 +186,13 @@ impl<R: Edition> Directory<R> {
             }
             Order::End(job, ending) => {
                 let task = self.running_job(job)?.task;
-                if let (Task::Remove(node), Ending::Done) = (task, &ending) {
+                if let (Task::Remove(node), JobOutcome::Done) = (task, &ending) {
                     self.version += 1;
                     self.nodes.remove(&node);
                     self.third.record.keys.remove(&node);
                     self.removed.insert(node);
                 }
-                if let (Task::Merge(shard), Ending::Done) = (task, &ending)
+                if let (Task::Merge(shard), JobOutcome::Done) = (task, &ending)
                     && self.ended.add(shard)
                 {
                     self.version += 1;
@@ -223,7 +224,7 @@ impl<R: Edition> Directory<R> {
             }
             Order::Homes(homes) => {
                 for (shard, region, chosen) in homes {
-                    if chosen == Chosen::Operator {
+                    if chosen == HomeSource::Operator {
                         self.by_hand = (now.max(self.by_hand.0), true);
                     }
                     self.homes.insert(shard, Home { region, since: now, chosen });
@@ -291,8 +292,8 @@ impl<R: Edition> Directory<R> {
             Task::Replace(_) | Task::Split { .. } | Task::Merge(_) => {}
             Task::Rebalance => {
                 self.by_hand.1 = false;
-                for home in self.homes.values_mut().filter(|home| home.chosen == Chosen::Operator) {
-                    home.chosen = Chosen::Players;
+                for home in self.homes.values_mut().filter(|home| home.chosen == HomeSource::Operator) {
+                    home.chosen = HomeSource::Players;
                 }
             }
         }
@@ -323,7 +324,7 @@ impl<R: Edition> Directory<R> {
 
     fn cancel_jobs(&mut self, which: impl Fn(Task) -> bool, why: &str) {
         for job in self.jobs.values_mut().filter(|job| job.ending.is_none() && which(job.task)) {
-            job.ending = Some(Ending::Failed(why.to_owned()));
+            job.ending = Some(JobOutcome::Failed(why.to_owned()));
         }
         self.prune_jobs();
     }
@@ -336,7 +337,7 @@ impl<R: Edition> Directory<R> {
     }
 
     /// The nodes of the cluster.
-    pub fn nodes(&self) -> &BTreeMap<NodeId, Listed> {
+    pub fn nodes(&self) -> &BTreeMap<NodeId, NodeRecord> {
         &self.nodes
     }
 
@@ -370,7 +371,7 @@ impl<R: Edition> Directory<R> {
         self.removed.contains(&node)
     }
 
-    /// The cluster metadata, if it is newer than `version`.
+    /// The roster, if it is newer than `version`.
     pub fn roster_after(&self, version: u64) -> Option<Roster<R>> {
         (self.version > version).then(|| Roster {
             version: self.version,
@@ -413,7 +414,7 @@ impl<R: Edition> Directory<R> {
     }
 
     /// Whether manual placement has suspended automatic balancing until the next rebalance.
-    pub fn is_left_alone(&self) -> bool {
+    pub fn is_balancing_suspended(&self) -> bool {
         self.by_hand.1
     }
 
@@ -481,7 +482,7 @@ mod tests {
         }
         directory.apply(NOW, Order::Undrain(N4)).unwrap();
         let drain = begin(&mut directory, Task::Drain(N4));
-        directory.apply(NOW, Order::End(drain, Ending::Done)).unwrap();
+        directory.apply(NOW, Order::End(drain, JobOutcome::Done)).unwrap();
         assert_ne!(begin(&mut directory, Task::DrainLeaders(N4)), drain, "it is done at once");
         assert_eq!(directory.nodes()[&N4].duty, Duty::Nothing);
     }
@@ -492,7 +493,7 @@ mod tests {
         let job = begin(&mut directory, Task::Remove(N4));
         let before = directory.roster_after(0).unwrap();
         assert!(before.nodes.contains_key(&N4) && directory.roster_after(before.version).is_none());
-        directory.apply(NOW, Order::End(job, Ending::Done)).unwrap();
+        directory.apply(NOW, Order::End(job, JobOutcome::Done)).unwrap();
         directory.apply(NOW, Order::List(N4, Location::default())).unwrap();
         let after = directory.roster_after(before.version).expect("this is news");
         assert!(!after.nodes.contains_key(&N4) && after.removed.contains(&N4));
@@ -503,13 +504,13 @@ mod tests {
     #[test]
     fn manual_placement_suspends_balancing_until_a_rebalance() {
         let mut directory = four_nodes();
-        assert!(!directory.is_left_alone());
+        assert!(!directory.is_balancing_suspended());
         directory.apply(NOW, Order::ByHand(Millis(5))).unwrap();
-        assert!(directory.is_left_alone());
+        assert!(directory.is_balancing_suspended());
         begin(&mut directory, Task::Rebalance);
         // The node that was asked repeats when that was.
         directory.apply(NOW, Order::ByHand(Millis(5))).unwrap();
-        assert!(!directory.is_left_alone());
+        assert!(!directory.is_balancing_suspended());
     }
 
     #[test]

@@ -46,11 +46,11 @@ impl Founding {
 
     /// The setting in which a configuration file contradicts these parameters, if any. The node list may differ, and the world file is not
     /// compared.
-    pub fn contradicts(&self, shards: u32, voters: usize) -> Option<Contradiction> {
+    pub fn contradicts(&self, shards: u32, voters: usize) -> Option<FoundingMismatch> {
         if shards != self.shards {
-            return Some(Contradiction::Shards { says: shards, founded: self.shards });
+            return Some(FoundingMismatch::Shards { says: shards, founded: self.shards });
         }
-        (voters != self.voters).then_some(Contradiction::Voters { says: voters, founded: self.voters })
+        (voters != self.voters).then_some(FoundingMismatch::Voters { says: voters, founded: self.voters })
     }
 
     /// All nodes of the cluster: those it began with, and those that a file adds.
@@ -61,7 +61,7 @@ impl Founding {
 
 /// A file describes another cluster than the one that was founded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Contradiction {
+pub enum FoundingMismatch {
     /// The number of shards differs.
     Shards {
         /// The number in the file.
@@ -87,8 +87,8 @@ mod tests {
         let founding = Founding { seed: WorldSeed(7), shards: 8, voters: 3, nodes: (1..=3).map(NodeId).collect() };
         assert_eq!(founding.members([NodeId(4), NodeId(2)]), [1, 2, 3, 4].map(NodeId));
         assert_eq!(founding.contradicts(8, 3), None);
-        assert_eq!(founding.contradicts(16, 3), Some(Contradiction::Shards { says: 16, founded: 8 }));
-        assert_eq!(founding.contradicts(8, 1), Some(Contradiction::Voters { says: 1, founded: 3 }));
+        assert_eq!(founding.contradicts(16, 3), Some(FoundingMismatch::Shards { says: 16, founded: 8 }));
+        assert_eq!(founding.contradicts(8, 1), Some(FoundingMismatch::Voters { says: 1, founded: 3 }));
     }
 
     #[test]

@@ -17,7 +17,8 @@ const UNKNOWN_RTT_US: u64 = 1_000_000;
 
 /// What determined a shard's home.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Chosen {
+#[serde(rename = "Chosen")]
+pub enum HomeSource {
     /// The policy names the region.
     Policy,
     /// An operator chose the region.
@@ -34,7 +35,7 @@ pub struct Home {
     /// When the home was chosen.
     pub since: Millis,
     /// What determined it.
-    pub chosen: Chosen,
+    pub chosen: HomeSource,
 }
 
 /// The round-trip times between regions, in microseconds, as their nodes have measured them.

@@ -2,7 +2,7 @@
 //! authoritative.
 
 use crate::membership::Membership;
-use crate::merged_shards::Ended;
+use crate::merged_shards::MergedShards;
 use crate::policy::ReadLevels;
 use crate::read_level::Level;
 use paxos::NodeId;
@@ -100,7 +100,7 @@ pub struct ShardMap {
     version: u64,
     shards: Vec<ShardInfo>,
     #[serde(skip)]
-    ended: Ended,
+    ended: MergedShards,
 }
 
 /// The version increment for a split or merge. It outweighs membership changes, so the map that knows more splits and merges is the newer
@@ -129,7 +129,7 @@ impl ShardMap {
                 read: None,
             })
             .collect();
-        Ok(Self { version: 1, shards, ended: Ended::default() })
+        Ok(Self { version: 1, shards, ended: MergedShards::default() })
     }
 
     /// Grows with every change of the map.
@@ -205,7 +205,7 @@ impl ShardMap {
     }
 
     /// The merged shards.
-    pub fn ended(&self) -> &Ended {
+    pub fn ended(&self) -> &MergedShards {
         &self.ended
     }
 
@@ -230,7 +230,7 @@ impl ShardMap {
     }
 
     /// The left neighbour into which `shard` can be merged; `None` unless it is a child shard.
-    pub fn whole(&self, shard: ShardId) -> Option<ShardId> {
+    pub fn left_neighbour(&self, shard: ShardId) -> Option<ShardId> {
         let at = self.index_of(shard).filter(|_| shard.begins().is_some())?;
         Some(self.shards[at - 1].shard)
     }
@@ -263,7 +263,7 @@ impl ShardMap {
     /// The map's version without any row, for messages that carry a [`Layout`](crate::Layout) instead.
     #[must_use]
     pub fn without_rows(&self) -> Self {
-        Self { version: self.version, shards: Vec::new(), ended: Ended::default() }
+        Self { version: self.version, shards: Vec::new(), ended: MergedShards::default() }
     }
 
     /// The index of `shard` in the map. Initial shards are numbered in order, and shift by one for each child shard to their left.
@@ -338,7 +338,7 @@ mod tests {
         names.push(halves.next_at(halves.middle(names[0]).unwrap()));
         assert!(halves.learn(names[3]) && !halves.learn(names[3]) && !halves.learn(ShardId(3)));
         // One ends, and another begins in its place.
-        assert_eq!(halves.whole(names[1]), Some(ShardId(2)));
+        assert_eq!(halves.left_neighbour(names[1]), Some(ShardId(2)));
         assert!(halves.end(names[1]) && !halves.end(names[1]) && !halves.learn(names[1]));
         assert_eq!(halves.shard_of(names[1].begins().unwrap()).shard, ShardId(2));
         names.push(halves.next_at(names[1].begins().unwrap()));
@@ -368,7 +368,10 @@ mod tests {
     #[test]
     fn a_shard_with_a_single_bucket_is_not_split() {
         let map = ShardMap::initial(Bucket::COUNT, &nodes(1), 1).unwrap();
-        assert_eq!((map.middle(ShardId(7)), map.middle(ShardId(70_000)), map.whole(ShardId(7))), (None, None, None));
+        assert_eq!(
+            (map.middle(ShardId(7)), map.middle(ShardId(70_000)), map.left_neighbour(ShardId(7))),
+            (None, None, None)
+        );
         let two = ShardMap::initial(Bucket::COUNT / 2, &nodes(1), 1).unwrap();
         assert_eq!(two.middle(ShardId(1)), Some(Bucket(1)));
     }

@@ -11,9 +11,9 @@ use std::ops::RangeInclusive;
 /// Serialized as a list of shard ids.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<ShardId>", into = "Vec<ShardId>")]
-pub struct Ended(BTreeMap<Bucket, ShardId>);
+pub struct MergedShards(BTreeMap<Bucket, ShardId>);
 
-impl Ended {
+impl MergedShards {
     /// Whether `shard` was merged.
     pub fn has(&self, shard: ShardId) -> bool {
         let last = shard.begins().and_then(|first| self.0.get(&first));
@@ -59,7 +59,7 @@ impl Ended {
     }
 }
 
-impl Extend<ShardId> for Ended {
+impl Extend<ShardId> for MergedShards {
     fn extend<T: IntoIterator<Item = ShardId>>(&mut self, shards: T) {
         for shard in shards {
             self.add(shard);
@@ -67,7 +67,7 @@ impl Extend<ShardId> for Ended {
     }
 }
 
-impl FromIterator<ShardId> for Ended {
+impl FromIterator<ShardId> for MergedShards {
     fn from_iter<T: IntoIterator<Item = ShardId>>(shards: T) -> Self {
         let mut ended = Self::default();
         ended.extend(shards);
@@ -75,14 +75,14 @@ impl FromIterator<ShardId> for Ended {
     }
 }
 
-impl From<Vec<ShardId>> for Ended {
+impl From<Vec<ShardId>> for MergedShards {
     fn from(shards: Vec<ShardId>) -> Self {
         shards.into_iter().collect()
     }
 }
 
-impl From<Ended> for Vec<ShardId> {
-    fn from(ended: Ended) -> Self {
+impl From<MergedShards> for Vec<ShardId> {
+    fn from(ended: MergedShards) -> Self {
         ended.shards().collect()
     }
 }
@@ -93,7 +93,7 @@ mod tests {
 
     #[test]
     fn the_latest_merged_shard_at_a_bucket_implies_earlier_generations() {
-        let (mut ended, at) = (Ended::default(), Bucket(7));
+        let (mut ended, at) = (MergedShards::default(), Bucket(7));
         let [first, second, third] = [0, 1, 2].map(|before| ShardId::split_off(at, before));
         assert_eq!(ended.next_at(at), first);
         assert!(ended.add(second) && !ended.add(first) && !ended.add(ShardId(3)));
@@ -104,10 +104,10 @@ mod tests {
     #[test]
     fn shards_are_written_as_a_list_and_divided_where_one_is_split() {
         let shards = [2, 5, 9].map(|at| ShardId::split_off(Bucket(at), 0));
-        let mut ended: Ended = shards.into_iter().rev().collect();
+        let mut ended: MergedShards = shards.into_iter().rev().collect();
         assert_eq!(Vec::from(ended.clone()), shards);
         assert_eq!(ended.within(Bucket(3)..=Bucket(9)).collect::<Vec<_>>(), shards[1..]);
-        assert_eq!(ended.split_off(Bucket(5)), Ended::from(shards[1..].to_vec()));
-        assert_eq!(ended, Ended::from(vec![shards[0]]));
+        assert_eq!(ended.split_off(Bucket(5)), MergedShards::from(shards[1..].to_vec()));
+        assert_eq!(ended, MergedShards::from(vec![shards[0]]));
     }
 }

@@ -137,12 +137,12 @@ pub struct Limits {
     /// The most leaderships that it hands over.
     pub handovers: usize,
     /// Which differences between nodes are evened out.
-    pub evens: Evens,
+    pub evens: Balancing,
 }
 
 /// Which differences between nodes a plan evens out.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Evens {
+pub enum Balancing {
     /// None: only necessary moves are planned.
     Nothing,
     /// Those that are worth a move.
@@ -153,10 +153,10 @@ pub enum Evens {
 
 impl Limits {
     /// Everything that there is to do, however little it changes.
-    pub const NONE: Self = Self { moves: usize::MAX, handovers: usize::MAX, evens: Evens::Everything };
+    pub const NONE: Self = Self { moves: usize::MAX, handovers: usize::MAX, evens: Balancing::Everything };
 }
 
-impl Evens {
+impl Balancing {
     /// Whether to balance nodes whose loads differ by `spread` and average `average`, given the weight of an average `shard`.
     fn should_balance(self, spread: u64, average: u64, shard: u64) -> bool {
         match self {

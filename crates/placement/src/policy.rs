@@ -12,7 +12,7 @@ pub use file::PolicyError;
 pub use review::least_crowding;
 
 use crate::map::ShardId;
-use crate::quorum_policy::Deciding;
+use crate::quorum_policy::QuorumPolicy;
 use crate::read_level::Level;
 use crate::region::RegionName;
 use primitives::Bucket;
@@ -47,16 +47,17 @@ pub struct ReadEntry {
 pub struct PolicyEntry {
     /// The first and the last shard; `None` means all.
     pub shards: Option<(u32, u32)>,
-    pub home: Option<Seat>,
+    pub home: Option<HomePolicy>,
     pub failover: Option<Vec<RegionName>>,
     pub survive: Option<Survive>,
     pub replicas: Option<usize>,
-    pub quorum: Option<Deciding>,
+    pub quorum: Option<QuorumPolicy>,
 }
 
 /// Where a shard's leader should be.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Seat {
+#[serde(rename = "Seat")]
+pub enum HomePolicy {
     /// Near most of the players who write there.
     #[default]
     Players,
@@ -79,7 +80,7 @@ pub enum Survive {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Policy {
     /// Where its leader should be.
-    pub home: Seat,
+    pub home: HomePolicy,
     /// Where it should be led from if no replica at home can lead, the best region first.
     pub failover: Vec<RegionName>,
     /// What it should survive.
@@ -87,7 +88,7 @@ pub struct Policy {
     /// How many voters it should have; `None` leaves them as they are.
     pub replicas: Option<usize>,
     /// The requested quorum system. Majorities are used instead if it would tolerate too few failures.
-    pub deciding: Deciding,
+    pub deciding: QuorumPolicy,
 }
 
 /// The placement policy of every shard.
@@ -103,11 +104,11 @@ impl Policies {
     /// The policy of `shard`.
     pub fn of(&self, shard: ShardId) -> &Policy {
         static DEFAULT: Policy = Policy {
-            home: Seat::Players,
+            home: HomePolicy::Players,
             failover: Vec::new(),
             survive: Survive::Node,
             replicas: None,
-            deciding: Deciding::Majority,
+            deciding: QuorumPolicy::Majority,
         };
         let founder = shard.begins().map_or(shard, |first| founding_shard(first, self.shards));
         self.named.get(&founder).unwrap_or(&DEFAULT)

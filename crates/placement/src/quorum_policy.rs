@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 /// The quorum system that a policy asks for.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Deciding {
+#[serde(rename = "Deciding")]
+pub enum QuorumPolicy {
     /// More than half of the voters.
     #[default]
     Majority,
@@ -23,14 +24,15 @@ pub enum Deciding {
 
 /// The failures that a shard's quorum system tolerates.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Survival {
+#[serde(rename = "Survival")]
+pub struct FaultTolerance {
     /// How many arbitrary voters the shard can lose and stay available.
     pub nodes: u32,
     /// The regions whose loss makes the shard unavailable, if it spans several.
     pub needs: Vec<String>,
 }
 
-impl Deciding {
+impl QuorumPolicy {
     /// Whether the parameter is between 2 and the largest number of replicas.
     pub(crate) fn is_valid(self) -> bool {
         let asked = match self {
@@ -57,7 +59,7 @@ impl Deciding {
             }
         };
         let suffices = |quorum: &QuorumSystem| {
-            let survives = Survival::of(quorum, voters);
+            let survives = FaultTolerance::of(quorum, voters);
             // The write quorum must be smaller than a majority to save time, and larger than one disk to be durable.
             (2..=voters.len() / 2).contains(&quorum.fewest_to_accept())
                 && survives.nodes > 0
@@ -67,7 +69,7 @@ impl Deciding {
     }
 }
 
-impl Survival {
+impl FaultTolerance {
     /// The failures that `quorum` tolerates if its voters are in these regions.
     pub fn of(quorum: &QuorumSystem, voters: &[(NodeId, &str)]) -> Self {
         let is_available = |lost: &dyn Fn(NodeId) -> bool| {
@@ -99,50 +101,50 @@ mod tests {
     const VOTERS: [(NodeId, &str); 5] =
         [(NodeId(1), "VA"), (NodeId(2), "VA"), (NodeId(3), "OR"), (NodeId(4), "IR"), (NodeId(5), "TO")];
 
-    fn shown(deciding: Deciding, survive: Survive) -> (String, Survival) {
+    fn shown(deciding: QuorumPolicy, survive: Survive) -> (String, FaultTolerance) {
         let quorum = deciding.among(&VOTERS, "VA", survive).unwrap();
-        (quorum.to_string(), Survival::of(&quorum, &VOTERS))
+        (quorum.to_string(), FaultTolerance::of(&quorum, &VOTERS))
     }
 
     #[test]
     fn any_two_decide_and_four_elect_so_one_may_be_lost_but_not_the_region_of_two() {
-        let (quorum, survival) = shown(Deciding::Any(2), Survive::Node);
+        let (quorum, survival) = shown(QuorumPolicy::Any(2), Survive::Node);
         assert_eq!(quorum, "4 to prepare, 2 to accept of n1 n2 n3 n4 n5");
-        assert_eq!(survival, Survival { nodes: 1, needs: vec!["VA".to_owned()] });
+        assert_eq!(survival, FaultTolerance { nodes: 1, needs: vec!["VA".to_owned()] });
     }
 
     #[test]
     fn home_decides_alone_if_its_voters_weigh_enough() {
-        let (quorum, survival) = shown(Deciding::Home(2), Survive::Node);
+        let (quorum, survival) = shown(QuorumPolicy::Home(2), Survive::Node);
         assert_eq!(quorum, "weight 4 of n1=2 n2=2 n3=1 n4=1 n5=1");
-        assert_eq!(survival, Survival { nodes: 1, needs: vec!["VA".to_owned()] });
+        assert_eq!(survival, FaultTolerance { nodes: 1, needs: vec!["VA".to_owned()] });
     }
 
     #[test]
     fn nothing_is_said_of_regions_that_are_not_known_yet() {
         let voters = [(NodeId(1), "local"), (NodeId(2), ""), (NodeId(3), "")];
-        let quorum = Deciding::Majority.among(&voters, "local", Survive::Node).unwrap();
-        assert_eq!(Survival::of(&quorum, &voters), Survival { nodes: 1, needs: Vec::new() });
+        let quorum = QuorumPolicy::Majority.among(&voters, "local", Survive::Node).unwrap();
+        assert_eq!(FaultTolerance::of(&quorum, &voters), FaultTolerance { nodes: 1, needs: Vec::new() });
     }
 
     #[test]
     fn majorities_decide_where_the_shard_would_survive_too_little() {
-        let majority = ("majority of n1 n2 n3 n4 n5".to_owned(), Survival { nodes: 2, needs: Vec::new() });
+        let majority = ("majority of n1 n2 n3 n4 n5".to_owned(), FaultTolerance { nodes: 2, needs: Vec::new() });
         for (deciding, survive) in [
-            (Deciding::Majority, Survive::Node),
-            (Deciding::Any(2), Survive::Region),
-            (Deciding::Home(2), Survive::Region),
+            (QuorumPolicy::Majority, Survive::Node),
+            (QuorumPolicy::Any(2), Survive::Region),
+            (QuorumPolicy::Home(2), Survive::Region),
             // A write would be on one disk only.
-            (Deciding::Any(1), Survive::Node),
+            (QuorumPolicy::Any(1), Survive::Node),
             // The write quorum would be no smaller than a majority.
-            (Deciding::Any(3), Survive::Node),
+            (QuorumPolicy::Any(3), Survive::Node),
             // There are too few voters.
-            (Deciding::Any(6), Survive::Node),
+            (QuorumPolicy::Any(6), Survive::Node),
         ] {
             assert_eq!(shown(deciding, survive), majority, "{deciding:?}");
         }
-        let alone = Deciding::Home(9).among(&VOTERS, "OR", Survive::Node).unwrap();
+        let alone = QuorumPolicy::Home(9).among(&VOTERS, "OR", Survive::Node).unwrap();
         assert!(alone.is_majority(), "n3 would decide alone: {alone}");
-        assert_eq!(Deciding::Majority.among(&[], "VA", Survive::Node), None);
+        assert_eq!(QuorumPolicy::Majority.among(&[], "VA", Survive::Node), None);
     }
 }

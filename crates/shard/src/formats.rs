@@ -66,8 +66,8 @@ fn lines() -> BTreeSet<String> {
         world::Bargain, world::Rejection, world::Outcome, world::Command, world::errand::Site, world::errand::Chore,
         paxos::quorum::QuorumSpec, paxos::Value, paxos::Message, wire::peer::PeerMessage, wire::Change,
         wire::peer::ShardChange, wire::Query, wire::Reply, wire::Refusal, wire::UpgradeOrder,
-        placement::directory::Duty, placement::directory::Reason, placement::directory::Ending,
-        placement::directory::Task, placement::homes::Chosen, placement::Seat, placement::Survive, placement::Deciding,
+        placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,
+        placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
         wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
         wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>

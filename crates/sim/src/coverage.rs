@@ -148,7 +148,7 @@ pub fn kind(message: &PeerMessage) -> usize {
             Message::Trimmed { .. } => 14,
         },
         PeerMessage::Probe(_) => 15,
-        PeerMessage::Heard(_) => 16,
+        PeerMessage::ProbeReply(_) => 16,
         PeerMessage::Members { .. } => 17,
         PeerMessage::MembersHeard { .. } => 18,
         PeerMessage::Pull { .. } => 19,
@@ -156,12 +156,12 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::NoPart { .. } => 21,
         PeerMessage::Pay { .. } => 22,
         PeerMessage::Paid { .. } => 23,
-        PeerMessage::Standing(_) => 24,
-        PeerMessage::Started(_) => 25,
-        PeerMessage::Remembered { .. } => 26,
+        PeerMessage::Version(_) => 24,
+        PeerMessage::Booted(_) => 25,
+        PeerMessage::KnownBoots { .. } => 26,
         PeerMessage::Checksums(_) => 27,
         PeerMessage::Origin { .. } => 28,
-        PeerMessage::Survey | PeerMessage::Surveyed(_) => 29,
+        PeerMessage::StatusPoll | PeerMessage::StatusReport(_) => 29,
         PeerMessage::Roster(_) => 30,
         PeerMessage::Change { .. } => 31,
         PeerMessage::Errand { .. } => 32,
@@ -186,14 +186,14 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::Errand { to, .. }
         | PeerMessage::Report { to, .. } => Some(*to),
         PeerMessage::Probe(_)
-        | PeerMessage::Heard(_)
-        | PeerMessage::Standing(_)
-        | PeerMessage::Started(_)
-        | PeerMessage::Remembered { .. }
+        | PeerMessage::ProbeReply(_)
+        | PeerMessage::Version(_)
+        | PeerMessage::Booted(_)
+        | PeerMessage::KnownBoots { .. }
         | PeerMessage::Origin { .. }
         | PeerMessage::Checksums(_)
-        | PeerMessage::Survey
-        | PeerMessage::Surveyed(_)
+        | PeerMessage::StatusPoll
+        | PeerMessage::StatusReport(_)
         | PeerMessage::Roster(_)
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)

@@ -19,7 +19,7 @@ use placement::{Membership, ShardId};
 use shard::{CheckpointDelta, StoredCheckpoint};
 use std::collections::VecDeque;
 use storage::{Log, LogError, LogRecord, MemoryLog, MemoryPages, PagesError};
-use wire::peer::PartOf;
+use wire::peer::SnapshotPart;
 use world::ChunkId;
 
 /// Catch-up reads this many bytes at a time.
@@ -62,7 +62,7 @@ pub enum Completion {
     /// This chunk's page was read.
     Chunk(ShardId, ChunkId, Option<Bytes>),
     /// A snapshot part was read for another node.
-    PartRead(PartRead, Option<PartOf>),
+    PartRead(PartRead, Option<SnapshotPart>),
     /// A received snapshot part was staged, or did not continue the staged ones.
     Staged(ShardId, bool),
     /// A received snapshot was installed, or was too old.
@@ -211,7 +211,7 @@ impl Disk {
     }
 
     /// Queues the write of a received snapshot part.
-    pub fn stage(&mut self, now: Time, random: &mut Random, part: PartOf) -> Time {
+    pub fn stage(&mut self, now: Time, random: &mut Random, part: SnapshotPart) -> Time {
         self.page_jobs.push_back(PageJob::Stage(part));
         self.page_time(now, random)
     }

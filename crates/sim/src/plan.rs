@@ -11,7 +11,7 @@ use crate::test_world::SEED;
 use client_proto::Options;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
-use placement::{Deciding, Founding, PolicyBook};
+use placement::{Founding, PolicyBook, QuorumPolicy};
 use std::time::Duration;
 
 /// One run's parameters.
@@ -38,7 +38,7 @@ pub struct Plan {
     /// Over how many regions the machines are spread.
     pub regions: u32,
     /// The quorum system of each shard.
-    pub deciding: Deciding,
+    pub deciding: QuorumPolicy,
     /// The one-way latency between any two machines.
     pub latency: Vec<Vec<Micros>>,
     /// The most that is added to the latency.
@@ -134,9 +134,9 @@ impl Plan {
         plan.regions = if wan { 3 } else { 1 };
         // Derived from the seed, because another draw would change every existing seed's run.
         plan.deciding = match seed % 8 {
-            2 | 5 => Deciding::Any(2),
-            6 => Deciding::Home(3),
-            _ => Deciding::Majority,
+            2 | 5 => QuorumPolicy::Any(2),
+            6 => QuorumPolicy::Home(3),
+            _ => QuorumPolicy::Majority,
         };
         plan.jitter = if wan { random.between(1, 30) * MS } else { Micros(random.between(10, 2_000)) };
         let mut rate = |most: u64| {
@@ -233,7 +233,7 @@ impl Plan {
             act_until: Time::ZERO,
             min_commands: 0,
             regions: 1,
-            deciding: Deciding::Majority,
+            deciding: QuorumPolicy::Majority,
             latency: (0..count).map(|a| (0..count).map(|b| Micros(if a == b { 20 } else { 300 })).collect()).collect(),
             jitter: Micros(100),
             network_faults: NetworkFaults::default(),

@@ -96,10 +96,10 @@ impl LevelState {
 pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
     let is_connection_scoped = |message: &PeerMessage| match message {
         PeerMessage::Probe(_)
-        | PeerMessage::Heard(_)
-        | PeerMessage::Standing(_)
-        | PeerMessage::Started(_)
-        | PeerMessage::Remembered { .. }
+        | PeerMessage::ProbeReply(_)
+        | PeerMessage::Version(_)
+        | PeerMessage::Booted(_)
+        | PeerMessage::KnownBoots { .. }
         | PeerMessage::Origin { .. }
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
@@ -115,8 +115,8 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Errand { .. }
         | PeerMessage::Report { .. }
         | PeerMessage::Checksums(_)
-        | PeerMessage::Survey
-        | PeerMessage::Surveyed(_)
+        | PeerMessage::StatusPoll
+        | PeerMessage::StatusReport(_)
         | PeerMessage::Roster(_)
         | PeerMessage::Change { .. } => false,
     };

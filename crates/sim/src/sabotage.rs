@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use paxos::{Message, Slot};
-use placement::Lives;
+use placement::PeerBoots;
 use wire::peer::{Frame, PeerMessage};
 use wire::{Answer, AnswerBody, Reply, Request, RequestBody};
 use world::errand::Chore;
@@ -94,13 +94,15 @@ impl Sabotage {
                         versions.clear();
                     }
                 }
-                (Self::HiddenRollbacks, PeerMessage::Remembered { lives, .. }) => *lives = Lives::default(),
+                (Self::HiddenRollbacks, PeerMessage::KnownBoots { peer_boots, .. }) => {
+                    *peer_boots = PeerBoots::default()
+                }
                 (Self::FalseHealth, PeerMessage::Health(health)) => {
                     health.writable = true;
                     health.served = Some(vec![placement::ShardId(1)]);
                 }
-                (Self::LowWatermarks, PeerMessage::Heard(heard)) => {
-                    for slot in heard.cover.changed.iter_mut().filter_map(|(_, slot)| slot.as_mut()) {
+                (Self::LowWatermarks, PeerMessage::ProbeReply(heard)) => {
+                    for slot in heard.watermarks.changed.iter_mut().filter_map(|(_, slot)| slot.as_mut()) {
                         *slot = slot.prev();
                     }
                 }

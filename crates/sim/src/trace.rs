@@ -2,7 +2,7 @@
 
 use crate::clock::Time;
 use paxos::{Message, NodeId};
-use wire::peer::{Frame, Heard, PeerMessage};
+use wire::peer::{Frame, PeerMessage, ProbeReply};
 use wire::{Answer, AnswerBody, Request, RequestBody};
 
 /// The maximum length of a trace. The oldest lines are dropped first.
@@ -61,16 +61,16 @@ fn peer(message: &PeerMessage) -> String {
         PeerMessage::Probe(probe) => {
             let released =
                 if probe.released.is_empty() { String::new() } else { format!(", releases {:?}", probe.released) };
-            format!("probe {} (boot {}, hears {:?}{released})", probe.seq, probe.word.boot, probe.word.hears)
+            format!("probe {} (boot {}, hears {:?}{released})", probe.seq, probe.header.boot, probe.header.hears)
         }
-        PeerMessage::Heard(heard) => {
-            let Heard { seq, word, epoch, length, cover } = heard;
+        PeerMessage::ProbeReply(heard) => {
+            let ProbeReply { seq, header, epoch, length, watermarks } = heard;
             format!(
                 "heard {seq} (boot {}, hears {:?}, epoch {:x} for {length}, watermarks {:?})",
-                word.boot, word.hears, epoch.0, cover.changed
+                header.boot, header.hears, epoch.0, watermarks.changed
             )
         }
-        PeerMessage::Standing(standing) => format!("data at level {}, reads {}", standing.data, standing.reads),
+        PeerMessage::Version(standing) => format!("data at level {}, reads {}", standing.data, standing.reads),
         PeerMessage::Checksums(checksums) => format!("checksums of {} replicas", checksums.len()),
         PeerMessage::Introduction(introduction) => {
             format!(
@@ -80,19 +80,19 @@ fn peer(message: &PeerMessage) -> String {
         }
         PeerMessage::Refused(why) => format!("refuses: {}", why.word()),
         PeerMessage::Health(health) => format!("writable: {}, {:?}", health.writable, health.served),
-        PeerMessage::Survey => "status poll".to_owned(),
-        PeerMessage::Surveyed(report) => format!("has {} replicas, leads {}", report.replicas, report.leads.len()),
+        PeerMessage::StatusPoll => "status poll".to_owned(),
+        PeerMessage::StatusReport(report) => format!("has {} replicas, leads {}", report.replicas, report.leads.len()),
         PeerMessage::Roster(roster) => format!("roster {} of {:?}", roster.version, roster.nodes.keys()),
         PeerMessage::Change { shard, configuration, change } => {
             format!("s{shard}: {change:?} is planned in configuration {configuration}")
         }
-        PeerMessage::Started(start) => {
+        PeerMessage::Booted(start) => {
             format!("started {} ({:x}), log ends at {}", start.boot, start.name, start.reached)
         }
         PeerMessage::Origin { founding, certain, .. } => {
             format!("{founding:?}, certain: {certain}")
         }
-        PeerMessage::Remembered { lives, sure } => format!("remembers {lives:?}, sure: {sure}"),
+        PeerMessage::KnownBoots { peer_boots, sure } => format!("remembers {peer_boots:?}, sure: {sure}"),
         PeerMessage::Pay { from, to, payment } => {
             format!("pay s{from} to s{to}: {} acorns to {}, number {}", payment.amount, payment.player, payment.seq)
         }

@@ -9,17 +9,17 @@
 //! | `PEERS` | the incarnation of each other node's disk that this node met first; text with a checksum |
 //! | `UPGRADE` | which program made the directory, and whether the cluster stays at its feature level; text with a checksum |
 //! | `FOUNDING` | how the cluster began: shards, voters, nodes; text with a checksum |
-//! | `ROSTER` | the cluster metadata: members and their addresses; text with a checksum |
+//! | `ROSTER` | the roster: members and their addresses; text with a checksum |
 //! | `STARTS` | the boot history, which detects a rolled-back disk; text with a checksum |
 //! | `log/` | the log's segments |
 //! | `pages.redb` | the checkpoints |
 
 mod boots;
-mod cluster_metadata;
 mod error;
 mod founding;
 mod inspection;
 mod peers;
+mod roster;
 #[cfg(test)]
 mod tests;
 mod text_file;
@@ -34,7 +34,7 @@ use crate::{Checkpointed, FileLog, FilePages, Identity, Incarnation, Log, LogOpt
 use boots::Boots;
 use paxos::{NodeId, Recovered};
 use peers::Peers;
-use placement::{ClusterId, Founding, Lives, Membership, Past, Roster, ShardId, Start};
+use placement::{Boot, BootHistory, ClusterId, Founding, Membership, PeerBoots, Roster, ShardId};
 use primitives::FeatureLevel;
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
@@ -142,7 +142,7 @@ impl DataDir {
         if is_new {
             // This must happen before `VERSION` exists: a directory without `UPGRADE` counts as made by the first
             // release.
-            data.keep_upgrade(Upgrade { born: FeatureLevel::NEWEST, ..Upgrade::default() })?;
+            data.store_upgrade(Upgrade { born: FeatureLevel::NEWEST, ..Upgrade::default() })?;
         }
         data.write_meta()?;
         data.spare.resize(SPARE_BYTES);
@@ -158,7 +158,7 @@ impl DataDir {
             remove_if_there(&pages, |path| fs::remove_file(path))?;
             remove_if_there(&log, |path| fs::remove_dir_all(path))?;
             remove_if_there(&self.path.join("PEERS"), |path| fs::remove_file(path))?;
-            (self.met, self.boot_file.past, self.copied) = (Peers::default(), Past::default(), false);
+            (self.met, self.boot_file.past, self.copied) = (Peers::default(), BootHistory::default(), false);
             fs::create_dir(&log).map_err(failed("create", &log))?;
             drop(FilePages::create(&pages, identity, options.cache_bytes)?);
             drop(FileLog::create(&log, identity, options.log)?);
@@ -175,7 +175,7 @@ impl DataDir {
         let log = log.with_reserve(self.reserve.clone());
         let reached = log.stats().reached;
         self.copied |= self.boot_file.past.exceeds(reached);
-        self.boot_file.past.begin(Start { boot: self.meta.boots, name: self.name, reached });
+        self.boot_file.past.begin(Boot { boot: self.meta.boots, name: self.name, reached });
         self.write_boots()?;
         for (shard, membership) in &memberships {
             if let &Membership::Joined(floor) = membership {
@@ -206,7 +206,7 @@ impl DataDir {
     }
 
     /// This node's boot history. Valid once the stores are open.
-    pub fn past(&self) -> &Past {
+    pub fn boot_history(&self) -> &BootHistory {
         &self.boot_file.past
     }
 
@@ -222,19 +222,19 @@ impl DataDir {
     }
 
     /// The last known boots of the other nodes.
-    pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
-        &self.boot_file.lives
+    pub fn peer_boots(&self) -> &BTreeMap<NodeId, PeerBoots> {
+        &self.boot_file.peer_boots
     }
 
     /// Stores the last known boots of the other nodes.
-    pub fn keep_lives(&mut self, lives: &BTreeMap<NodeId, Lives>) -> Result<(), DataError> {
-        if self.boot_file.lives == *lives {
+    pub fn store_peer_boots(&mut self, peer_boots: &BTreeMap<NodeId, PeerBoots>) -> Result<(), DataError> {
+        if self.boot_file.peer_boots == *peer_boots {
             return Ok(());
         }
-        let before = std::mem::replace(&mut self.boot_file.lives, lives.clone());
+        let before = std::mem::replace(&mut self.boot_file.peer_boots, peer_boots.clone());
         let written = self.write_boots();
         if written.is_err() {
-            self.boot_file.lives = before;
+            self.boot_file.peer_boots = before;
         }
         written
     }
@@ -291,7 +291,7 @@ impl DataDir {
     }
 
     /// Stores the cluster's bootstrap parameters. From now on they override the configuration files.
-    pub fn keep_founding(&mut self, founding: &Founding) -> Result<(), DataError> {
+    pub fn store_founding(&mut self, founding: &Founding) -> Result<(), DataError> {
         if self.founding.as_ref() != Some(founding) {
             self.write_with_spare(|| text_file::write(&self.path.join("FOUNDING"), founding))?;
             self.founding = Some(founding.clone());
@@ -299,13 +299,13 @@ impl DataDir {
         Ok(())
     }
 
-    /// The last stored cluster metadata. The rule book is not stored.
+    /// The last stored roster. The rule book is not stored.
     pub fn roster<R>(&self) -> Roster<R> {
         self.roster.without_rules()
     }
 
-    /// Stores the cluster metadata.
-    pub fn keep_roster<R>(&mut self, roster: &Roster<R>) -> Result<(), DataError> {
+    /// Stores the roster.
+    pub fn store_roster<R>(&mut self, roster: &Roster<R>) -> Result<(), DataError> {
         let roster = roster.without_rules();
         // A full disk may refuse this. The spare space is for files without which the node could not start again.
         text_file::write(&self.path.join("ROSTER"), &roster)?;
@@ -319,7 +319,7 @@ impl DataDir {
     }
 
     /// Stores the node's upgrade state.
-    pub fn keep_upgrade(&mut self, upgrade: Upgrade) -> Result<(), DataError> {
+    pub fn store_upgrade(&mut self, upgrade: Upgrade) -> Result<(), DataError> {
         if upgrade != self.upgrade {
             self.write_with_spare(|| text_file::write(&self.path.join("UPGRADE"), &upgrade))?;
             self.upgrade = upgrade;
@@ -329,7 +329,7 @@ impl DataDir {
 
     /// Records that this boot grants leases of length `grant`. Returns the longest grant of earlier boots, which may stay in force for that
     /// long after this boot.
-    pub fn give_support(&mut self, grant: Duration) -> Result<Duration, DataError> {
+    pub fn record_lease_grant(&mut self, grant: Duration) -> Result<Duration, DataError> {
         let (ms, before) = (millis(grant), self.meta.lease_grant_ms);
         if ms > before {
             self.meta.lease_grant_ms = ms;
@@ -339,7 +339,7 @@ impl DataDir {
     }
 
     /// Records that all lease grants of earlier boots have expired, so that only `grant` binds this node.
-    pub fn outlived_support(&mut self, grant: Duration) -> Result<(), DataError> {
+    pub fn expire_old_lease_grants(&mut self, grant: Duration) -> Result<(), DataError> {
         if self.meta.lease_grant_ms != millis(grant) {
             self.meta.lease_grant_ms = millis(grant);
             self.write_meta()?;

@@ -43,7 +43,8 @@ pub use log::{
     Checkpointed, Compaction, FileLog, Laggard, Log, LogContents, LogError, LogOptions, LogRecord, LogStats, MemoryLog,
 };
 pub use pages::{
-    Cut, FilePages, HELD, MemoryPages, Needed, Pages, PagesError, Part, ShardPages, Share, Staged, next_part,
+    CheckpointDelta, CheckpointPart, FilePages, MAX_PINNED, MemoryPages, NeededPrefix, PageSplit, Pages, PagesError,
+    ShardPages, StagedSnapshot, next_part,
 };
 pub use paxos::Incarnation;
 pub use reserve::Reserve;

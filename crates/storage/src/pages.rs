@@ -23,11 +23,11 @@ use placement::{Membership, ShardId};
 use std::{io, path::PathBuf};
 
 /// The most checkpoints that can be pinned for snapshot transfers at a time.
-pub const HELD: usize = 4;
+pub const MAX_PINNED: usize = 4;
 
 /// A checkpoint delta: the changes since a shard's last checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Cut {
+pub struct CheckpointDelta {
     /// The shard.
     pub shard: ShardId,
     /// The slot that the checkpoint now stands at; never lower than before.
@@ -48,18 +48,18 @@ pub struct ShardPages {
     /// The pages that are needed whole, by ascending key.
     pub pages: Vec<(Bytes, Bytes)>,
     /// The needed prefixes of the other pages, by ascending key.
-    pub abridged: Vec<(Bytes, Bytes)>,
+    pub prefixes: Vec<(Bytes, Bytes)>,
 }
 
 /// Given a page's key and content, the length of the prefix needed to load a shard; `None` for the whole page.
-pub type Needed = fn(&[u8], &[u8]) -> Option<usize>;
+pub type NeededPrefix = fn(&[u8], &[u8]) -> Option<usize>;
 
 /// Given a page's key, whether the parent shard keeps it and whether the child shard gets it.
-pub type Share<'a> = &'a dyn Fn(&[u8]) -> (bool, bool);
+pub type PageSplit<'a> = &'a dyn Fn(&[u8]) -> (bool, bool);
 
 /// One part of a snapshot transfer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Part {
+pub struct CheckpointPart {
     /// The head.
     pub head: Bytes,
     /// Pages, by ascending key.
@@ -70,7 +70,7 @@ pub struct Part {
 
 /// The progress of an incoming snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Staged {
+pub struct StagedSnapshot {
     /// The slot that the checkpoint stands at.
     pub slot: Slot,
     /// The last key that has arrived.
@@ -86,20 +86,31 @@ pub trait Pages {
     /// Commits all deltas atomically and durably. If one would move a shard back, the whole commit is refused with
     /// [`PagesError::Backwards`]. After [`PagesError::Full`] the store is usable again once there is space; any other disk failure poisons
     /// it.
-    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError>;
+    fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError>;
 
     /// Atomically commits `delta` and splits off a child shard. `share` assigns each page to the parent, the child or both, and `child` is
     /// applied on top. The node joins the child shard in configuration `number`.
     ///
     /// Returns `false`, and leaves the child's state unchanged, if the node has already joined or left the child shard.
-    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError>;
+    fn split(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        number: u64,
+        share: PageSplit<'_>,
+    ) -> Result<bool, PagesError>;
 
     /// Atomically merges the shard of `child` into that of `delta`, after applying both deltas. Pages for which `goes` holds move over;
     /// where both shards have a key, the parent's page wins. The child shard can never be joined again.
-    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError>;
+    fn merge(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        goes: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<(), PagesError>;
 
     /// The checkpoint of `shard`, with as much of each page as is `needed`; `None` if it has none.
-    fn load(&self, shard: ShardId, needed: Needed) -> Result<Option<ShardPages>, PagesError>;
+    fn load(&self, shard: ShardId, needed: NeededPrefix) -> Result<Option<ShardPages>, PagesError>;
 
     /// Reads one page.
     fn page(&self, shard: ShardId, key: &[u8]) -> Result<Option<Bytes>, PagesError>;
@@ -115,10 +126,10 @@ pub trait Pages {
     /// if there is no checkpoint. Only a few are pinned at a time: a new one evicts the least recently read.
     ///
     /// While any checkpoint is pinned, space freed by commits of any shard cannot be reused.
-    fn hold(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError>;
+    fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError>;
 
     /// Unpins the checkpoint of `shard`.
-    fn let_go(&mut self, shard: ShardId);
+    fn unpin(&mut self, shard: ShardId);
 
     /// Reads about `max_bytes` of a pinned checkpoint, at least one page, starting after the key `after`. `None` if it is not pinned.
     fn part(
@@ -127,7 +138,7 @@ pub trait Pages {
         slot: Slot,
         after: Option<&[u8]>,
         max_bytes: usize,
-    ) -> Result<Option<Part>, PagesError>;
+    ) -> Result<Option<CheckpointPart>, PagesError>;
 
     /// Stages pages of another node's checkpoint of `shard` at `slot`. If `after` is `None`, they are the first pages,
     /// and anything staged before is dropped; otherwise they follow the key `after`. Returns `false`, and takes
@@ -144,7 +155,7 @@ pub trait Pages {
     ) -> Result<bool, PagesError>;
 
     /// What is staged for `shard`.
-    fn staged(&self, shard: ShardId) -> Result<Option<Staged>, PagesError>;
+    fn staged(&self, shard: ShardId) -> Result<Option<StagedSnapshot>, PagesError>;
 
     /// Makes the staged pages, with this head, the durable checkpoint of `shard`; refused if that would move the shard
     /// back. If the disk is full, some of the staged pages may be lost, and [`Pages::stage`] has to be called again first.
@@ -161,7 +172,7 @@ pub trait Pages {
 
 /// Whether `deltas` leave `shard` at its `stored` slot. The commit is then a retry, so an earlier delta in it does not count as going
 /// backwards.
-fn ends_at(deltas: &[Cut], shard: ShardId, stored: Slot) -> bool {
+fn ends_at(deltas: &[CheckpointDelta], shard: ShardId, stored: Slot) -> bool {
     deltas.iter().rfind(|delta| delta.shard == shard).is_some_and(|last| last.slot == stored)
 }
 
@@ -173,8 +184,8 @@ pub fn next_part(
     slot: Option<Slot>,
     after: Option<&[u8]>,
     max_bytes: usize,
-) -> Result<Option<(Slot, Part)>, PagesError> {
-    let Some(slot) = slot.map_or_else(|| pages.hold(shard), |slot| Ok(Some(slot)))? else { return Ok(None) };
+) -> Result<Option<(Slot, CheckpointPart)>, PagesError> {
+    let Some(slot) = slot.map_or_else(|| pages.pin(shard), |slot| Ok(Some(slot)))? else { return Ok(None) };
     Ok(pages.part(shard, slot, after, max_bytes)?.map(|part| (slot, part)))
 }
 

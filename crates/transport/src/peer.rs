@@ -36,7 +36,7 @@ pub(crate) struct Peer {
 
 #[derive(Debug, Default)]
 struct PeerState {
-    /// The address from the configuration or the cluster metadata.
+    /// The address from the configuration or the roster.
     addr: Option<Address>,
     /// The task that dials the peer.
     dialling: Option<AbortHandle>,

@@ -13,7 +13,7 @@ pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
 use crate::checksums::ReplicaChecksums;
 use crate::codec::{self, CodecError};
-use crate::{DirectoryAnswer, DirectoryAsk, LedHoldings, Located, Receipt, UpgradeOrder, UpgradeReport};
+use crate::{DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, ShardLocation, UpgradeOrder, UpgradeReport};
 use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
@@ -278,8 +278,8 @@ pub enum AnswerBody {
     /// Answers [`RequestBody::Directory`].
     Directory(Box<DirectoryAnswer>),
     /// Answers [`RequestBody::Locate`].
-    Located(Box<Located>),
-    /// Pushed by the node: the default read levels, as of this version of the cluster metadata.
+    Located(Box<ShardLocation>),
+    /// Pushed by the node: the default read levels, as of this version of the roster.
     ReadLevels(u64, Box<ReadLevels>),
 }
 

@@ -5,7 +5,7 @@ use paxos::NodeId;
 use placement::directory::{Move, PastMove, Task};
 use placement::homes::Home;
 use placement::planner::{Plan, ShardView};
-use placement::{ClusterPolicy, JobId, ShardId, Survival};
+use placement::{ClusterPolicy, FaultTolerance, JobId, ShardId};
 use serde::{Deserialize, Serialize};
 use world::RuleBook;
 use world::rules::NotASuccessor;
@@ -69,7 +69,7 @@ pub enum DirectoryAnswer {
     /// What would move.
     Plan(Plan),
     /// The explanation of a shard's placement.
-    Why(Why),
+    Why(PlacementReport),
     /// The regions, by name.
     Regions(Vec<RegionReport>),
     /// The rollout state of the rule book.
@@ -146,11 +146,12 @@ impl JobState {
 
 /// The explanation of a shard's placement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Why {
+#[serde(rename = "Why")]
+pub struct PlacementReport {
     /// The shard as its leader reports it; `None` if no leader does.
     pub view: Option<ShardView>,
     /// The failures that its quorum system tolerates, if it has a leader.
-    pub survives: Option<Survival>,
+    pub survives: Option<FaultTolerance>,
     /// Where its leader should be, if that was chosen.
     pub home: Option<Home>,
     /// Its move under way.

@@ -17,7 +17,7 @@ impl PeerMessage {
             Self::Errand { errand, .. } => errand.chore.since(),
             Self::Report { report, .. } => report.since(),
             Self::Probe(_)
-            | Self::Heard(_)
+            | Self::ProbeReply(_)
             | Self::Members { .. }
             | Self::MembersHeard { .. }
             | Self::Pull { .. }
@@ -26,13 +26,13 @@ impl PeerMessage {
             | Self::Pay { .. }
             | Self::Paid { .. } => FeatureLevel::FIRST,
             Self::Roster(roster) if !roster.record.is_empty() => FeatureLevel::THIRD,
-            Self::Standing(_)
-            | Self::Started(_)
-            | Self::Remembered { .. }
+            Self::Version(_)
+            | Self::Booted(_)
+            | Self::KnownBoots { .. }
             | Self::Origin { .. }
             | Self::Checksums(_)
-            | Self::Survey
-            | Self::Surveyed(_)
+            | Self::StatusPoll
+            | Self::StatusReport(_)
             | Self::Roster(_)
             | Self::Change { .. } => FeatureLevel::LEVELLED,
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) => FeatureLevel::THIRD,
@@ -64,7 +64,7 @@ fn of_paxos(message: &Message) -> FeatureLevel {
 /// its log's level.
 fn of_values(values: &[Value]) -> FeatureLevel {
     let since = |value: &Value| match value {
-        Value::Noop | Value::Command(_) | Value::Stop(_) => FeatureLevel::FIRST,
+        Value::Noop | Value::Command(_) | Value::Reconfigure(_) => FeatureLevel::FIRST,
     };
     values.iter().map(since).max().unwrap_or_default()
 }

@@ -19,21 +19,22 @@ pub struct LedHoldings {
     /// The sum over these shards.
     pub holdings: Holdings,
     /// The shards that were counted.
-    pub counted: Tally,
+    pub counted: ShardSetDigest,
     /// All shards of the world.
-    pub all: Tally,
+    pub all: ShardSetDigest,
 }
 
 /// A fingerprint of a set of shards, which shows whether the counts of several nodes together cover every shard exactly
 /// once.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Tally {
+#[serde(rename = "Tally")]
+pub struct ShardSetDigest {
     shards: u32,
     /// The sum of their ids, each mixed first.
     sum: u64,
 }
 
-impl Tally {
+impl ShardSetDigest {
     /// The number of shards.
     pub fn shards(&self) -> u32 {
         self.shards

@@ -36,15 +36,16 @@ pub use client::{
     ReplicaReport, Reply, Request, RequestBody, RequestNo, Ticket, Welcome,
 };
 pub use directory::{
-    Directory, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Order, OrderError, RegionReport, Roster, Why,
+    Directory, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Order, OrderError, PlacementReport, RegionReport,
+    Roster,
 };
 pub use field_rows::{RowError, Rows};
-pub use holdings::{Holdings, LedHoldings, Tally};
+pub use holdings::{Holdings, LedHoldings, ShardSetDigest};
 pub use news::News;
 pub use peer_handshake::{FileDigests, Introduction, PeerRefusal};
 pub use placement::{Level, NotALevel};
 pub use policy::{PolicyReport, PolicySource, Unmet};
 pub use receipt::Receipt;
 pub use session::{NotASession, Session};
-pub use shard_location::Located;
-pub use upgrade::{Hold, NodeLevel, Standing, UpgradeOrder, UpgradeReport};
+pub use shard_location::ShardLocation;
+pub use upgrade::{Hold, NodeLevel, NodeVersion, UpgradeOrder, UpgradeReport};

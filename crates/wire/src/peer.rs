@@ -4,11 +4,11 @@
 //! all its shards. The transport has proven the sender's identity.
 
 use crate::codec::{self, CodecError};
-use crate::{Change, Checksum, Introduction, PeerRefusal, Receipt, Roster, Standing};
+use crate::{Change, Checksum, Introduction, NodeVersion, PeerRefusal, Receipt, Roster};
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
-use placement::{Founding, Lives, Location, ShardId, Start};
+use placement::{Boot, Founding, Location, PeerBoots, ShardId};
 use serde::{Deserialize, Serialize};
 use world::land::Payment;
 use world::{Bucket, Errand, Millis, PlayerName, Report};
@@ -82,7 +82,8 @@ pub enum PeerMessage {
     /// A heartbeat.
     Probe(Probe),
     /// The reply to a heartbeat, with a lease grant and commit watermarks.
-    Heard(Heard),
+    #[serde(rename = "Heard")]
+    ProbeReply(ProbeReply),
     /// The members of a shard, for nodes that are not members but may be asked about it.
     Members {
         /// The shard.
@@ -109,7 +110,7 @@ pub enum PeerMessage {
         after: Option<Bytes>,
     },
     /// Answers [`PeerMessage::Pull`]. It is large, so it is sent on a stream of its own.
-    Part(Box<PartOf>),
+    Part(Box<SnapshotPart>),
     /// Answers [`PeerMessage::Pull`] when the sender does not, or no longer, hold that checkpoint or perhaps the shard,
     /// or is already sending too many. The receiver must start again from the beginning.
     NoPart {
@@ -139,9 +140,11 @@ pub enum PeerMessage {
         seq: u64,
     },
     /// Which program the sender runs, and the feature level of its data.
-    Standing(Box<Standing>),
+    #[serde(rename = "Standing")]
+    Version(Box<NodeVersion>),
     /// The sender's current boot and the end of its log, for rollback detection.
-    Started(Start),
+    #[serde(rename = "Started")]
+    Booted(Boot),
     /// Checksums of the shards that the sender leads, which the receiver compares with its own.
     Checksums(Vec<(ShardId, Checksum)>),
     /// The cluster's bootstrap parameters.
@@ -154,17 +157,21 @@ pub enum PeerMessage {
         asks: bool,
     },
     /// The receiver's boots that the sender remembers. If the receiver's own history lacks them, its disk was rolled back.
-    Remembered {
+    #[serde(rename = "Remembered")]
+    KnownBoots {
         /// The boots that the receiver reported earlier.
-        lives: Lives,
+        #[serde(rename = "lives")]
+        peer_boots: PeerBoots,
         /// Whether it is certain that the sender's own disk was not rolled back.
         sure: bool,
     },
     /// The controller's status poll: asks for the receiver's location and the shards it leads.
-    Survey,
+    #[serde(rename = "Survey")]
+    StatusPoll,
     /// The reply to a status poll.
-    Surveyed(Box<Surveyed>),
-    /// The cluster metadata.
+    #[serde(rename = "Surveyed")]
+    StatusReport(Box<StatusReport>),
+    /// The roster.
     Roster(Box<Roster>),
     /// Asks a shard's leader for a change that was planned against this configuration. It is ignored if the configuration has changed
     /// since.
@@ -219,10 +226,11 @@ pub struct Health {
 
 /// A node's status report to the controller.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Surveyed {
+#[serde(rename = "Surveyed")]
+pub struct StatusReport {
     /// The node's addresses and region.
     pub location: Location,
-    /// The version of its cluster metadata.
+    /// The version of its roster.
     pub roster: u64,
     /// Whether its disk may have been rolled back. It then counts as down, and reports only its metadata version.
     pub in_doubt: bool,
@@ -235,14 +243,15 @@ pub struct Surveyed {
     /// The round-trip time to each other region, in microseconds.
     pub round_trips: Vec<(String, u64)>,
     /// Client load since the last report.
-    pub demand: Vec<Asked>,
+    pub demand: Vec<ShardLoad>,
     /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
 }
 
 /// The load on one shard from the clients near one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Asked {
+#[serde(rename = "Asked")]
+pub struct ShardLoad {
     /// The shard.
     pub shard: ShardId,
     /// The node.
@@ -255,7 +264,8 @@ pub struct Asked {
 
 /// One part of a snapshot transfer.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct PartOf {
+#[serde(rename = "PartOf")]
+pub struct SnapshotPart {
     /// The shard.
     pub shard: ShardId,
     /// The slot of the checkpoint.
@@ -276,7 +286,8 @@ pub struct Probe {
     /// The number of the probe, counted by the sender.
     pub seq: u64,
     /// The heartbeat header.
-    pub word: Word,
+    #[serde(rename = "word")]
+    pub header: HeartbeatHeader,
     /// The version of the receiver's commit watermarks that the sender has.
     pub known: u64,
     /// Ballots under which the sender led and never will again. They are repeated until a probe that contained them is
@@ -291,22 +302,26 @@ pub struct Probe {
 /// It is a lease grant: for `length` from now, and as long as it names this epoch, the sender will not leave a ballot of the prober that it
 /// follows for another node's. It also carries the commit watermark of every shard that the sender leads under a valid lease.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Heard {
+#[serde(rename = "Heard")]
+pub struct ProbeReply {
     /// The number of the probe that this answers.
     pub seq: u64,
     /// The heartbeat header.
-    pub word: Word,
+    #[serde(rename = "word")]
+    pub header: HeartbeatHeader,
     /// The epoch of the lease grant.
     pub epoch: Epoch,
     /// The length of the lease grant from this reply on, in microseconds of the sender's clock.
     pub length: u64,
     /// The commit watermarks of the shards that the sender leads.
-    pub cover: Cover,
+    #[serde(rename = "cover")]
+    pub watermarks: CommitWatermarks,
 }
 
 /// The commit watermarks of the shards that a node leads under a valid lease, as a delta from an earlier version.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Cover {
+#[serde(rename = "Cover")]
+pub struct CommitWatermarks {
     /// This contains everything that changed after this version.
     pub since: u64,
     /// The current version. Versions only grow, even across restarts.
@@ -317,7 +332,8 @@ pub struct Cover {
 
 /// The header of every heartbeat and heartbeat reply.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Word {
+#[serde(rename = "Word")]
+pub struct HeartbeatHeader {
     /// A sequence number, so that a delayed header is not taken for a new one.
     pub number: u64,
     /// The sender's wall clock.

@@ -1,7 +1,7 @@
 //! The first messages on a connection between two nodes, by which each decides whether to accept the other.
 
 use crate::codec;
-use placement::{Lives, PolicyBook, WorldId};
+use placement::{PeerBoots, PolicyBook, WorldId};
 use serde::{Deserialize, Serialize};
 use world::RuleBook;
 use xxhash_rust::xxh3::xxh3_64;
@@ -15,10 +15,11 @@ pub struct Introduction {
     pub founded: bool,
     /// Whether the sender belonged to a world in an earlier incarnation.
     pub emptied: bool,
-    /// Whether the sender's cluster metadata lists the sender.
+    /// Whether the sender's roster lists the sender.
     pub listed: bool,
     /// The receiver's boots that the sender remembers.
-    pub lives: Lives,
+    #[serde(rename = "lives")]
+    pub peer_boots: PeerBoots,
     /// Fingerprints of the sender's files.
     pub files: FileDigests,
     /// Whether the sender still waits for the receiver's introduction.

@@ -7,7 +7,8 @@ use world::RuleBook;
 
 /// A shard's location and node addresses. A node also pushes this, with request id 0, when the cluster's membership changes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Located {
+#[serde(rename = "Located")]
+pub struct ShardLocation {
     /// The shard's row in the shard map, if a shard was asked for.
     pub row: Option<ShardInfo>,
     /// The addresses of its replicas, or of some of the cluster's nodes.

@@ -6,7 +6,8 @@ use world::FeatureLevel;
 
 /// A node's program version and feature levels.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Standing {
+#[serde(rename = "Standing")]
+pub struct NodeVersion {
     /// The version of its program, for people.
     pub program: String,
     /// The highest feature level that its program reads.

@@ -10,7 +10,7 @@ use crate::timers::Now;
 use paxos::NodeId;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::{Located, Request, RequestBody};
+use wire::{Request, RequestBody, ShardLocation};
 use world::{Bucket, FeatureLevel, RuleBook};
 
 /// A shard is looked up at most this often, however many requests wait for it.
@@ -82,7 +82,7 @@ impl ClientProto {
     }
 
     /// Handles a lookup's answer, or an update that a node pushed.
-    pub(super) fn located(&mut self, Located { row, nodes, removed, standbys, rules, ended }: Located) {
+    pub(super) fn located(&mut self, ShardLocation { row, nodes, removed, standbys, rules, ended }: ShardLocation) {
         let mut ranges_changed = !ended.is_empty() && self.routes.end(&ended);
         if let Some(row) = &row {
             ranges_changed |= self.routes.learn(row, standbys);

@@ -4,7 +4,7 @@ use crate::harness::*;
 use client_proto::{Applied, Failure, Options, Reason};
 use paxos::NodeId;
 use placement::{Founding, Layout, ShardInfo};
-use wire::{AnswerBody, Located, Refusal, RequestBody};
+use wire::{AnswerBody, Refusal, RequestBody, ShardLocation};
 
 const N4: NodeId = NodeId(4);
 
@@ -30,7 +30,7 @@ fn a_shard_that_has_moved_is_looked_up_once_however_many_requests_wait() {
     }
     let asked = lookups(&mut play);
     assert_eq!(asked.len(), 1);
-    let located = Located {
+    let located = ShardLocation {
         row: Some(row(&play)),
         nodes: vec![(N4, "n4:1".into())],
         removed: Vec::new(),
@@ -56,7 +56,7 @@ fn if_all_nodes_of_a_shard_have_left_any_other_node_is_asked_for_it() {
     play.claim(play.field_in(0));
     let asked = lookups(&mut play);
     assert_eq!(asked.iter().map(|(node, _)| *node).collect::<Vec<_>>(), [N4]);
-    let located = Located {
+    let located = ShardLocation {
         row: Some(row(&play)),
         nodes: Vec::new(),
         removed: Vec::new(),

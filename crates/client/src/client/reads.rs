@@ -10,7 +10,7 @@ use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::{Holdings, Level, Receipt, Tally};
+use wire::{Holdings, Level, Receipt, ShardSetDigest};
 use world::{Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
 
 /// Which consistency a read needs, and which node answers it.
@@ -199,7 +199,8 @@ impl Client {
     /// there are. Returns `None` if a shard has no leader that can answer alone, if two nodes have answered for the
     /// same shard or know of different ones, or if the cluster is of the first release.
     async fn led_holdings(&self, player: PlayerName) -> Option<Holdings> {
-        let (mut total, mut counted, mut all) = (Holdings::default(), Tally::default(), None::<Tally>);
+        let (mut total, mut counted, mut all) =
+            (Holdings::default(), ShardSetDigest::default(), None::<ShardSetDigest>);
         for answer in self.ask_all(|node| Operation::Holdings(node, player)).await.ok()? {
             // A node that does not answer may not lead any shard, so this need not matter.
             let (_, Ok(Success::Holdings(led))) = answer else { continue };

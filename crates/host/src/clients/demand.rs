@@ -6,12 +6,12 @@
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::BTreeMap;
-use wire::peer::Asked;
+use wire::peer::ShardLoad;
 use wire::{Level, Request, RequestBody, Roster};
 
 #[derive(Debug, Default)]
 pub(crate) struct Demand {
-    counts: BTreeMap<(ShardId, NodeId), Asked>,
+    counts: BTreeMap<(ShardId, NodeId), ShardLoad>,
     is_multi_region: bool,
 }
 
@@ -41,11 +41,11 @@ impl Demand {
         }
     }
 
-    fn entry(&mut self, shard: ShardId, near: NodeId) -> &mut Asked {
-        self.counts.entry((shard, near)).or_insert(Asked { shard, near, decisions: 0, looks: 0 })
+    fn entry(&mut self, shard: ShardId, near: NodeId) -> &mut ShardLoad {
+        self.counts.entry((shard, near)).or_insert(ShardLoad { shard, near, decisions: 0, looks: 0 })
     }
 
-    pub fn take(&mut self) -> Vec<Asked> {
+    pub fn take(&mut self) -> Vec<ShardLoad> {
         std::mem::take(&mut self.counts).into_values().collect()
     }
 }
@@ -75,7 +75,7 @@ mod tests {
         demand.count(NodeId(2), &requests, |_| Some(true));
         demand.count(NodeId(1), &requests, |_| Some(false));
         demand.count(NodeId(1), &requests, |_| None);
-        let near = |near, decisions, looks| Asked { shard: ShardId(1), near: NodeId(near), decisions, looks };
+        let near = |near, decisions, looks| ShardLoad { shard: ShardId(1), near: NodeId(near), decisions, looks };
         assert_eq!(demand.take(), [near(1, 0, 1), near(2, 2, 1)]);
         assert_eq!(demand.take(), []);
     }

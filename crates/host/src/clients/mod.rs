@@ -28,7 +28,7 @@ use placement::ShardId;
 use shard::game::Block;
 use shard::{ConnId, Origin, Replica};
 use subscription::Subscription;
-use wire::peer::Asked;
+use wire::peer::ShardLoad;
 use wire::{Answer, AnswerBody, NodeFigures, NodeReport, Refusal, Request, RequestBody, Roster};
 
 #[derive(Debug)]
@@ -92,7 +92,7 @@ impl Clients {
         self.demand.count(near, requests, leads);
     }
 
-    pub fn take_demand(&mut self) -> Vec<Asked> {
+    pub fn take_demand(&mut self) -> Vec<ShardLoad> {
         self.demand.take()
     }
 

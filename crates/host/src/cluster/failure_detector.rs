@@ -10,7 +10,7 @@ use crate::clock::{MS, Micros, Mono, Now};
 use paxos::{Incarnation, NodeId, QuorumSystem};
 use primitives::Millis;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::peer::Word;
+use wire::peer::HeartbeatHeader;
 
 /// The shortest time between a probe of a node and an extra one.
 const MIN_PROBE_GAP: Micros = Micros::from_ms(5);
@@ -120,7 +120,13 @@ impl FailureDetector {
 
     /// A peer has answered probe `seq`. Returns when that probe was sent, unless that is forgotten or the answer is a late one from before
     /// the peer's restart.
-    pub fn handle_reply(&mut self, now: Mono, from: NodeId, seq: u64, header: &Word) -> (Option<Mono>, Changes) {
+    pub fn handle_reply(
+        &mut self,
+        now: Mono,
+        from: NodeId,
+        seq: u64,
+        header: &HeartbeatHeader,
+    ) -> (Option<Mono>, Changes) {
         let mut changes = self.handle_header(now, from, header);
         let sent = self.sent.get(&seq).copied();
         let peer = self.peers.get_mut(&from).filter(|peer| peer.boot == Some(header.boot));
@@ -135,10 +141,10 @@ impl FailureDetector {
     }
 
     /// The header of this node's next probe or answer.
-    pub fn next_header(&mut self, now: Now) -> Word {
+    pub fn next_header(&mut self, now: Now) -> HeartbeatHeader {
         self.headers_sent += 1;
         let hears = self.reachable.iter().copied().collect();
-        Word { number: self.headers_sent, wall: now.wall, boot: self.boot, hears }
+        HeartbeatHeader { number: self.headers_sent, wall: now.wall, boot: self.boot, hears }
     }
 
     /// Updates the set of reachable peers.
@@ -247,7 +253,7 @@ impl FailureDetector {
     }
 
     /// Takes the header of a peer's probe or answer.
-    pub fn handle_header(&mut self, now: Mono, from: NodeId, header: &Word) -> Changes {
+    pub fn handle_header(&mut self, now: Mono, from: NodeId, header: &HeartbeatHeader) -> Changes {
         let Some(peer) = self.peers.get_mut(&from) else { return Changes::default() };
         let restarted = peer.boot.is_some_and(|boot| boot != header.boot);
         let late = peer.boot.is_some_and(|boot| (boot, peer.header_number) > (header.boot, header.number));
@@ -286,8 +292,8 @@ mod tests {
         Now { mono: Mono(micros), wall: Millis(wall) }
     }
 
-    fn header(boot: u64, number: u64, reachable: &[NodeId]) -> Word {
-        Word { number, wall: Millis(0), boot, hears: reachable.to_vec() }
+    fn header(boot: u64, number: u64, reachable: &[NodeId]) -> HeartbeatHeader {
+        HeartbeatHeader { number, wall: Millis(0), boot, hears: reachable.to_vec() }
     }
 
     fn quorum() -> QuorumSystem {

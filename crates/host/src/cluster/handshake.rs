@@ -150,7 +150,7 @@ impl Cluster {
             founded: self.incarnations.is_founded(),
             emptied: !self.incarnations.may_found(),
             listed: self.roster.nodes.contains_key(&self.me),
-            lives: self.rollback.peer_boots().get(&to).cloned().unwrap_or_default(),
+            peer_boots: self.rollback.peer_boots().get(&to).cloned().unwrap_or_default(),
             files: self.policy_files.digests(),
             asks: self.vetting.awaits(to),
         };

@@ -39,15 +39,15 @@ use founding::FoundingAgreement;
 use health::Health;
 use incarnations::Incarnations;
 use paxos::{Configuration, Incarnation, NodeId};
-use placement::{Founding, KeyId, Lives, Location, ShardId, Start, WorldId};
+use placement::{Boot, Founding, KeyId, Location, PeerBoots, ShardId, WorldId};
 use policy_files::PolicyFiles;
 use primitives::FeatureLevel;
 use rollback::RollbackDetector;
 use std::collections::BTreeSet;
 use upgrade::Upgrade;
 use vetting::Vetting;
-use wire::peer::{Heard, PeerMessage, Probe, Word};
-use wire::{Checksum, Roster, Standing, UpgradeOrder};
+use wire::peer::{HeartbeatHeader, PeerMessage, Probe, ProbeReply};
+use wire::{Checksum, NodeVersion, Roster, UpgradeOrder};
 
 /// This node's identity, and its knowledge of the other nodes.
 #[derive(Debug)]
@@ -85,7 +85,7 @@ impl Cluster {
         let first_probe = random_seed >> 1;
         let stores_boots = config.upgrade.reads >= FeatureLevel::LEVELLED;
         let storing_peers = peers.iter().copied().filter(|_| stores_boots).collect();
-        let this_boot = Start { boot, name: random_seed, reached: 0 };
+        let this_boot = Boot { boot, name: random_seed, reached: 0 };
         // The data takes precedence over the mark, since the data may be a copy from before the world had an id.
         let world = config.roster.record.world.or(config.former_world.filter(|_| !config.is_founding_final));
         let (about, timing) = (&config.report, (config.probe_interval, election_timeout));
@@ -242,7 +242,7 @@ impl Cluster {
     }
 
     pub fn handle_probe(&mut self, now: Mono, from: NodeId, probe: &Probe) -> Changes {
-        let changes = self.detector.handle_header(now, from, &probe.word);
+        let changes = self.detector.handle_header(now, from, &probe.header);
         if self.incarnations.note_known_as(from, probe.you) {
             self.consider_founding();
         }
@@ -250,8 +250,8 @@ impl Cluster {
     }
 
     /// Also returns when the answered probe was sent, unless the answer is too late to count.
-    pub fn handle_probe_answer(&mut self, now: Mono, from: NodeId, answer: &Heard) -> (Option<Mono>, Changes) {
-        self.detector.handle_reply(now, from, answer.seq, &answer.word)
+    pub fn handle_probe_answer(&mut self, now: Mono, from: NodeId, answer: &ProbeReply) -> (Option<Mono>, Changes) {
+        self.detector.handle_reply(now, from, answer.seq, &answer.header)
     }
 
     /// The number of the next round of probes, if one is due.
@@ -268,14 +268,14 @@ impl Cluster {
     }
 
     /// The header of the next probe or answer.
-    pub fn heartbeat_header(&mut self, now: Now) -> Word {
+    pub fn heartbeat_header(&mut self, now: Now) -> HeartbeatHeader {
         self.detector.next_header(now)
     }
 
     /// Sends the peers this node's levels, its boot and its founding, and the checksums of the shards that it `leads`.
     pub fn gossip(&mut self, now: Mono, leads: &BTreeSet<ShardId>, replicas: &Replicas, outbox: &mut Outbox) {
         for (&peer, version) in self.peers.iter().filter_map(|peer| Some((peer, self.upgrade.own_version()?))) {
-            outbox.send(peer, PeerMessage::Standing(Box::new(version.clone())));
+            outbox.send(peer, PeerMessage::Version(Box::new(version.clone())));
         }
         self.rollback.send_all(&self.peers, outbox);
         for &peer in &self.peers {
@@ -291,7 +291,7 @@ impl Cluster {
 
 /// Feature levels.
 impl Cluster {
-    pub fn handle_version(&mut self, from: NodeId, version: Standing, outbox: &mut Outbox) {
+    pub fn handle_version(&mut self, from: NodeId, version: NodeVersion, outbox: &mut Outbox) {
         outbox.emit_all(self.upgrade.handle_version(from, version).err().map(Effect::Fail));
     }
 
@@ -312,12 +312,12 @@ impl Cluster {
 /// Boots, and disks that were rolled back.
 impl Cluster {
     /// `from` reports its current boot. Returns whether that boot is new to this node.
-    pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Start) -> bool {
+    pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Boot) -> bool {
         self.rollback.handle_boot(from, incarnation, boot)
     }
 
     /// `from` reports the boots of this node that it knows, and whether its own disk is confirmed.
-    pub fn handle_known_boots(&mut self, from: NodeId, boots: &Lives, is_confirmed: bool) {
+    pub fn handle_known_boots(&mut self, from: NodeId, boots: &PeerBoots, is_confirmed: bool) {
         self.rollback.handle_known_boots(from, self.incarnations.own(), (boots, is_confirmed));
     }
 

@@ -18,7 +18,7 @@ use crate::config::BootRecords;
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use paxos::{Incarnation, NodeId};
-use placement::{Lives, Past, ShardId, Start};
+use placement::{Boot, BootHistory, PeerBoots, ShardId};
 use primitives::FeatureLevel;
 use shard::Replica;
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,7 +34,7 @@ pub enum DiskDoubt {
         /// The node that knows the boot.
         by: NodeId,
         /// The forgotten boot.
-        boot: Start,
+        boot: Boot,
     },
 }
 
@@ -48,7 +48,7 @@ pub(crate) struct RollbackDetector {
     awaited: BTreeSet<NodeId>,
     deadline: Mono,
     /// For each peer that knows one, a boot that this disk has forgotten.
-    conflicts: BTreeMap<NodeId, Start>,
+    conflicts: BTreeMap<NodeId, Boot>,
     /// Peers whose own disks are confirmed.
     confirmed: BTreeSet<NodeId>,
     /// Peers whose programs store boots.
@@ -70,13 +70,13 @@ impl RollbackDetector {
         peers: BTreeSet<NodeId>,
         mut records: BootRecords,
         (now, timeout): (Mono, Micros),
-        fallback: Start,
+        fallback: Boot,
     ) -> Self {
         if records.history.starts().is_empty() {
             records.history.begin(fallback);
         }
         // A new disk has forgotten nothing, whatever the peers report.
-        let is_new = matches!(records.history.starts(), [Start { boot: 1, .. }]);
+        let is_new = matches!(records.history.starts(), [Boot { boot: 1, .. }]);
         let awaited = if is_new && !records.copied { BTreeSet::new() } else { peers };
         let may_vote = !records.copied && awaited.is_empty();
         Self { records, may_vote, has_voted: may_vote, awaited, deadline: now.plus(timeout), ..Self::default() }
@@ -136,7 +136,7 @@ impl RollbackDetector {
     }
 
     /// `from` reports the boots of this node that it knows, and whether its own disk is confirmed. `me` is this disk's incarnation.
-    pub fn handle_known_boots(&mut self, from: NodeId, me: Incarnation, (known, confirmed): (&Lives, bool)) {
+    pub fn handle_known_boots(&mut self, from: NodeId, me: Incarnation, (known, confirmed): (&PeerBoots, bool)) {
         self.awaited.remove(&from);
         if confirmed {
             self.confirmed.insert(from);
@@ -150,7 +150,7 @@ impl RollbackDetector {
     }
 
     /// `from` reports its current boot. Returns whether that boot is new to this node.
-    pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Start) -> bool {
+    pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Boot) -> bool {
         let is_new = self.records.peer_boots.entry(from).or_default().note(incarnation, boot);
         if is_new {
             self.being_stored.insert(from);
@@ -162,7 +162,7 @@ impl RollbackDetector {
     }
 
     /// Takes the peers' boots for storing, if they have changed.
-    pub fn take_unstored(&mut self) -> Option<BTreeMap<NodeId, Lives>> {
+    pub fn take_unstored(&mut self) -> Option<BTreeMap<NodeId, PeerBoots>> {
         std::mem::take(&mut self.is_dirty).then(|| self.records.peer_boots.clone())
     }
 
@@ -173,11 +173,11 @@ impl RollbackDetector {
         }
     }
 
-    pub fn history(&self) -> &Past {
+    pub fn history(&self) -> &BootHistory {
         &self.records.history
     }
 
-    pub fn peer_boots(&self) -> &BTreeMap<NodeId, Lives> {
+    pub fn peer_boots(&self) -> &BTreeMap<NodeId, PeerBoots> {
         &self.records.peer_boots
     }
 
@@ -242,7 +242,7 @@ impl RollbackDetector {
     fn send(&self, node: NodeId, outbox: &mut Outbox) {
         if self.unstored_boots.contains(&node) {
             let known = self.records.peer_boots.get(&node).cloned().unwrap_or_default();
-            outbox.send(node, PeerMessage::Remembered { lives: known, sure: self.is_confirmed() });
+            outbox.send(node, PeerMessage::KnownBoots { peer_boots: known, sure: self.is_confirmed() });
         }
         self.announce_boot(node, outbox);
     }
@@ -251,6 +251,6 @@ impl RollbackDetector {
     pub fn announce_boot(&self, to: NodeId, outbox: &mut Outbox) {
         let known = self.may_vote && self.storing_peers.contains(&to) && !self.awaited.contains(&to);
         let boot = self.records.history.starts().last().copied().filter(|_| known);
-        outbox.greet(to, boot.map(PeerMessage::Started));
+        outbox.greet(to, boot.map(PeerMessage::Booted));
     }
 }

@@ -1,6 +1,6 @@
 //! Rolling upgrades: which programs the nodes run, and when the cluster moves to a feature level that all of them read.
 //!
-//! With every round of probes, nodes exchange their program versions and data levels ([`Standing`]). The level is raised in two steps, each
+//! With every round of probes, nodes exchange their program versions and data levels ([`NodeVersion`]). The level is raised in two steps, each
 //! of which needs no coordinator and can be interrupted:
 //!
 //! 1. An operator or a timer makes one node raise the level of its *data*; from then on no older program starts there. The other nodes
@@ -20,7 +20,7 @@ use crate::error::HostError;
 use paxos::NodeId;
 use primitives::FeatureLevel;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::{Hold, NodeLevel, Standing, UpgradeOrder, UpgradeReport};
+use wire::{Hold, NodeLevel, NodeVersion, UpgradeOrder, UpgradeReport};
 
 /// What is known of another node's program.
 #[derive(Debug, Default)]
@@ -28,7 +28,7 @@ struct Peer {
     /// The level that it showed when it connected.
     speaks: Option<FeatureLevel>,
     /// What it has reported on this connection.
-    version: Option<Standing>,
+    version: Option<NodeVersion>,
 }
 
 impl Peer {
@@ -49,7 +49,7 @@ impl Peer {
 #[derive(Debug)]
 pub(crate) struct Upgrade {
     me: NodeId,
-    own: Standing,
+    own: NodeVersion,
     peers: BTreeMap<NodeId, Peer>,
     finalize_after: Micros,
     /// The level to which every node could move, and since when all have been reachable and able to.
@@ -66,7 +66,7 @@ impl Upgrade {
         let stored = StoredLevels { data, oldest, hold };
         let mut upgrade = Self {
             me,
-            own: Standing { program, reads, data, born: oldest, cluster: FeatureLevel::FIRST, hold },
+            own: NodeVersion { program, reads, data, born: oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             finalize_after,
             ready: None,
@@ -101,7 +101,7 @@ impl Upgrade {
     }
 
     /// What this node reports of itself; `None` if its program is too old for that.
-    pub fn own_version(&self) -> Option<&Standing> {
+    pub fn own_version(&self) -> Option<&NodeVersion> {
         Some(&self.own).filter(|own| own.reads >= FeatureLevel::LEVELLED)
     }
 
@@ -135,7 +135,7 @@ impl Upgrade {
     }
 
     /// Fails if the cluster's level is higher than this program reads.
-    pub fn handle_version(&mut self, node: NodeId, version: Standing) -> Result<(), HostError> {
+    pub fn handle_version(&mut self, node: NodeId, version: NodeVersion) -> Result<(), HostError> {
         let Some(peer) = self.peers.get_mut(&node) else { return Ok(()) };
         let (data, cluster, hold) = (version.data, version.cluster, version.hold);
         let oldest = version.born.min(version.reads);

@@ -8,7 +8,7 @@
 
 use crate::clock::{Micros, Mono};
 use paxos::{Incarnation, NodeId};
-use placement::{KeyId, Past, WorldId};
+use placement::{BootHistory, KeyId, WorldId};
 use primitives::FeatureLevel;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Introduction, PeerRefusal, Roster};
@@ -20,7 +20,7 @@ const MAX_POLL_GAP: Micros = Micros::from_secs(3);
 pub(crate) struct Evidence<'a> {
     pub me: NodeId,
     /// The incarnation of this node's disk, and its boots.
-    pub disk: (Incarnation, &'a Past),
+    pub disk: (Incarnation, &'a BootHistory),
     pub founded: bool,
     pub founders: &'a [NodeId],
     /// The first incarnation seen of each node.
@@ -155,7 +155,8 @@ impl Vetting {
         let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || first_seen.contains_key(&node);
         let Some((since, _, intro)) = intro.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
         // `admin adopt` overrules the boots that members know. It does not make a stray a member.
-        let knows_unknown_boot = intro.lives.contradicts(disk, &Past::new(history.starts().to_vec(), 0)).is_some();
+        let knows_unknown_boot =
+            intro.peer_boots.contradicts(disk, &BootHistory::new(history.starts().to_vec(), 0)).is_some();
         if knows_unknown_boot || intro.listed && self.strays.contains(&node) {
             return Verdict::Refused(PeerRefusal::Stray);
         }

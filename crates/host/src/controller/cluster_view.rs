@@ -2,8 +2,8 @@
 
 use super::Action;
 use paxos::NodeId;
-use placement::directory::{Duty, Ending, Job, Move, Reason, Task};
-use placement::planner::{Evens, Handover, Limits, NodeView, Plan, ShardView, plan};
+use placement::directory::{Duty, Job, JobOutcome, Move, Reason, Task};
+use placement::planner::{Balancing, Handover, Limits, NodeView, Plan, ShardView, plan};
 use placement::{Homes, JobId, ShardId};
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -216,13 +216,13 @@ impl ClusterView<'_> {
         let is_back = |job: &Job| matches!(job.task, Task::Replace(node) if self.is_up(node));
         let ending = |(id, job): (JobId, &Job)| {
             let ending = if is_done(job) {
-                Ending::Done
+                JobOutcome::Done
             } else if is_back(job) {
                 let of = job.of.max(self.remaining(job.task));
                 let moved = of - self.remaining(job.task);
-                Ending::Failed(format!("the node is back; {moved} of {of} replicas had moved"))
+                JobOutcome::Failed(format!("the node is back; {moved} of {of} replicas had moved"))
             } else if self.is_overruled(job) {
-                Ending::Failed("an operator has placed something by hand since".to_owned())
+                JobOutcome::Failed("an operator has placed something by hand since".to_owned())
             } else {
                 return None;
             };
@@ -233,7 +233,7 @@ impl ClusterView<'_> {
 
     /// Whether an operator has placed something manually since this rebalance began.
     fn is_overruled(&self, job: &Job) -> bool {
-        let placed = self.directory.is_left_alone().then(|| self.directory.by_hand());
+        let placed = self.directory.is_balancing_suspended().then(|| self.directory.by_hand());
         job.task == Task::Rebalance && placed.is_some_and(|at| at.0 > job.begun.0 + MANUAL_PLACEMENT_LAG_MS)
     }
 
@@ -241,19 +241,19 @@ impl ClusterView<'_> {
     pub(super) fn begin_moves(&self, is_stable: bool) -> Vec<Action> {
         let mut rebalances = self.directory.jobs_under_way().filter(|(_, job)| job.task == Task::Rebalance);
         let evens = match rebalances.next() {
-            Some((_, job)) if job.paused || self.is_overruled(job) => Evens::Nothing,
+            Some((_, job)) if job.paused || self.is_overruled(job) => Balancing::Nothing,
             // A leaderless shard is missing from the view, so its nodes would seem underloaded.
-            _ if !self.is_complete => Evens::Nothing,
-            Some(_) => Evens::Everything,
-            None if is_stable && !self.directory.is_left_alone() => Evens::Large,
-            None => Evens::Nothing,
+            _ if !self.is_complete => Balancing::Nothing,
+            Some(_) => Balancing::Everything,
+            None if is_stable && !self.directory.is_balancing_suspended() => Balancing::Large,
+            None => Balancing::Nothing,
         };
         let active = || self.moves.values().filter(|moving| !self.is_paused(moving.from, moving.reason));
         let moves = MAX_MOVES.saturating_sub(active().count());
         let handovers = MAX_HANDOVERS.max(self.shards.len() / SHARDS_PER_HANDOVER);
         let plan = self.plan(Limits { moves, handovers, evens });
         let mut actions = Vec::new();
-        if evens == Evens::Large && plan.moves.iter().any(|begun| begun.reason == Reason::Uneven) {
+        if evens == Balancing::Large && plan.moves.iter().any(|begun| begun.reason == Reason::Uneven) {
             // Rebalancing runs as a job, so that operators see it and can pause it.
             let of = self.remaining(Task::Rebalance);
             return vec![Action::Order(Order::Begin { task: Task::Rebalance, of })];
@@ -366,8 +366,8 @@ impl ClusterView<'_> {
     pub(super) fn jobs(&self) -> Vec<JobReport> {
         let report = |(&id, job): (&JobId, &Job)| {
             let (state, left, reason) = match &job.ending {
-                Some(Ending::Done) => (JobState::Done, 0, String::new()),
-                Some(Ending::Failed(reason)) => (JobState::Failed, 0, reason.clone()),
+                Some(JobOutcome::Done) => (JobState::Done, 0, String::new()),
+                Some(JobOutcome::Failed(reason)) => (JobState::Failed, 0, reason.clone()),
                 None if job.paused => {
                     (JobState::Waiting, self.remaining(job.task), "an operator has paused it".to_owned())
                 }
@@ -378,7 +378,7 @@ impl ClusterView<'_> {
                 None => self.progress(job),
             };
             let of = job.of.max(left);
-            let done = if matches!(job.ending, Some(Ending::Failed(_))) { 0 } else { of - left };
+            let done = if matches!(job.ending, Some(JobOutcome::Failed(_))) { 0 } else { of - left };
             JobReport { id, task: job.task, state, done, of, reason, paused: job.paused && job.ending.is_none() }
         };
         self.directory.jobs().iter().map(report).collect()
@@ -395,7 +395,7 @@ impl ClusterView<'_> {
             let reason = if moving > 0 { format!("{moving} replicas are on their way") } else { String::new() };
             return (JobState::Running, left, reason);
         }
-        let plan = self.plan(Limits { evens: Evens::Everything, ..Limits::NONE });
+        let plan = self.plan(Limits { evens: Balancing::Everything, ..Limits::NONE });
         let mut next = plan.moves.iter().map(|next| next.from).chain(plan.handovers.iter().map(|next| next.from));
         if !next.any(concerns) {
             return (JobState::Waiting, left, "no other node can take what is left: add a node".to_owned());

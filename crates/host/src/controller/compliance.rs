@@ -3,9 +3,9 @@
 use super::ClusterView;
 use paxos::NodeId;
 use placement::directory::Duty;
-use placement::homes::Chosen;
+use placement::homes::HomeSource;
 use placement::policy::least_crowding;
-use placement::{ClusterPolicy, Policies, Seat, Survive};
+use placement::{ClusterPolicy, HomePolicy, Policies, Survive};
 use std::collections::BTreeMap;
 use wire::Unmet;
 
@@ -27,8 +27,9 @@ impl ClusterView<'_> {
             if are_placed && 2 * most >= count && (policy.survive == Survive::Region || could_spread()) {
                 unmet.spread.push(shard);
             }
-            let is_overruled = self.directory.homes().get(&shard).is_some_and(|home| home.chosen == Chosen::Operator);
-            if let Seat::Region(home) = &policy.home
+            let is_overruled =
+                self.directory.homes().get(&shard).is_some_and(|home| home.chosen == HomeSource::Operator);
+            if let HomePolicy::Region(home) = &policy.home
                 && regions.get(&view.leader).is_some_and(|region| *region != home.as_str())
                 && !is_overruled
             {

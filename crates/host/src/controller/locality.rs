@@ -5,11 +5,11 @@ use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::directory::{Duty, Task};
-use placement::homes::{Chosen, Distances, better};
+use placement::homes::{Distances, HomeSource, better};
 use placement::planner::{NodeView, ShardView};
-use placement::{Deciding, Homes, Policies, Policy, Seat, ShardId, Survival, Survive};
+use placement::{FaultTolerance, HomePolicy, Homes, Policies, Policy, QuorumPolicy, ShardId, Survive};
 use std::collections::{BTreeMap, BTreeSet};
-use wire::peer::{Asked, ShardChange, Surveyed};
+use wire::peer::{ShardChange, ShardLoad, StatusReport};
 use wire::{Change, Directory, RegionReport};
 
 /// The most shards that get a new home, standby, voter or quorum system in one plan.
@@ -74,7 +74,7 @@ impl Locality {
         self.checked.clear();
     }
 
-    pub fn handle_report(&mut self, node: NodeId, report: &mut Surveyed) {
+    pub fn handle_report(&mut self, node: NodeId, report: &mut StatusReport) {
         let region = &report.location.region;
         self.regions.insert(node, region.clone());
         for (to, micros) in &report.round_trips {
@@ -83,7 +83,7 @@ impl Locality {
         if !report.ages.is_empty() {
             self.ages.insert(region.clone(), std::mem::take(&mut report.ages).into_iter().collect());
         }
-        for Asked { shard, near, decisions, looks } in std::mem::take(&mut report.demand) {
+        for ShardLoad { shard, near, decisions, looks } in std::mem::take(&mut report.demand) {
             // The region of `near` is known from its first report on.
             let Some(from) = self.regions.get(&near) else { continue };
             let counts = [(&mut self.leader_requests, decisions), (&mut self.reads, looks)];
@@ -113,7 +113,7 @@ impl Locality {
     }
 
     /// Called once per plan, about every second, with the homes that it has chosen.
-    pub fn decay(&mut self, now: Mono, chosen: &[(ShardId, String, Chosen)]) {
+    pub fn decay(&mut self, now: Mono, chosen: &[(ShardId, String, HomeSource)]) {
         self.home_chosen_at.extend(chosen.iter().map(|(shard, ..)| (*shard, now)));
         for weights in [&mut self.leader_requests, &mut self.reads] {
             weights.retain(|_, from| {
@@ -148,22 +148,23 @@ impl Locality {
     }
 
     /// Chooses homes for shards that the policy gives one, and for those whose players are elsewhere.
-    pub fn choose_homes(&self, now: Mono, cluster: &ClusterView<'_>) -> Vec<(ShardId, String, Chosen)> {
+    pub fn choose_homes(&self, now: Mono, cluster: &ClusterView<'_>) -> Vec<(ShardId, String, HomeSource)> {
         let open = |view: &&NodeView| view.up && view.duty == Duty::Full;
         let open: BTreeSet<&str> = cluster.nodes.iter().filter(open).map(|view| view.region.as_str()).collect();
         let regions: BTreeMap<NodeId, &str> =
             cluster.nodes.iter().map(|view| (view.node, view.region.as_str())).collect();
         let homes = cluster.directory.homes();
         let by_policy = cluster.shards.keys().filter_map(|shard| {
-            let Seat::Region(region) = &self.policies.of(*shard).home else { return None };
-            let is_new =
-                homes.get(shard).is_none_or(|home| home.chosen != Chosen::Operator && home.region != region.as_str());
-            (is_new && open.contains(region.as_str())).then(|| (*shard, region.to_string(), Chosen::Policy))
+            let HomePolicy::Region(region) = &self.policies.of(*shard).home else { return None };
+            let is_new = homes
+                .get(shard)
+                .is_none_or(|home| home.chosen != HomeSource::Operator && home.region != region.as_str());
+            (is_new && open.contains(region.as_str())).then(|| (*shard, region.to_string(), HomeSource::Policy))
         });
         let followed = self.leader_requests.iter().filter_map(|(shard, from)| {
             let view = cluster.shards.get(shard)?;
-            let is_free = self.policies.of(*shard).home == Seat::Players
-                && homes.get(shard).is_none_or(|home| home.chosen != Chosen::Operator)
+            let is_free = self.policies.of(*shard).home == HomePolicy::Players
+                && homes.get(shard).is_none_or(|home| home.chosen != HomeSource::Operator)
                 && self.home_chosen_at.get(shard).is_none_or(|at| now.since(*at) >= MIN_HOME_TENURE)
                 && !cluster.moves.contains_key(shard);
             if !is_free || from.values().sum::<u64>() < MIN_REQUESTS * REQUEST_WEIGHT {
@@ -175,7 +176,7 @@ impl Locality {
             let present = homes.get(shard).map(|home| home.region.as_str()).filter(|home| open.contains(home));
             let present = present.or_else(|| regions.get(&view.leader).copied())?;
             let home = better(&players, (&voters, view.waits_for()), present, &open, &self.distances)?;
-            Some((*shard, home, Chosen::Players))
+            Some((*shard, home, HomeSource::Players))
         });
         by_policy.chain(followed).take(MAX_CHANGES_PER_PLAN).collect()
     }
@@ -235,7 +236,7 @@ impl Locality {
         let (mut actions, mut checked) = (Vec::new(), CheckedQuorums::new());
         for view in cluster.shards.values() {
             let &Policy { deciding, survive, replicas, .. } = self.policies.of(view.shard);
-            let is_usual = deciding == Deciding::Majority && view.quorum.is_none();
+            let is_usual = deciding == QuorumPolicy::Majority && view.quorum.is_none();
             if is_usual
                 || !has_policy && !view.voters.iter().any(|voter| is_down(*voter))
                 || cluster.moves.contains_key(&view.shard)
@@ -244,11 +245,11 @@ impl Locality {
             }
             let (voters, home) =
                 (cluster.placed(view), cluster.homes.of.get(&view.shard).and_then(|homes| homes.first()));
-            let wanted = if deciding == Deciding::Majority || view.voters.iter().any(|voter| is_down(*voter)) {
+            let wanted = if deciding == QuorumPolicy::Majority || view.voters.iter().any(|voter| is_down(*voter)) {
                 if view.quorum.is_none() {
                     continue;
                 }
-                Deciding::Majority.among(&voters, "", survive)
+                QuorumPolicy::Majority.among(&voters, "", survive)
             } else {
                 let home = home.map(String::as_str).or_else(|| cluster.region(view.leader)).unwrap_or_default();
                 let fits = (view.configuration, home.to_owned());
@@ -343,8 +344,8 @@ impl ClusterView<'_> {
     }
 
     /// The failures that the quorums of a shard tolerate.
-    pub(super) fn survival(&self, view: &ShardView) -> Option<Survival> {
-        view.quorum().map(|quorum| Survival::of(&quorum, &self.placed(view)))
+    pub(super) fn survival(&self, view: &ShardView) -> Option<FaultTolerance> {
+        view.quorum().map(|quorum| FaultTolerance::of(&quorum, &self.placed(view)))
     }
 
     /// How many voters of a shard are in `region`.
@@ -353,14 +354,14 @@ impl ClusterView<'_> {
     }
 
     /// The home that an operator gives a shard: the region of `node`.
-    pub(super) fn manual_home(&self, shard: ShardId, node: NodeId) -> Result<(ShardId, String, Chosen), String> {
+    pub(super) fn manual_home(&self, shard: ShardId, node: NodeId) -> Result<(ShardId, String, HomeSource), String> {
         if !self.shards.contains_key(&shard) {
             return Err(format!("there is no shard {shard}, or it has no leader just now"));
         }
         let Some(view) = self.node(node) else {
             return Err(format!("there is no node {node}: `icefarm admin nodes` lists them"));
         };
-        Ok((shard, view.region.clone(), Chosen::Operator))
+        Ok((shard, view.region.clone(), HomeSource::Operator))
     }
 
     /// A report on every region. `ages` gives the staleness bounds of a region's replicas.

@@ -51,7 +51,7 @@ use primitives::{FeatureLevel, Millis};
 use shard::state::State;
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::peer::{ShardChange, Surveyed};
+use wire::peer::{ShardChange, StatusReport};
 use wire::{Directory, Order, Roster, Unmet};
 
 /// How long a status report stays valid.
@@ -97,7 +97,7 @@ pub(crate) struct Controller {
     /// When the shards were last checked against the policy, and those that did not meet it.
     unmet: (Mono, Unmet),
     /// What each node has reported, except for the shards that it leads, and when.
-    reports: BTreeMap<NodeId, (Mono, Surveyed)>,
+    reports: BTreeMap<NodeId, (Mono, StatusReport)>,
     /// Each shard as its leader last reported it, and when. The entry bridges a change of leader, during which no node reports it.
     shards: BTreeMap<ShardId, (Mono, ShardView)>,
     locality: Locality,
@@ -212,7 +212,7 @@ impl Controller {
     }
 
     /// Returns whether this report completes the poll.
-    pub fn handle_report(&mut self, now: Mono, node: NodeId, mut report: Surveyed) -> bool {
+    pub fn handle_report(&mut self, now: Mono, node: NodeId, mut report: StatusReport) -> bool {
         for view in std::mem::take(&mut report.leads) {
             self.locality.update_rate(now, &view);
             let known = self.shards.get(&view.shard);
@@ -325,7 +325,7 @@ impl Controller {
         let at_least = if has_changed { Millis(1) } else { Millis(0) };
         let placed = self.reports.values().map(|(_, report)| report.by_hand.max(at_least));
         actions.extend(placed.max().filter(|at| *at > directory.by_hand()).map(|at| Action::Order(Order::ByHand(at))));
-        let behind = |(&node, (_, report)): (&NodeId, &(Mono, Surveyed))| {
+        let behind = |(&node, (_, report)): (&NodeId, &(Mono, StatusReport))| {
             Some((node, Box::new(directory.roster_after(report.roster)?)))
         };
         let mut behind: Vec<(NodeId, Box<Roster>)> = self.reports.iter().filter_map(behind).collect();
@@ -337,7 +337,7 @@ impl Controller {
     }
 
     fn view<'a>(&'a self, now: Mono, directory: &'a Directory) -> ClusterView<'a> {
-        let node = |(&node, listed): (&NodeId, &placement::directory::Listed)| NodeView {
+        let node = |(&node, listed): (&NodeId, &placement::directory::NodeRecord)| NodeView {
             node,
             region: listed.location.region.clone(),
             duty: listed.duty,

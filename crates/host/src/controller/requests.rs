@@ -3,13 +3,13 @@
 use super::{Controller, record, split_merge};
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
-use placement::directory::{Ending, Job, Task};
+use placement::directory::{Job, JobOutcome, Task};
 use placement::planner::{Limits, Plan};
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
 use shard::game::check_rules_version;
 use shard::state::State;
-use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PolicyReport, Refusal, Unmet, Why};
+use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PlacementReport, PolicyReport, Refusal, Unmet};
 
 /// Within this time, a new controller has a report from every shard that has a leader.
 const WARM_UP_PERIOD: Micros = Micros::from_secs(5);
@@ -90,7 +90,7 @@ impl Controller {
         let answer = match ask {
             // A client that was interrupted repeats its request.
             DirectoryAsk::Begin(Task::Remove(node)) if directory.was_removed(node) => {
-                let is_that = |job: &Job| job.task == Task::Remove(node) && job.ending == Some(Ending::Done);
+                let is_that = |job: &Job| job.task == Task::Remove(node) && job.ending == Some(JobOutcome::Done);
                 let done = directory.jobs().iter().find(|(_, job)| is_that(job)).map(|(id, _)| *id);
                 DirectoryAnswer::Done(Some(done.ok_or_else(|| format!("{node} has left the cluster already"))?))
             }
@@ -118,7 +118,7 @@ impl Controller {
             {
                 return Err(format!("there is no shard {shard}"));
             }
-            DirectoryAsk::Why(shard) => DirectoryAnswer::Why(Why {
+            DirectoryAsk::Why(shard) => DirectoryAnswer::Why(PlacementReport {
                 survives: cluster.shards.get(&shard).and_then(|view| cluster.survival(view)),
                 view: cluster.shards.get(&shard).map(|view| (*view).clone()),
                 home: directory.homes().get(&shard).cloned(),
@@ -137,7 +137,7 @@ impl Controller {
             DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.check_policy(now, directory)))),
             DirectoryAsk::Jobs => DirectoryAnswer::Jobs(cluster.jobs()),
             DirectoryAsk::Plan => {
-                let on_hold = directory.is_left_alone();
+                let on_hold = directory.is_balancing_suspended();
                 DirectoryAnswer::Plan(Plan { on_hold, ..cluster.plan(Limits::NONE) })
             }
         };
@@ -157,7 +157,7 @@ fn resolve_range_task(map: &ShardMap, ask: DirectoryAsk) -> Result<DirectoryAsk,
     }
     let DirectoryAsk::Merge(one, other) = ask else { return Ok(ask) };
     if let Some((child, _)) =
-        [(one, other), (other, one)].into_iter().find(|(child, left)| map.whole(*child) == Some(*left))
+        [(one, other), (other, one)].into_iter().find(|(child, left)| map.left_neighbour(*child) == Some(*left))
     {
         return Ok(DirectoryAsk::Begin(Task::Merge(child)));
     }

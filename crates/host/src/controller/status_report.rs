@@ -9,13 +9,18 @@ use placement::planner::ShardView;
 use shard::Replica;
 use shard::game::Game;
 use std::collections::BTreeMap;
-use wire::peer::Surveyed;
+use wire::peer::StatusReport;
 
 /// How many replicas are sampled for their staleness.
 const STALENESS_SAMPLE: usize = 256;
 
 /// The report of this node, without its demand and its manual placements.
-pub(crate) fn status_report(now: Mono, cluster: &Cluster, replicas: &Replicas, leadership: &Leadership) -> Surveyed {
+pub(crate) fn status_report(
+    now: Mono,
+    cluster: &Cluster,
+    replicas: &Replicas,
+    leadership: &Leadership,
+) -> StatusReport {
     let view = |(shard, replica): (ShardId, &Replica)| {
         let (configuration, state) = (replica.paxos().configuration(), replica.state());
         ShardView {
@@ -44,14 +49,14 @@ pub(crate) fn status_report(now: Mono, cluster: &Cluster, replicas: &Replicas, l
         let region = other_region(replica.leader()?)?;
         Some((region, now.since(leadership.freshness().proven(shard, replica.applied())?) / MS))
     });
-    Surveyed {
+    StatusReport {
         location: cluster.location().clone(),
         roster: cluster.roster().version,
         replicas: u32::try_from(replicas.len()).unwrap_or(u32::MAX),
         leads: replicas.among(leadership.leads()).map(view).collect(),
         round_trips: per_region(round_trips, u64::min),
         ages: per_region(ages, u64::max),
-        ..Surveyed::default()
+        ..StatusReport::default()
     }
 }
 

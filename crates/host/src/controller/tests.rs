@@ -6,10 +6,10 @@ use super::*;
 use crate::tests::{N1, N2, N3, SECOND};
 use placement::directory::{Job, Move, Reason, Task};
 use placement::policy::PolicyEntry;
-use placement::{Deciding, JobId, Location, PolicyBook, Survive};
+use placement::{JobId, Location, PolicyBook, QuorumPolicy, Survive};
 use primitives::Bucket;
-use wire::peer::Asked;
-use wire::{Change, DirectoryAnswer, DirectoryAsk, JobReport, JobState, Why};
+use wire::peer::ShardLoad;
+use wire::{Change, DirectoryAnswer, DirectoryAsk, JobReport, JobState, PlacementReport};
 
 /// A directory, its controller, and the shards as their leaders would report them.
 struct World {
@@ -91,7 +91,7 @@ impl World {
             .ask(self.now, &self.directory, self.shards.len(), ask, |_| unreachable!("no test asks for the policy"))
     }
 
-    fn why(&self, shard: u32) -> Why {
+    fn why(&self, shard: u32) -> PlacementReport {
         let reply = self.ask(DirectoryAsk::Why(ShardId(shard)));
         let Ok(Reply::Answer(DirectoryAnswer::Why(why))) = reply else { panic!("{reply:?}") };
         why
@@ -112,7 +112,7 @@ impl World {
                 let holds = |view: &&ShardView| view.voters.contains(&node) || view.standbys.contains(&node);
                 let region = self.region(node).to_owned();
                 let location = Location { quic: format!("{node}:1"), region, ..Location::default() };
-                let report = Surveyed {
+                let report = StatusReport {
                     location,
                     roster: u64::MAX,
                     in_doubt: false,
@@ -164,10 +164,14 @@ impl World {
     }
 
     /// The requests that a leader gets in a quarter of a second.
-    fn demand(&self, node: NodeId) -> Vec<Asked> {
+    fn demand(&self, node: NodeId) -> Vec<ShardLoad> {
         let led = self.shards.iter().filter(|view| view.leader == node);
-        let load =
-            |shard, &(near, writes): &(u32, u32)| Asked { shard, near: NodeId(near), decisions: writes / 4, looks: 0 };
+        let load = |shard, &(near, writes): &(u32, u32)| ShardLoad {
+            shard,
+            near: NodeId(near),
+            decisions: writes / 4,
+            looks: 0,
+        };
         led.flat_map(|view| self.writes.iter().map(move |writes| load(view.shard, writes))).collect()
     }
 
@@ -275,14 +279,14 @@ fn a_manual_move_is_validated_made_once_and_kept() {
 fn the_view_bridges_a_handover_but_drops_leaderless_shards() {
     let mut world = World::new(4, 12);
     let drain = DirectoryAsk::Begin(Task::Drain(N1));
-    world.controller.handle_report(world.now, N2, Surveyed::default());
+    world.controller.handle_report(world.now, N2, StatusReport::default());
     assert!(world.ask(drain.clone()).is_ok(), "the next leaders have yet to report");
     for _ in 0..12 {
         world.now = world.now.plus(SECOND / 4);
         for node in [1, 2, 3, 4].map(NodeId) {
             let view = |view: &&ShardView| view.leader == node && node != N2;
             let leads = world.shards.iter().filter(view).cloned().collect();
-            world.controller.handle_report(world.now, node, Surveyed { leads, ..Surveyed::default() });
+            world.controller.handle_report(world.now, node, StatusReport { leads, ..StatusReport::default() });
         }
         world.controller.step(world.now, &world.directory);
     }
@@ -674,7 +678,7 @@ fn with_too_few_nodes_a_shard_has_an_odd_number_of_voters() {
 #[test]
 fn quorums_follow_the_policy_across_moves_and_failures() {
     let mut world = three_regions();
-    let policy = PolicyEntry { replicas: Some(5), quorum: Some(Deciding::Any(2)), ..PolicyEntry::default() };
+    let policy = PolicyEntry { replicas: Some(5), quorum: Some(QuorumPolicy::Any(2)), ..PolicyEntry::default() };
     world.controller = controller(Some(policy));
     world.pass(15);
     let decides = |world: &World| world.shards[0].quorum().unwrap().to_string();
@@ -703,7 +707,7 @@ fn a_step_is_due_once_all_have_answered_or_at_the_next_poll() {
     let mut world = World::new(4, 8);
     let mut poll = |answering: &[u32]| {
         let overdue = world.controller.begin_poll(world.now, [2, 3, 4].map(NodeId).into_iter());
-        let report = |&node: &u32| world.controller.handle_report(world.now, NodeId(node), Surveyed::default());
+        let report = |&node: &u32| world.controller.handle_report(world.now, NodeId(node), StatusReport::default());
         (overdue, answering.iter().map(report).collect::<Vec<_>>())
     };
     assert_eq!(poll(&[1, 2, 3, 4]), (false, vec![false, false, false, true]));

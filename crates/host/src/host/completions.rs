@@ -8,7 +8,7 @@ use placement::{Membership, ShardId};
 use primitives::ChunkId;
 use shard::Restored;
 use shard::game::PageError;
-use wire::peer::PartOf;
+use wire::peer::SnapshotPart;
 
 impl Host {
     /// Write `id` and all earlier writes are durable.
@@ -58,7 +58,7 @@ impl Host {
     }
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
-    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<PartOf>) {
+    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<SnapshotPart>) {
         self.snapshots.handle_part_read(read, found, &mut self.outbox);
     }
 

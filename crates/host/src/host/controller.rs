@@ -5,7 +5,7 @@ use crate::clock::{Mono, Now};
 use crate::controller::{Action, led_directory, status_report};
 use paxos::NodeId;
 use wire::Roster;
-use wire::peer::{PeerMessage, Surveyed};
+use wire::peer::{PeerMessage, StatusReport};
 
 impl Host {
     /// Polls all nodes for their status, if this node runs the controller and a poll is due.
@@ -19,7 +19,7 @@ impl Host {
             self.step_controller(now);
         }
         for &peer in self.cluster.peers() {
-            self.outbox.send(peer, PeerMessage::Survey);
+            self.outbox.send(peer, PeerMessage::StatusPoll);
         }
         let own = self.status_report(now.mono);
         self.handle_status_report(now, self.cluster.me(), own);
@@ -30,17 +30,17 @@ impl Host {
         let report = if self.cluster.rollback().may_vote() {
             self.status_report(now)
         } else {
-            Surveyed { roster: self.cluster.roster().version, in_doubt: true, ..Surveyed::default() }
+            StatusReport { roster: self.cluster.roster().version, in_doubt: true, ..StatusReport::default() }
         };
-        self.outbox.send(from, PeerMessage::Surveyed(Box::new(report)));
+        self.outbox.send(from, PeerMessage::StatusReport(Box::new(report)));
     }
 
-    pub(super) fn status_report(&mut self, now: Mono) -> Surveyed {
+    pub(super) fn status_report(&mut self, now: Mono) -> StatusReport {
         let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
-        Surveyed { by_hand, demand, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
+        StatusReport { by_hand, demand, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
     }
 
-    pub(super) fn handle_status_report(&mut self, now: Now, from: NodeId, report: Surveyed) {
+    pub(super) fn handle_status_report(&mut self, now: Now, from: NodeId, report: StatusReport) {
         if report.in_doubt {
             // The node may be waiting for a peer that has been removed meanwhile.
             let state = led_directory(&self.routing, &self.replicas);

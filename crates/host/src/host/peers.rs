@@ -75,7 +75,7 @@ impl Host {
                 leadership.handle_probe(from, &probe, replicas);
                 self.handle_liveness(now.mono, &changes);
             }
-            PeerMessage::Heard(answer) => {
+            PeerMessage::ProbeReply(answer) => {
                 let (sent, changes) = cluster.handle_probe_answer(now.mono, from, &answer);
                 if let Some(sent) = sent {
                     leadership.handle_probe_answer(from, sent, &answer, replicas);
@@ -114,25 +114,25 @@ impl Host {
                 }
                 self.cluster.handle_founding(from, founding, (certain, asks), &mut self.outbox);
             }
-            PeerMessage::Standing(standing) => {
+            PeerMessage::Version(standing) => {
                 cluster.handle_version(from, *standing, outbox);
                 self.wake_outdated_leaders();
             }
-            PeerMessage::Started(boot) => {
+            PeerMessage::Booted(boot) => {
                 if cluster.handle_boot(from, sender.incarnation, boot) {
                     leadership.forget_grants_of(from);
                 }
             }
-            PeerMessage::Remembered { lives, sure } => {
-                cluster.handle_known_boots(from, &lives, sure);
+            PeerMessage::KnownBoots { peer_boots, sure } => {
+                cluster.handle_known_boots(from, &peer_boots, sure);
                 self.check_rollback(now);
                 self.cluster.rollback().announce_boot(from, &mut self.outbox);
             }
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),
 
-            PeerMessage::Survey => self.answer_status_poll(now.mono, from),
-            PeerMessage::Surveyed(report) => self.handle_status_report(now, from, *report),
+            PeerMessage::StatusPoll => self.answer_status_poll(now.mono, from),
+            PeerMessage::StatusReport(report) => self.handle_status_report(now, from, *report),
             PeerMessage::Roster(roster) => self.handle_roster(now.mono, *roster),
             PeerMessage::Change { shard, configuration, change } => {
                 let (membership, mut cx) = self.membership();

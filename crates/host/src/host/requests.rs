@@ -10,8 +10,8 @@ use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::{Block, Game};
 use shard::{ConnId, Item, Origin, Replica};
 use wire::{
-    Answer, AnswerBody, LedHoldings, Located, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
-    Welcome,
+    Answer, AnswerBody, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
+    ShardLocation, Welcome,
 };
 
 /// A shard map with more rows than this is sent to clients as a layout, so that connecting costs the same in a large world.
@@ -153,13 +153,13 @@ impl Host {
         self.replicas.iter().map(report).collect()
     }
 
-    fn locate(&self, bucket: Bucket) -> Located {
+    fn locate(&self, bucket: Bucket) -> ShardLocation {
         let row = self.routing.map().shard_of(bucket).clone();
         let address = |node: &NodeId| Some((*node, self.cluster.roster().nodes.get(node)?.quic.clone()));
         let standbys = self.routing.standbys(row.shard).to_vec();
         let nodes = row.voters.iter().chain(&standbys).filter_map(address).collect();
         let ended = self.routing.map().ended().within(row.first..=row.last).collect();
-        Located { nodes, row: Some(row), removed: Vec::new(), standbys, rules: None, ended }
+        ShardLocation { nodes, row: Some(row), removed: Vec::new(), standbys, rules: None, ended }
     }
 
     /// What `player` holds in all shards that this node leads under a lease.

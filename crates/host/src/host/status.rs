@@ -4,7 +4,7 @@ use super::Host;
 use crate::clock::{Micros, Mono, Now};
 use crate::cluster::DiskDoubt;
 use paxos::{NodeId, Slot};
-use placement::{Founding, Lives, ReadLevels, ShardId, WorldId};
+use placement::{Founding, PeerBoots, ReadLevels, ShardId, WorldId};
 use primitives::FeatureLevel;
 use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
@@ -235,7 +235,7 @@ impl Host {
     }
 
     /// The boots that this node has recorded of its peers.
-    pub fn lives(&self) -> &BTreeMap<NodeId, Lives> {
+    pub fn peer_boots(&self) -> &BTreeMap<NodeId, PeerBoots> {
         self.cluster.rollback().peer_boots()
     }
 

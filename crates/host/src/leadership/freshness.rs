@@ -11,7 +11,7 @@ use crate::clock::Mono;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, VecDeque};
-use wire::peer::Cover;
+use wire::peer::CommitWatermarks;
 
 /// How many proofs may wait for a shard to apply their slots. Beyond that, one from the middle is dropped.
 const MAX_PENDING: usize = 16;
@@ -38,7 +38,7 @@ impl Freshness {
     }
 
     /// `node` answers a probe that was sent at `sent`. `applied` gives each local replica's applied slot.
-    pub fn learn(&mut self, node: NodeId, sent: Mono, delta: &Cover, applied: impl Fn(ShardId) -> Slot) {
+    pub fn learn(&mut self, node: NodeId, sent: Mono, delta: &CommitWatermarks, applied: impl Fn(ShardId) -> Slot) {
         let (known, before) = self.nodes.get(&node).copied().unwrap_or_default();
         if delta.since == 0 {
             self.forget(node, &applied);
@@ -166,7 +166,7 @@ mod tests {
             self.receive(at, &delta);
         }
 
-        fn receive(&mut self, at: u64, delta: &Cover) {
+        fn receive(&mut self, at: u64, delta: &CommitWatermarks) {
             let applied = self.applied.clone();
             self.fresh.learn(N2, Mono(at), delta, |id| applied.get(&id).copied().unwrap_or_default());
         }
@@ -367,7 +367,7 @@ mod tests {
         pair.publish(B, Some(1), 100);
         assert_eq!((pair.fresh.known(N2), pair.proven(A, 5), pair.proven(B, 1)), (known, Some(200), None));
         // What the leader said before that.
-        let before = Cover { since: known - 1, version: known - 1, changed: vec![(A, Some(Slot(4)))] };
+        let before = CommitWatermarks { since: known - 1, version: known - 1, changed: vec![(A, Some(Slot(4)))] };
         pair.receive(300, &before);
         assert_eq!((pair.fresh.known(N2), pair.proven(A, 4)), (known, None));
         pair.probe(200);

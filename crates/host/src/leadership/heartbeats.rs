@@ -8,7 +8,7 @@ use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use paxos::NodeId;
 use std::collections::BTreeMap;
-use wire::peer::{Heard, PeerMessage, Probe};
+use wire::peer::{PeerMessage, Probe, ProbeReply};
 
 /// The probes of this turn. They are answered at its end, with the state at that time.
 #[derive(Debug, Default)]
@@ -31,12 +31,12 @@ impl Leadership {
     }
 
     /// `from` answers a probe that was sent at `sent`.
-    pub fn handle_probe_answer(&mut self, from: NodeId, sent: Mono, answer: &Heard, replicas: &mut Replicas) {
+    pub fn handle_probe_answer(&mut self, from: NodeId, sent: Mono, answer: &ProbeReply, replicas: &mut Replicas) {
         if self.grants.receive(from, (answer.epoch, Micros(answer.length)), sent) {
             // Acknowledgements under the earlier epoch are void, so the leaders here must ask for new ones.
             replicas.wake(self.leads().iter().copied());
         }
-        self.freshness.learn(from, sent, &answer.cover, |shard| replicas.applied(shard));
+        self.freshness.learn(from, sent, &answer.watermarks, |shard| replicas.applied(shard));
         self.led.releases.confirm(from, answer.seq);
     }
 
@@ -58,7 +58,8 @@ impl Leadership {
     fn probe(&mut self, now: Now, node: NodeId, seq: u64, cluster: &mut Cluster, outbox: &mut Outbox) {
         let (released, known) = (self.led.releases.for_probe(node, seq), self.freshness.known(node));
         let you = cluster.incarnations().first_seen().get(&node).copied();
-        outbox.send(node, PeerMessage::Probe(Probe { seq, word: cluster.heartbeat_header(now), known, released, you }));
+        outbox
+            .send(node, PeerMessage::Probe(Probe { seq, header: cluster.heartbeat_header(now), known, released, you }));
     }
 
     /// Answers this turn's probes. A node whose disk is in doubt stays silent: its boot number may repeat that of a boot in which it
@@ -80,10 +81,10 @@ impl Leadership {
         for (node, (seq, known)) in of_peers {
             let is_member =
                 |shard| replicas.get(shard).is_none_or(|replica| replica.paxos().configuration().contains(node));
-            let cover = watermarks.since(node, known, is_member);
+            let watermarks = watermarks.since(node, known, is_member);
             let (epoch, Micros(length)) = grants.give(now.mono, node);
-            let reply = Heard { seq, word: cluster.heartbeat_header(now), epoch, length, cover };
-            outbox.send(node, PeerMessage::Heard(reply));
+            let reply = ProbeReply { seq, header: cluster.heartbeat_header(now), epoch, length, watermarks };
+            outbox.send(node, PeerMessage::ProbeReply(reply));
         }
     }
 }

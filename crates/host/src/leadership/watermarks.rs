@@ -7,7 +7,7 @@ use crate::clock::Mono;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
-use wire::peer::Cover;
+use wire::peer::CommitWatermarks;
 
 #[derive(Debug, Default)]
 pub(crate) struct Watermarks {
@@ -98,7 +98,7 @@ impl Watermarks {
     }
 
     /// The changes after version `known` in the shards of which `node` is a member. Those of shards that it has left are withdrawn.
-    pub fn since(&mut self, node: NodeId, known: u64, is_member: impl Fn(ShardId) -> bool) -> Cover {
+    pub fn since(&mut self, node: NodeId, known: u64, is_member: impl Fn(ShardId) -> bool) -> CommitWatermarks {
         // A version of an earlier boot gets a full update.
         let since = if known < self.first || known > self.version { 0 } else { known };
         let mut changed = Vec::new();
@@ -110,7 +110,7 @@ impl Watermarks {
                 changed.push((shard, None));
             }
         }
-        Cover { since, version: self.version, changed }
+        CommitWatermarks { since, version: self.version, changed }
     }
 }
 

@@ -58,7 +58,7 @@ impl Membership {
         let is_known = |ended: &ShardId| cx.routing.map().get(*ended).is_some() || cx.replicas.get(*ended).is_some();
         let newly_ended: Vec<ShardId> = state.ended().shards().flat_map(ShardId::up_to).filter(is_known).collect();
         if state.frozen().is_some() {
-            cx.replicas.wake(cx.routing.map().whole(shard));
+            cx.replicas.wake(cx.routing.map().left_neighbour(shard));
         }
         for ended in newly_ended {
             self.end_shard(ended, cx);

@@ -4,7 +4,7 @@ use crate::{Effect, Host, LogRead, Now, PartRead, StoredLevels, Write};
 use paxos::{Incarnation, NodeId, Slot};
 use placement::{Founding, Membership, ShardId};
 use shard::CheckpointDelta;
-use wire::peer::{Frame, PartOf, PeerMessage};
+use wire::peer::{Frame, PeerMessage, SnapshotPart};
 use wire::{News, PeerRefusal};
 
 #[derive(Debug, Default)]
@@ -17,7 +17,7 @@ pub(crate) struct Turn {
     pub checkpoints: Vec<(ShardId, CheckpointDelta)>,
     pub part_reads: Vec<PartRead>,
     pub unpinned: Vec<ShardId>,
-    pub staged_parts: Vec<PartOf>,
+    pub staged_parts: Vec<SnapshotPart>,
     pub memberships: Vec<(ShardId, Membership)>,
     pub incarnations: Vec<(NodeId, Incarnation)>,
     pub founding: Option<Founding>,

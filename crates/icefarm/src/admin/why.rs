@@ -12,10 +12,10 @@ use paxos::QuorumSystem;
 use paxos::quorum::QuorumSpec;
 use placement::ShardId;
 use placement::directory::Move;
-use placement::homes::Chosen;
+use placement::homes::HomeSource;
 use placement::planner::ShardView;
 use serde::Serialize;
-use wire::{DirectoryAnswer, DirectoryAsk, Why};
+use wire::{DirectoryAnswer, DirectoryAsk, PlacementReport};
 use world::{Bucket, Millis};
 
 pub async fn run(session: &Session<'_>, shard: ShardId) -> Result<(), Failure> {
@@ -51,7 +51,7 @@ struct Explanation {
 }
 
 impl VoterState {
-    fn of(shard: ShardId, why: &Why, nodes: &[NodeStatus], shards: &[ShardStatus]) -> Self {
+    fn of(shard: ShardId, why: &PlacementReport, nodes: &[NodeStatus], shards: &[ShardStatus]) -> Self {
         let Some(view) = &why.view else {
             // If other shards have all the land, there is none left for this one.
             let land: u32 = shards.iter().map(|status| u32::from(status.buckets.1 - status.buckets.0) + 1).sum();
@@ -80,7 +80,7 @@ impl VoterState {
 }
 
 /// The explanation for people, line by line.
-fn explain(shard: ShardId, why: Why, state: &VoterState, now: Millis) -> Vec<String> {
+fn explain(shard: ShardId, why: PlacementReport, state: &VoterState, now: Millis) -> Vec<String> {
     let place = match &why.view {
         None if state.ended => format!("there is no shard {shard} any more: it was merged with another one"),
         None => format!("shard {shard} has no leader just now"),
@@ -110,9 +110,9 @@ fn explain(shard: ShardId, why: Why, state: &VoterState, now: Millis) -> Vec<Str
     });
     let home = why.home.map(|home| {
         let require_player = match home.chosen {
-            Chosen::Policy => "the map file says so",
-            Chosen::Operator => "an operator asked for it",
-            Chosen::Players => "most of those who write there are near",
+            HomeSource::Policy => "the map file says so",
+            HomeSource::Operator => "an operator asked for it",
+            HomeSource::Players => "most of those who write there are near",
         };
         let ago = text::duration(now.0.saturating_sub(home.since.0));
         format!("its leader should be in {} since {ago} ago: {require_player}", home.region)
@@ -165,9 +165,9 @@ fn describe_quorum(quorum: &QuorumSystem) -> Option<String> {
 mod tests {
     use super::*;
     use crate::test_data;
-    use placement::Survival;
+    use placement::FaultTolerance;
 
-    fn why(voters: &[u32]) -> Why {
+    fn why(voters: &[u32]) -> PlacementReport {
         let view = ShardView {
             shard: ShardId(1),
             configuration: 0,
@@ -182,7 +182,13 @@ mod tests {
             frozen: false,
             ended: Vec::new(),
         };
-        Why { view: Some(view), survives: Some(Survival::default()), home: None, moving: None, past: Vec::new() }
+        PlacementReport {
+            view: Some(view),
+            survives: Some(FaultTolerance::default()),
+            home: None,
+            moving: None,
+            past: Vec::new(),
+        }
     }
 
     fn explained(voters: &[u32], silent: &[&str], unheeded: &[&str]) -> String {
@@ -204,7 +210,7 @@ mod tests {
 
     #[test]
     fn a_leaderless_shard_counts_as_merged_only_if_others_cover_all_buckets() {
-        let none = Why { view: None, survives: None, home: None, moving: None, past: Vec::new() };
+        let none = PlacementReport { view: None, survives: None, home: None, moving: None, past: Vec::new() };
         let (mut whole, part) = (test_data::shard(&[1], &[], &[]), test_data::shard(&[1], &[], &[]));
         whole.buckets = (0, u16::MAX);
         let ended = |shard, shards: &[ShardStatus]| VoterState::of(ShardId(shard), &none, &[], shards).ended;

@@ -1,8 +1,8 @@
 //! The audit trail in the node's log: operators' changes, and the jobs that the cluster starts by itself.
 
 use placement::JobId;
-use placement::directory::{Ending, Reason};
-use placement::homes::Chosen;
+use placement::directory::{JobOutcome, Reason};
+use placement::homes::HomeSource;
 use tracing::info;
 use wire::{Order, RequestBody, UpgradeOrder};
 
@@ -12,8 +12,8 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
     match order {
         Order::AtRevision(_, order) => applied(order, job.map(JobId)),
         Order::Begin { task, of } => info!(job, kind = task.kind(), ?task, shards = of, "job begun"),
-        Order::End(_, Ending::Done) => info!(job, "job done"),
-        Order::End(_, Ending::Failed(reason)) => info!(job, reason, "job called off"),
+        Order::End(_, JobOutcome::Done) => info!(job, "job done"),
+        Order::End(_, JobOutcome::Failed(reason)) => info!(job, reason, "job called off"),
         Order::Pause(_, true) => info!(job, "job paused"),
         Order::Pause(_, false) => info!(job, "job resumed"),
         Order::Undrain(node) => info!(%node, "node undrained"),
@@ -27,7 +27,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
             }
         }
         Order::Homes(homes) => {
-            for (shard, region, _) in homes.iter().filter(|(.., chosen)| *chosen == Chosen::Operator) {
+            for (shard, region, _) in homes.iter().filter(|(.., chosen)| *chosen == HomeSource::Operator) {
                 info!(%shard, region, "an operator moves a shard's home");
             }
         }

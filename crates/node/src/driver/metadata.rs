@@ -13,7 +13,7 @@ use crate::founding_marker::FoundingMarker;
 use crate::metadata_thread::{MetadataBatch, MetadataResults, MetadataThread};
 use host::{Host, Now, StoredLevels};
 use paxos::NodeId;
-use placement::{KeyId, Lives};
+use placement::{KeyId, PeerBoots};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::{DataDir, DataError};
 use wire::peer::{Frame, PeerMessage};
@@ -49,7 +49,7 @@ impl BootReports {
     fn defer(&mut self, from: NodeId, frame: &mut Frame) {
         if self.writing {
             let Frame { epoch, incarnation, messages } = frame;
-            let is_boot = |message: &mut PeerMessage| matches!(message, PeerMessage::Started(_));
+            let is_boot = |message: &mut PeerMessage| matches!(message, PeerMessage::Booted(_));
             if let Some(boot) = messages.extract_if(.., is_boot).last() {
                 let (epoch, incarnation) = (*epoch, *incarnation);
                 self.deferred.insert(from, Frame { epoch, incarnation, messages: vec![boot] });
@@ -110,7 +110,7 @@ impl MetadataWriter {
     }
 
     /// Queues the peers' boots, for which the host waits.
-    pub fn store_boots(&mut self, boots: BTreeMap<NodeId, Lives>) {
+    pub fn store_boots(&mut self, boots: BTreeMap<NodeId, PeerBoots>) {
         self.pending.boots = Some(boots);
         (self.boots.writing, self.boots.awaited) = (true, true);
     }

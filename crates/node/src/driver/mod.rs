@@ -267,7 +267,7 @@ impl Node {
         // Step down, so that a successor is elected without waiting for the failure detector.
         self.host.step_down(clock::now());
         self.host.checkpoint_all();
-        self.metadata.pending().final_boots = Some(self.host.lives().clone());
+        self.metadata.pending().final_boots = Some(self.host.peer_boots().clone());
         let effects = self.host.finish_turn(clock::now());
         self.carry_out(effects)?;
         // Close client connections, so that clients fail over immediately.

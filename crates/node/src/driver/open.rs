@@ -115,7 +115,7 @@ impl Node {
             marker.record(data.identity().incarnation, roster.record.world);
         }
         if is_certain {
-            data.keep_founding(&founding)?;
+            data.store_founding(&founding)?;
         }
         let key = identity.key_id();
         let peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != config.node).collect();
@@ -178,9 +178,9 @@ impl Node {
             incarnation: data.identity().incarnation,
             first_incarnations: data.met().clone(),
             boots: BootRecords {
-                history: data.past().clone(),
+                history: data.boot_history().clone(),
                 copied: data.is_copied(),
-                peer_boots: data.lives().clone(),
+                peer_boots: data.peer_boots().clone(),
             },
             departed: left.collect(),
             snapshot_rate: config.snapshot_rate,
@@ -197,7 +197,7 @@ impl Node {
             lease_grant: micros(config.lease_grant),
             leases: config.leases,
             clock_drift_ppm: config.clock_drift_ppm,
-            quarantine: micros(data.give_support(config.lease_grant)?),
+            quarantine: micros(data.record_lease_grant(config.lease_grant)?),
             checkpoint_bytes: config.checkpoint_bytes,
             random_seed: random_seed()?,
             report: about,

@@ -4,7 +4,7 @@ use super::Node;
 use crate::error::NodeError;
 use paxos::NodeId;
 use shard::ConnId;
-use wire::{Answer, AnswerBody, Located, Roster};
+use wire::{Answer, AnswerBody, Roster, ShardLocation};
 use world::FeatureLevel;
 
 /// A client can ask any of these nodes for the others.
@@ -59,7 +59,7 @@ impl Node {
         for conn in self.clients.at_level(FeatureLevel::LEVELLED) {
             let (nodes, removed, rules) = (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
             let ended = roster.ended.shards().collect();
-            let located = Located { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
+            let located = ShardLocation { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
             self.answer_in_frames(conn, &[Answer { id: 0, body: AnswerBody::Located(Box::new(located)) }]);
         }
     }

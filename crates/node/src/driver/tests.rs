@@ -9,7 +9,7 @@ use auth::TokenKey;
 use host::Now;
 use paxos::Incarnation;
 use paxos::NodeId;
-use placement::{KeyId, Start};
+use placement::{Boot, KeyId};
 use std::fs;
 use std::future::pending;
 use std::path::{Path, PathBuf};
@@ -19,7 +19,7 @@ use std::sync::mpsc::{SyncSender, sync_channel};
 use storage::DataDir;
 use transport::{ClusterCa, ClusterId, draw_cluster_id};
 use wire::peer::{Epoch, Frame, PeerMessage};
-use wire::{Hold, Roster, Standing};
+use wire::{Hold, NodeVersion, Roster};
 use world::FeatureLevel;
 
 const N1: NodeId = NodeId(1);
@@ -101,7 +101,7 @@ fn receive(node: &mut Node, now: Now, message: PeerMessage) {
 /// Connects n2, which reports this boot number.
 fn boot_peer(node: &mut Node, now: Now, boot: u64) {
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
-    receive(node, now, PeerMessage::Started(Start { boot, name: boot, reached: 0 }));
+    receive(node, now, PeerMessage::Booted(Boot { boot, name: boot, reached: 0 }));
 }
 
 /// Runs the next round of heartbeats, and returns the messages for n2.
@@ -120,7 +120,7 @@ fn round(node: &mut Node, now: &mut Now) -> Vec<PeerMessage> {
 /// Whether the messages include a heartbeat, and whether they still ask n2 for its boot, which means that its votes do not count.
 fn probes_and_awaits_boot(sent: &[PeerMessage]) -> (bool, bool) {
     let beats = sent.iter().any(|message| matches!(message, PeerMessage::Probe(_)));
-    (beats, sent.iter().any(|message| matches!(message, PeerMessage::Remembered { .. })))
+    (beats, sent.iter().any(|message| matches!(message, PeerMessage::KnownBoots { .. })))
 }
 
 #[tokio::test]
@@ -167,9 +167,9 @@ async fn a_new_disk_takes_no_events_until_it_has_stored_the_clusters_level() {
     let (disk, mut now) = (slow_disk(&mut node), clock::now());
     let later = FeatureLevel::NEWEST;
     let (program, hold) = (String::new(), Hold { number: 0, on: false });
-    let standing = Standing { program, reads: later, data: later, born: later, cluster: later, hold };
+    let standing = NodeVersion { program, reads: later, data: later, born: later, cluster: later, hold };
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
-    receive(&mut node, now, PeerMessage::Standing(Box::new(standing)));
+    receive(&mut node, now, PeerMessage::Version(Box::new(standing)));
     round(&mut node, &mut now);
     assert!(node.metadata.is_level_raise_pending(node.host.cluster_level()));
     finish(&mut node, &disk, now).await;
@@ -188,7 +188,7 @@ async fn stopping_flushes_pending_metadata_and_unlocks_the_directory() {
     node.metadata.stop().expect("sound");
     let data = DataDir::open(&dir.0.join("data"), dir.1, N1, Incarnation(9)).expect("nobody holds it");
     assert!(data.met().keys().eq([&N1, &N2]));
-    assert!(data.lives()[&N2].iter().map(|(_, start)| start.boot).eq([7]));
+    assert!(data.peer_boots()[&N2].iter().map(|(_, start)| start.boot).eq([7]));
     assert_eq!(data.roster::<()>().version, 3);
 }
 

@@ -259,14 +259,14 @@ impl Replica {
         }
         let (ballot, start) = (candidacy.ballot, self.chosen.next());
         let mut open = self.open_slots(candidacy);
-        if let Some(change) = open.iter().position(|value| matches!(value, Value::Stop(_))) {
+        if let Some(change) = open.iter().position(|value| matches!(value, Value::Reconfigure(_))) {
             open.truncate(change + 1);
         }
         self.role = Role::Leader(Leadership::new(ballot, start, &self.peers()));
         self.catchup = None;
         // The leader proposes what phase 1 reported, with the gaps filled, and then a no-op of its own: once that is chosen, everything
         // before it is chosen too. After a configuration change nothing may be proposed, and nothing needs to be.
-        if let Some(Value::Stop(_)) = open.last() {
+        if let Some(Value::Reconfigure(_)) = open.last() {
             self.propose_all(open);
             self.mark_reconfiguring();
         } else {

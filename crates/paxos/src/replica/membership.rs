@@ -14,26 +14,26 @@ use crate::{Ballot, Configuration, Message, NodeId, Run, Slot, Value};
 
 /// Why a configuration change was not proposed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum StopError {
+pub enum ReconfigureError {
     /// This replica cannot propose anything.
     #[error("this replica does not lead")]
     NotLeader,
     /// Another change has already been proposed.
     #[error("another change of this shard is under way")]
-    Stopping,
+    InProgress,
 }
 
 impl Replica {
     /// Proposes the end of this configuration; `next` gets the following number. Nothing else is proposed until the
     /// next configuration has a leader.
-    pub fn propose_stop(&mut self, next: Configuration) -> Result<Slot, StopError> {
+    pub fn propose_reconfiguration(&mut self, next: Configuration) -> Result<Slot, ReconfigureError> {
         match &self.role {
-            Role::Leader(leadership) if leadership.reconfiguring => return Err(StopError::Stopping),
+            Role::Leader(leadership) if leadership.reconfiguring => return Err(ReconfigureError::InProgress),
             Role::Leader(_) => {}
-            _ => return Err(StopError::NotLeader),
+            _ => return Err(ReconfigureError::NotLeader),
         }
         let next = Configuration { number: self.configuration.number + 1, ..next };
-        let slot = self.propose_all(Run::One([Value::Stop(Box::new(next))]));
+        let slot = self.propose_all(Run::One([Value::Reconfigure(Box::new(next))]));
         self.mark_reconfiguring();
         self.check();
         Ok(slot)

@@ -97,7 +97,7 @@ pub struct ReadTicket {
 #[error("this replica does not lead")]
 pub struct NotLeader;
 
-pub use membership::StopError;
+pub use membership::ReconfigureError;
 
 /// Why a leader cannot hand over.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -189,7 +189,7 @@ impl Replica {
         let (mut chosen, mut since) = (recovered.applied, recovered.since);
         while chosen < recovered.chosen && tail.get(chosen.next()).is_some() {
             chosen = chosen.next();
-            if let Some(Entry { value: Value::Stop(next), .. }) = tail.get(chosen) {
+            if let Some(Entry { value: Value::Reconfigure(next), .. }) = tail.get(chosen) {
                 (configuration, since) = ((**next).clone(), chosen);
             }
         }
@@ -444,7 +444,7 @@ impl Replica {
                 if !learned {
                     // This comes before anything of the next configuration: a voter that promises there must know, even
                     // after a crash, that it has entered it.
-                    self.persist(Record::Learn { slot, value: Value::Stop(next.clone()) });
+                    self.persist(Record::Learn { slot, value: Value::Reconfigure(next.clone()) });
                 }
                 self.enter(*next);
             }

@@ -77,7 +77,7 @@ impl Tail {
     pub fn change_between(&self, after: Slot, through: Slot) -> Option<(Slot, bool, Box<Configuration>)> {
         let mut between = self.after(after).take_while(|(slot, _)| *slot <= through);
         between.find_map(|(slot, entry)| match &entry.value {
-            Value::Stop(next) => Some((slot, entry.ballot == Ballot::ZERO, next.clone())),
+            Value::Reconfigure(next) => Some((slot, entry.ballot == Ballot::ZERO, next.clone())),
             Value::Noop | Value::Command(_) => None,
         })
     }
@@ -258,7 +258,7 @@ mod tests {
     #[test]
     fn a_configuration_change_is_found_between_two_slots() {
         let next = Configuration::first(QuorumSystem::majority([NodeId(1)]).expect("one voter"));
-        let stop = || Value::Stop(Box::new(next.clone()));
+        let stop = || Value::Reconfigure(Box::new(next.clone()));
         let mut tail = tail([Value::Noop, stop(), costing(100)]);
         let found = |tail: &Tail, after, through| {
             tail.change_between(Slot(after), Slot(through)).map(|(slot, learned, _)| (slot.0, learned))

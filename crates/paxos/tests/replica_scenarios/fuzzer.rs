@@ -312,7 +312,7 @@ impl Fuzzer {
         let quorum = QuorumSystem::majority(voters).expect("majorities always meet");
         let next = Configuration { standbys, ..Configuration::first(quorum) };
         self.note(|| format!("n{} proposes {}", index + 1, transcript::configuration(&next)));
-        self.with(index, |replica| _ = replica.propose_stop(next))
+        self.with(index, |replica| _ = replica.propose_reconfiguration(next))
     }
 
     /// Installs `from`'s checkpoint, as it is now, at `to`.

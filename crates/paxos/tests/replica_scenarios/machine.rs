@@ -151,7 +151,7 @@ impl Machine {
                 }
             } else if let Some((slot, value)) = replica.poll_chosen() {
                 self.applied = slot;
-                if let Value::Stop(next) = &value {
+                if let Value::Reconfigure(next) = &value {
                     self.configuration = (**next).clone();
                 }
                 events.push(Event::Applied { slot, value });

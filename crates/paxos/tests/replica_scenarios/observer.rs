@@ -96,7 +96,7 @@ impl Observer {
         }
         while let Some((_, value)) = self.chosen.get(&self.prefix.next()) {
             self.prefix = self.prefix.next();
-            let Value::Stop(next) = value else { continue };
+            let Value::Reconfigure(next) = value else { continue };
             let from = self.prefix.next();
             if self.configurations.insert(from, (**next).clone()).is_none() {
                 // Values accepted after the stop count by the next configuration.

@@ -306,7 +306,7 @@ impl Stage {
                         let standbys = parts.next().unwrap_or_default().iter().map(|name| parse(name)).collect();
                         let quorum = QuorumSystem::majority(voters).expect("majorities always meet");
                         let next = Configuration { standbys, ..Configuration::first(quorum) };
-                        let result = replica.propose_stop(next);
+                        let result = replica.propose_reconfiguration(next);
                         if let Err(error) = result {
                             self.tell(&format!("{node} does not stop: {error}"));
                         }

@@ -7,7 +7,7 @@ pub fn value(value: &Value) -> String {
     match value {
         Value::Noop => "-".to_owned(),
         Value::Command(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-        Value::Stop(next) => configuration(next),
+        Value::Reconfigure(next) => configuration(next),
     }
 }
 

@@ -85,7 +85,8 @@ impl Task {
 
 /// How a job ended.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Ending {
+#[serde(rename = "Ending")]
+pub enum JobOutcome {
     /// The job succeeded.
     Done,
     /// The job was cancelled or is impossible, for this reason.
@@ -104,7 +105,7 @@ pub struct Job {
     /// Whether an operator has paused it.
     pub paused: bool,
     /// How it ended, if it has.
-    pub ending: Option<Ending>,
+    pub ending: Option<JobOutcome>,
 }
 
 /// Why a replica moves.

@@ -1,8 +1,8 @@
 //! The commands of the directory's state machine.
 
-use super::{Ending, JobId, Location, Move, Task};
+use super::{JobId, JobOutcome, Location, Move, Task};
 use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
-use crate::homes::Chosen;
+use crate::homes::HomeSource;
 use crate::map::ShardId;
 use paxos::NodeId;
 use primitives::{FeatureLevel, Millis};
@@ -27,13 +27,13 @@ pub enum Order<R> {
     /// Pauses or resumes a job.
     Pause(JobId, bool),
     /// Ends a job.
-    End(JobId, Ending),
+    End(JobId, JobOutcome),
     /// Starts these moves.
     Moves(Vec<Move>),
     /// Ends the moves of these shards, each with whether the replica arrived.
     Moved(Vec<(ShardId, bool)>),
     /// Sets the home regions of these shards.
-    Homes(Vec<(ShardId, String, Chosen)>),
+    Homes(Vec<(ShardId, String, HomeSource)>),
     /// Replaces the rule book.
     Rules(Box<R>),
     /// Records the world's id and its present rules, unless there is a record of them.

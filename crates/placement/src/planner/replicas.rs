@@ -1,6 +1,6 @@
 //! The planner's passes that move replicas.
 
-use super::{Evens, Limits, Planner, ShardState};
+use super::{Balancing, Limits, Planner, ShardState};
 use crate::directory::{Move, Reason};
 use crate::homes::MIN_GAIN_US;
 use std::collections::{BTreeMap, BTreeSet};
@@ -99,7 +99,7 @@ impl Planner<'_> {
                 return;
             }
             let shard = &self.rows[row];
-            let is_due = shard.must_spread || limits.evens != Evens::Nothing;
+            let is_due = shard.must_spread || limits.evens != Balancing::Nothing;
             if !is_due || shard.busy || shard.moves {
                 continue;
             }

@@ -84,7 +84,7 @@ fn shards_that_are_about_equally_busy_weigh_about_the_same() {
     for pace in [0, 100, 1_000] {
         let pace = |row: &ShardView| (row.shard, pace + u64::from(row.leader == NodeId(1)));
         let homes = Homes { busy: shards.iter().map(pace).collect(), ..Homes::default() };
-        let plan = plan(&nodes, &shards, &BTreeMap::new(), &homes, Limits { evens: Evens::Large, ..Limits::NONE });
+        let plan = plan(&nodes, &shards, &BTreeMap::new(), &homes, Limits { evens: Balancing::Large, ..Limits::NONE });
         assert_eq!(plan.handovers, []);
     }
 }
@@ -157,7 +157,7 @@ fn replicas_stay_in_as_many_regions_as_before() {
 fn small_differences_are_left_alone_unless_an_operator_asks() {
     let (nodes, mut shards) = (nodes(3, &["a"]), shards(30, 3));
     shards[0].leader = NodeId(2);
-    let calm = Limits { evens: Evens::Large, ..Limits::NONE };
+    let calm = Limits { evens: Balancing::Large, ..Limits::NONE };
     assert_eq!(plan(&nodes, &shards, &BTreeMap::new(), &Homes::default(), calm).handovers, []);
     assert_eq!(all(&nodes, &shards).handovers.len(), 1);
     for row in &mut shards {
@@ -236,7 +236,7 @@ fn a_shard_that_should_survive_a_region_leaves_none_with_half_of_its_voters() {
         (row.voters, row.leader) = ([1, 4, 7].map(NodeId).to_vec(), NodeId(1));
     }
     let homes = Homes { spread: (1..=3).map(ShardId).collect(), ..Homes::default() };
-    let calm = Limits { evens: Evens::Nothing, ..Limits::NONE };
+    let calm = Limits { evens: Balancing::Nothing, ..Limits::NONE };
     let mut rows = shards;
     for _ in 0..3 {
         rows = carried_out(&plan(&nodes, &rows, &BTreeMap::new(), &homes, calm), &rows);
@@ -285,7 +285,7 @@ fn replicas_gather_around_a_home_if_that_is_worth_it() {
     }
     homes.of = [(ShardId(1), vec!["a".to_owned()])].into();
     (shards[0].voters, shards[0].leader) = ([1, 4, 5].map(NodeId).to_vec(), NodeId(1));
-    let calm = Limits { evens: Evens::Nothing, ..Limits::NONE };
+    let calm = Limits { evens: Balancing::Nothing, ..Limits::NONE };
     let after = carried_out(&plan(&nodes, &shards, &BTreeMap::new(), &homes, calm), &shards);
     assert_eq!(after[0].voters, [1, 4, 2].map(NodeId), "two of three are near now");
     assert_eq!(plan(&nodes, &after, &BTreeMap::new(), &homes, calm).moves, [], "the third makes nothing faster");

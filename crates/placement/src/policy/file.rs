@@ -1,15 +1,15 @@
 //! Reads and writes policies as TOML.
 
-use super::{MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Seat, Survive};
+use super::{HomePolicy, MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Survive};
 use crate::cluster_record::ClusterPolicy;
-use crate::quorum_policy::Deciding;
+use crate::quorum_policy::QuorumPolicy;
 use crate::region::{BadRegionName, RegionName};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
 use toml::Spanned;
 
-/// What a file calls [`Seat::Players`].
+/// What a file calls [`HomePolicy::Players`].
 const FOLLOW: &str = "follow-players";
 /// The highest `replace_after_s`, as in `live.toml`.
 const MAX_REPLACE_AFTER_S: u64 = u32::MAX as u64;
@@ -61,7 +61,7 @@ struct RawPolicy {
     failover: Option<Vec<Spanned<String>>>,
     survive: Option<Survive>,
     replicas: Option<Spanned<usize>>,
-    quorum: Option<Spanned<Deciding>>,
+    quorum: Option<Spanned<QuorumPolicy>>,
 }
 
 impl PolicyBook {
@@ -116,8 +116,8 @@ impl Source<'_> {
     fn policy(&self, raw: &RawPolicy) -> Result<PolicyEntry, PolicyError> {
         let RawPolicy { shards, home, failover, survive, replicas, quorum } = raw;
         let home = home.as_ref().map(|home| match home.get_ref().as_str() {
-            FOLLOW => Ok(Seat::Players),
-            _ => self.region(home, &format!("; or write '{FOLLOW}'")).map(Seat::Region),
+            FOLLOW => Ok(HomePolicy::Players),
+            _ => self.region(home, &format!("; or write '{FOLLOW}'")).map(HomePolicy::Region),
         });
         let failover = failover.as_ref().map(|regions| regions.iter().map(|region| self.region(region, "")).collect());
         if let Some(count) =
@@ -199,10 +199,10 @@ fn table(f: &mut fmt::Formatter<'_>, name: &str, keys: &[(&str, Option<String>)]
 }
 
 // The name of a region needs no escaping: see `RegionName`.
-pub(super) fn home_value(home: &Seat) -> String {
+pub(super) fn home_value(home: &HomePolicy) -> String {
     match home {
-        Seat::Players => format!("\"{FOLLOW}\""),
-        Seat::Region(region) => format!("\"{region}\""),
+        HomePolicy::Players => format!("\"{FOLLOW}\""),
+        HomePolicy::Region(region) => format!("\"{region}\""),
     }
 }
 
@@ -218,10 +218,10 @@ pub(super) fn survive_value(survive: Survive) -> String {
     }
 }
 
-pub(super) fn quorum_value(quorum: Deciding) -> String {
+pub(super) fn quorum_value(quorum: QuorumPolicy) -> String {
     match quorum {
-        Deciding::Majority => "\"majority\"".to_owned(),
-        Deciding::Any(voters) => format!("{{ any = {voters} }}"),
-        Deciding::Home(weight) => format!("{{ home = {weight} }}"),
+        QuorumPolicy::Majority => "\"majority\"".to_owned(),
+        QuorumPolicy::Any(voters) => format!("{{ any = {voters} }}"),
+        QuorumPolicy::Home(weight) => format!("{{ home = {weight} }}"),
     }
 }

@@ -1,7 +1,7 @@
 //! Reviews a policy before it is applied: what it changes, and what the cluster lacks to meet it.
 
 use super::file::{failover_value, home_value, quorum_value, survive_value};
-use super::{Policy, PolicyBook, Seat, Survive, covered};
+use super::{HomePolicy, Policy, PolicyBook, Survive, covered};
 use crate::map::ShardId;
 use primitives::Bucket;
 use primitives::Difference;
@@ -20,7 +20,7 @@ impl PolicyBook {
         let nodes: usize = regions.values().sum();
         let mut obstacles = BTreeSet::new();
         for Policy { home, failover, survive, replicas, .. } in self.policies(shards).named.values() {
-            let home = if let Seat::Region(home) = home { Some(home) } else { None };
+            let home = if let HomePolicy::Region(home) = home { Some(home) } else { None };
             let absent = home.into_iter().chain(failover).filter(|region| !regions.contains_key(region.as_str()));
             obstacles.extend(absent.map(|region| format!("name {region}, and no node is in that region")));
             let voters = replicas.unwrap_or(voters);

@@ -29,9 +29,9 @@ fn shards_are_where_the_file_says_and_the_later_word_counts() {
     let usual = Policy { replicas: Some(5), survive: Survive::Region, ..Policy::default() };
     let region = |name: &str| -> RegionName { name.parse().unwrap() };
     let virginia = Policy {
-        home: Seat::Region(region("VA")),
+        home: HomePolicy::Region(region("VA")),
         failover: ["OR", "CA"].map(region).to_vec(),
-        deciding: Deciding::Home(3),
+        deciding: QuorumPolicy::Home(3),
         ..usual.clone()
     };
     assert_eq!(found.unwrap().into_values().collect::<Vec<_>>(), [usual.clone(), virginia.clone(), virginia, usual]);

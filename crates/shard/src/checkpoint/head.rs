@@ -3,7 +3,7 @@
 use super::{RestoreError, StoredCheckpoint};
 use crate::log::{Batch, Genesis, Item};
 use paxos::{Configuration, Recovered, Slot, Value};
-use placement::Ended;
+use placement::MergedShards;
 use primitives::{FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError};
@@ -36,7 +36,7 @@ pub(crate) struct RangeHistory {
     /// Whether the shard was ever split. Its log may then hold items for buckets that it has lost.
     pub split: bool,
     /// The shards that were merged into this one.
-    pub ended: Ended,
+    pub ended: MergedShards,
     /// The slot at which the shard froze, to be merged into its left neighbour.
     pub frozen: Option<Slot>,
 }

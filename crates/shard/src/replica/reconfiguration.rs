@@ -7,7 +7,7 @@ use crate::effect::Origin;
 use crate::log::Item;
 use crate::log::proposals::Waiter;
 use crate::refusals::not_leader;
-use paxos::replica::{StopError, TransferError};
+use paxos::replica::{ReconfigureError, TransferError};
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use std::collections::BTreeMap;
 use wire::peer::ShardChange;
@@ -95,9 +95,9 @@ impl Replica {
             }
             ShardChange::Members(_) | ShardChange::Quorum(_) => {
                 if let Some(next) = next_configuration(&self.paxos, change, incarnations, can_vote)? {
-                    let slot = self.paxos.propose_stop(next).map_err(|error| match error {
-                        StopError::Stopping => Refusal::ChangeUnderWay,
-                        StopError::NotLeader => not_leader(&self.paxos),
+                    let slot = self.paxos.propose_reconfiguration(next).map_err(|error| match error {
+                        ReconfigureError::InProgress => Refusal::ChangeUnderWay,
+                        ReconfigureError::NotLeader => not_leader(&self.paxos),
                     })?;
                     self.reconfiguration.0 = Some((slot, origin));
                     return Ok(false);

@@ -152,7 +152,7 @@ impl StateMachine {
                         self.applied = slot;
                         continue;
                     }
-                    (slot, Value::Stop(next)) => {
+                    (slot, Value::Reconfigure(next)) => {
                         self.state.configure(slot, next);
                         self.applied = slot;
                         return Some(Next::Reconfigured(slot));

@@ -4,7 +4,7 @@ use super::{Restored, State};
 use crate::checkpoint::{CheckpointDelta, ChildCheckpoint, RangeChange, RangeHistory};
 use crate::log::{Batch, Item};
 use paxos::{Configuration, Slot};
-use placement::{Ended, ShardId};
+use placement::{MergedShards, ShardId};
 use primitives::Bucket;
 
 /// A change of the shard's range that is due after a batch.
@@ -47,7 +47,7 @@ impl State {
     }
 
     /// The shards that were merged into this one.
-    pub fn ended(&self) -> &Ended {
+    pub fn ended(&self) -> &MergedShards {
         &self.history.ended
     }
 

@@ -54,8 +54,8 @@ impl Cluster {
     }
 
     /// Stores the confirmed founding layout. Restarts the node if it booted with another one, and returns whether it did.
-    pub(super) fn keep_founding(&mut self, node: NodeId, founding: Founding) -> bool {
-        let differs = self.machines[index(node)].keep_founding(founding);
+    pub(super) fn store_founding(&mut self, node: NodeId, founding: Founding) -> bool {
+        let differs = self.machines[index(node)].store_founding(founding);
         if differs {
             self.stats.corrected_foundings += 1;
             self.trace.note(self.now, || format!("{node}         restarts with the founding layout of its peers"));

@@ -18,7 +18,7 @@ impl Cluster {
                 Effect::Fail(error) => return self.oracle.report(time, "storage", error.to_string()),
                 Effect::DiscardDisk(_) => return self.discard_disk(node),
                 Effect::StoreFounding(founding) => {
-                    if self.keep_founding(node, founding) {
+                    if self.store_founding(node, founding) {
                         return;
                     }
                 }
@@ -48,14 +48,14 @@ impl Cluster {
                     queue.schedule(machine.disk_mut().note_memberships(time, random, memberships), page_done());
                 }
                 Effect::StoreIncarnation(other, incarnation) => machine.meet(other, incarnation),
-                Effect::StoreBoots(boots) => machine.keep_lives(boots),
+                Effect::StoreBoots(boots) => machine.store_peer_boots(boots),
                 Effect::TrustDisk => {
                     machine.trust_disk();
                     stats.trusted += 1;
                 }
                 Effect::StoreLevels(levels) => self.keep_levels(node, levels),
                 Effect::StoreRoster(roster) => {
-                    if machine.keep_roster(*roster) {
+                    if machine.store_roster(*roster) {
                         self.trace.note(time, || format!("{node}         ends: it was removed from the cluster"));
                         return self.kill(node);
                     }

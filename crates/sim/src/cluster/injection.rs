@@ -146,7 +146,7 @@ impl Cluster {
     /// An order to split or merge the shard that `roll` selects.
     fn split_or_merge(&self, roll: u64) -> DirectoryAsk {
         let shard = self.nth_shard(roll / 8);
-        match self.map.whole(shard).filter(|_| !roll.is_multiple_of(3)) {
+        match self.map.left_neighbour(shard).filter(|_| !roll.is_multiple_of(3)) {
             Some(parent) => DirectoryAsk::Merge(parent, shard),
             None => DirectoryAsk::Split(shard),
         }

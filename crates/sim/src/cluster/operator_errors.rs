@@ -8,7 +8,7 @@ use crate::machine::{Machine, key_of};
 use crate::network::index;
 use paxos::{Incarnation, NodeId};
 use placement::directory::{Duty, Task};
-use placement::{KeyId, Lives, PolicyBook, Start, WorldId};
+use placement::{Boot, KeyId, PeerBoots, PolicyBook, WorldId};
 use wire::peer::{Frame, PeerMessage};
 use wire::{DirectoryAsk, FileDigests, Introduction, Roster};
 use world::FeatureLevel;
@@ -130,8 +130,8 @@ impl Cluster {
         for node in self.plan.node_ids() {
             let machine = &mut self.machines[index(node)];
             let (now, record) = (machine.now(self.now), machine.roster().record.clone());
-            let later = Start { boot: machine.boots() + 1, name: roll, reached: 0 };
-            let lives: Lives = [(machine.incarnation(), later)].into_iter().collect();
+            let later = Boot { boot: machine.boots() + 1, name: roll, reached: 0 };
+            let peer_boots: PeerBoots = [(machine.incarnation(), later)].into_iter().collect();
             let (Some(world), Some(host)) = (record.world, machine.awake()) else { continue };
             let (from, key, world) = match roll % 3 {
                 0 if record.keys.contains_key(&absent) => (absent, KeyId(roll), world),
@@ -144,15 +144,15 @@ impl Cluster {
                 founded: false,
                 emptied: false,
                 listed: true,
-                lives: lives.clone(),
+                peer_boots: peer_boots.clone(),
                 files,
                 asks: true,
             };
             let roster = Roster { version: u64::MAX, removed: [node].into(), ..Roster::default() };
             let messages = vec![
                 PeerMessage::Introduction(Box::new(introduction)),
-                PeerMessage::Remembered { lives, sure: true },
-                PeerMessage::Started(later),
+                PeerMessage::KnownBoots { peer_boots, sure: true },
+                PeerMessage::Booted(later),
                 PeerMessage::Roster(Box::new(roster)),
             ];
             host.handle_connected(now, from, key, FeatureLevel::NEWEST);

@@ -87,7 +87,7 @@ impl Disk {
         let shards = self.pages.shards().ok()?;
         let (shard, _) = *shards.get(random.index(shards.len()))?;
         let found = self.pages.load(shard, PageKey::needed).ok()??;
-        let keys: Vec<Bytes> = found.pages.into_iter().chain(found.abridged).map(|(key, _)| key).collect();
+        let keys: Vec<Bytes> = found.pages.into_iter().chain(found.prefixes).map(|(key, _)| key).collect();
         let key = keys.get(random.index(keys.len()))?;
         self.pages.flip(shard, key).then(|| format!("a page of shard {shard} in the checkpoints"))
     }

@@ -104,7 +104,7 @@ impl DiskModel {
     /// Whether a configuration change was submitted for a slot after `slot`.
     pub fn has_reconfiguration_after(&self, shard: ShardId, slot: Slot) -> bool {
         let Some(model) = self.shards.get(&shard) else { return false };
-        model.written.range(slot.next()..).any(|(_, (_, value))| matches!(value, Value::Stop(_)))
+        model.written.range(slot.next()..).any(|(_, (_, value))| matches!(value, Value::Reconfigure(_)))
     }
 
     /// The slots that are durable in the log.
@@ -130,7 +130,7 @@ fn value_of(record: &Record) -> Option<(Slot, u64, &Value)> {
     let hash = match value {
         Value::Noop => 1,
         Value::Command(bytes) => xxh3_64(bytes),
-        Value::Stop(next) => xxh3_64(&next.encode()),
+        Value::Reconfigure(next) => xxh3_64(&next.encode()),
     };
     Some((*slot, hash, value))
 }

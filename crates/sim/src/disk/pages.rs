@@ -7,7 +7,7 @@ use paxos::Slot;
 use placement::{Membership, ShardId};
 use shard::{CheckpointDelta, RangeChange, StoredCheckpoint};
 use storage::{Pages, PagesError};
-use wire::peer::PartOf;
+use wire::peer::SnapshotPart;
 use world::ChunkId;
 use world::land::PageKey;
 
@@ -20,7 +20,7 @@ pub(super) enum PageJob {
     Load(ShardId, ChunkId),
     ReadPart(PartRead),
     Unpin(ShardId),
-    Stage(PartOf),
+    Stage(SnapshotPart),
     Memberships(Vec<(ShardId, Membership)>),
 }
 
@@ -62,7 +62,7 @@ impl Disk {
     fn refuse_page(&mut self) -> Result<(), DiskError> {
         (self.refused, self.refusals) = (true, self.refusals + 1);
         let Some(job) = self.page_jobs.front().filter(|_| self.refusals % 2 == 1).cloned() else { return Ok(()) };
-        if let PageJob::Stage(part @ PartOf { last: true, .. }) = &job {
+        if let PageJob::Stage(part @ SnapshotPart { last: true, .. }) = &job {
             // The last part takes two commits; the one that fails is the install.
             if !self.pages.stage(part.shard, part.slot, part.after.as_deref(), &part.pages)? {
                 return Ok(());
@@ -71,7 +71,9 @@ impl Disk {
         let bases = self.pages.bases()?;
         self.pages.set_failing_durably(true);
         let result = match job {
-            PageJob::Stage(PartOf { shard, slot, head, last: true, .. }) => self.install(shard, slot, &head).map(drop),
+            PageJob::Stage(SnapshotPart { shard, slot, head, last: true, .. }) => {
+                self.install(shard, slot, &head).map(drop)
+            }
             job => self.perform(job).map(drop),
         };
         self.pages.set_failing_durably(false);
@@ -95,8 +97,9 @@ impl Disk {
             ) => {
                 self.model.checkpoint(shard, slot);
                 self.model.forget(child);
-                let cut = storage::Cut { shard, slot, head, pages };
-                let last = storage::Cut { shard: child, slot: last.slot, head: last.head, pages: last.pages };
+                let cut = storage::CheckpointDelta { shard, slot, head, pages };
+                let last =
+                    storage::CheckpointDelta { shard: child, slot: last.slot, head: last.head, pages: last.pages };
                 self.pages.merge(&cut, &last, &shard::checkpoint::moves_in_merge)?;
                 Completion::Merged(shard, slot, child)
             }
@@ -105,9 +108,13 @@ impl Disk {
                 CheckpointDelta { slot, head, pages, range_change: Some(RangeChange::Split(child)) },
             ) => {
                 self.model.checkpoint(shard, slot);
-                let cut = storage::Cut { shard, slot, head, pages };
-                let other =
-                    storage::Cut { shard: child.shard, slot, head: child.head.clone(), pages: child.pages.clone() };
+                let cut = storage::CheckpointDelta { shard, slot, head, pages };
+                let other = storage::CheckpointDelta {
+                    shard: child.shard,
+                    slot,
+                    head: child.head.clone(),
+                    pages: child.pages.clone(),
+                };
                 let begins = self.pages.split(&cut, &other, child.number, &|key| child.page_homes(key))?;
                 if begins {
                     self.model.install(child.shard, slot);
@@ -116,7 +123,7 @@ impl Disk {
             }
             PageJob::Checkpoint(shard, CheckpointDelta { slot, head, pages, range_change: None }) => {
                 self.model.checkpoint(shard, slot);
-                self.pages.commit(&[storage::Cut { shard, slot, head, pages }])?;
+                self.pages.commit(&[storage::CheckpointDelta { shard, slot, head, pages }])?;
                 Completion::Checkpointed(shard, slot)
             }
             PageJob::Load(shard, chunk) => {
@@ -126,17 +133,17 @@ impl Disk {
             PageJob::ReadPart(read) => {
                 let PartRead { shard, slot, after, .. } = &read;
                 let found = storage::next_part(&mut self.pages, *shard, *slot, after.as_deref(), PART_BYTES)?;
-                let found = found.map(|(slot, storage::Part { head, pages, last })| {
+                let found = found.map(|(slot, storage::CheckpointPart { head, pages, last })| {
                     let after = after.clone();
-                    PartOf { shard: *shard, slot, after, head, pages, last }
+                    SnapshotPart { shard: *shard, slot, after, head, pages, last }
                 });
                 Completion::PartRead(read, found)
             }
             PageJob::Unpin(shard) => {
-                self.pages.let_go(shard);
+                self.pages.unpin(shard);
                 Completion::Nothing
             }
-            PageJob::Stage(PartOf { shard, slot, after, head, pages, last }) => {
+            PageJob::Stage(SnapshotPart { shard, slot, after, head, pages, last }) => {
                 let fits = self.pages.stage(shard, slot, after.as_deref(), &pages)?;
                 if fits && last {
                     Completion::Installed(shard, self.install(shard, slot, &head)?)
@@ -168,7 +175,7 @@ impl Disk {
             slot: pages.slot,
             head: pages.head,
             pages: pages.pages,
-            chunks: pages.abridged,
+            chunks: pages.prefixes,
         }))
     }
 

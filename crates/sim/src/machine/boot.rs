@@ -9,7 +9,7 @@ use crate::sabotage::Sabotage;
 use crate::test_world;
 use host::{BootRecords, Host, HostConfig, HostError, RecoveredShard};
 use paxos::NodeId;
-use placement::{Founding, ShardId, ShardMap, Start};
+use placement::{Boot, Founding, ShardId, ShardMap};
 use std::collections::BTreeMap;
 use wire::{NodeFigures, NodeReport};
 use world::FeatureLevel;
@@ -77,7 +77,7 @@ impl Machine {
         found: BootState,
     ) -> Result<(), HostError> {
         let BootState { founding, map, known, shards, left } = found;
-        let start = Start { boot: self.metadata.boot, name: random.bits(), reached: self.disk.reached() };
+        let start = Boot { boot: self.metadata.boot, name: random.bits(), reached: self.disk.reached() };
         let Tuning { election_timeout, lease_grant, leases } = self.tuning;
         let quarantine = self.longest_grant;
         self.longest_grant = quarantine.max(lease_grant);
@@ -130,7 +130,7 @@ impl Machine {
 
 impl Metadata {
     /// Records a boot, and returns the recorded boots. The first release records none.
-    fn remember(&mut self, start: Start, reads: FeatureLevel) -> BootRecords {
+    fn remember(&mut self, start: Boot, reads: FeatureLevel) -> BootRecords {
         if reads < FeatureLevel::LEVELLED {
             return BootRecords::default();
         }

@@ -3,7 +3,7 @@
 use super::Machine;
 use host::{Host, StoredLevels};
 use paxos::{Incarnation, NodeId, Slot};
-use placement::{Founding, Lives, Membership, ShardId, WorldId};
+use placement::{Founding, Membership, PeerBoots, ShardId, WorldId};
 use shard::{RestoreError, Restored, StoredCheckpoint};
 use std::collections::BTreeMap;
 use wire::Roster;
@@ -19,8 +19,8 @@ impl Machine {
     }
 
     /// Stores the recorded boots of the peers.
-    pub fn keep_lives(&mut self, lives: BTreeMap<NodeId, Lives>) {
-        self.metadata.boots.peer_boots = lives;
+    pub fn store_peer_boots(&mut self, peer_boots: BTreeMap<NodeId, PeerBoots>) {
+        self.metadata.boots.peer_boots = peer_boots;
         if let Some(host) = self.host_mut() {
             host.handle_boots_stored();
         }
@@ -36,7 +36,7 @@ impl Machine {
     }
 
     /// Stores the roster. Returns whether the node was removed, and so must stop.
-    pub fn keep_roster(&mut self, roster: Roster) -> bool {
+    pub fn store_roster(&mut self, roster: Roster) -> bool {
         if roster.record.world.is_some() {
             self.leave_mark(roster.record.world);
         }
@@ -46,7 +46,7 @@ impl Machine {
     }
 
     /// Stores the confirmed founding layout. Returns whether the node booted with another one, and so must restart.
-    pub fn keep_founding(&mut self, founding: Founding) -> bool {
+    pub fn store_founding(&mut self, founding: Founding) -> bool {
         let differs = self.host().is_some_and(|host| *host.founding() != founding);
         self.leave_mark(None);
         self.founding = Some(founding);

@@ -77,7 +77,7 @@ impl Oracle {
         let bytes = match value {
             Value::Noop => return,
             Value::Command(bytes) => bytes,
-            Value::Stop(next) => {
+            Value::Reconfigure(next) => {
                 self.stats.reconfigurations += 1;
                 self.configured.insert(shard, slot);
                 return self.shadows.entry(shard).or_default().configure(slot, next.clone());

@@ -112,8 +112,8 @@ fn other_shards_serve_and_fail_over_while_the_directory_has_no_quorum() {
     cluster.run_for(3 * SECOND);
     assert!(!cluster.ask_directory(DirectoryAsk::Jobs), "the directory has no quorum");
     // A shard that can lose one more node and keep its quorum.
-    let lives = |shard: &ShardId| voters(&cluster, *shard).iter().all(|node| !dead.contains(node));
-    let shard = (1..=SHARDS).map(ShardId).find(lives).expect("some shard has none of them");
+    let peer_boots = |shard: &ShardId| voters(&cluster, *shard).iter().all(|node| !dead.contains(node));
+    let shard = (1..=SHARDS).map(ShardId).find(peer_boots).expect("some shard has none of them");
     let leader = cluster.leader(shard).expect("there is one");
     cluster.crash(leader);
     let next = |cluster: &Cluster| cluster.leader(shard).is_some_and(|node| node != leader);

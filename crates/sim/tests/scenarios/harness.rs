@@ -107,7 +107,7 @@ pub fn split(cluster: &mut Cluster, shard: ShardId) -> ShardId {
 
 /// Merges `child` into its parent, and returns the parent.
 pub fn merge(cluster: &mut Cluster, child: ShardId) -> ShardId {
-    let parent = cluster.map().whole(child).expect("it was split off");
+    let parent = cluster.map().left_neighbour(child).expect("it was split off");
     carry_out(cluster, &DirectoryAsk::Merge(parent, child), |cluster| cluster.map().get(child).is_none());
     parent
 }

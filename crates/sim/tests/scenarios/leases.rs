@@ -91,7 +91,7 @@ fn a_voter_keeps_its_lease_grant_when_it_learns_late_of_the_leaders_restart() {
     let mut cluster = cluster_of(Plan { releases: Releases::First, ..quiet(7, 3, 3, 1) });
     let (old, contested) = (ballot(&cluster, N1), field(&cluster, 0));
     let probes =
-        |frame: &Frame| frame.messages.iter().any(|m| matches!(m, PeerMessage::Probe(_) | PeerMessage::Heard(_)));
+        |frame: &Frame| frame.messages.iter().any(|m| matches!(m, PeerMessage::Probe(_) | PeerMessage::ProbeReply(_)));
     // Between n1 and n3 no Paxos messages arrive, so n3 does not vote; between n1 and n2 no probes do, so n2 votes
     // unaware of the restart.
     let between = |a: NodeId, b: NodeId, (from, to)| (from, to) == (a, b) || (from, to) == (b, a);
@@ -109,7 +109,7 @@ fn a_voter_keeps_its_lease_grant_when_it_learns_late_of_the_leaders_restart() {
     // new leader.
     cluster.interceptor().frames(move |from, to, frame| {
         let paxos = (from == N1 || to == N1) && has_paxos(frame);
-        let heard = frame.messages.iter().any(|message| matches!(message, PeerMessage::Heard(_)));
+        let heard = frame.messages.iter().any(|message| matches!(message, PeerMessage::ProbeReply(_)));
         drop_if(paxos || to == N1 && from == N2 && heard)
     });
     let another = |cluster: &Cluster| matches!(leader(cluster), Some(N2 | N3)) && ballot(cluster, N2) > anew;

@@ -39,7 +39,7 @@ fn a_change_whose_proposer_crashes_does_not_block_the_next_one() {
         let mut cluster = cluster_of(quiet(after, 5, 3, 1));
         // The configuration change reaches no other node, only n2, or every node.
         cluster.interceptor().frames(move |from, to, frame| {
-            let is_change = |message: &Message| matches!(message, Message::Accept { values, .. } if values.iter().any(|value| matches!(value, Value::Stop(_))));
+            let is_change = |message: &Message| matches!(message, Message::Accept { values, .. } if values.iter().any(|value| matches!(value, Value::Reconfigure(_))));
             let lost = after % 3 == 0 || (after % 3 == 1 && to != N2);
             drop_if(from == N1 && lost && paxos_of(frame).any(is_change))
         });

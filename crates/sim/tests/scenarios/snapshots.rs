@@ -88,10 +88,10 @@ fn a_checkpoint_is_unpinned_some_time_after_its_transfer() {
     cluster.interceptor().clear();
     let installed = cluster.stats().installed;
     assert!(cluster.run_until(20 * SECOND, |cluster| cluster.stats().installed > installed));
-    let let_go = cluster.stats().unpinned;
+    let unpin = cluster.stats().unpinned;
     cluster.run_for(55 * SECOND);
-    assert_eq!(cluster.stats().unpinned, let_go, "the receiver may still need the log after it");
-    assert!(cluster.run_until(10 * SECOND, |cluster| cluster.stats().unpinned > let_go));
+    assert_eq!(cluster.stats().unpinned, unpin, "the receiver may still need the log after it");
+    assert!(cluster.run_until(10 * SECOND, |cluster| cluster.stats().unpinned > unpin));
     recover_and_check(&mut cluster);
 }
 

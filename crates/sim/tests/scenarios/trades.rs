@@ -206,7 +206,7 @@ fn a_trade_commits_when_its_shards_split_or_merge_at_any_moment() {
             _ => Bucket::of_player(SEED, &name(cluster, 1)),
         };
         let map = cluster.map();
-        let ends = map.shards().iter().find_map(|info| Some((map.whole(info.shard)?, info.shard)));
+        let ends = map.shards().iter().find_map(|info| Some((map.left_neighbour(info.shard)?, info.shard)));
         let (ask, kind) = match ends {
             Some((whole, child)) => (DirectoryAsk::Merge(whole, child), 1),
             None => (DirectoryAsk::Split(map.shard_of(place).shard), 0),

@@ -1,7 +1,7 @@
 //! Latency of claims, leadership transfers and flexible quorums across continents.
 
 use crate::harness::*;
-use placement::Deciding;
+use placement::QuorumPolicy;
 use sim::player::Operation;
 use sim::releases::Releases;
 use wire::Change;
@@ -70,7 +70,7 @@ fn a_leadership_transfer_or_new_member_delays_claims_by_few_round_trips() {
 }
 
 /// Five nodes, of which n1 and n2 are neighbours; returns how long a claim beside n1 takes while n1 leads.
-fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, Micros) {
+fn claim_beside_two_neighbours(deciding: QuorumPolicy) -> (Cluster, Micros) {
     let mut plan = Plan { deciding, releases: Releases::Newest, ..quiet(7, 5, 5, 1) };
     set_latencies(&mut plan, |a, b| if a + b == 1 { 2 * MS } else { FAR });
     let mut cluster = cluster_of(plan);
@@ -86,8 +86,8 @@ fn claim_beside_two_neighbours(deciding: Deciding) -> (Cluster, Micros) {
 
 #[test]
 fn with_a_quorum_of_any_two_a_claim_waits_only_for_the_nearest_voter() {
-    let (_, by_majority) = claim_beside_two_neighbours(Deciding::Majority);
-    let (mut cluster, by_any_two) = claim_beside_two_neighbours(Deciding::Any(2));
+    let (_, by_majority) = claim_beside_two_neighbours(QuorumPolicy::Majority);
+    let (mut cluster, by_any_two) = claim_beside_two_neighbours(QuorumPolicy::Any(2));
     assert!(by_majority > 2 * FAR && by_any_two < FAR / 4, "{by_majority:?} and {by_any_two:?}");
     cluster.crash(N1);
     cluster.run_for(5 * SECOND);

@@ -17,7 +17,7 @@ use super::text_file::{self, TextFile};
 use super::{DataError, log_dir, pages_path};
 use crate::fsops;
 use paxos::NodeId;
-use placement::{Lives, Past, Start};
+use placement::{Boot, BootHistory, PeerBoots};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::fs;
@@ -28,8 +28,8 @@ const TITLE: &str = "icefarm starts 1\n";
 /// The boot history of this node and the last known boots of its peers.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Boots {
-    pub past: Past,
-    pub lives: BTreeMap<NodeId, Lives>,
+    pub past: BootHistory,
+    pub peer_boots: BTreeMap<NodeId, PeerBoots>,
 }
 
 impl Boots {
@@ -59,11 +59,11 @@ impl Boots {
             |creation_times| creation_times.map(|created| created.to_string()).join(" "),
         );
         let mut text = format!("{TITLE}files {files}\nadopted {}\n", self.past.adopted());
-        for Start { boot, name, reached } in self.past.starts() {
+        for Boot { boot, name, reached } in self.past.starts() {
             let _ = writeln!(text, "start {boot} {name:016x} {reached}");
         }
-        for (node, lives) in &self.lives {
-            for (incarnation, Start { boot, name, reached }) in lives.iter() {
+        for (node, peer_boots) in &self.peer_boots {
+            for (incarnation, Boot { boot, name, reached }) in peer_boots.iter() {
                 let _ = writeln!(text, "{node} {incarnation} {boot} {name:016x} {reached}");
             }
         }
@@ -100,7 +100,7 @@ impl TextFile for Content {
             }
         };
         let adopted = lines.next()?.strip_prefix("adopted ")?.parse().ok()?;
-        let (mut own, mut others) = (Vec::new(), BTreeMap::<NodeId, Lives>::new());
+        let (mut own, mut others) = (Vec::new(), BTreeMap::<NodeId, PeerBoots>::new());
         for line in lines {
             let (owner, rest) = line.split_once(' ')?;
             if owner == "start" {
@@ -110,14 +110,14 @@ impl TextFile for Content {
                 others.entry(owner.parse().ok()?).or_default().note(incarnation.parse().ok()?, start(rest)?);
             }
         }
-        Some(Self { files, starts: Boots { past: Past::new(own, adopted), lives: others } })
+        Some(Self { files, starts: Boots { past: BootHistory::new(own, adopted), peer_boots: others } })
     }
 }
 
-fn start(text: &str) -> Option<Start> {
+fn start(text: &str) -> Option<Boot> {
     let mut words = text.split(' ');
     let boot = words.next()?.parse().ok()?;
     let name = u64::from_str_radix(words.next()?, 16).ok()?;
     let reached = words.next()?.parse().ok()?;
-    words.next().is_none().then_some(Start { boot, name, reached })
+    words.next().is_none().then_some(Boot { boot, name, reached })
 }

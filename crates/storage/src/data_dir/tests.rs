@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::scratch::Scratch;
-use crate::{Cut, Log, LogError, LogRecord, PagesError};
+use crate::{CheckpointDelta, Log, LogError, LogRecord, PagesError};
 use bytes::Bytes;
 use paxos::{Ballot, Record, Slot, Value};
 
@@ -39,7 +39,7 @@ fn used() -> Scratch {
         stores.log.sync().expect("sound");
     }
     let page = (Bytes::from_static(b"p"), Some(Bytes::from_static(b"a field and its owner")));
-    let cut = Cut { shard: SHARD, slot: Slot(2), head: Bytes::new(), pages: vec![page] };
+    let cut = CheckpointDelta { shard: SHARD, slot: Slot(2), head: Bytes::new(), pages: vec![page] };
     stores.pages.commit(&[cut]).expect("room");
     dir
 }
@@ -176,7 +176,7 @@ fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release()
     let made_here = Upgrade { born: FeatureLevel::NEWEST, hold: (0, false) };
     assert_eq!(open(&dir, 1).expect("ours").upgrade(), made_here);
     let held = Upgrade { hold: (7, true), ..made_here };
-    open(&dir, 1).expect("ours").keep_upgrade(held).expect("room");
+    open(&dir, 1).expect("ours").store_upgrade(held).expect("room");
     assert_eq!(open(&dir, 1).expect("ours").upgrade(), held);
     let path = dir.path().join("UPGRADE");
     let whole = fs::read(&path).expect("there");
@@ -196,14 +196,14 @@ fn the_longest_lease_grant_of_earlier_boots_binds_until_it_expires() {
     let second = Duration::from_secs(1);
     let life = |support: Duration| {
         let mut data = open(&dir, 1).expect("ours");
-        let bound = data.give_support(support).expect("room");
+        let bound = data.record_lease_grant(support).expect("room");
         (data, bound)
     };
     assert_eq!(life(5 * second).1, Duration::ZERO, "nothing was ever promised");
     assert_eq!(life(second).1, 5 * second);
     let (mut data, bound) = life(second);
     assert_eq!(bound, 5 * second, "a short life has not outlived it");
-    data.outlived_support(second).expect("room");
+    data.expire_old_lease_grants(second).expect("room");
     drop(data);
     assert_eq!(life(second).1, second);
 }
@@ -340,12 +340,12 @@ fn an_interrupted_adoption_never_exempts_later_boots_from_checks() {
         DataDir::adopt(dir.path()).expect_err("one file cannot be written");
         fs::remove_dir(&taken).expect("there");
         let data = open(&dir, 9).expect("ours");
-        let (adopted, boots) = (data.past().adopted(), data.boots());
+        let (adopted, boots) = (data.boot_history().adopted(), data.boots());
         assert!(adopted <= boots, "without {file}: start {boots}, adopted from {adopted} on");
         drop(data);
         DataDir::adopt(dir.path()).expect("nothing is in the way");
         let data = open(&dir, 9).expect("ours");
-        assert!(data.past().adopted() > boots && data.past().adopted() < data.boots());
+        assert!(data.boot_history().adopted() > boots && data.boot_history().adopted() < data.boots());
     }
 }
 
@@ -354,14 +354,14 @@ fn a_reset_disk_is_empty_in_a_new_incarnation_and_remembers_peers_boots() {
     let dir = used();
     let mut data = open(&dir, 7).expect("ours");
     data.meet(NodeId(2), Incarnation(20)).expect("room");
-    let lives = Lives::from_iter([(Incarnation(20), Start { boot: 3, name: 33, reached: 7 })]);
-    data.keep_lives(&[(NodeId(2), lives.clone())].into()).expect("room");
+    let peer_boots = PeerBoots::from_iter([(Incarnation(20), Boot { boot: 3, name: 33, reached: 7 })]);
+    data.store_peer_boots(&[(NodeId(2), peer_boots.clone())].into()).expect("room");
     data.forget(Incarnation(8)).expect("room");
     drop(data);
     let mut data = open(&dir, 9).expect("ours");
     assert!(data.open_stores(options()).expect("made anew").recovered.is_empty());
     assert_eq!((data.identity().incarnation, data.boots(), data.is_copied()), (Incarnation(8), 1, false));
-    assert_eq!((data.met().len(), data.past().starts().len()), (0, 1));
-    assert_eq!(data.lives()[&NodeId(2)], lives);
+    assert_eq!((data.met().len(), data.boot_history().starts().len()), (0, 1));
+    assert_eq!(data.peer_boots()[&NodeId(2)], peer_boots);
     assert!(matches!(DataDir::adopt(Scratch::new().path()), Err(DataError::Empty { .. })));
 }

@@ -48,7 +48,7 @@ impl<'a> Payload<'a> {
             Self::Noop => Value::Noop,
             Self::Command(bytes) => Value::Command(Bytes::copy_from_slice(bytes)),
             Self::Reconfigure(bytes) => {
-                Value::Stop(Box::new(Configuration::decode(bytes).expect("tried when the record was decoded")))
+                Value::Reconfigure(Box::new(Configuration::decode(bytes).expect("tried when the record was decoded")))
             }
         }
     }
@@ -93,9 +93,8 @@ pub(super) struct Decoded<'a> {
 pub(super) fn bound(record: &Record) -> usize {
     match record {
         Record::Promise { .. } | Record::Retire => MAX_OVERHEAD,
-        Record::Accept { value: Value::Stop(next), .. } | Record::Learn { value: Value::Stop(next), .. } => {
-            MAX_OVERHEAD + next.encode().len()
-        }
+        Record::Accept { value: Value::Reconfigure(next), .. }
+        | Record::Learn { value: Value::Reconfigure(next), .. } => MAX_OVERHEAD + next.encode().len(),
         Record::Accept { value, .. } | Record::Learn { value, .. } => MAX_OVERHEAD + value.len(),
     }
 }
@@ -103,15 +102,14 @@ pub(super) fn bound(record: &Record) -> usize {
 /// Appends a record, and returns how many bytes it takes.
 pub(super) fn encode(out: &mut Vec<u8>, LogRecord { shard, record }: &LogRecord) -> usize {
     let configuration = match record {
-        Record::Accept { value: Value::Stop(next), .. } | Record::Learn { value: Value::Stop(next), .. } => {
-            next.encode()
-        }
+        Record::Accept { value: Value::Reconfigure(next), .. }
+        | Record::Learn { value: Value::Reconfigure(next), .. } => next.encode(),
         Record::Accept { .. } | Record::Learn { .. } | Record::Promise { .. } | Record::Retire => Vec::new(),
     };
     let payload = |value| match value {
         &Value::Noop => Payload::Noop,
         Value::Command(bytes) => Payload::Command(bytes),
-        Value::Stop(_) => Payload::Reconfigure(&configuration),
+        Value::Reconfigure(_) => Payload::Reconfigure(&configuration),
     };
     let content = match record {
         Record::Promise { ballot } => Content::Promise(*ballot),

@@ -8,7 +8,9 @@ use super::tables::{
     self, FORMAT, HEADS, Head, MEMBERS, META, PAGES, PinnedCheckpoint, STAGED, full_key, key_range, other_generation,
     verified,
 };
-use super::{Cut, HELD, Needed, Pages, PagesError, Part, ShardPages, Share, Staged};
+use super::{
+    CheckpointDelta, CheckpointPart, MAX_PINNED, NeededPrefix, PageSplit, Pages, PagesError, ShardPages, StagedSnapshot,
+};
 use crate::{Identity, Reserve, fsops};
 use bytes::Bytes;
 use paxos::Slot;
@@ -193,14 +195,20 @@ impl FilePages {
 }
 
 impl Pages for FilePages {
-    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
+    fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
         match self.write("commit a checkpoint to", |database| tables::commit(database, deltas))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
         }
     }
 
-    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
+    fn split(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        number: u64,
+        share: PageSplit<'_>,
+    ) -> Result<bool, PagesError> {
         let created = Cell::new(self.splitting.take() == Some(child.shard));
         match self
             .write("split a checkpoint in", |database| tables::split(database, delta, child, number, share, &created))
@@ -214,20 +222,25 @@ impl Pages for FilePages {
         }
     }
 
-    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
+    fn merge(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        goes: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<(), PagesError> {
         match self.write("merge checkpoints in", |database| tables::merge(database, delta, child, goes))? {
             None => Ok(()),
             Some(refusal) => Err(refusal),
         }
     }
 
-    fn load(&self, shard: ShardId, needed: Needed) -> Result<Option<ShardPages>, PagesError> {
+    fn load(&self, shard: ShardId, needed: NeededPrefix) -> Result<Option<ShardPages>, PagesError> {
         let loaded = self.read(|database| {
             let transaction = database.begin_read()?;
             let Some(head) = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec()) else {
                 return Ok(None);
             };
-            let (mut pages, mut abridged) = (Vec::new(), Vec::new());
+            let (mut pages, mut prefixes) = (Vec::new(), Vec::new());
             let generation = Head::read(shard, &head).map_or(0, |head| head.generation);
             let (first, end) = key_range(shard, generation);
             for entry in transaction
@@ -238,17 +251,17 @@ impl Pages for FilePages {
                 let short = Bytes::copy_from_slice(key.value().get(5..).unwrap_or_default());
                 let Some(page) = verified(key.value(), value.value()) else { return Ok(Some(Err(short))) };
                 match needed(&short, page) {
-                    Some(bytes) => abridged.push((short, Bytes::copy_from_slice(&page[..bytes]))),
+                    Some(bytes) => prefixes.push((short, Bytes::copy_from_slice(&page[..bytes]))),
                     None => pages.push((short, Bytes::copy_from_slice(page))),
                 }
             }
-            Ok(Some(Ok((head, pages, abridged))))
+            Ok(Some(Ok((head, pages, prefixes))))
         })?;
         let Some(loaded) = loaded else { return Ok(None) };
         let damaged = |key| self.damaged(format!("the checksum of page {key:?} of shard {shard}"));
-        let (head, pages, abridged) = loaded.map_err(damaged)?;
+        let (head, pages, prefixes) = loaded.map_err(damaged)?;
         let Head { slot, rest: head, .. } = self.head(shard, &head)?;
-        Ok(Some(ShardPages { slot, head, pages, abridged }))
+        Ok(Some(ShardPages { slot, head, pages, prefixes }))
     }
 
     fn page(&self, shard: ShardId, key: &[u8]) -> Result<Option<Bytes>, PagesError> {
@@ -279,7 +292,7 @@ impl Pages for FilePages {
         Ok(self.heads()?.into_iter().map(|(shard, head)| (shard, head.base)).collect())
     }
 
-    fn hold(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
+    fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
         let found = self.read(|database| {
             let transaction = database.begin_read()?;
             let head = transaction.open_table(HEADS)?.get(shard.0)?.map(|value| value.value().to_vec());
@@ -288,14 +301,14 @@ impl Pages for FilePages {
         let Some((head, transaction)) = found else { return Ok(None) };
         let Head { slot, generation, rest: head, .. } = self.head(shard, &head)?;
         self.pinned.retain(|pinned| pinned.shard != shard || pinned.slot != slot);
-        if self.pinned.len() >= HELD {
+        if self.pinned.len() >= MAX_PINNED {
             self.pinned.pop_front();
         }
         self.pinned.push_back(PinnedCheckpoint { shard, slot, head, generation, transaction });
         Ok(Some(slot))
     }
 
-    fn let_go(&mut self, shard: ShardId) {
+    fn unpin(&mut self, shard: ShardId) {
         self.pinned.retain(|pinned| pinned.shard != shard);
     }
 
@@ -305,14 +318,14 @@ impl Pages for FilePages {
         slot: Slot,
         after: Option<&[u8]>,
         max_bytes: usize,
-    ) -> Result<Option<Part>, PagesError> {
+    ) -> Result<Option<CheckpointPart>, PagesError> {
         self.database()?;
         let Some(at) = self.pinned.iter().position(|pinned| pinned.shard == shard && pinned.slot == slot) else {
             return Ok(None);
         };
         let pinned = self.pinned.remove(at).expect("found just now");
         let read = guarded(|| pinned.part(after, max_bytes)).map_err(|fault| fault.into_error("read", &self.path));
-        if matches!(&read, Ok(Some(Part { last: true, .. }))) {
+        if matches!(&read, Ok(Some(CheckpointPart { last: true, .. }))) {
             self.pinned.push_front(pinned);
         } else {
             self.pinned.push_back(pinned);
@@ -336,7 +349,7 @@ impl Pages for FilePages {
         self.write("put a checkpoint aside in", |database| tables::stage(database, shard, slot, after, pages, durable))
     }
 
-    fn staged(&self, shard: ShardId) -> Result<Option<Staged>, PagesError> {
+    fn staged(&self, shard: ShardId) -> Result<Option<StagedSnapshot>, PagesError> {
         self.read(|database| {
             let transaction = database.begin_read()?;
             let Some(slot) = transaction.open_table(STAGED)?.get(shard.0)?.map(|slot| slot.value()) else {
@@ -349,7 +362,7 @@ impl Pages for FilePages {
                 table.range::<&[u8]>((Bound::Included(first.as_slice()), Bound::Excluded(end.as_slice())))?;
             let last = range.next_back().transpose()?;
             let after = last.map(|(key, _)| Bytes::copy_from_slice(key.value().get(5..).unwrap_or_default()));
-            Ok(after.map(|after| Staged { slot: Slot(slot), after }))
+            Ok(after.map(|after| StagedSnapshot { slot: Slot(slot), after }))
         })
     }
 

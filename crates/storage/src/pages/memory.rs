@@ -1,6 +1,8 @@
 //! [`MemoryPages`]: an in-memory page store with fault injection, for the simulator and tests.
 
-use super::{Cut, Needed, Pages, PagesError, Part, ShardPages, Share, Staged, ends_at};
+use super::{
+    CheckpointDelta, CheckpointPart, NeededPrefix, PageSplit, Pages, PagesError, ShardPages, StagedSnapshot, ends_at,
+};
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -104,10 +106,10 @@ impl MemoryPages {
         self.shards.get(&shard).is_some_and(|stored| stored.slot == slot && stored.base == slot)
     }
 
-    fn write(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
+    fn write(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
         self.check()?;
         let mut slots: BTreeMap<ShardId, Slot> = BTreeMap::new();
-        for Cut { shard, slot, .. } in deltas {
+        for CheckpointDelta { shard, slot, .. } in deltas {
             let stored = slots.get(shard).copied().or_else(|| self.shards.get(shard).map(|stored| stored.slot));
             if let Some(stored) = stored.filter(|stored| stored > slot && !ends_at(deltas, *shard, *stored)) {
                 return Err(PagesError::Backwards { shard: *shard, stored, cut: *slot });
@@ -146,12 +148,18 @@ impl MemoryPages {
 }
 
 impl Pages for MemoryPages {
-    fn commit(&mut self, deltas: &[Cut]) -> Result<(), PagesError> {
+    fn commit(&mut self, deltas: &[CheckpointDelta]) -> Result<(), PagesError> {
         self.write(deltas)?;
         self.written(())
     }
 
-    fn split(&mut self, delta: &Cut, child: &Cut, number: u64, share: Share<'_>) -> Result<bool, PagesError> {
+    fn split(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        number: u64,
+        share: PageSplit<'_>,
+    ) -> Result<bool, PagesError> {
         self.write(std::slice::from_ref(delta))?;
         let Some(parent) = self.shards.get_mut(&delta.shard) else { return Ok(false) };
         let mut pages = BTreeMap::new();
@@ -173,7 +181,12 @@ impl Pages for MemoryPages {
         Ok(self.splitting.take() == Some(child.shard))
     }
 
-    fn merge(&mut self, delta: &Cut, child: &Cut, goes: &dyn Fn(&[u8]) -> bool) -> Result<(), PagesError> {
+    fn merge(
+        &mut self,
+        delta: &CheckpointDelta,
+        child: &CheckpointDelta,
+        goes: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<(), PagesError> {
         let before = self.clone();
         self.write(std::slice::from_ref(child))?;
         let merged = self.shards.remove(&child.shard).unwrap_or_default();
@@ -187,15 +200,15 @@ impl Pages for MemoryPages {
         self.written(())
     }
 
-    fn load(&self, shard: ShardId, needed: Needed) -> Result<Option<ShardPages>, PagesError> {
+    fn load(&self, shard: ShardId, needed: NeededPrefix) -> Result<Option<ShardPages>, PagesError> {
         self.check()?;
         let Some(stored) = self.shards.get(&shard) else { return Ok(None) };
         let mut loaded =
-            ShardPages { slot: stored.slot, head: stored.head.clone(), pages: Vec::new(), abridged: Vec::new() };
+            ShardPages { slot: stored.slot, head: stored.head.clone(), pages: Vec::new(), prefixes: Vec::new() };
         for (key, value) in &stored.pages {
             self.intact(shard, key)?;
             match needed(key, value) {
-                Some(bytes) => loaded.abridged.push((key.clone(), value.slice(..bytes))),
+                Some(bytes) => loaded.prefixes.push((key.clone(), value.slice(..bytes))),
                 None => loaded.pages.push((key.clone(), value.clone())),
             }
         }
@@ -224,19 +237,19 @@ impl Pages for MemoryPages {
         Ok(self.shards.iter().map(|(shard, stored)| (*shard, stored.base)).collect())
     }
 
-    fn hold(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
+    fn pin(&mut self, shard: ShardId) -> Result<Option<Slot>, PagesError> {
         self.check()?;
         let Some(found) = self.shards.get(&shard) else { return Ok(None) };
         let slot = found.slot;
         self.pinned.retain(|(of, stored)| *of != shard || stored.slot != slot);
-        if self.pinned.len() >= super::HELD {
+        if self.pinned.len() >= super::MAX_PINNED {
             self.pinned.pop_front();
         }
         self.pinned.push_back((shard, found.clone()));
         Ok(Some(slot))
     }
 
-    fn let_go(&mut self, shard: ShardId) {
+    fn unpin(&mut self, shard: ShardId) {
         self.pinned.retain(|(of, _)| *of != shard);
     }
 
@@ -246,7 +259,7 @@ impl Pages for MemoryPages {
         slot: Slot,
         after: Option<&[u8]>,
         max_bytes: usize,
-    ) -> Result<Option<Part>, PagesError> {
+    ) -> Result<Option<CheckpointPart>, PagesError> {
         self.check()?;
         let Some(at) = self.pinned.iter().position(|(of, stored)| *of == shard && stored.slot == slot) else {
             return Ok(None);
@@ -262,7 +275,7 @@ impl Pages for MemoryPages {
             bytes += key.len() + value.len();
             pages.push((key.clone(), value.clone()));
         }
-        let part = Part { head: stored.head.clone(), pages, last: rest.peek().is_none() };
+        let part = CheckpointPart { head: stored.head.clone(), pages, last: rest.peek().is_none() };
         let read = self.pinned.remove(at).expect("found just now");
         if part.last {
             self.pinned.push_front(read);
@@ -299,11 +312,11 @@ impl Pages for MemoryPages {
         self.written(true)
     }
 
-    fn staged(&self, shard: ShardId) -> Result<Option<Staged>, PagesError> {
+    fn staged(&self, shard: ShardId) -> Result<Option<StagedSnapshot>, PagesError> {
         self.check()?;
         let Some(staged) = self.staged.get(&shard) else { return Ok(None) };
         let last = staged.pages.last_key_value().map(|(key, _)| key.clone());
-        Ok(last.map(|after| Staged { slot: staged.slot, after }))
+        Ok(last.map(|after| StagedSnapshot { slot: staged.slot, after }))
     }
 
     fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<(), PagesError> {

@@ -14,7 +14,7 @@
 //! Each value carries a checksum of itself and its key. Commits also save redb's allocator state, so that no repair is
 //! needed after a crash.
 
-use super::{Cut, PagesError, Part, Share, ends_at};
+use super::{CheckpointDelta, CheckpointPart, PageSplit, PagesError, ends_at};
 use bytes::Bytes;
 use paxos::Slot;
 use placement::{Membership, ShardId};
@@ -66,7 +66,7 @@ pub(super) struct PinnedCheckpoint {
 
 impl PinnedCheckpoint {
     /// See [`super::Pages::part`]; `None` if a page is damaged.
-    pub fn part(&self, after: Option<&[u8]>, max_bytes: usize) -> Result<Option<Part>, redb::Error> {
+    pub fn part(&self, after: Option<&[u8]>, max_bytes: usize) -> Result<Option<CheckpointPart>, redb::Error> {
         let (first, end) = key_range(self.shard, self.generation);
         let from = after.map(|key| full_key(self.shard, self.generation, key));
         let from = from.as_ref().map_or(Bound::Included(first.as_slice()), |from| Bound::Excluded(from.as_slice()));
@@ -77,18 +77,18 @@ impl PinnedCheckpoint {
             let Some(page) = verified(key.value(), value.value()) else { return Ok(None) };
             let size = key.value().len() + page.len();
             if !pages.is_empty() && bytes + size > max_bytes {
-                return Ok(Some(Part { head: self.head.clone(), pages, last: false }));
+                return Ok(Some(CheckpointPart { head: self.head.clone(), pages, last: false }));
             }
             bytes += size;
             let key = Bytes::copy_from_slice(key.value().get(5..).unwrap_or_default());
             pages.push((key, Bytes::copy_from_slice(page)));
         }
-        Ok(Some(Part { head: self.head.clone(), pages, last: true }))
+        Ok(Some(CheckpointPart { head: self.head.clone(), pages, last: true }))
     }
 }
 
 /// Commits the deltas, or returns why they are refused.
-pub(super) fn commit(database: &Database, deltas: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
+pub(super) fn commit(database: &Database, deltas: &[CheckpointDelta]) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
     transaction.set_quick_repair(true);
     if let Some(refusal) = write(&transaction, deltas)? {
@@ -99,7 +99,7 @@ pub(super) fn commit(database: &Database, deltas: &[Cut]) -> Result<Option<Pages
 }
 
 /// Writes the deltas, or returns why they are refused.
-fn write(transaction: &WriteTransaction, deltas: &[Cut]) -> Result<Option<PagesError>, redb::Error> {
+fn write(transaction: &WriteTransaction, deltas: &[CheckpointDelta]) -> Result<Option<PagesError>, redb::Error> {
     let mut heads = transaction.open_table(HEADS)?;
     let mut pages = transaction.open_table(PAGES)?;
     let mut staged = transaction.open_table(STAGED)?;
@@ -132,10 +132,10 @@ fn write(transaction: &WriteTransaction, deltas: &[Cut]) -> Result<Option<PagesE
 /// See [`super::Pages::split`]. Sets `created` before the commit, since a commit that fails may be durable.
 pub(super) fn split(
     database: &Database,
-    delta: &Cut,
-    child: &Cut,
+    delta: &CheckpointDelta,
+    child: &CheckpointDelta,
     number: u64,
-    share: Share<'_>,
+    share: PageSplit<'_>,
     created: &Cell<bool>,
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;
@@ -179,8 +179,8 @@ pub(super) fn split(
 /// See [`super::Pages::merge`].
 pub(super) fn merge(
     database: &Database,
-    delta: &Cut,
-    child: &Cut,
+    delta: &CheckpointDelta,
+    child: &CheckpointDelta,
     goes: &dyn Fn(&[u8]) -> bool,
 ) -> Result<Option<PagesError>, redb::Error> {
     let mut transaction = database.begin_write()?;

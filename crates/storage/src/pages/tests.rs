@@ -23,9 +23,9 @@ fn bytes(text: &str) -> Bytes {
     Bytes::copy_from_slice(text.as_bytes())
 }
 
-fn cut(shard: u32, slot: u64, head: &str, pages: &[(&str, Option<&str>)]) -> Cut {
+fn cut(shard: u32, slot: u64, head: &str, pages: &[(&str, Option<&str>)]) -> CheckpointDelta {
     let pages = pages.iter().map(|(key, value)| (bytes(key), value.map(bytes))).collect();
-    Cut { shard: ShardId(shard), slot: Slot(slot), head: bytes(head), pages }
+    CheckpointDelta { shard: ShardId(shard), slot: Slot(slot), head: bytes(head), pages }
 }
 
 /// A store of either kind; `restart` loses what was not committed.
@@ -174,11 +174,11 @@ fn parts(backend: &mut dyn Backend, shard: u32, slot: u64) -> (Bytes, Vec<(Bytes
 }
 
 fn a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits(backend: &mut dyn Backend) {
-    assert_eq!(backend.pages().hold(ShardId(1)).expect("sound"), None);
+    assert_eq!(backend.pages().pin(ShardId(1)).expect("sound"), None);
     let pages: Vec<(String, String)> = (10..40).map(|nth| (format!("c{nth}"), format!("page {nth}"))).collect();
     let of: Vec<(&str, Option<&str>)> = pages.iter().map(|(key, page)| (&key[..], Some(&page[..]))).collect();
     backend.pages().commit(&[cut(1, 10, "head", &of), cut(2, 1, "other", &[("c1", Some("x"))])]).expect("room");
-    assert_eq!(backend.pages().hold(ShardId(1)).expect("sound"), Some(Slot(10)));
+    assert_eq!(backend.pages().pin(ShardId(1)).expect("sound"), Some(Slot(10)));
     backend.pages().commit(&[cut(1, 11, "later", &[("c10", None), ("c11", Some("changed"))])]).expect("room");
     let (head, read, count) = parts(backend, 1, 10);
     assert_eq!(head, bytes("head"));
@@ -191,18 +191,18 @@ fn a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits(backend: &mu
     // Only a few are held at a time.
     for shard in 3..9 {
         backend.pages().commit(&[cut(shard, 1, "", &[])]).expect("room");
-        backend.pages().hold(ShardId(shard)).expect("sound");
+        backend.pages().pin(ShardId(shard)).expect("sound");
     }
     assert_eq!(backend.pages().part(ShardId(1), Slot(10), None, 24).expect("sound"), None);
     let (_, none, _) = parts(backend, 8, 1);
     assert_eq!(none, [], "an empty checkpoint is one part");
-    backend.pages().let_go(ShardId(8));
+    backend.pages().unpin(ShardId(8));
     assert_eq!(backend.pages().part(ShardId(8), Slot(1), None, 24).expect("sound"), None);
     assert!(backend.pages().part(ShardId(7), Slot(1), None, 24).expect("sound").is_some(), "another is held on");
     // What was read to its end makes room before what is still being read.
-    let slot = backend.pages().hold(ShardId(1)).expect("sound").expect("there is one");
+    let slot = backend.pages().pin(ShardId(1)).expect("sound").expect("there is one");
     for shard in 3..9 {
-        backend.pages().hold(ShardId(shard)).expect("sound");
+        backend.pages().pin(ShardId(shard)).expect("sound");
         assert!(backend.pages().part(ShardId(shard), Slot(1), None, 24).expect("sound").is_some_and(|part| part.last));
     }
     assert!(backend.pages().part(ShardId(1), slot, None, 24).expect("sound").is_some());
@@ -219,7 +219,7 @@ fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend
     assert!(!backend.pages().stage(ShardId(1), Slot(21), Some(b"c2"), &[new("p3")]).expect("room"), "another slot");
     assert!(backend.pages().stage(ShardId(1), Slot(20), Some(b"c2"), &[new("p3")]).expect("room"));
     let staged = backend.pages().staged(ShardId(1)).expect("sound");
-    assert_eq!(staged, Some(Staged { slot: Slot(20), after: bytes("p3") }));
+    assert_eq!(staged, Some(StagedSnapshot { slot: Slot(20), after: bytes("p3") }));
     // Meanwhile the old checkpoint still changes.
     backend.pages().commit(&[cut(1, 6, "old", &[("c9", Some("newer"))])]).expect("room");
     assert_eq!(backend.pages().bases().expect("sound"), [(ShardId(1), Slot::ZERO)], "all its own");
@@ -228,7 +228,7 @@ fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend
     for _ in 0..2 {
         let loaded = backend.pages().load(ShardId(1), needed).expect("sound").expect("it has a checkpoint");
         assert_eq!((loaded.slot, loaded.head), (Slot(20), bytes("head")));
-        assert_eq!((loaded.pages, keys(&loaded.abridged)), (vec![new("p3")], vec![bytes("c1"), bytes("c2")]));
+        assert_eq!((loaded.pages, keys(&loaded.prefixes)), (vec![new("p3")], vec![bytes("c1"), bytes("c2")]));
         assert_eq!(backend.pages().page(ShardId(1), b"c9").expect("sound"), None);
         assert_eq!(backend.pages().staged(ShardId(1)).expect("sound"), None);
         backend.restart();
@@ -239,7 +239,7 @@ fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend
     assert_eq!(backend.pages().bases().expect("sound"), [(ShardId(1), Slot(20))], "its own cuts go on from there");
     backend.pages().install(ShardId(1), Slot(30), &bytes("head")).expect("room");
     let loaded = backend.pages().load(ShardId(1), needed).expect("sound").expect("it has a checkpoint");
-    assert_eq!((loaded.pages, keys(&loaded.abridged)), (vec![], vec![bytes("c7")]));
+    assert_eq!((loaded.pages, keys(&loaded.prefixes)), (vec![], vec![bytes("c7")]));
 }
 
 fn staged_parts_of_another_slot_are_dropped(backend: &mut dyn Backend) {
@@ -247,7 +247,7 @@ fn staged_parts_of_another_slot_are_dropped(backend: &mut dyn Backend) {
     backend.pages().stage(ShardId(1), Slot(20), None, &[page("c1"), page("c2")]).expect("room");
     backend.pages().stage(ShardId(1), Slot(25), None, &[page("c0")]).expect("room");
     let staged = backend.pages().staged(ShardId(1)).expect("sound");
-    assert_eq!(staged, Some(Staged { slot: Slot(25), after: bytes("c0") }));
+    assert_eq!(staged, Some(StagedSnapshot { slot: Slot(25), after: bytes("c0") }));
     backend.pages().install(ShardId(1), Slot(30), &bytes("empty")).expect("room");
     let loaded = backend.pages().load(ShardId(1), |_, _| None).expect("sound").expect("it has a checkpoint");
     assert_eq!((loaded.slot, loaded.pages), (Slot(30), vec![]), "nothing was put aside of slot 30");
@@ -311,11 +311,11 @@ fn deltas_of_several_shards_load_with_the_needed_prefix_of_each_page(backend: &m
             slot: Slot(10),
             head: bytes("head"),
             pages: vec![(bytes(""), bytes("x")), (bytes("p-sid"), bytes("7 acorns"))],
-            abridged: vec![(bytes("c1"), bytes("")), (bytes("c2"), bytes("i"))],
+            prefixes: vec![(bytes("c1"), bytes("")), (bytes("c2"), bytes("i"))],
         };
         assert_eq!(loaded, expected);
         let last = backend.pages().load(ShardId(u32::MAX), |_, _| None).expect("sound").expect("it has a checkpoint");
-        assert_eq!((last.pages, last.abridged), (vec![(bytes("c9"), bytes("snow"))], vec![]));
+        assert_eq!((last.pages, last.prefixes), (vec![(bytes("c9"), bytes("snow"))], vec![]));
         assert_eq!(backend.pages().page(ShardId(1), b"c2").expect("sound"), Some(bytes("ice")));
         assert_eq!(backend.pages().page(ShardId(1), b"c1").expect("sound"), Some(bytes("")));
         assert_eq!(backend.pages().shards().expect("sound"), [(ShardId(1), Slot(10)), (ShardId(u32::MAX), Slot(3))]);
@@ -358,7 +358,7 @@ fn shards_do_not_see_each_others_pages(backend: &mut dyn Backend) {
     for shard in [1, 2, 255, 256, 257] {
         let loaded = backend.pages().load(ShardId(shard), needed).expect("sound").expect("it has a checkpoint");
         assert_eq!(loaded.pages, [(bytes("p"), bytes(&shard.to_string()))]);
-        assert_eq!(keys(&loaded.abridged), [bytes("c")]);
+        assert_eq!(keys(&loaded.prefixes), [bytes("c")]);
     }
 }
 
@@ -366,7 +366,7 @@ fn random_deltas_agree_with_a_plain_map(backend: &mut dyn Backend) {
     let mut random = Random(5);
     let (mut plain, mut slots) = (BTreeMap::new(), [0_u64; 3]);
     for round in 0..60 {
-        let cuts: Vec<Cut> = (0..=random.below(3))
+        let cuts: Vec<CheckpointDelta> = (0..=random.below(3))
             .map(|_| {
                 let shard = random.below(3);
                 slots[shard as usize] += u64::from(random.below(5));
@@ -390,11 +390,11 @@ fn random_deltas_agree_with_a_plain_map(backend: &mut dyn Backend) {
     }
     for shard in 0..3 {
         let loaded = backend.pages().load(ShardId(shard), needed).expect("sound").expect("it has a checkpoint");
-        let held = |abridged: bool| {
+        let held = |prefixes: bool| {
             let of_shard = plain.range((shard, Bytes::new())..(shard + 1, Bytes::new()));
-            of_shard.filter(move |((_, key), value)| value.is_some() && (key[0] == CHUNK) == abridged)
+            of_shard.filter(move |((_, key), value)| value.is_some() && (key[0] == CHUNK) == prefixes)
         };
-        assert!(loaded.abridged.iter().map(|(key, _)| key).eq(held(true).map(|((_, key), _)| key)));
+        assert!(loaded.prefixes.iter().map(|(key, _)| key).eq(held(true).map(|((_, key), _)| key)));
         assert!(loaded.pages.iter().map(|(_, value)| Some(value)).eq(held(false).map(|(_, value)| value.as_ref())));
     }
 }
@@ -446,10 +446,10 @@ fn the_file_stops_growing_once_nothing_is_pinned() {
     };
     let settled = size_after(&mut backend, 50);
     assert_eq!(size_after(&mut backend, 50), settled);
-    backend.pages().hold(ShardId(1)).expect("sound");
+    backend.pages().pin(ShardId(1)).expect("sound");
     let held = size_after(&mut backend, 50);
     assert!(held > 2 * settled, "{held} bytes: what commits set free is kept, from {settled} on");
-    backend.pages().let_go(ShardId(1));
+    backend.pages().unpin(ShardId(1));
     assert!(size_after(&mut backend, 200) <= held);
 }
 

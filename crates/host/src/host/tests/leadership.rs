@@ -3,7 +3,7 @@
 use super::*;
 use crate::cluster::failure_detector::Changes;
 use paxos::QuorumSystem;
-use wire::peer::{Epoch, Frame, PeerMessage, Probe, Word};
+use wire::peer::{Epoch, Frame, HeartbeatHeader, PeerMessage, Probe};
 
 /// The voters of `shard`, in the order in which placement prefers them as leaders.
 fn placed(nodes: &mut Nodes, shard: ShardId) -> Vec<NodeId> {
@@ -38,8 +38,8 @@ fn a_crash_looping_leader_is_replaced() {
     let boot = nodes.config(leader).boot;
     for nth in 1..=8 {
         for &other in &others {
-            let word = Word { number: 1, wall: nodes.now().wall, boot: boot + nth, hears: vec![] };
-            let probe = Probe { seq: 1_000_000 * nth, word, known: 0, released: vec![], you: None };
+            let header = HeartbeatHeader { number: 1, wall: nodes.now().wall, boot: boot + nth, hears: vec![] };
+            let probe = Probe { seq: 1_000_000 * nth, header, known: 0, released: vec![], you: None };
             let frame = Frame { epoch: Epoch(0), incarnation, messages: vec![PeerMessage::Probe(probe)] };
             let now = nodes.now();
             nodes.host(other).handle_frame(now, leader, frame);
@@ -215,18 +215,18 @@ fn pre_vote_protects_a_healthy_leader() {
 /// Whether `leader` reports the shard's commit watermark in its reply to the `nth` probe of `follower`.
 fn reports_watermark(nodes: &mut Nodes, leader: NodeId, follower: NodeId, (nth, asked): (u64, Mono)) -> bool {
     let asked = at(asked);
-    let word = Word { number: (1 << 40) + nth, wall: asked.wall, boot: 1, hears: vec![leader] };
-    let probe = Probe { seq: (1 << 40) + nth, word, known: 0, released: Vec::new(), you: None };
+    let header = HeartbeatHeader { number: (1 << 40) + nth, wall: asked.wall, boot: 1, hears: vec![leader] };
+    let probe = Probe { seq: (1 << 40) + nth, header, known: 0, released: Vec::new(), you: None };
     let messages = vec![PeerMessage::Probe(probe)];
     let (incarnation, epoch) = (nodes.config(follower).incarnation, Epoch(0));
     let host = nodes.host(leader);
     host.handle_frame(asked, follower, Frame { epoch, incarnation, messages });
     let turn = Turn::of(host, asked);
     let heard = turn.messages().find_map(|(_, message)| match message {
-        PeerMessage::Heard(heard) => Some(heard),
+        PeerMessage::ProbeReply(heard) => Some(heard),
         _ => None,
     });
-    let [(SHARD, slot)] = heard.unwrap().cover.changed[..] else { panic!("{heard:?}") };
+    let [(SHARD, slot)] = heard.unwrap().watermarks.changed[..] else { panic!("{heard:?}") };
     slot.is_some()
 }
 

@@ -3,17 +3,17 @@
 use super::*;
 use crate::cluster::DiskDoubt;
 use paxos::Incarnation;
-use placement::{Lives, Start};
+use placement::{Boot, PeerBoots};
 
 /// The incarnation of n3's disk.
 const N3_DISK: Incarnation = Incarnation(300);
 
-fn start(boot: u64, name: u64) -> Start {
-    Start { boot, name, reached: 0 }
+fn start(boot: u64, name: u64) -> Boot {
+    Boot { boot, name, reached: 0 }
 }
 
 /// Three connected nodes. n3 is in its second boot, and n1 has recorded its boot `known`.
-fn nodes(copied: bool, known: Start) -> Nodes {
+fn nodes(copied: bool, known: Boot) -> Nodes {
     let mut nodes = Nodes::tuned((3, 1, 3), |config: &mut HostConfig| match config.me {
         N3 => {
             config.boot = 2;
@@ -21,7 +21,7 @@ fn nodes(copied: bool, known: Start) -> Nodes {
             config.boots.history.begin(start(1, 11));
             config.boots.history.begin(start(2, 12));
         }
-        N1 => config.boots.peer_boots = [(N3, Lives::from_iter([(N3_DISK, known)]))].into(),
+        N1 => config.boots.peer_boots = [(N3, PeerBoots::from_iter([(N3_DISK, known)]))].into(),
         _ => {}
     });
     for (one, other) in [(N1, N2), (N1, N3), (N2, N3)] {
@@ -37,8 +37,8 @@ fn verdicts(nodes: &Nodes) -> (usize, Vec<NodeId>) {
 }
 
 /// Whether `host` has recorded this boot of n3.
-fn remembers(host: &Host, start: &Start) -> bool {
-    host.lives()[&N3].iter().any(|(_, known)| known.is_same(start))
+fn remembers(host: &Host, start: &Boot) -> bool {
+    host.peer_boots()[&N3].iter().any(|(_, known)| known.is_same(start))
 }
 
 #[test]
@@ -91,9 +91,9 @@ fn an_unsuspected_disk_votes_after_a_timeout_and_is_then_never_discarded() {
 fn a_disk_is_not_discarded_in_reliance_on_another_doubtful_disk() {
     // n1 knows later boots of both other disks. The disk of n2 does not look copied, so n2 waits for no peer.
     let forgotten = start(2, 99);
-    let lives = |incarnation| Lives::from_iter([(Incarnation(incarnation), forgotten)]);
+    let peer_boots = |incarnation| PeerBoots::from_iter([(Incarnation(incarnation), forgotten)]);
     let mut nodes = Nodes::tuned((3, 1, 3), |config: &mut HostConfig| match config.me {
-        N1 => config.boots.peer_boots = [(N2, lives(200)), (N3, lives(300))].into(),
+        N1 => config.boots.peer_boots = [(N2, peer_boots(200)), (N3, peer_boots(300))].into(),
         me => {
             config.boot = 2;
             config.boots.copied = me == N3;

@@ -4,7 +4,7 @@ use super::*;
 use crate::effect::PartRead;
 use crate::snapshots::{MAX_ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
 use bytes::Bytes;
-use wire::peer::{PartOf, PeerMessage};
+use wire::peer::{PeerMessage, SnapshotPart};
 
 /// Node n3 of three, which leads no shard, with a clock of its own.
 struct Receiver {
@@ -57,7 +57,7 @@ impl Receiver {
         let (now, page) = (self.now, Bytes::from(vec![0; 1_000 - key.len()]));
         let pages = vec![(Bytes::from_static(key), page)];
         let after = after.map(Bytes::from_static);
-        let part = PartOf { shard: SHARD, slot, after, head: Bytes::new(), pages, last };
+        let part = SnapshotPart { shard: SHARD, slot, after, head: Bytes::new(), pages, last };
         let Host { snapshots, replicas, .. } = self.host();
         snapshots.handle_part(now, from, part, replicas);
         self.turn()
@@ -269,7 +269,8 @@ fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> T
 }
 
 fn complete_read(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
-    let part = PartOf { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
+    let part =
+        SnapshotPart { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
     nodes.host(N1).handle_part_read(read, Some(part));
     nodes.take_turn(N1)
 }

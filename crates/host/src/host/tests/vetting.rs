@@ -2,7 +2,7 @@
 
 use super::*;
 use paxos::Incarnation;
-use placement::{KeyId, Lives};
+use placement::{KeyId, PeerBoots};
 use wire::peer::{Frame, PeerMessage};
 use wire::{Introduction, PeerRefusal};
 
@@ -13,8 +13,15 @@ fn call(nodes: &mut Nodes, listed: bool) {
     let now = nodes.now();
     let host = nodes.host(N1);
     let (world, files) = (host.world(), host.cluster.policy_files().digests());
-    let said =
-        Introduction { world, founded: false, emptied: false, listed, lives: Lives::default(), files, asks: false };
+    let said = Introduction {
+        world,
+        founded: false,
+        emptied: false,
+        listed,
+        peer_boots: PeerBoots::default(),
+        files,
+        asks: false,
+    };
     host.handle_connected(now, N4, KeyId(4), FeatureLevel::NEWEST);
     let messages = vec![PeerMessage::Introduction(Box::new(said))];
     host.handle_frame(now, N4, Frame { incarnation: Incarnation(400), messages, ..Frame::default() });

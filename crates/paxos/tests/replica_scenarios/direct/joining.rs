@@ -6,7 +6,7 @@ use super::{
 };
 use paxos::{
     Ballot, Configuration, Effect, Message, NodeId, QuorumSystem, Recovered, Replica, Slot, Token, Value,
-    replica::StopError,
+    replica::ReconfigureError,
 };
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ fn configuration(number: u64, voters: &[NodeId]) -> Configuration {
 }
 
 fn stop(number: u64, voters: &[NodeId]) -> Value {
-    Value::Stop(Box::new(configuration(number, voters)))
+    Value::Reconfigure(Box::new(configuration(number, voters)))
 }
 
 fn learn(at: u64, values: Vec<Value>) -> Message {
@@ -160,15 +160,15 @@ fn reconfiguring_leader_takes_no_proposals_and_may_hold_no_lease() {
     let mut replica = leader();
     assert!(replica.accepts_proposals());
     assert_eq!(replica.may_lease(), Some(ballot(1, N1)));
-    assert_eq!(replica.propose_stop(configuration(0, &[N1, N2])), Ok(Slot(2)));
+    assert_eq!(replica.propose_reconfiguration(configuration(0, &[N1, N2])), Ok(Slot(2)));
     assert!(replica.is_leader() && !replica.accepts_proposals());
     assert_eq!(replica.may_lease(), None);
     assert!(replica.propose(command("A")).is_err());
-    assert_eq!(replica.propose_stop(configuration(0, &[N1])), Err(StopError::Stopping));
+    assert_eq!(replica.propose_reconfiguration(configuration(0, &[N1])), Err(ReconfigureError::InProgress));
     let mut follower = fresh(N2);
     assert!(!follower.accepts_proposals());
     assert_eq!(follower.may_lease(), None);
-    assert_eq!(follower.propose_stop(configuration(0, &[N1])), Err(StopError::NotLeader));
+    assert_eq!(follower.propose_reconfiguration(configuration(0, &[N1])), Err(ReconfigureError::NotLeader));
 }
 
 #[test]

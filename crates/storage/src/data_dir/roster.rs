@@ -1,4 +1,4 @@
-//! The file `ROSTER`: this node's copy of the cluster metadata. It has the addresses of peers that are not in `node.toml`.
+//! The file `ROSTER`: this node's copy of the roster. It has the addresses of peers that are not in `node.toml`.
 //!
 //! ```text
 //! icefarm roster 1
