@@ -239,7 +239,7 @@ fields: number, };
 export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, };
 
 /**
- * `field`
+ * The answer to a read of one field.
  */
 export type FieldAnswer = { outcome: "ok", field: Field, receipt: Receipt, };
 
@@ -299,7 +299,7 @@ id: number,
  */
 blocks: number, } | { "type": "answer", 
 /**
- * The `id` of the question.
+ * The `id` of the request.
  */
 id: number, 
 /**
@@ -307,7 +307,7 @@ id: number,
  */
 number?: bigint, 
 /**
- * What the command line would print.
+ * The result, in the same form as the command line's JSON.
  */
 result: Outcome, } | { "type": "pong", 
 /**
@@ -420,7 +420,7 @@ export type Jobs = { jobs: Array<Job>, };
 export type Land = [0, number, number, boolean, ReceiptRow, Array<string>, Array<Row>];
 
 /**
- * What the client sees, in cells of a level.
+ * The rectangle that the client subscribes to, in cells of a zoom level.
  */
 export type Look = { 
 /**
@@ -528,19 +528,19 @@ region: string,
 http: string, };
 
 /**
- * What the command line would print.
+ * The result, in the same form as the command line's JSON.
  */
 export type Outcome = Done | FieldAnswer | Problem;
 
 export type Player = { name: string, acorns: number, pending: number, fields: number, };
 
 /**
- * `player`
+ * A player's wallet and holdings.
  */
 export type PlayerAnswer = { outcome: "ok", player: Player, receipts: Array<Receipt>, };
 
 /**
- * What is returned instead of an answer.
+ * Why a request failed.
  */
 export type Problem = { "outcome": "unavailable", 
 /**
@@ -614,7 +614,7 @@ reason?: string,
 retry_after_ms?: number, };
 
 /**
- * A question about one field.
+ * A read of one field.
  */
 export type ReadField = { 
 /**
@@ -635,7 +635,7 @@ y: number,
 read?: string, };
 
 /**
- * What evening out the nodes would move, and what that leads to.
+ * What a rebalance would move, and the resulting load.
  */
 export type RebalancePlan = { moves: Array<ReplicaMove>, leaders: Array<Handover>, nodes: Array<Effect>, };
 
@@ -658,7 +658,7 @@ export type Region = {
  */
 region: string, 
 /**
- * The nodes that stand there.
+ * The nodes in the region.
  */
 nodes: Array<string>, 
 /**
@@ -670,11 +670,11 @@ leads: number,
  */
 homes: number, 
 /**
- * Milliseconds to each other region and back, as far as they were measured.
+ * The measured round-trip time to each other region, in milliseconds.
  */
 rtt_ms: { [key in string]: number }, 
 /**
- * How old what its replicas show can be, in milliseconds, by the region from where the land is led.
+ * The staleness bound of its replicas, in milliseconds, by the region of the shard's leader.
  */
 age_ms: { [key in string]: number }, };
 
@@ -806,7 +806,7 @@ export type Rules = { name: string, version: number, starting_acorns: number, fi
  */
 export type Shard = { shard: number, 
 /**
- * The first and the last.
+ * The first and the last bucket.
  */
 buckets: [number, number], leader: string | null, ballot: string, voters: Array<string>, standbys: Array<string>, 
 /**
@@ -883,7 +883,7 @@ state: string,
 until_ms: number, };
 
 /**
- * `trade offer`, `trade accept` and `trade decline`
+ * The answer to offering, accepting or declining a trade.
  */
 export type TradeAnswer = { 
 /**
@@ -891,7 +891,7 @@ export type TradeAnswer = {
  */
 outcome: "offered" | "traded" | "declined" | "withdrawn", 
 /**
- * One for each shard that had a part in it.
+ * One for each shard involved.
  */
 receipts: Array<Receipt>, 
 /**
@@ -924,7 +924,7 @@ state: string,
 until_ms: number, };
 
 /**
- * `trade list`
+ * The answer to a request for a player's trades.
  */
 export type TradesAnswer = { outcome: "ok", 
 /**
@@ -969,7 +969,7 @@ player: string | null,
  */
 rules: Rules, 
 /**
- * How many fields an `each` may name. (Gateways that know no such message leave it out.)
+ * How many fields an `each` may name. Gateways that know no such message leave it out.
  */
 each?: number, 
 /**
@@ -982,7 +982,7 @@ nodes: Array<OtherNode>, };
  */
 export type WhyThere = { shard: number, leader: string | null, voters: Array<string> | null, 
 /**
- * Which of them decide.
+ * The quorum system.
  */
 quorum: string | null, 
 /**
