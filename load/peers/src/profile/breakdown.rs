@@ -6,9 +6,9 @@ use std::collections::BTreeMap;
 /// stack.
 const PARTS: [(&str, &[&str]); 11] = [
     ("checkpoints: pages into the store", &["page_thread::"]),
-    ("checkpoints: what has changed, as pages", &["take_cut"]),
+    ("checkpoints: what has changed, as pages", &["take_delta"]),
     ("the log: append, write, sync", &["log_thread::Worker", "storage::log::"]),
-    ("applying: game, exactly once, answers", &["replica::Replica::apply"]),
+    ("applying: game, exactly once, answers", &["shard::replica::apply::"]),
     ("Paxos", &["paxos::"]),
     ("messages to bytes and back", &["wire::codec", "rmp_serde", "wire::"]),
     ("QUIC, TLS, UDP", &["quinn", "rustls", "ring_core", "sendmsg", "recvmmsg", "udp_"]),
@@ -56,7 +56,7 @@ mod tests {
     fn a_stack_counts_for_the_first_part_that_is_named_in_it() {
         let stacks = [
             "pages;start_thread;node::page_thread::Worker<P>::go_on;malloc 1",
-            "icefarm;host::stepping::step;shard::replica::Replica::apply;world::land::Land::apply;malloc 2",
+            "icefarm;host::stepping::step;shard::replica::apply::<impl shard::replica::Replica>::apply;world::land::Land::apply;malloc 2",
             "icefarm;icefarm::node::run;quinn::connection::poll;__libc_sendmsg 3",
             "icefarm;[unknown] 2",
         ];
