@@ -47,7 +47,7 @@ Ice Age Farmland: set up, run, test.
   cargo xtask check [--since REV]   the inner loop: format, lints, unit tests and 100 seeds for what differs from REV (HEAD)
   cargo xtask test [--all] [STEP ...]
                                     everything CI runs; --all adds the extended tests; `test --help` lists the steps
-  cargo xtask tidy                  the house rules alone: layers, encapsulation, lengths, leftovers
+  cargo xtask tidy                  the house rules alone: layers, import cycles, lengths, leftovers
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape]
                                     play clusters under faults, with assertions; the last line is `digest ...`

@@ -5,6 +5,7 @@
 //! |---|---|
 //! | [`layers`] | which crates may import which, and what pure crates may depend on |
 //! | [`game_interface`] | `shard` and `host` reach the game only through `shard::game` |
+//! | [`cycles`] | the top-level modules of the large crates import each other in one direction only |
 //! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
 //! | [`modules`] | tables of modules list exactly the modules that exist |
 //! | [`builds`] | the simulator has assertions; testing one crate does not change the features of its dependencies |
@@ -16,6 +17,7 @@
 
 mod builds;
 mod commits;
+mod cycles;
 mod encapsulation;
 mod game_interface;
 mod layers;
@@ -84,8 +86,15 @@ pub fn report(workspace: &Workspace, tree: &Tree, warns: impl Fn(&str) -> bool) 
 }
 
 fn check(tree: &Tree) -> Vec<Finding> {
-    let rules =
-        [layers::check, game_interface::check, encapsulation::check, modules::check, style::check, builds::assertions];
+    let rules = [
+        layers::check,
+        cycles::check,
+        game_interface::check,
+        encapsulation::check,
+        modules::check,
+        style::check,
+        builds::assertions,
+    ];
     let mut findings: Vec<_> = rules.iter().flat_map(|rule| rule(tree)).collect();
     findings.sort();
     findings.dedup();
