@@ -51,7 +51,6 @@ impl Tail {
         }
     }
 
-    /// Entries from `slot` on.
     fn from(&self, slot: Slot) -> impl Iterator<Item = (Slot, &Entry)> {
         let (Ok(index) | Err(index)) = self.search(slot);
         self.entries.range(index..).map(|(slot, entry)| (*slot, entry))
@@ -159,11 +158,8 @@ mod tests {
     }
 
     fn slots(tail: &Tail) -> Vec<u64> {
-        assert_eq!(
-            tail.bytes,
-            tail.entries.iter().map(|(_, entry)| entry.value.len() + 64).sum::<usize>(),
-            "counted wrong"
-        );
+        let bytes: usize = tail.entries.iter().map(|(_, entry)| entry.value.len() + 64).sum();
+        assert_eq!(tail.bytes, bytes, "counted wrong");
         tail.after(Slot::ZERO).map(|(slot, _)| slot.0).collect()
     }
 

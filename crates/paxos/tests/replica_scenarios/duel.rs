@@ -38,12 +38,8 @@ fn duel(limit: u64, mut delay: impl FnMut(&Message) -> u64, mut wait: impl FnMut
                 index
             }
             What::Arrive { from, to, message } => {
-                machines[to].replica_mut().expect("it is up").handle_message(
-                    from,
-                    0,
-                    message,
-                    &mut paxos::liveness::nobody,
-                );
+                let replica = machines[to].replica_mut().expect("it is up");
+                replica.handle_message(from, 0, message, &mut paxos::liveness::nobody);
                 to
             }
         };

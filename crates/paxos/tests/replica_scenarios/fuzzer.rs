@@ -22,6 +22,7 @@ use std::{collections::BTreeSet, fmt::Write as _};
 const FLYING: usize = 48;
 
 /// One run.
+#[derive(Default)]
 pub struct Fuzzer {
     machines: Vec<Machine>,
     flying: Vec<(NodeId, NodeId, u64, Message)>,
@@ -60,21 +61,7 @@ impl Fuzzer {
             machines.iter_mut().for_each(Machine::answer_early);
         }
         let weights = WEIGHTS.iter().map(|(what, weights)| (*what, weights[random.below(4)])).collect();
-        Self {
-            machines,
-            flying: Vec::new(),
-            wanted: Vec::new(),
-            reading: Vec::new(),
-            leading: BTreeSet::new(),
-            isolated: BTreeSet::new(),
-            observer: Observer::new(quorum),
-            random,
-            bug,
-            weights,
-            proposed: 0,
-            seen: Seen::default(),
-            record: None,
-        }
+        Self { machines, observer: Observer::new(quorum), random, bug, weights, ..Self::default() }
     }
 
     /// The same run, which also records everything that happens.
@@ -82,7 +69,6 @@ impl Fuzzer {
         Self { record: Some(String::new()), ..Self::new(seed, bug) }
     }
 
-    /// The record.
     pub fn into_record(self) -> String {
         self.record.unwrap_or_default()
     }
@@ -266,9 +252,7 @@ impl Fuzzer {
                 }
                 self.settle(index)
             }
-            FuzzEvent::Resign if up => self.with(index, |replica| {
-                let _ = replica.resign();
-            }),
+            FuzzEvent::Resign if up => self.with(index, |replica| _ = replica.resign()),
             FuzzEvent::Forget if up => {
                 let other = node(self.random.below(self.machines.len()));
                 self.with(index, |replica| _ = replica.forget_leader(other))

@@ -3,8 +3,9 @@
 use paxos::{Ballot, Message, NodeId, QuorumSystem, Replica, Slot};
 
 /// The rule that is broken.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum InjectedBug {
+    #[default]
     Nothing,
     /// The disk says "durable" when it is not.
     PretendsDurable,

@@ -1,53 +1,32 @@
 //! The observer sees every disk at once and says what is chosen, by definition: a value that an accept quorum has
 //! durably accepted under one ballot. Everything that the replicas say is compared with that.
 
+use crate::transcript::value as text;
 use paxos::{Ballot, Configuration, Message, NodeId, QuorumSystem, Record, Slot, Value};
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    fmt,
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// What must never happen.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Violation {
     /// One ballot proposed two values at one slot.
+    #[error("two values at {slot} under {ballot}")]
     TwoProposals { slot: Slot, ballot: Ballot },
     /// Quorums chose two values for one slot.
+    #[error("two values chosen at {slot}: {} under {}, {} under {}", text(&first.1), first.0, text(&second.1), second.0)]
     TwoChosen { slot: Slot, first: (Ballot, Value), second: (Ballot, Value) },
     /// A replica considered a slot chosen where no quorum had chosen anything.
+    #[error("{node} takes {slot} for chosen, which it is not")]
     Unchosen { node: NodeId, slot: Slot },
     /// A replica applied something other than what was chosen.
+    #[error("{node} applies {} at {slot}, which was not chosen there", text(value))]
     Applied { node: NodeId, slot: Slot, value: Value },
     /// An acknowledged read would miss `shown`, which some replica had shown before it began.
+    #[error("{node} answers a read at {index} that began after {shown} was shown")]
     StaleRead { node: NodeId, index: Slot, shown: Slot },
 }
 
-impl fmt::Display for Violation {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let text = crate::transcript::value;
-        match self {
-            Self::TwoProposals { slot, ballot } => write!(f, "two values at {slot} under {ballot}"),
-            Self::TwoChosen { slot, first, second } => write!(
-                f,
-                "two values chosen at {slot}: {} under {}, {} under {}",
-                text(&first.1),
-                first.0,
-                text(&second.1),
-                second.0
-            ),
-            Self::Unchosen { node, slot } => write!(f, "{node} takes {slot} for chosen, which it is not"),
-            Self::Applied { node, slot, value } => {
-                write!(f, "{node} applies {} at {slot}, which was not chosen there", text(value))
-            }
-            Self::StaleRead { node, index, shown } => {
-                write!(f, "{node} answers a read at {index} that began after {shown} was shown")
-            }
-        }
-    }
-}
-
 /// The log as the observer knows it.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Observer {
     /// The configuration that governs the slots from each of these on, as far as stops are chosen.
     configurations: BTreeMap<Slot, Configuration>,
@@ -62,14 +41,7 @@ pub struct Observer {
 
 impl Observer {
     pub fn new(quorum: QuorumSystem) -> Self {
-        Self {
-            configurations: BTreeMap::from([(Slot(1), Configuration::first(quorum))]),
-            proposed: BTreeMap::new(),
-            votes: BTreeMap::new(),
-            chosen: BTreeMap::new(),
-            prefix: Slot::ZERO,
-            shown: Slot::ZERO,
-        }
+        Self { configurations: BTreeMap::from([(Slot(1), Configuration::first(quorum))]), ..Self::default() }
     }
 
     /// Notes that `record` became durable at `node`.
@@ -77,8 +49,7 @@ impl Observer {
         let Record::Accept { slot, ballot, value, .. } = record else { return Ok(()) };
         let key = (*slot, *ballot);
         self.proposal(key, value)?;
-        let votes = self.votes.entry(key).or_default();
-        votes.insert(node);
+        self.votes.entry(key).or_default().insert(node);
         self.count(*slot, *ballot)
     }
 

@@ -1,5 +1,6 @@
 //! Randomness from a seed (splitmix64), so that a run can be repeated to the bit.
 
+#[derive(Default)]
 pub struct Random(pub u64);
 
 impl Random {

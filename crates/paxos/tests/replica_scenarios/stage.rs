@@ -82,7 +82,7 @@ impl Liveness for Seen<'_> {
     }
 }
 
-/// The stage.
+#[derive(Default)]
 pub struct Stage {
     machines: BTreeMap<NodeId, Machine>,
     leading: BTreeSet<NodeId>,
@@ -127,17 +127,8 @@ impl Stage {
     fn new(quorum: &QuorumSystem) -> Self {
         Self {
             machines: quorum.voters().iter().map(|&node| (node, Machine::new(node, quorum.clone()))).collect(),
-            leading: BTreeSet::new(),
-            healthy: BTreeSet::new(),
-            lease_grants: BTreeSet::new(),
-            stalled: BTreeSet::new(),
-            cut: BTreeSet::new(),
-            snapshots: BTreeMap::new(),
-            flying: Vec::new(),
-            late: Vec::new(),
             observer: Observer::new(quorum.clone()),
-            quiet: false,
-            transcript: String::new(),
+            ..Self::default()
         }
     }
 
@@ -176,37 +167,30 @@ impl Stage {
             }
             ["deliver"] => self.deliver_everything(),
             ["deliver", way @ ..] => {
-                let (chosen, rest) = self.split(&parse_way(way));
-                self.flying = rest;
-                for letter in chosen {
+                for letter in self.take(&parse_way(way)) {
                     self.arrive(letter);
                 }
             }
             ["repeat", way @ ..] => {
-                let (chosen, rest) = self.split(&parse_way(way));
-                self.flying = rest;
-                for InFlight { from, to, configuration, message } in chosen {
+                for InFlight { from, to, configuration, message } in self.take(&parse_way(way)) {
                     self.flying.push(InFlight { from, to, configuration, message: message.clone() });
                     self.arrive(InFlight { from, to, configuration, message });
                 }
             }
             ["lose", way @ ..] => {
-                let (chosen, rest) = self.split(&parse_way(way));
-                self.flying = rest;
+                let chosen = self.take(&parse_way(way));
                 assert!(!chosen.is_empty(), "nothing to lose: {}", words.join(" "));
                 for InFlight { from, to, message, .. } in chosen {
                     self.tell_message(&format!("{from} -> {to} {} (lost)", transcript::message(&message)));
                 }
             }
             ["delay", way @ ..] => {
-                let (chosen, rest) = self.split(&parse_way(way));
-                self.flying = rest;
+                let chosen = self.take(&parse_way(way));
                 assert!(!chosen.is_empty(), "nothing to delay: {}", words.join(" "));
                 self.late.extend(chosen);
             }
             ["reverse", way @ ..] => {
-                let (mut chosen, rest) = self.split(&parse_way(way));
-                self.flying = rest;
+                let mut chosen = self.take(&parse_way(way));
                 chosen.reverse();
                 self.flying.extend(chosen);
             }
@@ -265,8 +249,7 @@ impl Stage {
                 for kind in ["pre-vote", "pre-voted", "prepare", "promise"] {
                     let quiet = self.quiet;
                     self.quiet |= kind.starts_with("pre-vote");
-                    let (letters, rest) = self.split(&Way { from: None, to: None, kind: Some(kind) });
-                    self.flying = rest;
+                    let letters = self.take(&Way { from: None, to: None, kind: Some(kind) });
                     let ours = |letter: &InFlight| {
                         voters.iter().any(|voter| letter.to == parse(voter) || letter.from == parse(voter))
                             && (letter.from == node || letter.to == node)
@@ -289,14 +272,11 @@ impl Stage {
                 let replica = machine.replica_mut().expect("it is up");
                 match action {
                     ["campaign"] => {
-                        replica.campaign(&mut Seen {
-                            healthy: &self.healthy,
-                            protects: self.lease_grants.contains(&node),
-                        });
+                        let protects = self.lease_grants.contains(&node);
+                        replica.campaign(&mut Seen { healthy: &self.healthy, protects });
                     }
                     ["transfer", to] => {
-                        let result = replica.transfer(parse(to));
-                        if let Err(error) = result {
+                        if let Err(error) = replica.transfer(parse(to)) {
                             self.tell(&format!("{node} does not hand over to {to}: {error}"));
                         }
                     }
@@ -306,8 +286,7 @@ impl Stage {
                         let standbys = parts.next().unwrap_or_default().iter().map(|name| parse(name)).collect();
                         let quorum = QuorumSystem::majority(voters).expect("majorities always meet");
                         let next = Configuration { standbys, ..Configuration::first(quorum) };
-                        let result = replica.propose_reconfiguration(next);
-                        if let Err(error) = result {
+                        if let Err(error) = replica.propose_reconfiguration(next) {
                             self.tell(&format!("{node} does not stop: {error}"));
                         }
                     }
@@ -343,12 +322,14 @@ impl Stage {
         panic!("they never stop talking");
     }
 
-    fn split(&mut self, way: &Way<'_>) -> (Vec<InFlight>, Vec<InFlight>) {
-        std::mem::take(&mut self.flying).into_iter().partition(|letter| {
+    /// Takes the messages that go this way out of flight.
+    fn take(&mut self, way: &Way<'_>) -> Vec<InFlight> {
+        let goes_this_way = |letter: &mut InFlight| {
             way.from.is_none_or(|from| from == letter.from)
                 && way.to.is_none_or(|to| to == letter.to)
                 && way.kind.is_none_or(|kind| transcript::message(&letter.message).split(' ').next() == Some(kind))
-        })
+        };
+        self.flying.extract_if(.., goes_this_way).collect()
     }
 
     fn arrive(&mut self, InFlight { from, to, configuration, message }: InFlight) {

@@ -8,10 +8,7 @@ fn five_proposers_with_restarts_from_durable_state_never_share_or_repeat_a_ballo
     let quorums = QuorumSystem::majority((1..=5).map(NodeId)).expect("valid");
     let mut seen = BTreeSet::new();
     let mut durable = [Ballot::ZERO; 5];
-    let mut proposers = durable.map(|used| Proposer::new(NodeId(0), quorums.clone(), used));
-    for (index, proposer) in proposers.iter_mut().enumerate() {
-        *proposer = Proposer::new(node(index), quorums.clone(), Ballot::ZERO);
-    }
+    let mut proposers = [0, 1, 2, 3, 4].map(|index| Proposer::new(node(index), quorums.clone(), Ballot::ZERO));
     for step in 0..2_000usize {
         let index = step * 7 % 5;
         let before = durable[index];

@@ -34,7 +34,6 @@ struct Actor<Role, Disk> {
     disk: Disk,
 }
 
-/// The stage.
 pub struct Play {
     quorums: QuorumSystem,
     proposers: BTreeMap<u32, Actor<Proposer<Value>, Ballot>>,

@@ -1,9 +1,23 @@
 //! Elections: who may stand, who is heard, and what a new leader proposes.
 
-use super::{N1, N2, N3, accept, ballot, candidate, command, effects, fresh, leader, promise_of_nothing, sent, tell};
-use paxos::{
-    Accepted, Ballot, Effect, Message, NodeId, QuorumSystem, Recovered, Replica, Slot, Token, Value, replica::NotLeader,
-};
+use super::*;
+use paxos::{Accepted, replica::NotLeader};
+
+/// n1 stands among five voters with the consent of n2 and n3, who have promised `promised`; its own promise is durable.
+fn candidate_among_five(promised: Ballot) -> Replica {
+    let mut replica = fresh_among(5);
+    replica.campaign(&mut paxos::liveness::nobody);
+    for node in [N2, N3] {
+        tell(&mut replica, node, Message::PreVoted { ballot: ballot(1, N1), promised, leader: None });
+    }
+    replica.handle_persisted(Token(1));
+    replica
+}
+
+fn fresh_among(voters: u32) -> Replica {
+    let quorum = QuorumSystem::majority((1..=voters).map(NodeId)).expect("majorities always meet");
+    Replica::new(N1, paxos::Configuration::first(quorum), Recovered::fresh())
+}
 
 #[test]
 fn follower_neither_proposes_nor_reads_nor_resigns() {
@@ -18,11 +32,7 @@ fn follower_neither_proposes_nor_reads_nor_resigns() {
 #[test]
 fn strangers_are_not_listened_to_and_do_not_campaign() {
     let mut replica = fresh(N1);
-    tell(
-        &mut replica,
-        NodeId(9),
-        Message::Prepare { ballot: ballot(5, NodeId(9)), chosen: Slot::ZERO, released: None },
-    );
+    tell(&mut replica, NodeId(9), prepare(ballot(5, NodeId(9))));
     assert_eq!(replica.promised(), Ballot::ZERO);
     let mut stranger = fresh(NodeId(9));
     stranger.campaign(&mut paxos::liveness::nobody);
@@ -49,15 +59,8 @@ fn candidates_prepare_waits_for_its_own_promise() {
 
 #[test]
 fn highest_ballot_reported_wins_slot_by_slot_and_gaps_become_no_ops() {
-    let quorum = QuorumSystem::majority((1..=5).map(NodeId)).expect("majorities always meet");
-    let mut replica = Replica::new(N1, paxos::Configuration::first(quorum), Recovered::fresh());
-    replica.campaign(&mut paxos::liveness::nobody);
+    let mut replica = candidate_among_five(ballot(9, N3));
     let own = ballot(10, N1);
-    for node in [N2, N3] {
-        let promised = ballot(9, N3);
-        tell(&mut replica, node, Message::PreVoted { ballot: ballot(1, N1), promised, leader: None });
-    }
-    replica.handle_persisted(Token(1));
     effects(&mut replica);
     let report =
         |slot, round, node, text| Accepted { slot: Slot(slot), ballot: ballot(round, node), value: command(text) };
@@ -76,30 +79,20 @@ fn highest_ballot_reported_wins_slot_by_slot_and_gaps_become_no_ops() {
 #[test]
 #[should_panic(expected = "two values for slot 1 under ballot 1.n3")]
 fn promises_that_contradict_each_other_stop_the_candidate() {
-    let quorum = QuorumSystem::majority((1..=5).map(NodeId)).expect("majorities always meet");
-    let mut replica = Replica::new(N1, paxos::Configuration::first(quorum), Recovered::fresh());
-    replica.campaign(&mut paxos::liveness::nobody);
-    for node in [N2, N3] {
-        let promised = ballot(1, N3);
-        tell(&mut replica, node, Message::PreVoted { ballot: ballot(1, N1), promised, leader: None });
-    }
-    replica.handle_persisted(Token(1));
+    let mut replica = candidate_among_five(ballot(1, N3));
     for (node, text) in [(N2, "A"), (N3, "B")] {
         let accepted = vec![Accepted { slot: Slot(1), ballot: ballot(1, N3), value: command(text) }];
-        tell(
-            &mut replica,
-            node,
-            Message::Promise { ballot: ballot(2, N1), chosen: Slot::ZERO, first: Slot(1), accepted },
-        );
+        let promise = Message::Promise { ballot: ballot(2, N1), chosen: Slot::ZERO, first: Slot(1), accepted };
+        tell(&mut replica, node, promise);
     }
 }
 
 #[test]
 fn prepare_below_the_promise_is_refused() {
     let mut replica = fresh(N1);
-    tell(&mut replica, N3, Message::Prepare { ballot: ballot(2, N3), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N3, prepare(ballot(2, N3)));
     effects(&mut replica);
-    tell(&mut replica, N2, Message::Prepare { ballot: ballot(1, N2), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N2, prepare(ballot(1, N2)));
     let refuse = Message::Refuse { ballot: ballot(1, N2), promised: ballot(2, N3) };
     assert_eq!(sent(&effects(&mut replica)), [(N2, &refuse)]);
 }
@@ -107,11 +100,11 @@ fn prepare_below_the_promise_is_refused() {
 #[test]
 fn prepare_that_comes_again_is_answered_again_and_at_once() {
     let mut replica = fresh(N1);
-    let prepare = || Message::Prepare { ballot: ballot(2, N3), chosen: Slot::ZERO, released: None };
-    tell(&mut replica, N3, prepare());
+
+    tell(&mut replica, N3, prepare(ballot(2, N3)));
     replica.handle_persisted(Token(1));
     effects(&mut replica);
-    tell(&mut replica, N3, prepare());
+    tell(&mut replica, N3, prepare(ballot(2, N3)));
     let promise = Message::Promise { ballot: ballot(2, N3), chosen: Slot::ZERO, first: Slot(1), accepted: vec![] };
     let again = Effect::Send { to: N3, configuration: 0, message: promise, after: None };
     assert_eq!(effects(&mut replica), [again], "the first answer may be lost, and what it says is durable");
@@ -177,27 +170,17 @@ fn pre_vote_that_was_declined_is_repeated_four_times_and_one_that_was_lost_for_e
 
 #[test]
 fn prepare_is_repeated_to_the_living_that_have_not_promised() {
-    let quorum = QuorumSystem::majority((1..=5).map(NodeId)).expect("majorities always meet");
-    let mut replica = Replica::new(N1, paxos::Configuration::first(quorum), Recovered::fresh());
-    replica.campaign(&mut paxos::liveness::nobody);
-    for node in [N2, N3] {
-        tell(&mut replica, node, Message::PreVoted { ballot: ballot(1, N1), promised: Ballot::ZERO, leader: None });
-    }
-    replica.handle_persisted(Token(1));
+    let mut replica = candidate_among_five(Ballot::ZERO);
     tell(&mut replica, N2, promise_of_nothing());
     effects(&mut replica);
     replica.handle_retry(&|node| node != N3);
-    let prepare = Message::Prepare { ballot: ballot(1, N1), chosen: Slot::ZERO, released: None };
+    let prepare = prepare(ballot(1, N1));
     assert_eq!(sent(&effects(&mut replica)), [(NodeId(4), &prepare), (NodeId(5), &prepare)]);
 }
 
 #[test]
 fn single_voter_does_not_lead_before_its_promise_is_durable() {
-    let mut replica = Replica::new(
-        N1,
-        paxos::Configuration::first(QuorumSystem::majority([N1]).expect("one voter")),
-        Recovered::fresh(),
-    );
+    let mut replica = fresh_among(1);
     replica.campaign(&mut paxos::liveness::nobody);
     replica.handle_retry(&|_| true);
     assert!(!replica.is_leader());
@@ -230,6 +213,6 @@ fn a_voter_that_promised_another_candidate_no_longer_follows_its_old_leader() {
     let mut replica = fresh(N1);
     tell(&mut replica, N2, accept(ballot(1, N2), 1, &["A"], 0));
     assert_eq!(replica.leader(), Some(ballot(1, N2)));
-    tell(&mut replica, N3, Message::Prepare { ballot: ballot(2, N3), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N3, prepare(ballot(2, N3)));
     assert_eq!(replica.leader(), None);
 }

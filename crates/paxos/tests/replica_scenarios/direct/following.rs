@@ -1,14 +1,29 @@
 //! The follower: what it writes, what it answers and when, what it learns, keeps in memory and forgets.
 
-use super::{N1, N2, N3, accept, ballot, command, effects, fresh, majority_of_three, sent, tell};
-use bytes::Bytes;
-use paxos::{Ballot, Effect, Message, NodeId, Record, Recovered, Replica, Run, Slot, Token, Value};
+use super::*;
+use paxos::{Record, Run};
+
+fn large(kibibytes: usize) -> Value {
+    Value::Command(Bytes::from(vec![0; kibibytes << 10]))
+}
+
+fn accept_large(ballot: Ballot, at: u64, kibibytes: usize, chosen: u64) -> Message {
+    let values = Run::One([large(kibibytes)]);
+    Message::Accept { ballot, start: Slot(1), at: Slot(at), values, chosen: Slot(chosen), kept: Slot::ZERO }
+}
+
+/// The recipients of the messages that a retry sends.
+fn retried(replica: &mut Replica, alive: &dyn Fn(NodeId) -> bool) -> Vec<NodeId> {
+    effects(replica);
+    replica.handle_retry(alive);
+    sent(&effects(replica)).into_iter().map(|(to, _)| to).collect()
+}
 
 #[test]
 fn ballots_sent_by_somebody_else_than_their_owner_are_refused() {
     let stolen = ballot(5, N3);
     let messages = [
-        Message::Prepare { ballot: stolen, chosen: Slot::ZERO, released: None },
+        prepare(stolen),
         accept(stolen, 1, &["A"], 0),
         Message::Watermark { ballot: stolen, start: Slot(1), chosen: Slot(1), kept: Slot::ZERO },
         Message::Confirm { ballot: stolen, round: 1 },
@@ -25,7 +40,7 @@ fn ballots_sent_by_somebody_else_than_their_owner_are_refused() {
 #[test]
 fn nothing_leaves_before_what_it_answers_is_durable() {
     let mut replica = fresh(N1);
-    tell(&mut replica, N2, Message::Prepare { ballot: ballot(1, N2), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N2, prepare(ballot(1, N2)));
     tell(&mut replica, N2, accept(ballot(1, N2), 1, &["A"], 0));
     let effects = effects(&mut replica);
     let waits = effects.iter().map(|effect| match effect {
@@ -97,11 +112,8 @@ fn retired_log_holds_nothing_but_its_checkpoint_and_which_configuration_it_joine
 #[test]
 fn delivered_entries_over_the_budget_leave_memory_and_undelivered_ones_never() {
     let mut replica = fresh(N1);
-    let big = Value::Command(Bytes::from(vec![0; 100 << 10]));
     for slot in 1..=6 {
-        let (at, chosen) = (Slot(slot), Slot(slot - 1));
-        let (values, kept) = (Run::One([big.clone()]), Slot::ZERO);
-        tell(&mut replica, N2, Message::Accept { ballot: ballot(1, N2), start: Slot(1), at, values, chosen, kept });
+        tell(&mut replica, N2, accept_large(ballot(1, N2), slot, 100, slot - 1));
     }
     assert_eq!(std::iter::from_fn(|| replica.poll_chosen()).count(), 5, "all that is chosen was still there");
     effects(&mut replica);
@@ -160,11 +172,7 @@ fn checkpoint_of_what_was_never_delivered_stops_the_node() {
 #[test]
 fn joining_a_ballot_without_accepting_anything_is_written_before_it_is_told() {
     let mut replica = fresh(N1);
-    tell(
-        &mut replica,
-        N2,
-        Message::Watermark { ballot: ballot(1, N2), start: Slot(1), chosen: Slot(0), kept: Slot(0) },
-    );
+    tell(&mut replica, N2, watermark(ballot(1, N2), 1, 0));
     let effects = effects(&mut replica);
     assert!(matches!(
         effects[..],
@@ -178,7 +186,7 @@ fn a_voter_that_promised_a_higher_ballot_acknowledges_nothing_to_the_lower_one()
     // leader, that leader would count it as a vote for its own value.
     let mut replica = fresh(N1);
     tell(&mut replica, N2, accept(ballot(1, N2), 1, &["A"], 0));
-    tell(&mut replica, N3, Message::Prepare { ballot: ballot(2, N3), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N3, prepare(ballot(2, N3)));
     effects(&mut replica);
     tell(&mut replica, N3, Message::Learn { at: Slot(1), values: vec![command("B")], chosen: Slot(1) });
     assert_eq!(replica.chosen(), Slot(1));
@@ -189,8 +197,7 @@ fn a_voter_that_promised_a_higher_ballot_acknowledges_nothing_to_the_lower_one()
 fn a_replica_that_has_caught_up_asks_again_at_once_when_it_lags_again() {
     let mut replica = fresh(N1);
     let lag = |replica: &mut Replica, chosen| {
-        let (start, chosen) = (Slot(9), Slot(chosen));
-        tell(replica, N2, Message::Watermark { ballot: ballot(1, N2), start, chosen, kept: Slot(0) });
+        tell(replica, N2, watermark(ballot(1, N2), 9, chosen));
         let effects = effects(replica);
         sent(&effects).iter().any(|(_, message)| matches!(message, Message::Fetch { .. }))
     };
@@ -205,21 +212,11 @@ fn a_replica_that_has_caught_up_asks_again_at_once_when_it_lags_again() {
 #[test]
 fn catch_up_asks_only_the_living() {
     let mut replica = fresh(N1);
-    tell(
-        &mut replica,
-        N2,
-        Message::Watermark { ballot: ballot(1, N2), start: Slot(9), chosen: Slot(2), kept: Slot(0) },
-    );
+    tell(&mut replica, N2, watermark(ballot(1, N2), 9, 2));
     // n2 has sent something since, so it would be asked again if it were alive.
     tell(&mut replica, N2, Message::Learn { at: Slot(1), values: vec![command("A")], chosen: Slot(1) });
-    let mut asked = |alive: &dyn Fn(NodeId) -> bool| {
-        effects(&mut replica);
-        replica.handle_retry(alive);
-        let effects = effects(&mut replica);
-        sent(&effects).into_iter().map(|(to, _)| to).collect::<Vec<_>>()
-    };
-    assert_eq!(asked(&|node| node == N3), [N3]);
-    assert_eq!(asked(&|_| false), []);
+    assert_eq!(retried(&mut replica, &|node| node == N3), [N3]);
+    assert_eq!(retried(&mut replica, &|_| false), []);
 }
 
 #[test]
@@ -228,12 +225,7 @@ fn a_node_that_told_of_more_is_asked_again_in_its_turn_though_it_is_no_member() 
     tell(&mut replica, NodeId(4), Message::Ahead { chosen: Slot(9) });
     // n2 asks for everything after slot 0, so it knows as little as n1 does.
     tell(&mut replica, N2, Message::Fetch { after: Slot::ZERO });
-    let mut asked = || {
-        effects(&mut replica);
-        replica.handle_retry(&|_| true);
-        let effects = effects(&mut replica);
-        sent(&effects).into_iter().map(|(to, _)| to).collect::<Vec<_>>()
-    };
+    let mut asked = || retried(&mut replica, &|_| true);
     assert_eq!([asked(), asked(), asked(), asked()], [[N2], [N3], [NodeId(4)], [N2]]);
 }
 
@@ -241,8 +233,7 @@ fn a_node_that_told_of_more_is_asked_again_in_its_turn_though_it_is_no_member() 
 fn acknowledgement_calls_safe_only_what_a_durable_record_or_checkpoint_would_tell() {
     let mut replica = fresh(N1);
     let safe_after = |replica: &mut Replica| {
-        let (start, chosen, kept) = (Slot(1), Slot(2), Slot(0));
-        tell(replica, N2, Message::Watermark { ballot: ballot(1, N2), start, chosen, kept });
+        tell(replica, N2, watermark(ballot(1, N2), 1, 2));
         let effects = effects(replica);
         match sent(&effects)[..] {
             [(N2, Message::Ack { safe, .. })] => *safe,
@@ -267,22 +258,16 @@ fn acknowledgement_calls_safe_only_what_a_durable_record_or_checkpoint_would_tel
 #[test]
 fn kept_never_runs_ahead_of_what_is_known_here() {
     let mut replica = fresh(N1);
-    tell(
-        &mut replica,
-        N2,
-        Message::Watermark { ballot: ballot(1, N2), start: Slot(9), chosen: Slot(5), kept: Slot(5) },
-    );
+    let (start, chosen, kept) = (Slot(9), Slot(5), Slot(5));
+    tell(&mut replica, N2, Message::Watermark { ballot: ballot(1, N2), start, chosen, kept });
     assert_eq!((replica.chosen(), replica.kept()), (Slot(0), Slot(0)));
 }
 
 #[test]
 fn value_accepted_again_and_again_takes_memory_once() {
     let mut replica = fresh(N1);
-    let big = Value::Command(Bytes::from(vec![0; 60 << 10]));
     for round in 1..=5 {
-        let (at, values, chosen) = (Slot(1), Run::One([big.clone()]), Slot(u64::from(round == 5)));
-        let accept = Message::Accept { ballot: ballot(round, N2), start: at, at, values, chosen, kept: Slot(0) };
-        tell(&mut replica, N2, accept);
+        tell(&mut replica, N2, accept_large(ballot(round, N2), 1, 60, u64::from(round == 5)));
     }
     assert!(replica.poll_chosen().is_some());
     effects(&mut replica);
@@ -294,8 +279,7 @@ fn value_accepted_again_and_again_takes_memory_once() {
 #[test]
 fn long_catch_up_is_served_in_parts_of_bearable_size() {
     let mut replica = fresh(N1);
-    let big = Value::Command(Bytes::from(vec![0; 100 << 10]));
-    tell(&mut replica, N2, Message::Learn { at: Slot(1), values: vec![big; 6], chosen: Slot(6) });
+    tell(&mut replica, N2, Message::Learn { at: Slot(1), values: vec![large(100); 6], chosen: Slot(6) });
     effects(&mut replica);
     tell(&mut replica, N3, Message::Fetch { after: Slot(0) });
     let effects = effects(&mut replica);
@@ -308,10 +292,7 @@ fn long_catch_up_is_served_in_parts_of_bearable_size() {
 #[test]
 fn restarted_voter_needs_nothing_again_that_it_called_safe() {
     // A voter that has called a slot safe may find it nowhere else after a restart: the others are free to forget it.
-    let watermark = |chosen| {
-        let (start, chosen, kept) = (Slot(1), Slot(chosen), Slot::ZERO);
-        Message::Watermark { ballot: ballot(1, N1), start, chosen, kept }
-    };
+    let watermark = |chosen| watermark(ballot(1, N1), 1, chosen);
     let accept = |at, values, chosen| accept(ballot(1, N1), at, values, chosen);
     let talk = [
         accept(1, &["A", "B"], 0),
@@ -357,22 +338,10 @@ fn taken(effects: &[Effect]) -> u64 {
     effects.iter().filter(|effect| matches!(effect, Effect::Persist { record, .. } if value(record))).count() as u64
 }
 
-fn mebibyte() -> Value {
-    Value::Command(Bytes::from(vec![0; 1 << 20]))
-}
-
 #[test]
 fn a_replica_that_does_not_deliver_accepts_no_more_and_goes_on_when_it_does() {
     let mut replica = fresh(N1);
-    let ballot = ballot(1, N2);
-    let accept = |at: u64, chosen| Message::Accept {
-        ballot,
-        start: Slot(1),
-        at: Slot(at),
-        values: Run::One([mebibyte()]),
-        chosen: Slot(chosen),
-        kept: Slot::ZERO,
-    };
+    let accept = |at, chosen| accept_large(ballot(1, N2), at, 1024, chosen);
     let held = filled(&mut replica, |at| accept(at, at - 1));
     tell(&mut replica, N2, accept(held + 1, held));
     let told = effects(&mut replica);
@@ -389,29 +358,21 @@ fn a_replica_that_does_not_deliver_accepts_no_more_and_goes_on_when_it_does() {
 #[test]
 fn a_replica_that_does_not_deliver_learns_no_more_but_still_follows_a_new_leader() {
     let mut replica = fresh(N1);
-    let held = filled(&mut replica, |at| Message::Learn { at: Slot(at), values: vec![mebibyte()], chosen: Slot(100) });
+    let held = filled(&mut replica, |at| Message::Learn { at: Slot(at), values: vec![large(1024)], chosen: Slot(100) });
     assert_eq!(replica.chosen(), Slot(held));
     // One entry far ahead, from a new leader, makes no room for everything before it.
     let mut replica = fresh(N1);
-    let (at, values) = (Slot(1_000), Run::One([mebibyte()]));
+    let (at, values) = (Slot(1_000), Run::One([large(1024)]));
     let ahead = Message::Accept { ballot: ballot(1, N3), start: at, at, values, chosen: Slot(999), kept: Slot::ZERO };
     tell(&mut replica, N3, ahead);
     assert_eq!(taken(&effects(&mut replica)), 1);
-    filled(&mut replica, |at| Message::Learn { at: Slot(at), values: vec![mebibyte()], chosen: Slot(999) });
+    filled(&mut replica, |at| Message::Learn { at: Slot(at), values: vec![large(1024)], chosen: Slot(999) });
 
     // Full of values that no quorum has accepted: these slots must be proposed again, perhaps with other values.
     let mut replica = fresh(N1);
-    let accept = |ballot, at: u64, values, chosen| Message::Accept {
-        ballot,
-        start: Slot(1),
-        at: Slot(at),
-        values,
-        chosen: Slot(chosen),
-        kept: Slot::ZERO,
-    };
-    let held = filled(&mut replica, |at| accept(ballot(1, N2), at, Run::One([mebibyte()]), 0));
+    let held = filled(&mut replica, |at| accept_large(ballot(1, N2), at, 1024, 0));
     for at in 1..=held {
-        tell(&mut replica, N3, accept(ballot(2, N3), at, Run::One([mebibyte()]), at - 1));
+        tell(&mut replica, N3, accept_large(ballot(2, N3), at, 1024, at - 1));
     }
     effects(&mut replica);
     assert_eq!(replica.chosen(), Slot(held - 1));

@@ -1,13 +1,7 @@
 //! Membership: joining, leaving, and snapshots in place of a log.
 
-use super::{
-    N1, N2, N3, accept, ballot, candidate, command, effects, fresh, leader, majority_of_three, promise_of_nothing,
-    sent, tell,
-};
-use paxos::{
-    Ballot, Configuration, Effect, Message, NodeId, QuorumSystem, Recovered, Replica, Slot, Token, Value,
-    replica::ReconfigureError,
-};
+use super::*;
+use paxos::replica::ReconfigureError;
 use std::collections::BTreeSet;
 
 fn configuration(number: u64, voters: &[NodeId]) -> Configuration {
@@ -51,7 +45,7 @@ fn newcomer_takes_no_part_in_the_configuration_that_its_former_incarnation_voted
     assert!(!replica.has_joined() && !replica.is_member() && !replica.is_dispensable());
     assert_eq!((replica.floor(), fresh(N1).floor()), (1, 0));
     tell(&mut replica, N1, Message::PreVote { ballot: ballot(1, N1) });
-    tell(&mut replica, N1, Message::Prepare { ballot: ballot(1, N1), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N1, prepare(ballot(1, N1)));
     tell(&mut replica, N1, accept(ballot(1, N1), 1, &["A"], 0));
     replica.campaign(&mut paxos::liveness::nobody);
     assert_eq!((effects(&mut replica), replica.promised()), (vec![], Ballot::ZERO));
@@ -144,7 +138,7 @@ fn standby_listens_and_does_not_vote() {
     let first = Configuration { standbys, ..Configuration::first(majority_of_three()) };
     let mut replica = Replica::new(NodeId(4), first, Recovered::fresh());
     assert!(replica.is_member());
-    tell(&mut replica, N1, Message::Prepare { ballot: ballot(1, N1), chosen: Slot::ZERO, released: None });
+    tell(&mut replica, N1, prepare(ballot(1, N1)));
     assert_eq!((effects(&mut replica), replica.promised()), (vec![], Ballot::ZERO));
     tell(&mut replica, N1, accept(ballot(1, N1), 1, &["A"], 0));
     assert_eq!(replica.leader(), Some(ballot(1, N1)));
@@ -222,11 +216,7 @@ fn snapshot_is_acknowledged_and_asked_on_from() {
     assert!(sent(&effects(&mut replica)).contains(&(N2, &Message::Fetch { after: Slot(1) })));
     replica.install(N2, Slot(5), configuration(0, &[N1, N2, N3]), Slot::ZERO);
     assert_eq!(sent(&effects(&mut replica)), [(N2, &Message::Fetch { after: Slot(5) })]);
-    tell(
-        &mut replica,
-        N2,
-        Message::Watermark { ballot: ballot(1, N2), start: Slot(1), chosen: Slot(5), kept: Slot(0) },
-    );
+    tell(&mut replica, N2, watermark(ballot(1, N2), 1, 5));
     let (through, chosen) = (Slot(5), Slot(5));
     let ack = Message::Ack { ballot: ballot(1, N2), through, chosen, safe: Slot(5), gap: false };
     assert_eq!(sent(&effects(&mut replica)), [(N2, &ack)]);
@@ -291,8 +281,7 @@ fn log_is_served_from_where_it_begins() {
     };
     assert_eq!(answer(1), Message::Trimmed { first: Slot(3) });
     assert_eq!(answer(2), learn(3, vec![command("C")]));
-    let prepare = Message::Prepare { ballot: ballot(1, N3), chosen: Slot::ZERO, released: None };
-    tell(&mut replica, N3, prepare);
+    tell(&mut replica, N3, prepare(ballot(1, N3)));
     let effects = effects(&mut replica);
     let promised = Message::Promise { ballot: ballot(1, N3), chosen: Slot(3), first: Slot(3), accepted: vec![] };
     assert!(sent(&effects).contains(&(N3, &promised)), "{effects:?}");
@@ -330,7 +319,7 @@ fn new_leader_is_settled_once_its_no_op_is_chosen() {
     tell(&mut replica, N2, promise_of_nothing());
     assert_eq!((replica.read_index(), replica.settled()), (Some(Slot(1)), None));
     replica.handle_persisted(Token(2));
-    tell(&mut replica, N2, super::ack(1, 0));
+    tell(&mut replica, N2, ack(1, 0));
     assert_eq!((replica.read_index(), replica.settled()), (Some(Slot(1)), Some(Slot(1))));
 }
 

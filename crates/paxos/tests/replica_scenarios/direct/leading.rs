@@ -1,8 +1,8 @@
 //! The leader: its window, its resends, its reads, and what it keeps.
 
-use super::{N1, N2, N3, ack, ballot, command, effects, leader, majority_of_three, promise_of_nothing, sent, tell};
+use super::*;
 use crate::machine::{Event, Machine};
-use paxos::{Ballot, Configuration, Effect, Message, NodeId, Recovered, Replica, Slot, Token, replica::TransferError};
+use paxos::replica::TransferError;
 
 #[test]
 fn window_counts_what_is_proposed_and_not_chosen() {
@@ -137,24 +137,18 @@ fn delivered_entries_leave_memory_once_every_voter_keeps_them() {
     // n2 and n3 say that they are safe through 2: nobody asks for 1 or 2 again, so they are no longer served from memory.
     let mut machine = Machine::new(N1, majority_of_three());
     let served_from_memory = |machine: &mut Machine, after: u64| {
-        machine.replica_mut().expect("it is up").handle_message(
-            N3,
-            0,
-            Message::Fetch { after: Slot(after) },
-            &mut paxos::liveness::nobody,
-        );
+        tell(machine.replica_mut().expect("it is up"), N3, Message::Fetch { after: Slot(after) });
         let events = machine.settle();
         !events.iter().any(|event| matches!(event, Event::LogRead(_)))
     };
     let step = |machine: &mut Machine, from, message| {
-        machine.replica_mut().expect("it is up").handle_message(from, 0, message, &mut paxos::liveness::nobody);
+        tell(machine.replica_mut().expect("it is up"), from, message);
         machine.settle();
         machine.sync(usize::MAX);
     };
     machine.replica_mut().expect("it is up").campaign(&mut paxos::liveness::nobody);
     step(&mut machine, N2, Message::PreVoted { ballot: ballot(1, N1), promised: Ballot::ZERO, leader: None });
-    let promise = Message::Promise { ballot: ballot(1, N1), chosen: Slot::ZERO, first: Slot(1), accepted: vec![] };
-    step(&mut machine, N2, promise);
+    step(&mut machine, N2, promise_of_nothing());
     for text in ["A", "B"] {
         machine.replica_mut().expect("it is up").propose(command(text)).expect("it leads");
         machine.settle();
@@ -236,16 +230,12 @@ fn dead_voter_leaves_nothing_to_flush_until_it_lives_again() {
     let without_n3 = |node| node != N3;
     assert!(replica.wants_flush(&without_n3), "n2 does not know that slot 1 is chosen");
     replica.flush_watermark(&without_n3);
-    let told = |replica: &mut Replica| {
-        let effects = effects(replica);
-        sent(&effects).into_iter().map(|(to, message)| (to, message.clone())).collect::<Vec<_>>()
-    };
-    let watermark = Message::Watermark { ballot: ballot(1, N1), start: Slot(1), chosen: Slot(1), kept: Slot::ZERO };
-    assert_eq!(told(&mut replica), [(N2, watermark.clone())]);
+    let watermark = watermark(ballot(1, N1), 1, 1);
+    assert_eq!(sent(&effects(&mut replica)), [(N2, &watermark)]);
     assert!(!replica.wants_flush(&without_n3), "it would flush for as long as n3 is dead");
     assert!(replica.wants_flush(&|_| true));
     replica.flush_watermark(&|_| true);
-    assert_eq!(told(&mut replica), [(N3, watermark)]);
+    assert_eq!(sent(&effects(&mut replica)), [(N3, &watermark)]);
 }
 
 #[test]
@@ -264,10 +254,7 @@ fn lag_is_unknown_until_the_first_acknowledgement() {
 fn lag_counts_what_was_chosen_before_the_leaders_first_slot() {
     let entries = [(Slot(1), (Ballot::ZERO, command("A"))), (Slot(2), (Ballot::ZERO, command("B")))].into();
     let recovered = Recovered { chosen: Slot(2), entries, ..Recovered::fresh() };
-    let mut replica = Replica::new(N1, Configuration::first(majority_of_three()), recovered);
-    replica.campaign(&mut paxos::liveness::nobody);
-    tell(&mut replica, N2, Message::PreVoted { ballot: ballot(1, N1), promised: Ballot::ZERO, leader: None });
-    replica.handle_persisted(Token(1));
+    let mut replica = stand(Replica::new(N1, Configuration::first(majority_of_three()), recovered));
     tell(&mut replica, N2, promise_of_nothing());
     tell(&mut replica, N2, ack(3, 1));
     assert_eq!(replica.lag(N2), Some(2), "it has accepted slot 3, and lacks 2 still");

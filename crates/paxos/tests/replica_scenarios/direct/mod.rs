@@ -47,9 +47,20 @@ fn accept(ballot: Ballot, at: u64, values: &[&str], chosen: u64) -> Message {
     Message::Accept { ballot, start: Slot(1), at: Slot(at), values, chosen: Slot(chosen), kept: Slot::ZERO }
 }
 
-/// n1 stands under 1.n1 with n2's consent; its promise is durable.
+fn prepare(ballot: Ballot) -> Message {
+    Message::Prepare { ballot, chosen: Slot::ZERO, released: None }
+}
+
+fn watermark(ballot: Ballot, start: u64, chosen: u64) -> Message {
+    Message::Watermark { ballot, start: Slot(start), chosen: Slot(chosen), kept: Slot::ZERO }
+}
+
 fn candidate() -> Replica {
-    let mut replica = fresh(N1);
+    stand(fresh(N1))
+}
+
+/// n1 stands under 1.n1 with n2's consent; its promise is durable.
+fn stand(mut replica: Replica) -> Replica {
     replica.campaign(&mut paxos::liveness::nobody);
     let promised = Ballot::ZERO;
     tell(&mut replica, N2, Message::PreVoted { ballot: ballot(1, N1), promised, leader: None });
