@@ -53,7 +53,6 @@ pub(crate) fn creation_id(metadata: &fs::Metadata) -> u64 {
     nanos.unwrap_or_else(|| std::os::unix::fs::MetadataExt::ino(metadata))
 }
 
-/// The directory that contains `path`.
 fn dir_of(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }

@@ -1,4 +1,4 @@
-//! Temporary directories for tests.
+//! Temporary directories and other fixtures for tests.
 
 use crate::{Identity, Incarnation};
 use paxos::NodeId;
@@ -53,4 +53,19 @@ impl Random {
         self.0 = self.0.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
         u32::try_from(self.0 >> 33).expect("31 bits") % bound
     }
+}
+
+/// A reserve in `kept`, and its file.
+pub(crate) fn reserve_in(kept: &Scratch) -> (crate::Reserve, PathBuf) {
+    let file = kept.path().join("RESERVE");
+    let reserve = crate::Reserve::found(&file);
+    reserve.resize(4096);
+    (reserve, file)
+}
+
+/// Inverts the bits of `mask` in the byte at `at`.
+pub(crate) fn flip(file: &Path, at: usize, mask: u8) {
+    let mut bytes = fs::read(file).expect("readable");
+    bytes[at] ^= mask;
+    fs::write(file, bytes).expect("writable");
 }

@@ -77,7 +77,6 @@ fn creation_times(dir: &Path, own: &fs::Metadata) -> std::io::Result<[u64; 3]> {
     Ok([own, &log, &pages].map(fsops::creation_id))
 }
 
-/// The parsed file.
 struct Content {
     /// When the files were created; `None` if they are copies.
     files: Option<[u64; 3]>,

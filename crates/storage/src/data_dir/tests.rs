@@ -1,7 +1,7 @@
 //! Tests of the data directory: locking, ownership, damage and rollback detection.
 
 use super::*;
-use crate::scratch::Scratch;
+use crate::scratch::{Scratch, flip};
 use crate::{CheckpointDelta, Log, LogError, LogRecord, PagesError};
 use bytes::Bytes;
 use paxos::{Ballot, Record, Slot, Value};
@@ -170,6 +170,14 @@ fn data_goes_on_to_the_next_level_and_what_is_too_new_names_the_program_that_it_
     }
 }
 
+fn assert_every_flip_is_damage(dir: &Scratch, file: &Path) {
+    for bit in 0..fs::read(file).expect("there").len() * 8 {
+        flip(file, bit / 8, 1 << (bit % 8));
+        assert!(matches!(open(dir, 1), Err(DataError::Damaged { .. })), "bit {bit}");
+        flip(file, bit / 8, 1 << (bit % 8));
+    }
+}
+
 #[test]
 fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release() {
     let dir = used();
@@ -179,13 +187,7 @@ fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release()
     open(&dir, 1).expect("ours").store_upgrade(held).expect("room");
     assert_eq!(open(&dir, 1).expect("ours").upgrade(), held);
     let path = dir.path().join("UPGRADE");
-    let whole = fs::read(&path).expect("there");
-    for bit in 0..whole.len() * 8 {
-        let mut bytes = whole.clone();
-        bytes[bit / 8] ^= 1 << (bit % 8);
-        fs::write(&path, &bytes).expect("writable");
-        assert!(matches!(open(&dir, 1), Err(DataError::Damaged { .. })), "bit {bit}");
-    }
+    assert_every_flip_is_damage(&dir, &path);
     fs::remove_file(&path).expect("there");
     assert_eq!(open(&dir, 1).expect("ours").upgrade(), Upgrade::default());
 }
@@ -220,13 +222,7 @@ fn the_first_disk_met_of_each_node_is_remembered_and_a_damaged_memory_is_refused
     let expected = [(NodeId(2), Incarnation(20)), (NodeId(3), Incarnation(30))];
     assert!(open(&dir, 1).expect("ours").met().iter().map(|(node, life)| (*node, *life)).eq(expected));
     let path = dir.path().join("PEERS");
-    let whole = fs::read(&path).expect("there");
-    for bit in 0..whole.len() * 8 {
-        let mut bytes = whole.clone();
-        bytes[bit / 8] ^= 1 << (bit % 8);
-        fs::write(&path, &bytes).expect("writable");
-        assert!(matches!(open(&dir, 1), Err(DataError::Damaged { .. })), "bit {bit}");
-    }
+    assert_every_flip_is_damage(&dir, &path);
 }
 
 #[test]
@@ -302,10 +298,8 @@ fn a_start_that_finds_no_space_to_write_gives_the_reserve_up() {
     let full = || LogError::Io { doing: "tidy up", path: dir.path().into(), source: io::ErrorKind::StorageFull.into() };
     let opened = data.retry_without_reserve(|| if reserve.is_held() { Err(full().into()) } else { Ok(()) });
     assert!(opened.is_ok() && !reserve.is_held());
-    assert!(
-        data.retry_without_reserve(|| Err::<(), _>(full().into())).is_err_and(|error| error.is_full()),
-        "once only"
-    );
+    let again = data.retry_without_reserve(|| Err::<(), _>(full().into()));
+    assert!(again.is_err_and(|error| error.is_full()), "once only");
 }
 
 #[test]

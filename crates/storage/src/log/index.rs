@@ -289,11 +289,8 @@ mod tests {
 
     #[test]
     fn index_agrees_with_a_plain_map_under_jumps_overwrites_and_releases() {
-        let mut state = 7_u64;
-        let mut random = move |below: u64| {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);
-            (state >> 33) % below
-        };
+        let mut numbers = crate::scratch::Random(7);
+        let mut random = |below: u64| u64::from(numbers.below(u32::try_from(below).expect("few slots")));
         let (mut index, mut plain, mut released) = (SlotIndex::default(), BTreeMap::new(), 0);
         let mut front = 1;
         for round in 0..20_000_u32 {
@@ -315,11 +312,8 @@ mod tests {
             };
             front = front.max(slot);
             if slot > released {
-                assert_eq!(
-                    index.set(Slot(slot), location(round)),
-                    plain.insert(slot, location(round)),
-                    "round {round}"
-                );
+                let place = location(round);
+                assert_eq!(index.set(Slot(slot), place), plain.insert(slot, place), "round {round}");
             }
         }
         for slot in 0..front + 10 {

@@ -57,6 +57,28 @@ fn end(log: &FileLog) -> usize {
     usize::try_from(log.stats().reached & u64::from(u32::MAX)).expect("within a segment")
 }
 
+fn new_log() -> (Scratch, FileLog) {
+    let dir = Scratch::new();
+    let log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    (dir, log)
+}
+
+fn new_log_on_test_disk() -> (Scratch, TestDisk, FileLog) {
+    let (dir, disk) = (Scratch::new(), TestDisk::default());
+    let log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
+    (dir, disk, log)
+}
+
+trait AppendSynced: Log {
+    #[track_caller]
+    fn append_synced(&mut self, records: &[LogRecord]) {
+        self.append(records).expect("room");
+        self.sync().expect("sound");
+    }
+}
+
+impl<L: Log + ?Sized> AppendSynced for L {}
+
 /// A log of either kind, and what can happen to it.
 trait Backend {
     fn log(&mut self) -> &mut dyn Log;

@@ -32,17 +32,20 @@ fn cut(shard: u32, slot: u64, head: &str, pages: &[(&str, Option<&str>)]) -> Che
 trait Backend {
     fn pages(&mut self) -> &mut dyn Pages;
     fn restart(&mut self);
+
+    #[track_caller]
+    fn store(&mut self, cuts: &[CheckpointDelta]) {
+        self.pages().commit(cuts).expect("room");
+    }
 }
 
-struct Memory(MemoryPages);
-
-impl Backend for Memory {
+impl Backend for MemoryPages {
     fn pages(&mut self) -> &mut dyn Pages {
-        &mut self.0
+        self
     }
 
     fn restart(&mut self) {
-        self.0.restart();
+        MemoryPages::restart(self);
     }
 }
 
@@ -76,7 +79,7 @@ macro_rules! on_both {
             $(#[test] fn $name() { super::$name(&mut super::OnDisk::new()); })*
         }
         mod in_memory {
-            $(#[test] fn $name() { super::$name(&mut super::Memory(super::MemoryPages::new())); })*
+            $(#[test] fn $name() { super::$name(&mut super::MemoryPages::new()); })*
         }
     };
 }
@@ -99,9 +102,9 @@ on_both! {
 }
 
 fn a_merge_moves_the_pages_and_ends_the_other_shard_for_good(backend: &mut dyn Backend) {
-    backend.pages().commit(&[cut(1, 5, "whole", &[("a", Some("stays")), ("c1", Some("old"))])]).expect("room");
+    backend.store(&[cut(1, 5, "whole", &[("a", Some("stays")), ("c1", Some("old"))])]);
     let theirs = [("a", Some("in vain")), ("c5", Some("old")), ("c6", Some("goes")), ("x", Some("dropped"))];
-    backend.pages().commit(&[cut(2, 9, "half", &theirs)]).expect("room");
+    backend.store(&[cut(2, 9, "half", &theirs)]);
     let child = |slot| cut(2, slot, "half", &[("c5", None), ("c7", Some("goes too"))]);
     let whole = |slot| cut(1, slot, "all", &[("c1", Some("new"))]);
     let goes = |key: &[u8]| key != b"x";
@@ -129,8 +132,8 @@ fn share(key: &[u8]) -> (bool, bool) {
 
 fn a_split_divides_the_pages_and_keeps_an_existing_child_shard(backend: &mut dyn Backend) {
     let pages = [("a", Some("both")), ("c1", Some("old")), ("c2", Some("stays")), ("d1", Some("goes"))];
-    backend.pages().commit(&[cut(1, 5, "whole", &pages)]).expect("room");
-    backend.pages().commit(&[cut(4, 3, "known", &[("d9", Some("its own"))])]).expect("room");
+    backend.store(&[cut(1, 5, "whole", &pages)]);
+    backend.store(&[cut(4, 3, "known", &[("d9", Some("its own"))])]);
     let whole = |slot| cut(1, slot, "rest", &[("c1", None), ("d2", Some("goes too"))]);
     assert!(backend.pages().split(&whole(7), &cut(2, 7, "half", &[("h", Some("new"))]), 3, &share).expect("room"));
     for _ in 0..2 {
@@ -177,20 +180,16 @@ fn a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits(backend: &mu
     assert_eq!(backend.pages().pin(ShardId(1)).expect("sound"), None);
     let pages: Vec<(String, String)> = (10..40).map(|nth| (format!("c{nth}"), format!("page {nth}"))).collect();
     let of: Vec<(&str, Option<&str>)> = pages.iter().map(|(key, page)| (&key[..], Some(&page[..]))).collect();
-    backend.pages().commit(&[cut(1, 10, "head", &of), cut(2, 1, "other", &[("c1", Some("x"))])]).expect("room");
+    backend.store(&[cut(1, 10, "head", &of), cut(2, 1, "other", &[("c1", Some("x"))])]);
     assert_eq!(backend.pages().pin(ShardId(1)).expect("sound"), Some(Slot(10)));
-    backend.pages().commit(&[cut(1, 11, "later", &[("c10", None), ("c11", Some("changed"))])]).expect("room");
+    backend.store(&[cut(1, 11, "later", &[("c10", None), ("c11", Some("changed"))])]);
     let (head, read, count) = parts(backend, 1, 10);
     assert_eq!(head, bytes("head"));
-    assert!(
-        read.iter()
-            .map(|(key, page)| (key.clone(), page.clone()))
-            .eq(pages.iter().map(|(key, page)| (bytes(key), bytes(page))))
-    );
+    assert!(read.into_iter().eq(pages.iter().map(|(key, page)| (bytes(key), bytes(page)))));
     assert!(count > 5, "in {count} parts");
     // Only a few are held at a time.
     for shard in 3..9 {
-        backend.pages().commit(&[cut(shard, 1, "", &[])]).expect("room");
+        backend.store(&[cut(shard, 1, "", &[])]);
         backend.pages().pin(ShardId(shard)).expect("sound");
     }
     assert_eq!(backend.pages().part(ShardId(1), Slot(10), None, 24).expect("sound"), None);
@@ -209,19 +208,18 @@ fn a_pinned_checkpoint_is_read_in_parts_regardless_of_later_commits(backend: &mu
 }
 
 fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend: &mut dyn Backend) {
-    backend.pages().commit(&[cut(1, 5, "old", &[("c1", Some("old")), ("c9", Some("old"))])]).expect("room");
+    backend.store(&[cut(1, 5, "old", &[("c1", Some("old")), ("c9", Some("old"))])]);
     let new = |key: &str| (bytes(key), bytes("new"));
     backend.pages().stage(ShardId(1), Slot(20), None, &[new("c1"), new("c2")]).expect("room");
-    assert!(
-        !backend.pages().stage(ShardId(1), Slot(20), Some(b"c1"), &[new("p3")]).expect("room"),
-        "c2 is here already"
-    );
-    assert!(!backend.pages().stage(ShardId(1), Slot(21), Some(b"c2"), &[new("p3")]).expect("room"), "another slot");
-    assert!(backend.pages().stage(ShardId(1), Slot(20), Some(b"c2"), &[new("p3")]).expect("room"));
+    let mut fits =
+        |slot, after| backend.pages().stage(ShardId(1), Slot(slot), Some(after), &[new("p3")]).expect("room");
+    assert!(!fits(20, b"c1"), "c2 is here already");
+    assert!(!fits(21, b"c2"), "another slot");
+    assert!(fits(20, b"c2"));
     let staged = backend.pages().staged(ShardId(1)).expect("sound");
     assert_eq!(staged, Some(StagedSnapshot { slot: Slot(20), after: bytes("p3") }));
     // Meanwhile the old checkpoint still changes.
-    backend.pages().commit(&[cut(1, 6, "old", &[("c9", Some("newer"))])]).expect("room");
+    backend.store(&[cut(1, 6, "old", &[("c9", Some("newer"))])]);
     assert_eq!(backend.pages().bases().expect("sound"), [(ShardId(1), Slot::ZERO)], "all its own");
     assert_eq!(backend.pages().page(ShardId(1), b"c1").expect("sound"), Some(bytes("old")));
     backend.pages().install(ShardId(1), Slot(20), &bytes("head")).expect("room");
@@ -235,7 +233,7 @@ fn a_checkpoint_from_elsewhere_takes_the_place_of_the_old_one_as_a_whole(backend
     }
     // The same again, with the generations swapped.
     backend.pages().stage(ShardId(1), Slot(30), None, &[new("c7")]).expect("room");
-    backend.pages().commit(&[cut(1, 21, "head", &[("c1", None)])]).expect("room");
+    backend.store(&[cut(1, 21, "head", &[("c1", None)])]);
     assert_eq!(backend.pages().bases().expect("sound"), [(ShardId(1), Slot(20))], "its own cuts go on from there");
     backend.pages().install(ShardId(1), Slot(30), &bytes("head")).expect("room");
     let loaded = backend.pages().load(ShardId(1), needed).expect("sound").expect("it has a checkpoint");
@@ -254,12 +252,12 @@ fn staged_parts_of_another_slot_are_dropped(backend: &mut dyn Backend) {
 }
 
 fn staged_parts_are_dropped_when_a_local_checkpoint_catches_up(backend: &mut dyn Backend) {
-    backend.pages().commit(&[cut(1, 5, "head", &[("c1", Some("own"))])]).expect("room");
+    backend.store(&[cut(1, 5, "head", &[("c1", Some("own"))])]);
     backend.pages().stage(ShardId(1), Slot(20), None, &[(bytes("c1"), bytes("new"))]).expect("room");
     backend.pages().stage(ShardId(2), Slot(20), None, &[(bytes("c1"), bytes("new"))]).expect("room");
-    backend.pages().commit(&[cut(1, 19, "head", &[])]).expect("room");
+    backend.store(&[cut(1, 19, "head", &[])]);
     assert!(backend.pages().staged(ShardId(1)).expect("sound").is_some());
-    backend.pages().commit(&[cut(1, 20, "head", &[])]).expect("room");
+    backend.store(&[cut(1, 20, "head", &[])]);
     assert_eq!(backend.pages().staged(ShardId(1)).expect("sound"), None);
     let rest = backend.pages().stage(ShardId(1), Slot(20), Some(b"c1"), &[(bytes("c2"), bytes("new"))]);
     assert!(!rest.expect("room"), "the first part is gone");
@@ -268,7 +266,7 @@ fn staged_parts_are_dropped_when_a_local_checkpoint_catches_up(backend: &mut dyn
 }
 
 fn a_checkpoint_from_elsewhere_does_not_take_a_shard_back(backend: &mut dyn Backend) {
-    backend.pages().commit(&[cut(1, 21, "own", &[("c1", Some("own"))])]).expect("room");
+    backend.store(&[cut(1, 21, "own", &[("c1", Some("own"))])]);
     backend.pages().stage(ShardId(1), Slot(20), None, &[(bytes("c1"), bytes("old"))]).expect("room");
     let error = backend.pages().install(ShardId(1), Slot(20), &bytes("old")).expect_err("older");
     assert!(matches!(error, PagesError::Backwards { stored: Slot(21), cut: Slot(20), .. }), "{error}");
@@ -276,10 +274,7 @@ fn a_checkpoint_from_elsewhere_does_not_take_a_shard_back(backend: &mut dyn Back
 }
 
 fn leaving_a_shard_removes_its_checkpoint_and_the_latest_membership_wins(backend: &mut dyn Backend) {
-    backend
-        .pages()
-        .commit(&[cut(1, 5, "x", &[("c1", Some("x"))]), cut(2, 5, "y", &[("c1", Some("y"))])])
-        .expect("room");
+    backend.store(&[cut(1, 5, "x", &[("c1", Some("x"))]), cut(2, 5, "y", &[("c1", Some("y"))])]);
     backend.pages().stage(ShardId(1), Slot(20), None, &[(bytes("c1"), bytes("new"))]).expect("room");
     backend.pages().set_memberships(&[(ShardId(1), Membership::Left(3))]).expect("room");
     backend.restart();
@@ -290,7 +285,7 @@ fn leaving_a_shard_removes_its_checkpoint_and_the_latest_membership_wins(backend
     backend.pages().set_memberships(&[(ShardId(1), Membership::Joined(7))]).expect("room");
     backend.restart();
     assert_eq!(backend.pages().memberships().expect("sound"), [(ShardId(1), Membership::Joined(7))]);
-    backend.pages().commit(&[cut(1, 9, "again", &[("c1", Some("again"))])]).expect("room");
+    backend.store(&[cut(1, 9, "again", &[("c1", Some("again"))])]);
     assert_eq!(backend.pages().page(ShardId(1), b"c1").expect("sound"), Some(bytes("again")));
 }
 
@@ -304,7 +299,7 @@ fn a_new_store_is_empty(backend: &mut dyn Backend) {
 fn deltas_of_several_shards_load_with_the_needed_prefix_of_each_page(backend: &mut dyn Backend) {
     let one =
         cut(1, 10, "head", &[("p-sid", Some("7 acorns")), ("c2", Some("ice")), ("c1", Some("")), ("", Some("x"))]);
-    backend.pages().commit(&[one, cut(u32::MAX, 3, "", &[("c9", Some("snow"))])]).expect("room");
+    backend.store(&[one, cut(u32::MAX, 3, "", &[("c9", Some("snow"))])]);
     for _ in 0..2 {
         let loaded = backend.pages().load(ShardId(1), needed).expect("sound").expect("it has a checkpoint");
         let expected = ShardPages {
@@ -324,11 +319,8 @@ fn deltas_of_several_shards_load_with_the_needed_prefix_of_each_page(backend: &m
 }
 
 fn a_later_delta_replaces_the_head_and_changes_and_removes_pages(backend: &mut dyn Backend) {
-    backend
-        .pages()
-        .commit(&[cut(1, 1, "a", &[("p1", Some("1")), ("p2", Some("2")), ("p3", Some("3"))])])
-        .expect("room");
-    backend.pages().commit(&[cut(1, 5, "b", &[("p1", Some("one")), ("p2", None), ("p9", None)])]).expect("room");
+    backend.store(&[cut(1, 1, "a", &[("p1", Some("1")), ("p2", Some("2")), ("p3", Some("3"))])]);
+    backend.store(&[cut(1, 5, "b", &[("p1", Some("one")), ("p2", None), ("p9", None)])]);
     backend.pages().commit(&[cut(1, 5, "c", &[])]).expect("the same slot again is no step back");
     backend.restart();
     let loaded = backend.pages().load(ShardId(1), needed).expect("sound").expect("it has a checkpoint");
@@ -338,7 +330,7 @@ fn a_later_delta_replaces_the_head_and_changes_and_removes_pages(backend: &mut d
 }
 
 fn a_delta_that_goes_back_fails_the_whole_commit(backend: &mut dyn Backend) {
-    backend.pages().commit(&[cut(2, 8, "eight", &[])]).expect("room");
+    backend.store(&[cut(2, 8, "eight", &[])]);
     let error = backend.pages().commit(&[cut(1, 1, "new", &[("p", Some("x"))]), cut(2, 7, "seven", &[])]);
     let error = error.expect_err("shard 2 is at 8");
     assert!(matches!(error, PagesError::Backwards { shard: ShardId(2), stored: Slot(8), cut: Slot(7) }), "{error}");
@@ -350,10 +342,7 @@ fn a_delta_that_goes_back_fails_the_whole_commit(backend: &mut dyn Backend) {
 
 fn shards_do_not_see_each_others_pages(backend: &mut dyn Backend) {
     for shard in [1, 2, 255, 256, 257] {
-        backend
-            .pages()
-            .commit(&[cut(shard, 1, "", &[("p", Some(&shard.to_string())), ("c", Some("x"))])])
-            .expect("room");
+        backend.store(&[cut(shard, 1, "", &[("p", Some(&shard.to_string())), ("c", Some("x"))])]);
     }
     for shard in [1, 2, 255, 256, 257] {
         let loaded = backend.pages().load(ShardId(shard), needed).expect("sound").expect("it has a checkpoint");
@@ -380,7 +369,7 @@ fn random_deltas_agree_with_a_plain_map(backend: &mut dyn Backend) {
                 cut
             })
             .collect();
-        backend.pages().commit(&cuts).expect("room");
+        backend.store(&cuts);
         if random.below(10) == 0 {
             backend.restart();
         }
@@ -440,7 +429,7 @@ fn the_file_stops_growing_once_nothing_is_pinned() {
     let mut size_after = |backend: &mut OnDisk, commits: u64| {
         for _ in 0..commits {
             slot += 1;
-            backend.pages().commit(&[cut(1, slot, "head", &of)]).expect("room");
+            backend.store(&[cut(1, slot, "head", &of)]);
         }
         std::fs::metadata(&path).expect("there").len()
     };
@@ -465,7 +454,7 @@ fn a_process_killed_at_any_commit_leaves_the_last_committed_checkpoint() {
     let mut backend = OnDisk::new();
     for slot in 1..=20_u64 {
         let value = "z".repeat(777 * usize::try_from(slot).expect("few"));
-        backend.pages().commit(&[cut(1, slot, &slot.to_string(), &[("p", Some(&value))])]).expect("room");
+        backend.store(&[cut(1, slot, &slot.to_string(), &[("p", Some(&value))])]);
         // The store is still open: a killed process would leave the files like this.
         let copy = Scratch::copy_of(backend.dir.path());
         let pages = FilePages::open(&copy.path().join("pages.redb"), identity(), CACHE).expect("sound");

@@ -36,8 +36,7 @@ fn a_shard_that_was_left_begins_anew(backend: &mut dyn Backend) {
     let old = [promise(1, 3), accept(1, 7, 3, 6, text("sid")), accept(1, 8, 3, 7, text("scrat")), promise(2, 9)];
     backend.log().append(&old).expect("room");
     let left = LogRecord { shard: ShardId(1), record: Record::Retire };
-    backend.log().append(&[left, accept(1, 1, 5, 0, text("again"))]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[left, accept(1, 1, 5, 0, text("again"))]);
     assert_eq!(backend.log().read(ShardId(1), Slot(7), 100).expect("sound"), [], "what was before counts no more");
     for _ in 0..2 {
         let found = backend.crash(&applied(&[])).expect("no gap, for nothing is missing");
@@ -59,8 +58,7 @@ fn synced_records_come_back_and_the_last_record_of_a_slot_wins(backend: &mut dyn
     let first = [promise(1, 3), accept(1, 1, 3, 0, text("sid")), accept(1, 2, 3, 1, text("scrat")), promise(2, 9)];
     let second = [accept(1, 2, 5, 1, text("scrat again")), learn(2, 1, Value::Noop), accept(1, 3, 5, 2, Value::Noop)];
     backend.log().append(&first).expect("room");
-    backend.log().append(&second).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&second);
     let found = backend.crash(&applied(&[])).expect("sound");
     let one = Recovered {
         promised: ballot(5),
@@ -85,8 +83,7 @@ fn synced_records_come_back_and_the_last_record_of_a_slot_wins(backend: &mut dyn
 }
 
 fn unsynced_records_are_lost_when_power_fails(backend: &mut dyn Backend) {
-    backend.log().append(&[accept(1, 1, 1, 0, text("kept"))]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[accept(1, 1, 1, 0, text("kept"))]);
     backend.log().append(&[accept(1, 2, 7, 1, text("lost"))]).expect("room");
     let found = backend.crash(&applied(&[])).expect("sound");
     assert_eq!(found[&ShardId(1)].promised, ballot(1));
@@ -96,8 +93,7 @@ fn unsynced_records_are_lost_when_power_fails(backend: &mut dyn Backend) {
 
 fn checkpointed_slots_are_not_returned_but_can_be_read(backend: &mut dyn Backend) {
     let slots: Vec<_> = (3..=9).map(|slot| accept(1, slot, 1, slot - 1, text(&slot.to_string()))).collect();
-    backend.log().append(&slots).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&slots);
     let found = backend.crash(&applied(&[(1, 7)])).expect("sound");
     let found = &found[&ShardId(1)];
     assert_eq!((found.applied, found.chosen, found.first), (Slot(7), Slot(8), Slot(3)));
@@ -107,8 +103,7 @@ fn checkpointed_slots_are_not_returned_but_can_be_read(backend: &mut dyn Backend
 }
 
 fn a_gap_between_checkpoint_and_watermark_is_refused(backend: &mut dyn Backend) {
-    backend.log().append(&[accept(7, 5, 1, 3, text("a")), accept(7, 6, 1, 5, text("b"))]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[accept(7, 5, 1, 3, text("a")), accept(7, 6, 1, 5, text("b"))]);
     let error = backend.crash(&applied(&[(7, 2)])).expect_err("slots 3 and 4 are nowhere");
     let LogError::Gap { shard, applied: checkpoint, missing, chosen, .. } = error else { panic!("{error}") };
     assert_eq!((shard, checkpoint, missing, chosen), (ShardId(7), Slot(2), Slot(3), Slot(5)));
@@ -116,8 +111,7 @@ fn a_gap_between_checkpoint_and_watermark_is_refused(backend: &mut dyn Backend) 
 }
 
 fn a_gap_above_the_watermark_is_normal(backend: &mut dyn Backend) {
-    backend.log().append(&[accept(1, 1, 1, 0, text("a")), accept(1, 4, 1, 1, text("d"))]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[accept(1, 1, 1, 0, text("a")), accept(1, 4, 1, 1, text("d"))]);
     let found = backend.crash(&applied(&[])).expect("accepts may come out of order");
     assert_eq!(found[&ShardId(1)].entries.keys().collect::<Vec<_>>(), [&Slot(1), &Slot(4)]);
     assert_eq!(found[&ShardId(1)].chosen, Slot(1));
@@ -126,21 +120,16 @@ fn a_gap_above_the_watermark_is_normal(backend: &mut dyn Backend) {
 fn reading_gives_one_value_at_least_and_stops_at_the_limit_and_at_a_gap(backend: &mut dyn Backend) {
     let mut records: Vec<_> = (1..=5).map(|slot| accept(1, slot, 1, 0, text("0123456789"))).collect();
     records.push(accept(1, 7, 1, 0, Value::Noop));
-    backend.log().append(&records).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&records);
     let mut count = |from, bytes| backend.log().read(ShardId(1), Slot(from), bytes).expect("sound").len();
-    assert_eq!(count(1, 0), 1);
-    assert_eq!(count(1, 9), 1);
-    assert_eq!(count(1, 29), 2);
-    assert_eq!(count(1, 30), 3);
+    assert_eq!([0, 9, 29, 30].map(|bytes| count(1, bytes)), [1, 1, 2, 3]);
     assert_eq!(count(3, 1000), 3, "stops before slot 6");
     assert_eq!(count(6, 1000), 0);
     assert_eq!(count(7, 1000), 1);
 }
 
 fn records_that_were_just_appended_can_be_read(backend: &mut dyn Backend) {
-    backend.log().append(&[accept(1, 1, 1, 0, text("old")), accept(1, 2, 1, 0, text("two"))]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[accept(1, 1, 1, 0, text("old")), accept(1, 2, 1, 0, text("two"))]);
     backend.log().append(&[accept(1, 1, 2, 0, text("new")), learn(2, 1, text("other"))]).expect("room");
     assert_eq!(backend.log().read(ShardId(1), Slot(1), 100).expect("sound"), [text("new"), text("two")]);
     assert_eq!(backend.log().read(ShardId(2), Slot(1), 100).expect("sound"), [text("other")]);
@@ -148,8 +137,7 @@ fn records_that_were_just_appended_can_be_read(backend: &mut dyn Backend) {
 
 fn a_released_slot_is_not_read(backend: &mut dyn Backend) {
     let records: Vec<_> = (1..=5).map(|slot| accept(1, slot, 1, slot - 1, text("x"))).collect();
-    backend.log().append(&records).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&records);
     backend.log().release(ShardId(1), Slot(3));
     backend.log().release(ShardId(1), Slot(2));
     assert_eq!(backend.log().read(ShardId(1), Slot(3), 100).expect("sound"), []);
@@ -157,8 +145,7 @@ fn a_released_slot_is_not_read(backend: &mut dyn Backend) {
 }
 
 fn a_failed_sync_poisons_until_the_restart(backend: &mut dyn Backend) {
-    backend.log().append(&[promise(1, 1)]).expect("room");
-    backend.log().sync().expect("sound");
+    backend.log().append_synced(&[promise(1, 1)]);
     backend.log().append(&[promise(1, 2)]).expect("room");
     backend.fail_next_sync();
     assert!(matches!(backend.log().sync(), Err(LogError::Io { .. })));
@@ -204,8 +191,7 @@ fn compaction_keeps_promises_watermarks_and_needed_slots(backend: &mut dyn Backe
         let turn: Vec<_> =
             (0..5).map(|more| accept(1, slot + more + 1, 3, slot + more, text("twelve bytes"))).collect();
         slot += 5;
-        backend.log().append(&turn).expect("room");
-        backend.log().sync().expect("sound");
+        backend.log().append_synced(&turn);
     }
     backend.log().release(ShardId(1), Slot(slot - 1));
     backend.log().release(ShardId(6), Slot(4));
@@ -226,8 +212,7 @@ fn compaction_keeps_promises_watermarks_and_needed_slots(backend: &mut dyn Backe
 
 fn a_flipped_bit_is_damage_when_read_and_at_the_restart(backend: &mut dyn Backend) {
     for slot in 1..=3 {
-        backend.log().append(&[accept(1, slot, 1, 0, text("sid"))]).expect("room");
-        backend.log().sync().expect("sound");
+        backend.log().append_synced(&[accept(1, slot, 1, 0, text("sid"))]);
     }
     backend.flip(1, 2);
     assert_eq!(backend.log().read(ShardId(1), Slot(1), 3).expect("slot 1 is sound"), [text("sid")]);
@@ -251,8 +236,7 @@ fn slots_that_a_log_held_before_a_checkpoint_from_elsewhere_are_not_passed_on() 
         let mut file = FileLog::create(scratch.path(), identity(), SMALL).expect("room");
         let mut memory = MemoryLog::new();
         for log in [&mut file as &mut dyn Log, &mut memory] {
-            log.append(&slots).expect("room");
-            log.sync().expect("sound");
+            log.append_synced(&slots);
         }
         drop(file);
         let (_, found) = FileLog::open(scratch.path(), identity(), SMALL, &known).expect("sound");

@@ -1,7 +1,7 @@
 //! A crash at every step that changes the disk: nothing acknowledged is lost, and the log opens and goes on.
 
 use super::*;
-use crate::Reserve;
+use crate::scratch::reserve_in;
 use std::sync::Mutex;
 
 /// What had been acknowledged at a certain moment.
@@ -25,11 +25,9 @@ struct Moment {
 /// Appends, releases and compacts, and restarts while segments are being removed. Returns what the directory held
 /// before each step or, without power, what was left of it.
 fn moments(without_power: bool) -> Vec<Moment> {
-    let (dir, disk) = (Scratch::new(), TestDisk::default());
-    let log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, disk, log) = new_log_on_test_disk();
     let kept = Scratch::new();
-    let reserve = Reserve::found(&kept.path().join("RESERVE"));
-    reserve.resize(4096);
+    let (reserve, _) = reserve_in(&kept);
     let mut log = log.with_reserve(reserve.clone());
     let (now, taken) = (Arc::new(Mutex::new(Acknowledged::default())), Arc::new(Mutex::new(Vec::new())));
     let (hook_now, hook_taken, path) = (Arc::clone(&now), Arc::clone(&taken), dir.path().to_owned());
@@ -41,15 +39,13 @@ fn moments(without_power: bool) -> Vec<Moment> {
         hook_taken.lock().expect("one thread").extend(moments);
     });
     let change = |change: &dyn Fn(&mut Acknowledged)| change(&mut now.lock().expect("one thread"));
-    log.append(&[promise(2, 11), accept(3, 1, 7, 0, text("a laggard's slot"))]).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&[promise(2, 11), accept(3, 1, 7, 0, text("a laggard's slot"))]);
     change(&|now| (now.promised, now.laggard) = ([11, 7], true));
     let (mut slot, mut dropped) = (0, 0);
     for turn in 0..45 {
         let records: Vec<_> =
             (1..=8).map(|more| accept(1, slot + more, 1, slot + more - 1, text(&"x".repeat(40)))).collect();
-        log.append(&records).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&records);
         slot += 8;
         change(&|now| now.through = slot);
         if turn == 14 || turn == 22 {
@@ -90,8 +86,7 @@ fn survives(Moment { dir, acknowledged }: &Moment, step: usize) {
         for slot in acknowledged.released + 1..=acknowledged.through {
             assert!(found[&ShardId(1)].entries.contains_key(&Slot(slot)), "step {step}: slot {slot}");
         }
-        log.append(&[promise(5, round + 1)]).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&[promise(5, round + 1)]);
         drop(log);
         let (_, found) = open(dir.path(), &checkpoint).expect("sound");
         assert_eq!(found[&ShardId(5)].promised, ballot(round + 1), "step {step}: the log goes on");
@@ -119,8 +114,7 @@ fn without_power_before_every_step_of_writing_rolling_and_compacting_nothing_ack
 /// Lets sync number `failing` fail, restarts the node, which relies on what it reads, and then cuts the power. Returns
 /// whether that sync was the last of its segment.
 fn restarted_after_a_failed_sync_and_then_without_power(failing: u32) -> bool {
-    let (dir, disk) = (Scratch::new(), TestDisk::default());
-    let mut log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, disk, mut log) = new_log_on_test_disk();
     disk.fail_sync_after(failing);
     let mut write =
         |slot| log.append(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(40)))]).and_then(|()| log.sync()).is_ok();
@@ -134,8 +128,7 @@ fn restarted_after_a_failed_sync_and_then_without_power(failing: u32) -> bool {
     assert!(relied_on.len() >= acknowledged, "all that was acknowledged, if no more");
     // The log goes on, also in a segment that was made before.
     for slot in (relied_on.len() as u64 + 1..).take(30) {
-        log.append(&[accept(1, slot, 1, slot - 1, text("more"))]).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&[accept(1, slot, 1, slot - 1, text("more"))]);
         relied_on.insert(Slot(slot), (ballot(1), text("more")));
     }
     drop(log);
@@ -175,14 +168,12 @@ fn a_removal_of_segments_that_a_crash_interrupted_is_finished_at_the_next_start(
 
 #[test]
 fn compaction_stops_at_a_segment_that_holds_much_and_names_who_pins_it() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (_dir, mut log) = new_log();
     let mut slot = 0;
     while log.stats().segments < 4 {
         slot += 1;
         let turn = [accept(1, slot, 1, slot - 1, text(&"x".repeat(90))), accept(2, slot, 1, slot - 1, text("y"))];
-        log.append(&turn).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&turn);
     }
     assert_eq!(log.compact(0).expect("room"), Compaction::default());
     let laggards = log.laggards();
@@ -197,11 +188,8 @@ fn compaction_stops_at_a_segment_that_holds_much_and_names_who_pins_it() {
 
 #[test]
 fn on_a_full_disk_the_reserve_is_released_for_a_segment_before_anything_is_refused() {
-    let (dir, kept) = (Scratch::new(), Scratch::new());
-    let (disk, file) = (TestDisk::default(), kept.path().join("RESERVE"));
-    let reserve = Reserve::found(&file);
-    reserve.resize(4096);
-    let log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
+    let ((_dir, disk, log), kept) = (new_log_on_test_disk(), Scratch::new());
+    let (reserve, file) = reserve_in(&kept);
     let mut log = log.with_reserve(reserve.clone());
     disk.set_full_beside(&file);
     let mut slot = 0;
@@ -222,51 +210,31 @@ fn on_a_full_disk_the_reserve_is_released_for_a_segment_before_anything_is_refus
     assert!(refused.is_full() && log.stats().segments == 2, "{refused}");
 }
 
-#[test]
-fn segments_within_the_budget_are_not_dropped_though_nobody_needs_them() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+/// Appends slots of shard 1 until the log has `segments` segments, and releases them all.
+fn fill_and_release(log: &mut FileLog, segments: u64) {
     let mut slot = 0;
-    while log.stats().segments < 5 {
+    while log.stats().segments < segments {
         slot += 1;
-        log.append(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(50)))]).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(50)))]);
     }
     log.release(ShardId(1), Slot(slot));
+}
+
+#[test]
+fn segments_within_the_budget_are_not_dropped_though_nobody_needs_them() {
+    let (_dir, mut log) = new_log();
+    fill_and_release(&mut log, 5);
     let all = log.stats().bytes;
     let mut dropped = |keep| log.compact(keep).expect("room").dropped_segments;
     assert_eq!([dropped(all), dropped(all - 1), dropped(all / 5 * 3), dropped(0)], [0, 1, 1, 2]);
 }
 
-/// A log on a disk with a reserve, which stays as long as `kept`.
-struct Reserved {
-    dir: Scratch,
-    kept: Scratch,
-    disk: TestDisk,
-    reserve: Reserve,
-    log: FileLog,
-}
-
-impl Reserved {
-    fn new() -> Self {
-        let (dir, kept, disk) = (Scratch::new(), Scratch::new(), TestDisk::default());
-        let reserve = Reserve::found(&kept.path().join("RESERVE"));
-        reserve.resize(4096);
-        let log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
-        Self { log: log.with_reserve(reserve.clone()), dir, kept, disk, reserve }
-    }
-}
-
 #[test]
 fn retired_segments_are_removed_when_the_disk_is_full() {
-    let Reserved { dir, kept: _kept, disk: _, reserve, mut log } = Reserved::new();
-    let mut slot = 0;
-    while log.stats().segments < 4 {
-        slot += 1;
-        log.append(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(50)))]).expect("room");
-        log.sync().expect("sound");
-    }
-    log.release(ShardId(1), Slot(slot));
+    let ((dir, _, log), kept) = (new_log_on_test_disk(), Scratch::new());
+    let (reserve, _) = reserve_in(&kept);
+    let mut log = log.with_reserve(reserve.clone());
+    fill_and_release(&mut log, 4);
     let files = || dir.path().read_dir().expect("there").count();
     assert_eq!((log.compact(0).expect("room").dropped_segments, files()), (3, 4), "three wait for their turn");
     let size = |log: &FileLog| (log.stats().bytes, log.stats().spare_bytes);
@@ -308,14 +276,15 @@ fn a_log_on_a_full_disk_gives_space_back_by_compaction_and_goes_on() {
 
 #[test]
 fn on_a_full_disk_compaction_copies_no_more_than_there_is_room_for() {
-    let Reserved { dir: _dir, kept: _kept, disk, reserve, mut log } = Reserved::new();
+    let ((_dir, disk, log), kept) = (new_log_on_test_disk(), Scratch::new());
+    let (reserve, _) = reserve_in(&kept);
+    let mut log = log.with_reserve(reserve.clone());
     let mut slot = 0;
     while log.stats().segments < 4 || end(&log) < 2900 {
         slot += 1;
         let turn =
             [accept(1, slot, 1, slot - 1, text(&"x".repeat(90))), accept(2, slot, 1, slot - 1, text("yyyyyyyy"))];
-        log.append(&turn).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&turn);
     }
     log.release(ShardId(1), Slot(slot));
     assert!(reserve.release_space());
@@ -327,18 +296,15 @@ fn on_a_full_disk_compaction_copies_no_more_than_there_is_room_for() {
 
 #[test]
 fn a_write_that_only_larger_segments_hold_is_whole_though_a_small_one_was_made_ahead() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
-    log.append(&[accept(1, 1, 1, 0, text(&"x".repeat(2_500)))]).expect("room");
-    log.sync().expect("sound");
+    let (dir, mut log) = new_log();
+    log.append_synced(&[accept(1, 1, 1, 0, text(&"x".repeat(2_500)))]);
     drop(log);
     assert_eq!(dir.path().read_dir().expect("there").count(), 2, "one is made ahead");
     let larger = LogOptions { segment_bytes: 64 << 10, ..SMALL };
     let reopened = FileLog::open(dir.path(), identity(), larger, &Applied::new().into());
     let (mut log, _) = reopened.expect("sound");
     let long = text(&"y".repeat(20_000));
-    log.append(&[accept(1, 2, 1, 1, long.clone())]).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&[accept(1, 2, 1, 1, long.clone())]);
     drop(log);
     let (_, found) = open(dir.path(), &Applied::new()).expect("sound");
     assert_eq!(found[&ShardId(1)].entries[&Slot(2)], (ballot(1), long));

@@ -1,18 +1,17 @@
 //! Torn tails are truncated and damage is reported. These tests flip and cut the files themselves.
 
 use super::*;
+use crate::scratch::flip;
 use std::fs;
 use std::path::PathBuf;
 
 /// Creates a directory with one segment that holds these turns, each synced. Also returns where each turn's frame
 /// begins, and where the last one ends.
 fn log_of(turns: &[&[LogRecord]]) -> (Scratch, PathBuf, Vec<usize>) {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, mut log) = new_log();
     let mut begins = vec![end(&log)];
     for turn in turns {
-        log.append(turn).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(turn);
         begins.push(end(&log));
     }
     let path = log.segments().active().path.clone();
@@ -50,8 +49,7 @@ fn a_tail_torn_at_every_byte_of_the_last_frame_is_cut_and_the_log_goes_on() {
             let intact = torn[..content] == whole[..content];
             let slots = if intact { vec![Slot(1), Slot(2), Slot(3), Slot(4)] } else { vec![Slot(1), Slot(2)] };
             assert!(found[&ShardId(1)].entries.keys().eq(slots.iter()), "cut at {cut} with {rest:#x}: {found:?}");
-            log.append(&[accept(1, 3, 9, 2, text("a new leader's"))]).expect("room");
-            log.sync().expect("sound");
+            log.append_synced(&[accept(1, 3, 9, 2, text("a new leader's"))]);
             drop(log);
             let (_, found) = open(copy.path(), &applied(&[])).expect("sound");
             assert_eq!(found[&ShardId(1)].entries[&Slot(3)], (ballot(9), text("a new leader's")));
@@ -62,10 +60,8 @@ fn a_tail_torn_at_every_byte_of_the_last_frame_is_cut_and_the_log_goes_on() {
 
 #[test]
 fn whole_frames_behind_a_torn_one_of_the_same_sync_are_cut_with_it_and_stay_dead() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
-    log.append(&[accept(1, 1, 1, 0, text("synced"))]).expect("room");
-    log.sync().expect("sound");
+    let (dir, mut log) = new_log();
+    log.append_synced(&[accept(1, 1, 1, 0, text("synced"))]);
     let torn = end(&log);
     for slot in 2..=4 {
         log.append(&[accept(1, slot, 1, 0, text("one sync, three frames"))]).expect("room");
@@ -73,9 +69,7 @@ fn whole_frames_behind_a_torn_one_of_the_same_sync_are_cut_with_it_and_stay_dead
     log.sync().expect("sound");
     let path = log.segments().active().path.clone();
     drop(log);
-    let mut bytes = fs::read(&path).expect("readable");
-    bytes[torn + 40] ^= 1;
-    fs::write(&path, &bytes).expect("writable");
+    flip(&path, torn + 40, 1);
     for _ in 0..3 {
         let (_, found) = open(dir.path(), &applied(&[])).expect("a torn tail is normal");
         assert!(found[&ShardId(1)].entries.keys().eq([&Slot(1)]));
@@ -84,20 +78,15 @@ fn whole_frames_behind_a_torn_one_of_the_same_sync_are_cut_with_it_and_stay_dead
 
 #[test]
 fn a_whole_frame_behind_a_torn_one_does_not_follow_what_is_written_in_its_place() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, mut log) = new_log();
     let (torn, path) = (end(&log), log.segments().active().path.clone());
     log.append(&[accept(1, 1, 1, 0, text(&"t".repeat(100)))]).expect("room");
-    log.append(&[accept(1, 2, 1, 0, text("stale"))]).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&[accept(1, 2, 1, 0, text("stale"))]);
     drop(log);
-    let mut bytes = fs::read(&path).expect("readable");
-    bytes[torn + 40] ^= 1;
-    fs::write(&path, &bytes).expect("writable");
+    flip(&path, torn + 40, 1);
     let (mut log, _) = open(dir.path(), &applied(&[])).expect("a torn tail is normal");
     // Together with the empty frame written on opening, this one ends exactly where the stale one begins.
-    log.append(&[accept(1, 1, 1, 0, text(&"n".repeat(100 - frame::size(0))))]).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&[accept(1, 1, 1, 0, text(&"n".repeat(100 - frame::size(0))))]);
     drop(log);
     let (_, found) = open(dir.path(), &applied(&[])).expect("sound");
     assert!(found[&ShardId(1)].entries.keys().eq([&Slot(1)]), "{found:?}");
@@ -105,14 +94,12 @@ fn a_whole_frame_behind_a_torn_one_does_not_follow_what_is_written_in_its_place(
 
 #[test]
 fn a_recycled_segment_shows_no_old_frames_wherever_it_is_torn() {
-    let (dir, disk) = (Scratch::new(), TestDisk::default());
-    let mut log = FileLog::create_on(Arc::new(disk.clone()), dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, disk, mut log) = new_log_on_test_disk();
     let mut slot = 0;
     let mut until = |log: &mut FileLog, segment| {
         while log.segments().active().number < segment {
             slot += 1;
-            log.append(&[accept(9, slot, 1, slot - 1, text(&"former".repeat(10)))]).expect("room");
-            log.sync().expect("sound");
+            log.append_synced(&[accept(9, slot, 1, slot - 1, text(&"former".repeat(10)))]);
         }
         slot
     };
@@ -125,8 +112,7 @@ fn a_recycled_segment_shows_no_old_frames_wherever_it_is_torn() {
     let before = fs::read(&path).expect("readable");
     let begin = end(&log);
     log.append(&[accept(1, 1, 2, 0, text("sid claims 3,4"))]).expect("room");
-    log.append(&[accept(1, 2, 2, 1, text("scrat claims 3,5"))]).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&[accept(1, 2, 2, 1, text("scrat claims 3,5"))]);
     let (end, after) = (end(&log), fs::read(&path).expect("readable"));
     drop(log);
     let known = applied(&[(9, released)]);
@@ -143,8 +129,7 @@ fn a_recycled_segment_shows_no_old_frames_wherever_it_is_torn() {
             let slots = found.get(&ShardId(1)).map_or(0, |found| found.entries.len());
             let whole = [end_of_records(&after, begin), end_of_records(&after, second)];
             assert_eq!(slots, whole.iter().filter(|end| cut >= **end).count(), "cut at {cut}, start {start}");
-            log.append(&[promise(5, start + 1)]).expect("room");
-            log.sync().expect("sound");
+            log.append_synced(&[promise(5, start + 1)]);
         }
     }
 }
@@ -191,21 +176,15 @@ fn a_file_that_was_cut_short_is_damage_unless_it_has_lost_no_frame() {
 fn after_a_restart_a_flip_in_what_was_the_last_frame_is_damage() {
     let (dir, path, begins) = three_turns();
     drop(open(dir.path(), &applied(&[])).expect("sound"));
-    let mut bytes = fs::read(&path).expect("readable");
-    bytes[begins[2] + 50] ^= 4;
-    fs::write(&path, &bytes).expect("writable");
-    assert!(
-        matches!(open(dir.path(), &applied(&[])), Err(LogError::Damaged { offset, .. }) if offset == begins[2] as u64)
-    );
+    flip(&path, begins[2] + 50, 4);
+    let opened = open(dir.path(), &applied(&[]));
+    assert!(matches!(opened, Err(LogError::Damaged { offset, .. }) if offset == begins[2] as u64));
 }
 
-/// A log of several segments.
 fn several() -> (Scratch, u32) {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, mut log) = new_log();
     for slot in 1..=100 {
-        log.append(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(100)))]).expect("room");
-        log.sync().expect("sound");
+        log.append_synced(&[accept(1, slot, 1, slot - 1, text(&"x".repeat(100)))]);
     }
     let last = log.segments().active().number;
     assert!(last > 3);
@@ -255,8 +234,7 @@ fn an_unused_segment_that_does_not_follow_the_last_one_is_refused() {
     segment::create(&segment::RealDisk, dir, 2, 4096, identity()).expect("room");
     let (mut log, _) = open(dir, &applied(&[])).expect("segment 2 was made ahead");
     let turn: Vec<_> = (5..100).map(|slot| accept(1, slot, 2, 0, text(&"x".repeat(90)))).collect();
-    log.append(&turn).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&turn);
     drop(log);
     let (_, found) = open(dir, &applied(&[])).expect("sound");
     assert_eq!(found[&ShardId(1)].entries.len(), 99);
@@ -270,8 +248,7 @@ fn an_emptied_log_directory_is_refused() {
 
 #[test]
 fn the_log_of_another_incarnation_node_or_cluster_is_refused_and_both_are_named() {
-    let dir = Scratch::new();
-    drop(FileLog::create(dir.path(), identity(), SMALL).expect("a new log"));
+    let dir = new_log().0;
     let mine = identity();
     let others = [
         crate::Identity { incarnation: crate::Incarnation(43), ..mine },
@@ -287,8 +264,7 @@ fn the_log_of_another_incarnation_node_or_cluster_is_refused_and_both_are_named(
 
 #[test]
 fn another_format_version_is_told_from_damage() {
-    let dir = Scratch::new();
-    drop(FileLog::create(dir.path(), identity(), SMALL).expect("a new log"));
+    let dir = new_log().0;
     let path = segment::path_of(dir.path(), 1);
     let mut bytes = fs::read(&path).expect("readable");
     bytes[8] = 2;
@@ -298,13 +274,11 @@ fn another_format_version_is_told_from_damage() {
 
 #[test]
 fn a_record_too_large_for_a_segment_is_refused_and_a_large_turn_is_split() {
-    let dir = Scratch::new();
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, mut log) = new_log();
     let huge = [promise(1, 5), accept(1, 1, 1, 0, text(&"x".repeat(4096)))];
     assert!(matches!(log.append(&huge), Err(LogError::TooLarge { bytes: 4097.., .. })));
     let turn: Vec<_> = (1..=30).map(|slot| accept(1, slot, 1, 0, text(&"y".repeat(1000)))).collect();
-    log.append(&turn).expect("room");
-    log.sync().expect("sound");
+    log.append_synced(&turn);
     drop(log);
     let (log, found) = open(dir.path(), &applied(&[])).expect("sound");
     assert!(found[&ShardId(1)].entries.keys().copied().eq((1..=30).map(Slot)));

@@ -14,12 +14,10 @@ fn open_files(dir: &Path) -> usize {
 #[test]
 fn a_long_log_keeps_at_most_three_segments_open_while_it_is_written_recovered_and_read() {
     const SLOTS: u64 = 40;
-    let dir = Scratch::new();
     let value = |slot: u64| text(&format!("{slot:3000}"));
-    let mut log = FileLog::create(dir.path(), identity(), SMALL).expect("a new log");
+    let (dir, mut log) = new_log();
     for slot in 1..=SLOTS {
-        log.append(&[learn(1, slot, value(slot))]).expect("room");
-        log.sync().expect("room");
+        log.append_synced(&[learn(1, slot, value(slot))]);
     }
     assert_eq!(log.stats().segments, SLOTS);
     assert!(open_files(dir.path()) <= 3, "{} after writing", open_files(dir.path()));

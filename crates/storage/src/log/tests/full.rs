@@ -1,8 +1,8 @@
 //! Full disks that need new space even to overwrite, as btrfs and ZFS do.
 
 use super::*;
-use crate::scratch::Random;
-use crate::{DataError, Reserve};
+use crate::DataError;
+use crate::scratch::{Random, reserve_in};
 
 /// A log on such a disk.
 struct Copying {
@@ -42,9 +42,7 @@ fn slot(slot: u64, len: usize) -> LogRecord {
 #[test]
 fn the_reserve_is_released_for_a_write_into_a_segment() {
     let (Copying { dir: _dir, disk, log }, kept) = (Copying::new(), Scratch::new());
-    let file = kept.path().join("RESERVE");
-    let reserve = Reserve::found(&file);
-    reserve.resize(4096);
+    let (reserve, file) = reserve_in(&kept);
     let mut log = log.with_reserve(reserve.clone());
     disk.set_full_beside(&file);
     log.append(&[slot(1, 50)]).expect("room");
@@ -58,8 +56,7 @@ fn the_reserve_is_released_for_a_write_into_a_segment() {
 #[test]
 fn what_finds_no_space_waits_however_often_it_is_tried_and_is_whole_in_the_end() {
     let mut copying = Copying::new();
-    copying.log.append(&[slot(1, 50)]).expect("room");
-    copying.log.sync().expect("room");
+    copying.log.append_synced(&[slot(1, 50)]);
     copying.disk.set_full(true);
     copying.log.append(&[slot(2, 50)]).expect("room");
     let begun = end(&copying.log);

@@ -1,10 +1,9 @@
 //! Fault injection for `FilePages`: flipped bits, full disks, failed syncs.
 
 use super::{Backend, CACHE, OnDisk, bytes, cut, needed};
-use crate::Reserve;
 use crate::pages::tables::PAGES;
 use crate::pages::{FilePages, Pages, PagesError};
-use crate::scratch::{Scratch, identity};
+use crate::scratch::{Scratch, identity, reserve_in};
 use paxos::Slot;
 use placement::ShardId;
 use redb::{BackendError, Database, ReadableTable, StorageBackend, backends::FileBackend};
@@ -13,6 +12,14 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::{fs, io};
+
+/// A cleanly closed store whose only checkpoint has these pages, and its file.
+fn closed_with(pages: &[(&str, Option<&str>)]) -> (Scratch, PathBuf) {
+    let mut backend = OnDisk::new();
+    backend.store(&[cut(1, 1, "head", pages)]);
+    let path = backend.dir.path().join("pages.redb");
+    (backend.dir, path)
+}
 
 /// Makes a new file at `path`: a store that was found damaged stays locked as long as the process lives.
 fn replace(path: &Path, bytes: &[u8]) {
@@ -27,11 +34,8 @@ fn is_used(byte: u8) -> bool {
 
 #[test]
 fn flipped_bits_in_the_page_file_are_damage_or_harmless_but_never_another_value() {
-    let mut backend = OnDisk::new();
     let value = "mammoth ".repeat(200);
-    backend.pages().commit(&[cut(1, 1, "head", &[("p1", Some(&value)), ("c1", Some(&value))])]).expect("room");
-    backend.pages = None;
-    let path = backend.dir.path().join("pages.redb");
+    let (_dir, path) = closed_with(&[("p1", Some(&value)), ("c1", Some(&value))]);
     let whole = fs::read(&path).expect("readable");
     let held: Vec<usize> = (0..whole.len()).filter(|at| is_used(whole[*at])).collect();
     let (mut told, mut tried) = (0, 0);
@@ -63,14 +67,10 @@ fn flipped_bits_in_the_page_file_are_damage_or_harmless_but_never_another_value(
 
 #[test]
 fn no_flipped_bit_where_redb_looks_up_a_page_makes_the_page_vanish() {
-    let mut backend = OnDisk::new();
     let keys: Vec<String> = (0..400).map(|chunk| format!("c{chunk:03}")).collect();
     let value = "mammoth ".repeat(10);
     let pages: Vec<_> = keys.iter().map(|key| (key.as_str(), Some(value.as_str()))).collect();
-    backend.pages().commit(&[cut(1, 1, "head", &pages)]).expect("room");
-    // A clean stop.
-    backend.pages = None;
-    let path = backend.dir.path().join("pages.redb");
+    let (_dir, path) = closed_with(&pages);
     let whole = fs::read(&path).expect("readable");
     // redb's pages of 4 KiB begin with their kind; those that refer to others have a 2.
     let referring = (0..whole.len()).step_by(4096).filter(|begin| whole[*begin] == 2);
@@ -99,10 +99,7 @@ fn no_flipped_bit_where_redb_looks_up_a_page_makes_the_page_vanish() {
 
 #[test]
 fn a_page_that_was_stored_wrong_is_told_by_its_own_checksum() {
-    let mut backend = OnDisk::new();
-    backend.pages().commit(&[cut(1, 1, "head", &[("p1", Some("early")), ("c1", Some("late"))])]).expect("room");
-    backend.pages = None;
-    let path = backend.dir.path().join("pages.redb");
+    let (_dir, path) = closed_with(&[("p1", Some("early")), ("c1", Some("late"))]);
     for page in [&b"p1"[..], b"c1"] {
         // This damage is invisible to redb, whose own checksums are right.
         let database = Database::open(&path).expect("sound");
@@ -225,14 +222,6 @@ fn open_on_faulty_disk(dir: &Scratch, faults: &Faults) -> Result<FilePages, Page
         Ok(Database::builder().create_with_backend(backend)?)
     };
     FilePages::open_with(&path, identity(), Box::new(opener))
-}
-
-/// A reserve, and its file.
-pub(super) fn reserve_in(kept: &Scratch) -> (Reserve, PathBuf) {
-    let file = kept.path().join("RESERVE");
-    let reserve = Reserve::found(&file);
-    reserve.resize(4096);
-    (reserve, file)
 }
 
 #[test]

@@ -1,12 +1,12 @@
 //! A write that failed on a full disk may be durable. Its retry has the result and the effect of a write that succeeded at once.
 
-use super::damage::{Faults, on_faulty_disk, reserve_in};
+use super::damage::{Faults, on_faulty_disk};
 use super::*;
+use crate::scratch::reserve_in;
 
 /// Makes a call on the store, as often as it takes.
 type Retry<'a> = &'a mut dyn FnMut(&dyn Fn(&mut dyn Pages) -> Result<bool, PagesError>) -> bool;
 
-/// Everything that the store holds.
 fn contents(pages: &dyn Pages) -> String {
     let shards = pages.shards().expect("sound").into_iter();
     let loaded: Vec<_> = shards.map(|(shard, _)| (shard, pages.load(shard, |_, _| None).expect("sound"))).collect();
