@@ -5,7 +5,6 @@ use std::fmt;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr, UdpSocket};
 use std::str::FromStr;
 
-/// The length limit for host names.
 const MAX_HOST_NAME: usize = 253;
 
 /// An address such as `10.0.0.1:4400`, `[fd00::1]:4400` or `n1.farm.example:4400`. A name is looked up each time it is

@@ -137,7 +137,6 @@ impl Link {
     }
 }
 
-/// The result of a write.
 enum Written {
     All,
     /// The connection is lost, or the other side wants nothing more to be sent.

@@ -20,6 +20,7 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, Serve
 use rustls::server::ParsedCertificate;
 use std::fmt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use x509_parser::extensions::GeneralName;
 use x509_parser::prelude::{FromDer, X509Certificate};
 
@@ -154,7 +155,7 @@ impl ClusterCa {
             cert_pem: cert.pem(),
             cert: cert.der().clone(),
             key_pem: key.serialize_pem(),
-            key: PrivateKeyDer::Pkcs8(key_der),
+            key: Arc::new(PrivateKeyDer::Pkcs8(key_der)),
         })
     }
 
@@ -171,13 +172,14 @@ impl fmt::Debug for ClusterCa {
 }
 
 /// One node's certificate and key, and the authority's certificate.
+#[derive(Clone)]
 pub struct NodeIdentity {
     node: NodeId,
     authority: ClusterCert,
     cert_pem: String,
     cert: CertificateDer<'static>,
     key_pem: String,
-    key: PrivateKeyDer<'static>,
+    key: Arc<PrivateKeyDer<'static>>,
 }
 
 impl NodeIdentity {
@@ -194,7 +196,7 @@ impl NodeIdentity {
         if !cert.windows(public.len()).any(|window| window == public) {
             return Err(IdentityError::KeyMismatch { path });
         }
-        Ok(Self { node, authority, cert_pem, cert, key_pem, key })
+        Ok(Self { node, authority, cert_pem, cert, key_pem, key: Arc::new(key) })
     }
 
     /// Writes `ca.crt`, `node.crt` and `node.key` (mode 0600) to a directory.
@@ -237,19 +239,6 @@ impl NodeIdentity {
         let key = ring::hmac::Key::new(ring::hmac::HMAC_SHA256, self.key.secret_der());
         let tag = ring::hmac::sign(&key, purpose.as_bytes());
         tag.as_ref().try_into().expect("SHA-256 gives 32 bytes")
-    }
-}
-
-impl Clone for NodeIdentity {
-    fn clone(&self) -> Self {
-        Self {
-            node: self.node,
-            authority: self.authority.clone(),
-            cert_pem: self.cert_pem.clone(),
-            cert: self.cert.clone(),
-            key_pem: self.key_pem.clone(),
-            key: self.key.clone_key(),
-        }
     }
 }
 

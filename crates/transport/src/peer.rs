@@ -106,7 +106,6 @@ impl Peer {
         }
     }
 
-    /// Where to look for the peer.
     fn addresses(&self) -> Vec<Address> {
         let state = self.state();
         state.moved_to().map(Address::Number).into_iter().chain(state.addr.clone()).collect()

@@ -22,7 +22,6 @@ use std::time::Duration;
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio::time::{Instant, Sleep, interval, sleep_until};
 
-/// How often the file is read again.
 const RELOAD_INTERVAL: Duration = Duration::from_millis(200);
 /// Shorter delays are skipped, because timers are not that precise.
 const TIMER_RESOLUTION: Duration = Duration::from_micros(500);
@@ -166,7 +165,6 @@ impl Paths {
     }
 }
 
-/// A random number from 0 to 1.
 fn random_fraction() -> f64 {
     f64::from(getrandom::u32().unwrap_or_default()) / f64::from(u32::MAX)
 }

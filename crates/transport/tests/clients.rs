@@ -5,19 +5,43 @@
 mod support;
 
 use bytes::Bytes;
+use std::net::SocketAddr;
 use std::time::Duration;
 use support::{LONG, N1, N2, authority, bind, config, next, until, unused};
 use tokio::time::timeout;
 use transport::{
-    ClientEndpoint, ClientSendError, ClientTuning, CloseCode, ConnId, ConnectError, Event, SendClientError, SendError,
-    Transport, Tuning,
+    ClientConnection, ClientEndpoint, ClientSendError, ClientTuning, CloseCode, ConnId, ConnectError, Event,
+    EventReceiver, SendClientError, SendError, Transport, TransportConfig, Tuning,
 };
+
+/// n1 with settings changed by `adjust`, and an endpoint for its clients.
+fn serving(adjust: impl FnOnce(&mut TransportConfig)) -> (Transport, EventReceiver, SocketAddr, ClientEndpoint) {
+    let ca = authority();
+    let mut settings = config(&ca, N1, &[]);
+    adjust(&mut settings);
+    let (node, events, addr) = bind(settings);
+    (node, events, addr, ClientEndpoint::new(ca.cert()).unwrap())
+}
+
+/// Connects to n1, whose next event must announce the client.
+async fn connect(from: &ClientEndpoint, to: SocketAddr, events: &mut EventReceiver) -> (ClientConnection, ConnId) {
+    let client = from.connect(to, N1).await.unwrap();
+    let Event::ClientUp { conn, .. } = next(events).await else { panic!("no client") };
+    (client, conn)
+}
+
+/// Reads until the connection ends, and returns the close code.
+async fn drain(client: &mut ClientConnection) -> Option<CloseCode> {
+    loop {
+        if let Err(closed) = client.recv().await {
+            return closed.code;
+        }
+    }
+}
 
 #[tokio::test]
 async fn a_client_and_a_node_exchange_frames_and_close_reasons() {
-    let ca = authority();
-    let (node, mut events, addr) = bind(config(&ca, N1, &[]));
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
+    let (node, mut events, addr, endpoint) = serving(|_| {});
     let mut client = endpoint.connect(addr, N1).await.unwrap();
     let Event::ClientUp { conn, remote } = next(&mut events).await else { panic!("no client") };
     assert!(remote.ip().is_loopback());
@@ -80,9 +104,7 @@ async fn a_client_is_never_taken_for_a_peer() {
 
 #[tokio::test]
 async fn a_client_does_not_take_another_node_or_another_cluster_for_its_own() {
-    let ca = authority();
-    let (_node, _events, addr) = bind(config(&ca, N1, &[]));
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
+    let (_node, _events, addr, endpoint) = serving(|_| {});
     let error = endpoint.connect(addr, N2).await.unwrap_err();
     assert!(matches!(error, ConnectError::NotTheNode { node: N2, .. }), "{error}");
     let stranger = ClientEndpoint::new(authority().cert()).unwrap();
@@ -102,11 +124,7 @@ async fn connecting_to_an_unused_address_times_out_and_the_error_names_it() {
 
 #[tokio::test]
 async fn a_frame_over_the_limit_ends_its_connection_with_a_reason_and_no_other() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    settings.limits.client_request = 1_000;
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
+    let (node, mut events, addr, endpoint) = serving(|settings| settings.limits.client_request = 1_000);
     let good = endpoint.connect(addr, N1).await.unwrap();
     assert!(matches!(next(&mut events).await, Event::ClientUp { conn: ConnId(1), .. }));
     let mut bad = endpoint.connect(addr, N1).await.unwrap();
@@ -125,19 +143,14 @@ async fn a_frame_over_the_limit_ends_its_connection_with_a_reason_and_no_other()
 
 #[tokio::test]
 async fn the_first_frame_of_a_client_must_be_small() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    (settings.limits.client_greeting, settings.limits.client_request) = (100, 1_000);
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let mut stranger = endpoint.connect(addr, N1).await.unwrap();
-    assert!(matches!(next(&mut events).await, Event::ClientUp { .. }));
+    let (node, mut events, addr, endpoint) =
+        serving(|settings| (settings.limits.client_greeting, settings.limits.client_request) = (100, 1_000));
+    let (mut stranger, _) = connect(&endpoint, addr, &mut events).await;
     stranger.send(Bytes::from(vec![1; 101])).unwrap();
     assert_eq!(stranger.recv().await.unwrap_err().code, Some(CloseCode::BadFrame));
     assert!(matches!(next(&mut events).await, Event::ClientDown { .. }));
     assert_eq!(node.stats().bad_frames, 1);
-    let client = endpoint.connect(addr, N1).await.unwrap();
-    assert!(matches!(next(&mut events).await, Event::ClientUp { .. }));
+    let (client, _) = connect(&endpoint, addr, &mut events).await;
     for len in [100, 1_000] {
         client.send(Bytes::from(vec![1; len])).unwrap();
         assert!(matches!(next(&mut events).await, Event::ClientFrame { frame, .. } if frame.len() == len));
@@ -146,16 +159,12 @@ async fn the_first_frame_of_a_client_must_be_small() {
 
 #[tokio::test]
 async fn a_client_that_never_reads_is_disconnected_and_the_others_go_on() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    settings.limits.client_frame = 64 << 10;
-    settings.limits.client_queue = 256 << 10;
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let mut slow = endpoint.connect(addr, N1).await.unwrap();
-    let Event::ClientUp { conn: at_slow, .. } = next(&mut events).await else { panic!("no client") };
-    let mut good = endpoint.connect(addr, N1).await.unwrap();
-    let Event::ClientUp { conn: at_good, .. } = next(&mut events).await else { panic!("no client") };
+    let (node, mut events, addr, endpoint) = serving(|settings| {
+        settings.limits.client_frame = 64 << 10;
+        settings.limits.client_queue = 256 << 10;
+    });
+    let (mut slow, at_slow) = connect(&endpoint, addr, &mut events).await;
+    let (mut good, at_good) = connect(&endpoint, addr, &mut events).await;
     let frame = Bytes::from(vec![9; 32 << 10]);
     let mut sent = 0_usize;
     // Sends until the network's windows and then the queue are full.
@@ -178,11 +187,7 @@ async fn a_client_that_never_reads_is_disconnected_and_the_others_go_on() {
     assert_eq!(node.stats().clients_too_slow, 1);
     node.send_client(at_good, Bytes::from_static(b"tock")).unwrap();
     assert_eq!(good.recv().await.unwrap(), Bytes::from_static(b"tock"));
-    let mut last = slow.recv().await;
-    while last.is_ok() {
-        last = slow.recv().await;
-    }
-    assert_eq!(last.unwrap_err().code, Some(CloseCode::TooSlow));
+    assert_eq!(drain(&mut slow).await, Some(CloseCode::TooSlow));
 }
 
 /// Sends a client more than fits into the network's windows, and less than a large queue takes.
@@ -195,13 +200,8 @@ fn overfill(node: &Transport, conn: ConnId) {
 
 #[tokio::test]
 async fn a_graceful_close_ends_even_if_the_client_never_reads() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    settings.limits.client_queue = 64 << 20;
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let slow = endpoint.connect(addr, N1).await.unwrap();
-    let Event::ClientUp { conn, .. } = next(&mut events).await else { panic!("no client") };
+    let (node, mut events, addr, endpoint) = serving(|settings| settings.limits.client_queue = 64 << 20);
+    let (slow, conn) = connect(&endpoint, addr, &mut events).await;
     overfill(&node, conn);
     node.close_client(conn, "enough");
     let gone = timeout(LONG, next(&mut events)).await.expect("it is let go of");
@@ -211,28 +211,19 @@ async fn a_graceful_close_ends_even_if_the_client_never_reads() {
 
 #[tokio::test]
 async fn a_client_that_stops_reading_is_disconnected_although_little_waits_for_it() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    settings.limits.client_queue = 64 << 20;
-    settings.tuning.client_stall = Duration::from_secs(1);
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let mut slow = endpoint.connect(addr, N1).await.unwrap();
-    let Event::ClientUp { conn, .. } = next(&mut events).await else { panic!("no client") };
+    let (node, mut events, addr, endpoint) = serving(|settings| {
+        settings.limits.client_queue = 64 << 20;
+        settings.tuning.client_stall = Duration::from_secs(1);
+    });
+    let (mut slow, conn) = connect(&endpoint, addr, &mut events).await;
     overfill(&node, conn);
     assert_eq!(timeout(LONG, next(&mut events)).await.expect("it is let go of"), Event::ClientDown { conn });
-    let mut last = slow.recv().await;
-    while last.is_ok() {
-        last = slow.recv().await;
-    }
-    assert_eq!(last.unwrap_err().code, Some(CloseCode::TooSlow));
+    assert_eq!(drain(&mut slow).await, Some(CloseCode::TooSlow));
 }
 
 #[tokio::test]
 async fn a_client_that_wants_to_hear_nothing_more_is_disconnected() {
-    let ca = authority();
-    let (node, mut events, addr) = bind(config(&ca, N1, &[]));
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
+    let (node, mut events, addr, endpoint) = serving(|_| {});
     let (_sender, receiver) = endpoint.connect(addr, N1).await.unwrap().split();
     let Event::ClientUp { conn, .. } = next(&mut events).await else { panic!("no client") };
     drop(receiver);
@@ -248,13 +239,8 @@ async fn a_client_that_wants_to_hear_nothing_more_is_disconnected() {
 
 #[tokio::test]
 async fn a_client_over_the_limit_is_refused_with_a_reason() {
-    let ca = authority();
-    let mut settings = config(&ca, N1, &[]);
-    settings.limits.clients = 1;
-    let (node, mut events, addr) = bind(settings);
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let first = endpoint.connect(addr, N1).await.unwrap();
-    assert!(matches!(next(&mut events).await, Event::ClientUp { .. }));
+    let (node, mut events, addr, endpoint) = serving(|settings| settings.limits.clients = 1);
+    let (first, _) = connect(&endpoint, addr, &mut events).await;
     let error = endpoint.connect(addr, N1).await.unwrap_err();
     assert!(error.to_string().contains("1 clients already"), "{error}");
     assert_eq!(node.stats().refused, 1);
@@ -266,11 +252,8 @@ async fn a_client_over_the_limit_is_refused_with_a_reason() {
 
 #[tokio::test]
 async fn a_node_that_shuts_down_sends_what_is_queued_and_says_why_it_goes() {
-    let ca = authority();
-    let (node, mut events, addr) = bind(config(&ca, N1, &[]));
-    let endpoint = ClientEndpoint::new(ca.cert()).unwrap();
-    let mut client = endpoint.connect(addr, N1).await.unwrap();
-    let Event::ClientUp { conn, .. } = next(&mut events).await else { panic!("no client") };
+    let (node, mut events, addr, endpoint) = serving(|_| {});
+    let (mut client, conn) = connect(&endpoint, addr, &mut events).await;
     for i in 0..1_000_u32 {
         node.send_client(conn, Bytes::copy_from_slice(&i.to_le_bytes())).unwrap();
     }

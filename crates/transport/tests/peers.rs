@@ -45,12 +45,8 @@ async fn a_dialled_node_of_another_authority_is_refused_and_the_trouble_says_so(
     let impostor = ClusterCa::create(ca.cert().cluster()).unwrap();
     let (one, mut at_one, addr) = bind(config(&ca, N1, &[(N2, unused())]));
     let (two, mut at_two, _) = bind(config(&impostor, N2, &[(N1, addr)]));
-    until_trouble(
-        &two,
-        N1,
-        "not the expected node (the cryptographic handshake failed: error 51: invalid peer certificate",
-    )
-    .await;
+    let trouble = "not the expected node (the cryptographic handshake failed: error 51: invalid peer certificate";
+    until_trouble(&two, N1, trouble).await;
     until("n1 has noticed", || one.stats().handshakes_failed > 0).await;
     assert_eq!((at_one.try_recv(), at_two.try_recv()), (None, None));
 }
@@ -139,8 +135,7 @@ async fn a_lower_peer_that_restarts_is_down_then_up_again() {
     assert_eq!(next(&mut at_two).await, Event::PeerDown(N1));
     assert_eq!(two.send(N1, Bytes::new()), Err(SendError::NotConnected(N1)));
     assert_eq!(two.stats().frames_not_connected, 1);
-    let mut again = config(&ca, N1, &[(N2, unused())]);
-    again.listen = addr;
+    let again = TransportConfig { listen: addr, ..config(&ca, N1, &[(N2, unused())]) };
     let (one, mut at_one, _) = bind_soon(&again).await;
     assert_eq!(next(&mut at_two).await, up(N1));
     assert_eq!(next(&mut at_one).await, up(N2));
@@ -193,8 +188,7 @@ async fn a_peer_that_was_killed_is_noticed_when_it_is_back_without_waiting_for_t
     let (_two, mut at_two, _) = bind(second);
     assert_eq!(next(&mut at_two).await, up(N1));
     killed.send(()).unwrap();
-    let mut again = first;
-    again.listen = addr;
+    let again = TransportConfig { listen: addr, ..first };
     let (_one, mut at_one, _) = bind_soon(&again).await;
     assert_eq!(next(&mut at_two).await, Event::PeerDown(N1));
     assert_eq!(next(&mut at_two).await, up(N1));
@@ -255,8 +249,7 @@ async fn the_queue_to_a_peer_that_takes_nothing_is_bounded_and_what_was_taken_ar
 async fn a_port_in_use_is_an_error_that_names_it() {
     let ca = authority();
     let (_one, _at_one, addr) = bind(config(&ca, N1, &[]));
-    let mut second = config(&ca, N2, &[]);
-    second.listen = addr;
+    let second = TransportConfig { listen: addr, ..config(&ca, N2, &[]) };
     let error = Transport::bind(second).unwrap_err();
     assert!(matches!(error, TransportError::Bind { listen, .. } if listen == addr));
     let text = error.to_string();
@@ -315,8 +308,7 @@ async fn a_peer_that_moves_is_found_at_the_address_it_dials_from() {
     assert_eq!(next(&mut at_two).await, up(N1));
     one.shutdown("it moves", Duration::from_secs(1)).await;
     assert_eq!(next(&mut at_two).await, Event::PeerDown(N1));
-    let mut again = config(&ca, N1, &[(N2, unused())]);
-    again.listen = first;
+    let again = TransportConfig { listen: first, ..config(&ca, N1, &[(N2, unused())]) };
     let (_one, mut at_one, _) = bind_soon(&again).await;
     assert_eq!(next(&mut at_two).await, up(N1), "n2 calls where n1 came from");
     assert_eq!(next(&mut at_one).await, up(N2));

@@ -36,11 +36,8 @@ pub fn unused() -> SocketAddr {
 }
 
 pub fn config(ca: &ClusterCa, me: NodeId, peers: &[(NodeId, SocketAddr)]) -> TransportConfig {
-    TransportConfig::new(
-        ca.issue_node(me).unwrap(),
-        anywhere(),
-        peers.iter().map(|&(node, addr)| (node, Some(addr.into()))).collect(),
-    )
+    let peers = peers.iter().map(|&(node, addr)| (node, Some(addr.into()))).collect();
+    TransportConfig::new(ca.issue_node(me).unwrap(), anywhere(), peers)
 }
 
 pub fn bind(config: TransportConfig) -> (Transport, EventReceiver, SocketAddr) {
