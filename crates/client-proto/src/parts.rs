@@ -397,7 +397,6 @@ impl Parts {
     }
 }
 
-/// The index of the part that `label` belongs to.
 fn index_of(label: u64) -> u32 {
     u32::try_from(label & ((1 << INDEX_BITS) - 1)).expect("24 bits")
 }

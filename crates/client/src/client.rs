@@ -101,7 +101,6 @@ struct Inner {
     registered: Mutex<HashMap<PlayerName, bool>>,
 }
 
-/// The most players remembered in `registered`.
 const MAX_REGISTERED: usize = 65_536;
 
 /// How long a report waits for nodes that this client has not tried to reach yet.

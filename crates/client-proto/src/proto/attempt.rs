@@ -154,7 +154,6 @@ impl ClientProto {
         }
     }
 
-    /// The operation has timed out.
     fn operation_timed_out(&mut self, op: Key) {
         let mut applied = Applied::No;
         let mut reason = Reason::Timeout;

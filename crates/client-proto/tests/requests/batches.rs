@@ -3,7 +3,7 @@
 use crate::harness::*;
 use client_proto::{OpId, Read, Success};
 use wire::client::MAX_FIELDS;
-use wire::{AnswerBody, Level, Query, Reply, RequestBody};
+use wire::{Level, Query, Reply, RequestBody};
 use world::FieldId;
 
 fn fields(play: &Play, row: usize, count: u16) -> Vec<FieldId> {
@@ -16,6 +16,14 @@ fn read_all(play: &mut Play, fields: &[FieldId], level: Level) -> Vec<OpId> {
     fields.iter().map(&mut start).collect()
 }
 
+/// A client that has begun strong reads of `count` fields of its only shard.
+fn reading(count: u16) -> (Play, Vec<FieldId>, Vec<OpId>) {
+    let mut play = Play::new(1);
+    let all = fields(&play, 0, count);
+    let ops = read_all(&mut play, &all, Level::Strong);
+    (play, all, ops)
+}
+
 fn asked(sent: &Sent) -> Vec<FieldId> {
     match &sent.1.body {
         RequestBody::Read { query: Query::Fields(fields), .. } => fields.clone(),
@@ -25,9 +33,7 @@ fn asked(sent: &Sent) -> Vec<FieldId> {
 }
 
 fn answer(play: &mut Play, to: &Sent, fields: &[FieldId]) {
-    let reply = Reply::Fields(fields.iter().map(|field| field_view(*field, 1)).collect());
-    let receipt = receipt(&to.1, to.0);
-    play.answer(to, AnswerBody::Read { reply, receipt });
+    play.reply(to, Reply::Fields(fields.iter().map(|field| field_view(*field, 1)).collect()));
 }
 
 fn outcomes(play: &mut Play) -> Vec<(OpId, FieldId)> {
@@ -69,9 +75,7 @@ fn levels_do_not_mix_and_a_batch_has_its_bound() {
 
 #[test]
 fn a_batch_that_is_refused_is_asked_for_again_elsewhere() {
-    let mut play = Play::new(1);
-    let all = fields(&play, 0, 3);
-    let ops = read_all(&mut play, &all, Level::Strong);
+    let (mut play, all, ops) = reading(3);
     let sent = play.one_sent();
     let leader = if sent.0 == N1 { N2 } else { N1 };
     play.refuse(&sent, not_leader(Some(leader)));
@@ -83,9 +87,7 @@ fn a_batch_that_is_refused_is_asked_for_again_elsewhere() {
 
 #[test]
 fn an_attempt_that_took_too_long_is_answered_by_whoever_answers_first() {
-    let mut play = Play::new(1);
-    let all = fields(&play, 0, 2);
-    let ops = read_all(&mut play, &all, Level::Strong);
+    let (mut play, all, ops) = reading(2);
     let late = play.one_sent();
     play.pass(1_100);
     let again = play.one_sent();
@@ -106,17 +108,14 @@ fn an_answer_about_another_field_does_not_count() {
     assert_eq!(outcomes(&mut play), [(ops[0], all[0])]);
     let again = play.next_sent();
     assert_eq!(asked(&again), [all[1]], "the other one is asked for again");
-    let (reply, receipt) = (Reply::Field(field_view(all[3], 1)), receipt(&again.1, again.0));
-    play.answer(&again, AnswerBody::Read { reply, receipt });
+    play.reply(&again, Reply::Field(field_view(all[3], 1)));
     assert_eq!(play.outcome(), None, "nor does another field do where one was asked for");
     assert_eq!(asked(&play.next_sent()), [all[1]]);
 }
 
 #[test]
 fn an_answer_with_too_few_fields_is_one_to_nobody() {
-    let mut play = Play::new(1);
-    let all = fields(&play, 0, 3);
-    read_all(&mut play, &all, Level::Strong);
+    let (mut play, all, _) = reading(3);
     let sent = play.one_sent();
     answer(&mut play, &sent, &all[..2]);
     assert_eq!(play.outcome(), None);
@@ -125,9 +124,7 @@ fn an_answer_with_too_few_fields_is_one_to_nobody() {
 
 #[test]
 fn a_lost_connection_gives_its_batches_back() {
-    let mut play = Play::new(1);
-    let all = fields(&play, 0, 3);
-    read_all(&mut play, &all, Level::Strong);
+    let (mut play, all, _) = reading(3);
     let sent = play.one_sent();
     play.disconnect(sent.0);
     let again = play.one_sent();

@@ -44,11 +44,10 @@ fn many_parts_count_too() {
 #[test]
 fn the_window_of_numbers_is_bounded_by_the_oldest() {
     let mut play = Play::with(1, Options { max_in_flight: 4, max_window: 4, ..Options::default() });
-    let field = play.field_in(0);
-    play.claim(field);
+    play.claim_in(0);
     let oldest = play.one_sent();
     for _ in 0..3 {
-        play.claim(field);
+        play.claim_in(0);
         let sent = play.one_sent();
         play.apply(&sent);
         assert!(play.outcome().unwrap().1.is_ok());
@@ -74,10 +73,8 @@ fn the_same_calls_give_the_same_requests() {
                 play.refuse(&sent, not_leader(None));
             }
             while let Some(outcome) = play.outcome() {
-                log.push((
-                    play.now(),
-                    (N1, wire::Request { id: outcome.0.slot() as u64, body: wire::RequestBody::Node }),
-                ));
+                let ended = wire::Request { id: outcome.0.slot() as u64, body: wire::RequestBody::Node };
+                log.push((play.now(), (N1, ended)));
             }
             if play.next_timeout().is_none() {
                 break;

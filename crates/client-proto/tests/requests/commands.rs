@@ -28,9 +28,8 @@ fn a_claim_goes_to_the_first_voter_and_its_answer_comes_out_once() {
 #[test]
 fn the_deadline_is_on_the_nodes_clock_and_stays_with_the_command() {
     let mut play = Play::new(1);
-    let field = play.field_in(0);
     play.pass(2_500);
-    play.claim(field);
+    play.claim_in(0);
     let first = play.one_sent();
     assert_eq!(envelope(&first.1).deadline, Millis(EPOCH.0 + 2_500 + 10_000));
     let again = play.next_sent();
@@ -40,8 +39,7 @@ fn the_deadline_is_on_the_nodes_clock_and_stays_with_the_command() {
 #[test]
 fn a_leader_that_dies_is_followed_by_another_and_the_number_stays() {
     let mut play = Play::new(1);
-    let field = play.field_in(0);
-    let op = play.claim(field);
+    let op = play.claim_in(0);
     let lost = play.one_sent();
     assert_eq!(lost.0, N1);
     play.disconnect(N1);
@@ -53,15 +51,13 @@ fn a_leader_that_dies_is_followed_by_another_and_the_number_stays() {
     assert_eq!((third.0, number(&third.1)), (N3, 1));
     play.apply(&third);
     assert_eq!(play.outcome().unwrap().0, op);
-    play.claim(field);
+    play.claim_in(0);
     assert_eq!(play.one_sent().0, N3, "who answered is the leader now");
 }
 
 #[test]
 fn an_attempt_that_times_out_goes_to_another_voter_and_each_waits_twice_as_long() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let mut last = play.one_sent();
     let mut waits = Vec::new();
     for _ in 0..3 {
@@ -78,8 +74,7 @@ fn an_attempt_that_times_out_goes_to_another_voter_and_each_waits_twice_as_long(
 #[test]
 fn the_late_answer_of_the_first_attempt_ends_the_command_while_the_second_is_under_way() {
     let mut play = Play::new(1);
-    let field = play.field_in(0);
-    let op = play.claim(field);
+    let op = play.claim_in(0);
     let first = play.one_sent();
     let second = play.next_sent();
     play.apply(&first);
@@ -92,9 +87,7 @@ fn the_late_answer_of_the_first_attempt_ends_the_command_while_the_second_is_und
 
 #[test]
 fn an_answer_from_a_node_that_was_not_asked_is_ignored() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let (node, request) = play.one_sent();
     assert_eq!(node, N1);
     play.apply(&(N2, request));
@@ -103,13 +96,11 @@ fn an_answer_from_a_node_that_was_not_asked_is_ignored() {
 
 #[test]
 fn the_answer_to_an_old_operation_does_not_touch_the_one_in_its_place() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let old = play.one_sent();
     play.apply(&old);
     assert!(play.outcome().unwrap().1.is_ok());
-    play.claim(field);
+    play.claim_in(0);
     let new = play.one_sent();
     play.refuse(&old, expired());
     play.apply(&old);
@@ -120,11 +111,8 @@ fn the_answer_to_an_old_operation_does_not_touch_the_one_in_its_place() {
 
 #[test]
 fn an_overloaded_leader_is_left_alone_for_as_long_as_it_asked_and_then_asked_again() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::Overloaded { retry_after_ms: 700 });
+    let mut play = Play::with_claim();
+    play.refuse_sent(Refusal::Overloaded { retry_after_ms: 700 });
     let before = play.now();
     let again = play.next_sent();
     let waited = play.now().since(before);
@@ -139,7 +127,7 @@ fn a_command_dated_by_a_wrong_clock_goes_on_under_a_new_number_and_the_next_is_d
     let too_far = Refusal::TooFarAhead { log_time: behind };
     for (refusal, log_time) in [(Refusal::Expired { log_time: ahead }, ahead), (too_far, behind)] {
         let mut play = Play::new(1);
-        let op = play.claim(play.field_in(0));
+        let op = play.claim_in(0);
         let first = play.one_sent();
         play.refuse(&first, refusal);
         let begin = play.now();
@@ -152,7 +140,7 @@ fn a_command_dated_by_a_wrong_clock_goes_on_under_a_new_number_and_the_next_is_d
         assert_eq!(play.outcome(), None, "nothing comes of the first number");
         play.apply(&again);
         assert!(play.outcome().expect("it was answered").1.is_ok());
-        play.claim(play.field_in(0));
+        play.claim_in(0);
         let since = u64::try_from(play.now().since(begin).as_millis()).expect("short");
         let deadline = envelope(&play.one_sent().1).deadline;
         assert_eq!(deadline, log_time.plus(since + timeout_ms));
@@ -163,8 +151,7 @@ fn a_command_dated_by_a_wrong_clock_goes_on_under_a_new_number_and_the_next_is_d
 fn pauses_grow_and_are_drawn() {
     let options = Options { request_timeout: Duration::from_mins(1), ..Options::default() };
     let mut play = Play::with(1, options);
-    let field = play.field_in(0);
-    play.claim(field);
+    play.claim_in(0);
     let mut sent = play.one_sent();
     let mut waits = Vec::new();
     for _ in 0..12 {
@@ -181,13 +168,9 @@ fn pauses_grow_and_are_drawn() {
 
 #[test]
 fn a_connection_that_comes_back_carries_the_same_number_at_once() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     play.one_sent();
-    for node in [N1, N2, N3] {
-        play.disconnect(node);
-    }
+    play.disconnect_all();
     assert_eq!(play.sent(), []);
     play.pass(1_500);
     assert_eq!(play.sent(), []);
@@ -198,9 +181,7 @@ fn a_connection_that_comes_back_carries_the_same_number_at_once() {
 
 #[test]
 fn a_welcome_without_a_farewell_still_sends_again_what_the_old_connection_lost() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let lost = play.one_sent();
     play.welcome(N1);
     let again = play.one_sent();
@@ -211,9 +192,8 @@ fn a_welcome_without_a_farewell_still_sends_again_what_the_old_connection_lost()
 #[test]
 fn the_floor_waits_for_the_oldest_command_and_no_command_is_below_its_own() {
     let mut play = Play::new(1);
-    let field = play.field_in(0);
     let floor_of = |play: &mut Play| {
-        play.claim(field);
+        play.claim_in(0);
         let sent = play.one_sent();
         assert!(envelope(&sent.1).floor <= envelope(&sent.1).number);
         (sent.clone(), envelope(&sent.1).floor.0)

@@ -42,6 +42,13 @@ impl Play {
         Self::unconnected(shards, options).connected()
     }
 
+    /// One shard, and a claim that has begun.
+    pub fn with_claim() -> Self {
+        let mut play = Self::new(1);
+        play.claim_in(0);
+        play
+    }
+
     /// One of many clients, each with random numbers of its own.
     pub fn one_of_many(seed: u64) -> Self {
         let mut play = Self::unconnected(1, Options::default());
@@ -115,6 +122,17 @@ impl Play {
 
     pub fn disconnect(&mut self, node: NodeId) {
         self.proto.handle_disconnected(self.now, node);
+    }
+
+    pub fn disconnect_all(&mut self) {
+        for node in [N1, N2, N3] {
+            self.disconnect(node);
+        }
+    }
+
+    /// Claims [`Self::field_in`] of `row`.
+    pub fn claim_in(&mut self, row: usize) -> OpId {
+        self.claim(self.field_in(row))
     }
 
     pub fn claim(&mut self, field: FieldId) -> OpId {
@@ -204,6 +222,22 @@ impl Play {
 
     pub fn refuse(&mut self, to: &Sent, refusal: Refusal) {
         self.answer(to, AnswerBody::Refused(refusal));
+    }
+
+    /// Refuses [`Self::one_sent`].
+    pub fn refuse_sent(&mut self, refusal: Refusal) {
+        let sent = self.one_sent();
+        self.refuse(&sent, refusal);
+    }
+
+    /// Refuses [`Self::next_sent`].
+    pub fn refuse_next(&mut self, refusal: Refusal) {
+        let sent = self.next_sent();
+        self.refuse(&sent, refusal);
+    }
+
+    pub fn reply(&mut self, to: &Sent, reply: wire::Reply) {
+        self.answer(to, AnswerBody::Read { reply, receipt: receipt(&to.1, to.0) });
     }
 
     pub fn apply(&mut self, to: &Sent) {

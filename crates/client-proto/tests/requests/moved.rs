@@ -15,30 +15,23 @@ fn lookups(play: &mut Play) -> Vec<Sent> {
     sent
 }
 
-/// The only shard is on the fourth node now, and on no other.
-fn row(play: &Play) -> ShardInfo {
-    ShardInfo { voters: vec![N4], configuration: 3, ..play.map().shards()[0].clone() }
+/// Answers a lookup: the only shard is on the fourth node now, and on no other.
+fn locate_on_n4(play: &mut Play, lookup: &Sent, nodes: Vec<(NodeId, String)>) {
+    let row = Some(ShardInfo { voters: vec![N4], configuration: 3, ..play.map().shards()[0].clone() });
+    let located = ShardLocation { row, nodes, removed: vec![], standbys: vec![], rules: None, ended: vec![] };
+    play.answer(lookup, AnswerBody::Located(Box::new(located)));
 }
 
 #[test]
 fn a_shard_that_has_moved_is_looked_up_once_however_many_requests_wait() {
     let mut play = Play::new(1);
-    let field = play.field_in(0);
-    (0..100).for_each(|_| _ = play.claim(field));
+    (0..100).for_each(|_| _ = play.claim_in(0));
     for sent in play.sent() {
         play.refuse(&sent, Refusal::Moved { hint: Some(N4), map_version: 9 });
     }
     let asked = lookups(&mut play);
     assert_eq!(asked.len(), 1);
-    let located = ShardLocation {
-        row: Some(row(&play)),
-        nodes: vec![(N4, "n4:1".into())],
-        removed: Vec::new(),
-        standbys: Vec::new(),
-        rules: None,
-        ended: Vec::new(),
-    };
-    play.answer(&asked[0], AnswerBody::Located(Box::new(located)));
+    locate_on_n4(&mut play, &asked[0], vec![(N4, "n4:1".into())]);
     assert_eq!(play.told(), [N4]);
     play.welcome(N4);
     play.pass(300);
@@ -50,21 +43,11 @@ fn a_shard_that_has_moved_is_looked_up_once_however_many_requests_wait() {
 fn if_all_nodes_of_a_shard_have_left_any_other_node_is_asked_for_it() {
     let mut play = Play::new(1);
     play.welcome(N4);
-    for node in [N1, N2, N3] {
-        play.disconnect(node);
-    }
-    play.claim(play.field_in(0));
+    play.disconnect_all();
+    play.claim_in(0);
     let asked = lookups(&mut play);
     assert_eq!(asked.iter().map(|(node, _)| *node).collect::<Vec<_>>(), [N4]);
-    let located = ShardLocation {
-        row: Some(row(&play)),
-        nodes: Vec::new(),
-        removed: Vec::new(),
-        standbys: Vec::new(),
-        rules: None,
-        ended: Vec::new(),
-    };
-    play.answer(&asked[0], AnswerBody::Located(Box::new(located)));
+    locate_on_n4(&mut play, &asked[0], Vec::new());
     assert_eq!(play.next_sent().0, N4);
 }
 
@@ -89,11 +72,9 @@ fn a_client_can_begin_with_a_map_in_short() {
 fn a_client_that_reaches_only_a_node_without_the_shard_hears_from_it_that_waiting_is_useless() {
     let mut play = Play::new(1);
     play.welcome(N4);
-    for node in [N1, N2, N3] {
-        play.disconnect(node);
-    }
+    play.disconnect_all();
     play.pass(1_000);
-    play.claim(play.field_in(0));
+    play.claim_in(0);
     assert_eq!(lookups(&mut play).len(), 1);
     let asked = play.next_sent();
     assert_eq!(asked.0, N4);

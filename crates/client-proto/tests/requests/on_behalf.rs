@@ -6,7 +6,7 @@ use paxos::Slot;
 use placement::ShardId;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wire::{AnswerBody, ClientId, Level, Query, Refusal, Reply, RequestBody, RequestNo, Session};
+use wire::{ClientId, Level, Query, Refusal, Reply, RequestBody, RequestNo, Session};
 use world::{Banner, Block, Bucket, CharacterId, Command, FieldId, Zoom};
 
 /// A browser that the gateway serves.
@@ -135,11 +135,6 @@ fn given_commands_are_no_part_of_ones_own_window() {
     assert_eq!(envelope(&play.one_sent().1).floor, RequestNo(1));
 }
 
-fn tell(play: &mut Play, to: &Sent, reply: Reply) {
-    let receipt = receipt(&to.1, to.0);
-    play.answer(to, AnswerBody::Read { reply, receipt });
-}
-
 fn asked(sent: &[Sent]) -> Vec<(placement::ShardId, Query)> {
     let asked = sent.iter().map(|(_, request)| match &request.body {
         RequestBody::Gather { shard, query, level, .. } => {
@@ -163,7 +158,7 @@ fn an_estate_is_asked_of_every_shard_and_comes_in_order() {
     // The queries are answered last to first, each with one chunk of its own and the next one.
     for (nth, sent) in (0..4).zip(&sent).rev() {
         assert_eq!(play.outcome(), None);
-        tell(&mut play, sent, Reply::Estate(vec![(chunk(nth), 1), (chunk(nth + 10), 2)]));
+        play.reply(sent, Reply::Estate(vec![(chunk(nth), 1), (chunk(nth + 10), 2)]));
     }
     let Ok(Success::Estate { chunks, receipts }) = play.outcome().unwrap().1 else { panic!("an estate") };
     let expected = [0, 1, 2, 3, 10, 11, 12, 13].map(|nth| (chunk(nth), if nth < 10 { 1 } else { 2 }));
@@ -191,7 +186,7 @@ fn a_census_asks_the_shards_under_a_block_and_adds_up_what_they_count() {
         census
     };
     for (nth, sent) in (0..).zip(&sent) {
-        tell(&mut play, sent, Reply::Census(vec![(7, count(2)), (100 + nth, count(1))]));
+        play.reply(sent, Reply::Census(vec![(7, count(2)), (100 + nth, count(1))]));
     }
     let Ok(Success::Census { cells, receipts }) = play.outcome().unwrap().1 else { panic!("a census") };
     let shards = u16::try_from(sent.len()).unwrap();
@@ -205,7 +200,7 @@ fn an_answer_to_another_query_is_no_answer() {
     let mut play = Play::new(1);
     play.read(Read::Estate(scrat()), None, None).unwrap();
     let sent = play.one_sent();
-    tell(&mut play, &sent, Reply::Census(Vec::new()));
+    play.reply(&sent, Reply::Census(Vec::new()));
     assert_eq!(play.outcome(), None);
     play.pass(Duration::from_secs(30).as_millis().try_into().unwrap());
     assert!(matches!(play.failure(), Failure::Unavailable { .. }));

@@ -8,11 +8,6 @@ use wire::{AnswerBody, Holdings, Level, NodeFigures, NodeReport, Query, Refusal,
 use world::land::Due;
 use world::{Acorns, Bucket, FeatureLevel, FieldId, PlayerView, Rect};
 
-fn reply(play: &mut Play, to: &Sent, reply: Reply) {
-    let receipt = receipt(&to.1, to.0);
-    play.answer(to, AnswerBody::Read { reply, receipt });
-}
-
 fn query(sent: &Sent) -> (placement::ShardId, Query) {
     let (shard, query, _) = sent.1.body.read().unwrap_or_else(|| panic!("{sent:?}"));
     (shard, query.clone())
@@ -41,7 +36,7 @@ fn a_view_asks_every_shard_under_it_once_and_merges_in_order() {
         let mut chunks = wide().chunks();
         let field = chunks.find_map(|chunk| chunk.field(9).filter(|f| play.shard_of(*f) == shard)).unwrap();
         fields.push(field);
-        reply(&mut play, sent, Reply::View([field_view(field, 1)].into_iter().collect()));
+        play.reply(sent, Reply::View([field_view(field, 1)].into_iter().collect()));
     }
     fields.sort_unstable();
     let (ended, result) = play.outcome().unwrap();
@@ -59,7 +54,7 @@ fn a_field_shown_by_two_shards_appears_once_in_its_newer_version() {
     let field = wide().corner();
     for (nth, sent) in play.sent().iter().enumerate() {
         let version = if nth == 1 { 7 } else { 3 };
-        reply(&mut play, sent, Reply::View([field_view(field, version)].into_iter().collect()));
+        play.reply(sent, Reply::View([field_view(field, version)].into_iter().collect()));
     }
     let Ok(Success::View { fields, .. }) = play.outcome().unwrap().1 else { panic!("a view") };
     assert_eq!(fields.unpack(), [field_view(field, 7)]);
@@ -71,7 +66,7 @@ fn a_view_with_one_shard_missing_fails_as_a_whole_and_says_who_is_silent() {
     play.read(Read::View(wide()), Some(Level::Strong), None).unwrap();
     let sent = play.sent();
     for sent in &sent[1..] {
-        reply(&mut play, sent, Reply::View(Rows::default()));
+        play.reply(sent, Reply::View(Rows::default()));
     }
     assert_eq!(play.outcome(), None);
     let Failure::Unavailable { applied, reason, missing, .. } = play.run_out() else { panic!("unavailable") };
@@ -95,12 +90,12 @@ fn a_player_summary_adds_up_the_land_of_all_shards_and_then_asks_the_wallet_what
     };
     for (nth, sent) in sent.iter().enumerate() {
         assert_eq!(query(sent).1, Query::Dues(scrat()));
-        reply(&mut play, sent, Reply::Dues(3, vec![due(nth)]));
+        play.reply(sent, Reply::Dues(3, vec![due(nth)]));
     }
     let last = play.one_sent();
     assert_eq!(query(&last).1, Query::Purse(scrat(), (0..4).map(due).collect()));
     let view = PlayerView { name: scrat(), acorns: Acorns(60) };
-    reply(&mut play, &last, Reply::Purse(Some(view), Acorns(6)));
+    play.reply(&last, Reply::Purse(Some(view), Acorns(6)));
     let Ok(Success::Player { player, holdings, receipts }) = play.outcome().unwrap().1 else { panic!("a player") };
     assert_eq!((player, holdings), (Some(view), Holdings { fields: 12, pending: Acorns(6) }));
     assert_eq!(receipts.len(), 5);
@@ -116,11 +111,11 @@ fn nodes_of_the_first_release_are_asked_for_a_player_in_their_own_words() {
     play.read(Read::Player(scrat()), Some(Level::Strong), None).unwrap();
     for sent in play.sent() {
         assert_eq!(query(&sent).1, Query::Holdings(scrat()));
-        reply(&mut play, &sent, Reply::Holdings(Holdings { fields: 3, pending: Acorns(2) }));
+        play.reply(&sent, Reply::Holdings(Holdings { fields: 3, pending: Acorns(2) }));
     }
     let last = play.one_sent();
     assert_eq!(query(&last).1, Query::Player(scrat()));
-    reply(&mut play, &last, Reply::Player(None));
+    play.reply(&last, Reply::Player(None));
     let Ok(Success::Player { holdings, .. }) = play.outcome().unwrap().1 else { panic!("a player") };
     assert_eq!(holdings, Holdings { fields: 6, pending: Acorns(4) });
 }
@@ -130,7 +125,7 @@ fn a_wallet_is_one_query_to_the_players_shard() {
     let mut play = Play::new(4);
     play.read(Read::Wallet(scrat()), Some(Level::Strong), None).unwrap();
     let sent = play.one_sent();
-    reply(&mut play, &sent, Reply::Player(None));
+    play.reply(&sent, Reply::Player(None));
     assert!(matches!(play.outcome().unwrap().1, Ok(Success::Wallet { player: None, .. })));
 }
 
@@ -139,14 +134,13 @@ fn a_strong_read_finds_its_leader_and_an_answer_of_another_kind_is_not_taken() {
     let mut play = Play::new(1);
     let field = play.field_in(0);
     play.read(Read::Field(field), Some(Level::Strong), None).unwrap();
-    let sent = play.one_sent();
-    play.refuse(&sent, not_leader(Some(N2)));
+    play.refuse_sent(not_leader(Some(N2)));
     let sent = play.one_sent();
     assert_eq!(sent.0, N2);
-    reply(&mut play, &sent, Reply::View(Rows::default()));
+    play.reply(&sent, Reply::View(Rows::default()));
     assert_eq!(play.outcome(), None);
     let sent = play.next_sent();
-    reply(&mut play, &sent, Reply::Field(field_view(field, 2)));
+    play.reply(&sent, Reply::Field(field_view(field, 2)));
     assert!(matches!(play.outcome().unwrap().1, Ok(Success::Field { field, .. }) if field.version == 2));
 }
 
@@ -163,7 +157,7 @@ fn an_eventual_read_that_takes_long_is_asked_of_another_replica_and_whoever_answ
         play.pass(1);
         let second = play.sent().pop().unwrap();
         assert_ne!(second.0, first.0);
-        reply(&mut play, if late { &first } else { &second }, Reply::Field(field_view(field, 1)));
+        play.reply(if late { &first } else { &second }, Reply::Field(field_view(field, 1)));
         assert_eq!(play.outcome().map(|(ended, result)| (ended, result.is_ok())), Some((op, true)));
     }
     // A strong read must come from the leader and a read from one given node from that node, and a watch waits for a
@@ -197,7 +191,7 @@ fn where_every_replica_is_slow_few_reads_are_asked_twice() {
         play.pass(look);
         let again = play.sent();
         for sent in again.iter().chain(&first) {
-            reply(&mut play, sent, Reply::View(Rows::default()));
+            play.reply(sent, Reply::View(Rows::default()));
         }
         while let Some((_, result)) = play.outcome() {
             assert!(result.is_ok());
@@ -222,7 +216,7 @@ fn an_eventual_read_that_only_one_node_can_answer_is_asked_once() {
     assert_eq!(play.sent().len(), 0, "it would answer no sooner");
     play.pass(u64::try_from(options.look_timeout.as_millis()).unwrap());
     assert_eq!(play.sent().len(), 1, "what was sent may be lost");
-    reply(&mut play, &sent, Reply::View(Rows::default()));
+    play.reply(&sent, Reply::View(Rows::default()));
     assert!(play.outcome().is_some_and(|(_, result)| result.is_ok()));
 }
 
@@ -330,7 +324,7 @@ fn a_watch_begins_at_every_shard_and_goes_on_at_each_behind_what_it_has_shown() 
     let shards: Vec<_> = asked(&sent).iter().map(|(shard, ..)| *shard).collect();
     assert!(shards.len() > 3, "a test that spans shards");
     for sent in &sent {
-        reply(&mut play, sent, Reply::Changes(Rows::default()));
+        play.reply(sent, Reply::Changes(Rows::default()));
     }
     let Some((_, Ok(Success::View { receipts, .. }))) = play.outcome() else { panic!("it has begun") };
     assert_eq!(receipts.iter().map(|receipt| receipt.shard).collect::<BTreeSet<_>>(), shards.iter().copied().collect());
@@ -342,7 +336,7 @@ fn a_watch_begins_at_every_shard_and_goes_on_at_each_behind_what_it_has_shown() 
     assert_eq!(asked(std::slice::from_ref(&sent)), [(shard, Level::Eventual, goes_on)]);
     let again = play.next_sent();
     assert_ne!(again.0, sent.0, "a node that says nothing for twice as long as it was to wait is given up");
-    reply(&mut play, &again, Reply::Changes([field_view(rect.corner(), 4)].into_iter().collect()));
+    play.reply(&again, Reply::Changes([field_view(rect.corner(), 4)].into_iter().collect()));
     let result = play.outcome().unwrap().1;
     assert!(
         matches!(&result, Ok(Success::View { fields, receipts }) if fields.unpack()[0].version == 4 && receipts.len() == 1)

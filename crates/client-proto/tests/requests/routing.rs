@@ -25,32 +25,24 @@ fn commands_and_strong_reads_go_to_the_shard_of_their_chunk_or_player() {
 
 #[test]
 fn a_hint_is_followed_at_once_and_remembered() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
-    let sent = play.one_sent();
-    play.refuse(&sent, not_leader(Some(N3)));
+    let mut play = Play::with_claim();
+    play.refuse_sent(not_leader(Some(N3)));
     let again = play.one_sent();
     assert_eq!((again.0, number(&again.1)), (N3, 1));
-    play.claim(field);
+    play.claim_in(0);
     assert_eq!(play.one_sent().0, N3);
 }
 
 #[test]
 fn a_moved_shard_is_looked_for_where_the_hint_says() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::Moved { hint: Some(N2), map_version: 2 });
+    let mut play = Play::with_claim();
+    play.refuse_sent(Refusal::Moved { hint: Some(N2), map_version: 2 });
     assert_eq!(play.one_sent().0, N2);
 }
 
 #[test]
 fn two_nodes_that_point_at_each_other_are_asked_a_few_times_only() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let mut attempts = 0;
     while play.outcome().is_none() {
         loop {
@@ -75,8 +67,7 @@ fn two_nodes_that_point_at_each_other_are_asked_a_few_times_only() {
 fn a_hint_to_a_node_without_connection_makes_it_look_elsewhere_after_a_pause() {
     let mut play = Play::new(1);
     play.disconnect(N3);
-    let field = play.field_in(0);
-    play.claim(field);
+    play.claim_in(0);
     let sent = play.one_sent();
     play.refuse(&sent, not_leader(Some(N3)));
     assert_eq!(play.sent(), [], "not at once");
@@ -85,20 +76,16 @@ fn a_hint_to_a_node_without_connection_makes_it_look_elsewhere_after_a_pause() {
 
 #[test]
 fn a_node_that_lets_an_attempt_time_out_in_silence_is_avoided_by_the_next() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     assert_eq!(play.one_sent().0, N1);
     assert_eq!(play.next_sent().0, N2);
-    play.claim(field);
+    play.claim_in(0);
     assert_eq!(play.one_sent().0, N2, "n1 has said nothing for a whole attempt");
 }
 
 #[test]
 fn a_hint_back_to_the_node_that_has_just_fallen_silent_is_not_followed_until_it_speaks() {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
+    let mut play = Play::with_claim();
     let lost = play.one_sent();
     let second = play.next_sent();
     assert_eq!((lost.0, second.0), (N1, N2));
@@ -138,8 +125,7 @@ fn eventual_reads_prefer_the_replica_that_answers_fastest() {
         asked[sent.0.0 as usize] += 1;
         // n2 is near, and the other nodes are far away.
         play.pass(if sent.0 == N2 { 1 } else { 40 });
-        let reply = wire::Reply::Field(field_view(field, 1));
-        play.answer(&sent, wire::AnswerBody::Read { reply, receipt: receipt(&sent.1, sent.0) });
+        play.reply(&sent, wire::Reply::Field(field_view(field, 1)));
         assert!(play.outcome().unwrap().1.is_ok());
     }
     assert!(asked[2] > 280 && asked[1] >= 1 && asked[3] >= 1, "{asked:?}");
@@ -159,11 +145,7 @@ fn a_new_map_moves_commands_and_splits_reads_anew() {
     play.meet(N1, &welcome).unwrap();
     let new = play.sent();
     assert_eq!(new.len(), 4 + 1);
-    let stale = wire::AnswerBody::Read {
-        reply: wire::Reply::View(wire::Rows::default()),
-        receipt: receipt(&old[2].1, old[2].0),
-    };
-    play.answer(&old[2], stale);
+    play.reply(&old[2], wire::Reply::View(wire::Rows::default()));
     assert_eq!(play.outcome(), None, "the old parts count no more");
     let mut left = VecDeque::from(new);
     while let Some(sent) = left.pop_front() {
@@ -181,8 +163,7 @@ fn a_new_map_moves_commands_and_splits_reads_anew() {
             | wire::Query::Holdings(_)
             | wire::Query::Trades(_) => panic!("{sent:?}"),
         };
-        let receipt = receipt(&sent.1, sent.0);
-        play.answer(&sent, wire::AnswerBody::Read { reply, receipt });
+        play.reply(&sent, reply);
         left.extend(play.sent());
     }
     assert!(play.outcome().unwrap().1.is_ok());

@@ -4,7 +4,7 @@ use crate::harness::*;
 use client_proto::Now;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::{AnswerBody, Reply, Rows};
+use wire::{Reply, Rows};
 
 /// When the nodes answer again.
 const BACK: Now = Now(3_000_000);
@@ -26,8 +26,7 @@ fn play_on(play: &mut Play) -> Vec<Asked> {
                 continue;
             }
             if is_probe(&sent.1) {
-                let receipt = receipt(&sent.1, sent.0);
-                play.answer(&sent, AnswerBody::Read { reply: Reply::Fields(Rows::default()), receipt });
+                play.reply(&sent, Reply::Fields(Rows::default()));
             } else if sent.0 == N2 {
                 play.apply(&sent);
             } else {
@@ -45,10 +44,9 @@ fn play_on(play: &mut Play) -> Vec<Asked> {
 fn whoever_waits_for_silent_nodes_is_answered_soon_after_they_are_back() {
     for seed in 0..100 {
         let mut play = Play::one_of_many(seed);
-        let field = play.field_in(0);
         // Claims from throughout the silence: some have timed out twice, and some have only just been sent.
         for _ in 0..20 {
-            play.claim(field);
+            play.claim_in(0);
             play.sent_with_probes();
             play.pass(149);
         }
@@ -63,8 +61,7 @@ fn whoever_waits_for_silent_nodes_is_answered_soon_after_they_are_back() {
 fn silent_nodes_are_asked_seldom_however_much_waits() {
     for claims in [1, 1_000] {
         let mut play = Play::new(1);
-        let field = play.field_in(0);
-        (0..claims).for_each(|_| _ = play.claim(field));
+        (0..claims).for_each(|_| _ = play.claim_in(0));
         let asked = play_on(&mut play);
         let before = |probes: bool| asked.iter().filter(|(at, _, probe)| *at < BACK && *probe == probes).count();
         assert_eq!(before(false), 2 * claims, "each at first, and once more after a second");
@@ -79,7 +76,7 @@ fn thousands_of_clients_do_not_all_ask_at_the_moment_when_the_nodes_are_back() {
     for client in 0..CLIENTS {
         let mut play = Play::one_of_many(client);
         play.pass(client % 1_000);
-        play.claim(play.field_in(0));
+        play.claim_in(0);
         for (at, node, _) in play_on(&mut play) {
             *asked.entry((at.0 / 10_000, node)).or_insert(0) += 1;
         }

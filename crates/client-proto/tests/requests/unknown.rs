@@ -12,13 +12,6 @@ fn unavailable(failure: Failure) -> (Applied, Reason, Vec<paxos::NodeId>) {
     }
 }
 
-fn one_claim() -> Play {
-    let mut play = Play::new(1);
-    let field = play.field_in(0);
-    play.claim(field);
-    play
-}
-
 /// Answers every attempt with `refusal` until the command ends.
 fn refuse_all(play: &mut Play, refusal: &Refusal) -> Failure {
     loop {
@@ -32,22 +25,23 @@ fn refuse_all(play: &mut Play, refusal: &Refusal) -> Failure {
     }
 }
 
+/// What is known of the command if every further attempt finds no leader.
+fn applied_without_a_leader(play: &mut Play) -> Applied {
+    unavailable(refuse_all(play, &not_leader(None))).0
+}
+
 #[test]
 fn a_command_that_nobody_answered_ends_as_unknown_and_names_the_silent() {
-    let mut play = one_claim();
-    let failure = play.run_out();
-    assert_eq!(unavailable(failure), (Applied::Unknown, Reason::Timeout, vec![N1, N2, N3]));
+    let mut play = Play::with_claim();
+    assert_eq!(unavailable(play.run_out()), (Applied::Unknown, Reason::Timeout, vec![N1, N2, N3]));
     assert_eq!(play.now().0, 10_000_000, "after the request's time-out");
 }
 
 #[test]
 fn a_command_that_was_never_sent_was_not_applied() {
-    let mut play = one_claim();
-    for node in [N1, N2, N3] {
-        play.disconnect(node);
-    }
-    let failure = play.run_out();
-    assert_eq!(unavailable(failure), (Applied::No, Reason::NotConnected, vec![N1, N2, N3]));
+    let mut play = Play::with_claim();
+    play.disconnect_all();
+    assert_eq!(unavailable(play.run_out()), (Applied::No, Reason::NotConnected, vec![N1, N2, N3]));
 }
 
 #[test]
@@ -60,7 +54,7 @@ fn a_command_refused_by_everyone_was_not_applied() {
         (Refusal::Moved { hint: None, map_version: 9 }, Reason::NoLeader),
     ];
     for (refusal, expected) in refusals {
-        let mut play = one_claim();
+        let mut play = Play::with_claim();
         let (applied, reason, missing) = unavailable(refuse_all(&mut play, &refusal));
         assert_eq!((applied, reason), (Applied::No, expected));
         if expected == Reason::NoQuorum {
@@ -74,94 +68,83 @@ fn a_command_refused_by_everyone_was_not_applied() {
 
 #[test]
 fn one_attempt_without_an_answer_makes_all_later_refusals_worth_nothing() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.one_sent();
-    let second = play.next_sent();
-    play.refuse(&second, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    play.refuse_next(not_leader(None));
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn a_late_refusal_of_the_open_attempt_resolves_it() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let first = play.one_sent();
     let second = play.next_sent();
     play.refuse(&first, not_leader(None));
     play.refuse(&second, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::No);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::No);
 }
 
 #[test]
 fn a_broken_connection_leaves_its_attempts_open_for_ever() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let first = play.one_sent();
     play.disconnect(N1);
     play.refuse(&first, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn an_attempt_given_up_before_its_connection_broke_stays_open_too() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let first = play.one_sent();
     assert_eq!(first.0, N1);
     let second = play.next_sent();
     assert_ne!(second.0, N1);
     play.disconnect(N1);
     play.refuse(&second, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn a_deposed_leader_may_have_applied_it() {
-    let mut play = one_claim();
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::Deposed);
+    let mut play = Play::with_claim();
+    play.refuse_sent(Refusal::Deposed);
     let again = play.next_sent();
     assert_eq!((again.0, number(&again.1)), (N2, 1));
     play.refuse(&again, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn a_deposed_leader_heard_late_makes_it_unknown() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let first = play.one_sent();
     let second = play.next_sent();
     play.refuse(&first, Refusal::Deposed);
     play.refuse(&second, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn expired_is_the_truth_whatever_else_is_open() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.one_sent();
-    let second = play.next_sent();
-    play.refuse(&second, expired());
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::No);
+    play.refuse_next(expired());
+    assert_eq!(applied_without_a_leader(&mut play), Applied::No);
 }
 
 #[test]
 fn expired_heard_late_is_the_truth_as_well() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let first = play.one_sent();
     play.next_sent();
     play.refuse(&first, expired());
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::No);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::No);
 }
 
 #[test]
 fn a_log_whose_clock_runs_away_from_every_deadline_ends_in_expired_and_not_applied() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let mut log_time = EPOCH;
     loop {
         for sent in play.sent() {
@@ -178,20 +161,17 @@ fn a_log_whose_clock_runs_away_from_every_deadline_ends_in_expired_and_not_appli
 
 #[test]
 fn too_far_ahead_says_nothing_about_an_attempt_that_is_open() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.one_sent();
-    let second = play.next_sent();
-    play.refuse(&second, Refusal::TooFarAhead { log_time: Millis(0) });
+    play.refuse_next(Refusal::TooFarAhead { log_time: Millis(0) });
     assert_eq!(number(&play.next_sent().1), 1, "the first attempt may yet be applied under this number");
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn a_command_that_was_sent_but_once_and_is_forgotten_asks_what_time_it_is_there_and_is_done() {
-    let mut play = one_claim();
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::Forgotten);
+    let mut play = Play::with_claim();
+    play.refuse_sent(Refusal::Forgotten);
     let asks = play.next_sent();
     let (day, far) = (86_400_000, 3_153_600_000_000);
     assert!(envelope(&asks.1).deadline > EPOCH.plus(far / 4), "nobody applies that");
@@ -205,59 +185,51 @@ fn a_command_that_was_sent_but_once_and_is_forgotten_asks_what_time_it_is_there_
 
 #[test]
 fn forgotten_resolves_nothing_where_an_attempt_is_open() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.one_sent();
-    let sent = play.next_sent();
-    play.refuse(&sent, Refusal::Forgotten);
+    play.refuse_next(Refusal::Forgotten);
     assert_eq!(unavailable(play.failure()), (Applied::Unknown, Reason::Forgotten, vec![]));
 }
 
 #[test]
 fn not_allowed_and_invalid_end_it_at_once_and_are_not_applied() {
-    let mut play = one_claim();
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::NotAllowed { reason: "not you".into() });
+    let mut play = Play::with_claim();
+    play.refuse_sent(Refusal::NotAllowed { reason: "not you".into() });
     assert_eq!(play.failure(), Failure::NotAllowed { reason: "not you".into() });
-    let field = play.field_in(0);
-    play.claim(field);
-    let sent = play.one_sent();
-    play.refuse(&sent, Refusal::Invalid { reason: "no".into() });
+    play.claim_in(0);
+    play.refuse_sent(Refusal::Invalid { reason: "no".into() });
     assert_eq!(play.failure(), Failure::Invalid { reason: "no".into() });
 }
 
 #[test]
 fn not_allowed_after_an_open_attempt_is_unknown() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.one_sent();
-    let second = play.next_sent();
-    play.refuse(&second, Refusal::NotAllowed { reason: "revoked".into() });
+    play.refuse_next(Refusal::NotAllowed { reason: "revoked".into() });
     assert_eq!(unavailable(play.failure()).0, Applied::Unknown);
 }
 
 #[test]
 fn a_nonsense_answer_makes_it_unknown() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let sent = play.one_sent();
     play.answer(&sent, wire::AnswerBody::Shards(Vec::new()));
-    let again = play.next_sent();
-    play.refuse(&again, not_leader(None));
-    let failure = refuse_all(&mut play, &not_leader(None));
-    assert_eq!(unavailable(failure).0, Applied::Unknown);
+    play.refuse_next(not_leader(None));
+    assert_eq!(applied_without_a_leader(&mut play), Applied::Unknown);
 }
 
 #[test]
 fn an_unknown_outcome_lets_the_floor_go_on() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     play.run_out();
     assert_eq!(play.proto().floor().0, 2);
-    let field = play.field_in(0);
-    play.claim(field);
+    play.claim_in(0);
     assert_eq!(envelope(&play.one_sent().1).floor.0, 2, "a late copy of number 1 will be refused");
 }
 
 #[test]
 fn an_answer_after_the_unknown_outcome_changes_nothing() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     let sent = play.one_sent();
     play.run_out();
     play.apply(&sent);
@@ -266,7 +238,7 @@ fn an_answer_after_the_unknown_outcome_changes_nothing() {
 
 #[test]
 fn the_retry_time_of_an_overloaded_cluster_is_passed_on() {
-    let mut play = one_claim();
+    let mut play = Play::with_claim();
     match refuse_all(&mut play, &Refusal::Overloaded { retry_after_ms: 4_000 }) {
         Failure::Unavailable { retry_after_ms: 4_000, reason: Reason::Overloaded, .. } => {}
         other => panic!("{other:?}"),

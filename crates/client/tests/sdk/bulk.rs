@@ -17,8 +17,7 @@ fn fields(count: usize) -> Vec<FieldId> {
 
 /// Claims thousands of fields, each in its own task, and returns in how many frames the commands arrived.
 async fn thousands_at_once() -> usize {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (cluster, client) = connected().await;
     let mut tasks = JoinSet::new();
     for field in fields(CLAIMS) {
         let scrat = client.player("scrat").unwrap();
@@ -73,8 +72,7 @@ async fn every_tag_of_a_pipeline_comes_back_once_and_no_more_than_its_depth_are_
 
 #[tokio::test]
 async fn a_pipeline_that_is_not_emptied_takes_no_more_than_its_depth() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (_cluster, client) = connected().await;
     let scrat = client.player("scrat").unwrap().name();
     let (submitter, mut completions) = client.pipeline(2);
     let register = |tag| submitter.submit(scrat, Command::Register, tag);

@@ -8,8 +8,7 @@ use world::{CharacterId, Rect, Rejection};
 
 #[tokio::test]
 async fn a_claim_is_done_and_the_loser_hears_who_was_first() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (_cluster, client) = connected().await;
     let (scrat, sid) = (client.player("scrat").unwrap(), client.player("sid").unwrap());
     let entered = scrat.register().await.unwrap();
     assert_eq!((entered.player.name, entered.new), (scrat.name(), true));
@@ -30,8 +29,7 @@ async fn a_claim_is_done_and_the_loser_hears_who_was_first() {
 
 #[tokio::test]
 async fn views_players_and_shards_are_put_together_from_all_of_them() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (_cluster, client) = connected().await;
     let scrat = client.player("scrat").unwrap();
     let corner = land(0);
     let rect = Rect::new(corner, 400, 1).unwrap();
@@ -53,8 +51,7 @@ async fn views_players_and_shards_are_put_together_from_all_of_them() {
 
 #[tokio::test]
 async fn a_name_that_is_none_is_refused_before_anything_is_sent() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (cluster, client) = connected().await;
     assert!(matches!(client.player(""), Err(Error::Invalid { .. })));
     let long = "m".repeat(33);
     assert!(matches!(client.player_summary(&long, ReadOptions::strong()).await, Err(Error::Invalid { .. })));

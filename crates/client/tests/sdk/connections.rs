@@ -90,8 +90,7 @@ async fn a_cluster_that_is_restarted_under_a_command_still_answers_it() {
 
 #[tokio::test]
 async fn closing_finishes_what_is_under_way_and_takes_no_more() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (_cluster, client) = connected().await;
     let scrat = client.player("scrat").unwrap();
     let (submitter, mut completions) = client.pipeline(100);
     for n in 0..100 {
@@ -109,8 +108,7 @@ async fn closing_finishes_what_is_under_way_and_takes_no_more() {
 
 #[tokio::test]
 async fn a_client_that_is_dropped_lets_go_of_its_connections() {
-    let cluster = Cluster::start();
-    let client = Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    let (cluster, client) = connected().await;
     drop(client);
     let all_gone = async {
         while cluster.clients() > 0 {

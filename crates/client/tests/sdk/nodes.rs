@@ -163,6 +163,13 @@ impl Cluster {
     }
 }
 
+/// A running cluster, and a client of it with the default options.
+pub async fn connected() -> (Cluster, client::Client) {
+    let cluster = Cluster::start();
+    let client = client::Client::connect(cluster.profile(), Options::default()).await.unwrap();
+    (cluster, client)
+}
+
 fn entry(id: NodeId, addr: SocketAddr) -> NodeEntry {
     NodeEntry { id, quic: addr.to_string(), http: String::new(), region: "local".into() }
 }
