@@ -45,57 +45,95 @@ fn history(script: &str) -> History<FieldOp, FieldRet> {
 }
 
 #[track_caller]
-fn passes(script: &str) {
-    if let Err(violation) = check(&FieldModel, &history(script)) {
-        panic!("{violation}");
+fn fails(script: &str) -> Violation {
+    check(&FieldModel, &history(script)).expect_err(script)
+}
+
+const LINEARIZABLE: &[&str] = &[
+    // Claim, read, work, abandon, and a claim by another, in turn.
+    "1 0..10 read -> nobody 0
+     1 11..20 claim sid -> claimed 1
+     2 21..30 read -> sid 1
+     2 31..40 claim scrat -> owned sid
+     2 41..50 work scrat -> not-owner sid
+     1 51..60 work sid -> worked 2
+     1 61..70 abandon sid -> abandoned 3
+     2 71..80 claim scrat -> claimed 4
+     1 81..90 abandon sid -> not-owner scrat
+     1 91..99 claim sid -> rejected",
+    // Two players claim at once: one wins, and the loser is told who.
+    "1 0..10 claim sid -> owned scrat
+     2 0..10 claim scrat -> claimed 1",
+    // Reads that overlap a claim may see either side of it.
+    "1 0..100 claim sid -> claimed 1
+     2 10..20 read -> nobody 0
+     3 15..40 read -> sid 1
+     2 50..60 read -> sid 1",
+    // Operations that touch at one moment count as concurrent.
+    "1 0..10 claim sid -> claimed 1
+     2 10..20 read -> nobody 0",
+    // A timed-out claim that took effect late.
+    "1 0.. claim sid
+     2 10..20 read -> nobody 0
+     2 30..40 read -> sid 1
+     2 50..60 claim scrat -> owned sid",
+    // A timed-out claim that never took effect.
+    "1 0.. claim sid
+     2 10..20 read -> nobody 0
+     2 30..40 claim scrat -> claimed 1
+     2 50..60 read -> scrat 1",
+    // Two timed-out claims take effect once each.
+    "1 0.. claim sid
+     3 0.. claim sid
+     2 10..20 read -> sid 1
+     2 30..40 abandon sid -> abandoned 2
+     2 50..60 read -> sid 3",
+];
+
+const NOT_LINEARIZABLE: &[&str] = &[
+    // New then old reads during one claim.
+    "1 0..100 claim sid -> claimed 1
+     2 10..20 read -> sid 1
+     3 30..40 read -> nobody 0",
+    // Lost update: an acknowledged claim that another claim does not see.
+    "1 0..10 claim sid -> claimed 1
+     2 20..30 claim scrat -> claimed 2",
+    // The loser is told the wrong winner.
+    "1 0..10 claim sid -> claimed 1
+     2 5..15 claim scrat -> owned diego
+     3 20..30 read -> sid 1",
+    // Both claims lose to each other.
+    "1 0..10 claim sid -> owned scrat
+     2 0..10 claim scrat -> owned sid",
+    // A version that goes back, with the same owner too.
+    "1 0..10 claim sid -> claimed 1
+     1 11..20 work sid -> worked 3
+     2 21..30 read -> sid 2",
+    // A change that does not raise the version.
+    "1 0..10 claim sid -> claimed 5
+     1 11..20 abandon sid -> abandoned 5",
+    // A timed-out claim takes effect once, not twice.
+    "1 0.. claim sid
+     2 10..20 read -> sid 1
+     2 30..40 abandon sid -> abandoned 2
+     2 50..60 read -> sid 3",
+    // A timed-out claim has no effect before it was asked.
+    "2 0..10 read -> sid 1
+     1 20.. claim sid",
+];
+
+#[test]
+fn linearizable_histories_pass() {
+    for script in LINEARIZABLE {
+        check(&FieldModel, &history(script)).unwrap_or_else(|violation| panic!("{script}\n{violation}"));
     }
 }
 
-#[track_caller]
-fn fails(script: &str) -> Violation {
-    check(&FieldModel, &history(script)).expect_err("this history has no order")
-}
-
 #[test]
-fn claim_read_work_abandon_and_claim_by_another_in_turn_pass() {
-    passes(
-        "1 0..10 read -> nobody 0
-         1 11..20 claim sid -> claimed 1
-         2 21..30 read -> sid 1
-         2 31..40 claim scrat -> owned sid
-         2 41..50 work scrat -> not-owner sid
-         1 51..60 work sid -> worked 2
-         1 61..70 abandon sid -> abandoned 3
-         2 71..80 claim scrat -> claimed 4
-         1 81..90 abandon sid -> not-owner scrat
-         1 91..99 claim sid -> rejected",
-    );
-}
-
-#[test]
-fn two_players_claim_at_once_one_wins_and_the_loser_is_told_who() {
-    passes(
-        "1 0..10 claim sid -> owned scrat
-         2 0..10 claim scrat -> claimed 1",
-    );
-}
-
-#[test]
-fn reads_that_overlap_a_claim_may_see_either_side_of_it() {
-    passes(
-        "1 0..100 claim sid -> claimed 1
-         2 10..20 read -> nobody 0
-         3 15..40 read -> sid 1
-         2 50..60 read -> sid 1",
-    );
-}
-
-#[test]
-fn operations_that_touch_at_one_moment_count_as_concurrent() {
-    passes(
-        "1 0..10 claim sid -> claimed 1
-         2 10..20 read -> nobody 0",
-    );
+fn histories_that_are_not_linearizable_are_reported() {
+    for script in NOT_LINEARIZABLE {
+        fails(script);
+    }
 }
 
 #[test]
@@ -109,23 +147,6 @@ fn stale_read_after_an_acknowledged_claim_is_reported() {
 }
 
 #[test]
-fn new_then_old_reads_during_one_claim_are_reported() {
-    fails(
-        "1 0..100 claim sid -> claimed 1
-         2 10..20 read -> sid 1
-         3 30..40 read -> nobody 0",
-    );
-}
-
-#[test]
-fn lost_update_an_acknowledged_claim_that_another_claim_does_not_see_is_reported() {
-    fails(
-        "1 0..10 claim sid -> claimed 1
-         2 20..30 claim scrat -> claimed 2",
-    );
-}
-
-#[test]
 fn double_owner_two_claims_at_once_that_both_win_are_reported() {
     let violation = fails(
         "1 0..10 claim sid -> claimed 1
@@ -133,56 +154,6 @@ fn double_owner_two_claims_at_once_that_both_win_are_reported() {
          3 20..30 read -> scrat 2",
     );
     assert!(violation.culprit.contains("claimed, version 1") && violation.culprit.contains("claimed, version 2"));
-}
-
-#[test]
-fn loser_told_the_wrong_winner_is_reported() {
-    fails(
-        "1 0..10 claim sid -> claimed 1
-         2 5..15 claim scrat -> owned diego
-         3 20..30 read -> sid 1",
-    );
-}
-
-#[test]
-fn both_claims_lose_to_each_other_is_reported() {
-    fails(
-        "1 0..10 claim sid -> owned scrat
-         2 0..10 claim scrat -> owned sid",
-    );
-}
-
-#[test]
-fn version_that_goes_back_is_reported_with_the_same_owner_too() {
-    fails(
-        "1 0..10 claim sid -> claimed 1
-         1 11..20 work sid -> worked 3
-         2 21..30 read -> sid 2",
-    );
-    fails(
-        "1 0..10 claim sid -> claimed 5
-         1 11..20 abandon sid -> abandoned 5",
-    );
-}
-
-#[test]
-fn timed_out_claim_that_took_effect_late_passes() {
-    passes(
-        "1 0.. claim sid
-         2 10..20 read -> nobody 0
-         2 30..40 read -> sid 1
-         2 50..60 claim scrat -> owned sid",
-    );
-}
-
-#[test]
-fn timed_out_claim_that_never_took_effect_passes() {
-    passes(
-        "1 0.. claim sid
-         2 10..20 read -> nobody 0
-         2 30..40 claim scrat -> claimed 1
-         2 50..60 read -> scrat 1",
-    );
 }
 
 #[test]
@@ -194,31 +165,6 @@ fn timed_out_claim_that_was_seen_and_then_gone_is_reported() {
          2 50..60 read -> nobody 1",
     );
     assert_eq!(violation.culprit, "client 2: read -> nobody's, version 1 (30..40)");
-}
-
-#[test]
-fn timed_out_claim_takes_effect_once_not_twice() {
-    fails(
-        "1 0.. claim sid
-         2 10..20 read -> sid 1
-         2 30..40 abandon sid -> abandoned 2
-         2 50..60 read -> sid 3",
-    );
-    passes(
-        "1 0.. claim sid
-         3 0.. claim sid
-         2 10..20 read -> sid 1
-         2 30..40 abandon sid -> abandoned 2
-         2 50..60 read -> sid 3",
-    );
-}
-
-#[test]
-fn timed_out_claim_has_no_effect_before_it_was_asked() {
-    fails(
-        "2 0..10 read -> sid 1
-         1 20.. claim sid",
-    );
 }
 
 #[test]

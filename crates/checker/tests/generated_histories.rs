@@ -115,10 +115,7 @@ fn run(seed: u64, count: usize, clients: u32, timeouts: u32) -> History<FieldOp,
 #[test]
 fn honest_histories_with_time_outs_pass() {
     for seed in 0..300 {
-        let history = run(seed, 60, 8, 12);
-        if let Err(violation) = check(&FieldModel, &history) {
-            panic!("seed {seed}: {violation}");
-        }
+        check(&FieldModel, &run(seed, 60, 8, 12)).unwrap_or_else(|violation| panic!("seed {seed}: {violation}"));
     }
 }
 
