@@ -173,11 +173,8 @@ mod tests {
             assert_eq!(known(known_to_others).contradicts(LIFE, &past), None, "{known_to_others:?}");
         }
         assert_eq!(PeerBoots::default().contradicts(LIFE, &past), None);
-        assert_eq!(
-            known(start(9, 9, 9)).contradicts(Incarnation(8), &past),
-            None,
-            "that was another disk, before this one"
-        );
+        let earlier = known(start(9, 9, 9));
+        assert_eq!(earlier.contradicts(Incarnation(8), &past), None, "that was another disk, before this one");
     }
 
     #[test]

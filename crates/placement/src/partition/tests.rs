@@ -57,7 +57,7 @@ fn with_round_robin_no_two_chunks_of_a_screen_share_one_of_64_shards() {
 #[test]
 fn every_partitioner_spreads_the_world_evenly_over_64_shards() {
     for partitioner in Partitioner::ALL {
-        let balance = Balance::of(partitioner, SEED, &map(64), sample());
+        let balance = Balance::of(partitioner, sample());
         assert_eq!((balance.chunks, balance.shards), (390_625, 64));
         assert!(balance.fullest_percent() <= 105, "{partitioner}: {balance:?}");
         assert!(balance.least * 64 * 100 >= balance.chunks * 95, "{partitioner}: {balance:?}");
@@ -66,7 +66,7 @@ fn every_partitioner_spreads_the_world_evenly_over_64_shards() {
 
 #[test]
 fn hash_and_round_robin_spread_a_city_and_range_does_not() {
-    let measure = |partitioner| Balance::of(partitioner, SEED, &map(64), city());
+    let measure = |partitioner| Balance::of(partitioner, city());
     let hash = measure(Partitioner::Hash);
     assert!(hash.least > 0 && hash.fullest_percent() < 200, "{hash:?}");
     let round_robin = measure(Partitioner::RoundRobin);
@@ -116,10 +116,10 @@ fn names_are_read_back_as_they_are_written() {
 
 #[test]
 fn an_empty_set_of_chunks_is_balanced() {
-    assert_eq!(Balance::of(Partitioner::Hash, SEED, &map(64), []).fullest_percent(), 100);
+    assert_eq!(Balance::of(Partitioner::Hash, []).fullest_percent(), 100);
 }
 
-/// How evenly a set of chunks is spread over the shards of a map.
+/// How evenly a set of chunks is spread over 64 shards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Balance {
     chunks: u64,
@@ -129,15 +129,11 @@ struct Balance {
 }
 
 impl Balance {
-    fn of(
-        partitioner: Partitioner,
-        seed: WorldSeed,
-        map: &ShardMap,
-        chunks: impl IntoIterator<Item = ChunkId>,
-    ) -> Self {
+    fn of(partitioner: Partitioner, chunks: impl IntoIterator<Item = ChunkId>) -> Self {
+        let map = map(64);
         let mut counts = vec![0_u64; map.shards().len()];
         for chunk in chunks {
-            let bucket = partitioner.bucket(seed, chunk);
+            let bucket = partitioner.bucket(SEED, chunk);
             counts[map.shards().partition_point(|info| info.last < bucket)] += 1;
         }
         let (least, most) = (*counts.iter().min().unwrap(), *counts.iter().max().unwrap());

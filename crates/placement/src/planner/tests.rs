@@ -329,7 +329,7 @@ fn a_lost_voter_is_replaced_by_a_standby_if_no_other_node_is_free() {
     let (mut nodes, mut shards) = (nodes(4, &["north"]), shards(1, 3));
     (nodes[2].up, nodes[2].lost) = (false, true);
     shards[0].standbys = vec![NodeId(4)];
-    let moves = plan(&nodes, &shards, &BTreeMap::new(), &Homes::default(), Limits::NONE).moves;
+    let moves = all(&nodes, &shards).moves;
     assert_eq!(moves, [Move { shard: ShardId(1), from: NodeId(3), to: NodeId(4), reason: Reason::Lost }]);
 }
 
@@ -338,6 +338,6 @@ fn what_an_operator_has_paused_keeps_no_lost_voter_in_its_place() {
     let (mut nodes, shards) = (nodes(6, &["north"]), shards(1, 3));
     (nodes[0].duty, nodes[0].paused) = (Duty::Nothing, true);
     (nodes[1].up, nodes[1].lost) = (false, true);
-    let moves = plan(&nodes, &shards, &BTreeMap::new(), &Homes::default(), Limits::NONE).moves;
+    let moves = all(&nodes, &shards).moves;
     assert_eq!(moves.iter().map(|moved| (moved.from, moved.reason)).collect::<Vec<_>>(), [(NodeId(2), Reason::Lost)]);
 }

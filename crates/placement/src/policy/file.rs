@@ -88,7 +88,6 @@ impl ClusterPolicy {
     }
 }
 
-/// The text that is being read.
 struct Source<'a> {
     name: &'a str,
     text: &'a str,

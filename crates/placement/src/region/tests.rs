@@ -52,29 +52,18 @@ fn an_unknown_region_is_refused_and_told_what_there_is() {
 }
 
 #[test]
-fn a_missing_pair_is_refused_by_name() {
-    let text = PAIR.replace("a = { b = 7.25 }\n", "");
-    assert_eq!(refused(&text), "r.toml:2: rtt_ms lacks a to b: every two regions need a time");
-}
-
-#[test]
-fn a_pair_written_both_ways_is_refused_even_if_it_agrees() {
-    let text = format!("{PAIR}b = {{ a = 7.25 }}\n");
-    assert_eq!(refused(&text), "r.toml:8: b to a = 7.25 is here twice: a time applies in both directions");
-}
-
-#[test]
-fn a_time_to_a_region_that_is_not_declared_is_refused() {
-    let text = PAIR.replace("{ b = 7.25 }", "{ b = 7.25, c = 1 }");
-    assert_eq!(refused(&text), "r.toml:7: there is no region called 'c': choose one of a, b");
-    let text = format!("{PAIR}c = {{ a = 1 }}\n");
-    assert_eq!(refused(&text), "r.toml:8: there is no region called 'c': choose one of a, b");
-}
-
-#[test]
-fn a_time_from_a_region_to_itself_is_refused() {
-    let text = PAIR.replace("{ b = 7.25 }", "{ b = 7.25, a = 1 }");
-    assert_eq!(refused(&text), "r.toml:7: a to a is within one region: that is what local_rtt_ms says");
+fn mistakes_are_refused_with_their_line_and_their_cause() {
+    let (replaced, extended) = (|old, new| PAIR.replace(old, new), |line| format!("{PAIR}{line}\n"));
+    for (text, expected) in [
+        (replaced("a = { b = 7.25 }\n", ""), "2: rtt_ms lacks a to b: every two regions need a time"),
+        (extended("b = { a = 7.25 }"), "8: b to a = 7.25 is here twice: a time applies in both directions"),
+        (replaced("7.25", "7.25, c = 1"), "7: there is no region called 'c': choose one of a, b"),
+        (extended("c = { a = 1 }"), "8: there is no region called 'c': choose one of a, b"),
+        (replaced("7.25", "7.25, a = 1"), "7: a to a is within one region: that is what local_rtt_ms says"),
+        ("local_rtt_ms = 0.5\n[regions]\n".to_owned(), "2: there are 0 regions: 1 to 64 are allowed"),
+    ] {
+        assert_eq!(refused(&text), format!("r.toml:{expected}"));
+    }
 }
 
 #[test]
@@ -90,11 +79,6 @@ fn times_that_no_network_has_are_refused_with_their_value() {
             format!("r.toml:1: local_rtt_ms = {shown} is out of range: 0 to 10000 milliseconds")
         );
     }
-}
-
-#[test]
-fn no_region_at_all_is_refused() {
-    assert_eq!(refused("local_rtt_ms = 0.5\n[regions]\n"), "r.toml:2: there are 0 regions: 1 to 64 are allowed");
 }
 
 #[test]
