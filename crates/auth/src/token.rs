@@ -57,7 +57,6 @@ fn format_duration(ms: u64) -> String {
     format!("{count} {name}{}", if count == 1 { "" } else { "s" })
 }
 
-/// Tells the user how to get a new token.
 const REISSUE_HINT: &str = "use the player's recovery code to get another, or ask the cluster's operator";
 
 /// Why a token was not accepted.

@@ -19,7 +19,6 @@ mod stories;
 
 use lab::{Experiment, Protocol, Run, Story};
 
-/// anna asks n1.
 const ANNA: &str = r#"request = [{ player = "anna", node = "n1" }]"#;
 
 fn story(text: &str) -> Story {
