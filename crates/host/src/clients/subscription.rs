@@ -17,7 +17,7 @@ use wire::News;
 pub(crate) struct Subscription {
     blocks: SubscribedBlocks,
     /// The last published slot of each shard.
-    published: BTreeMap<ShardId, Slot>,
+    last_slots: BTreeMap<ShardId, Slot>,
     news: Vec<News>,
 }
 
@@ -25,7 +25,7 @@ impl Subscription {
     /// Publishes the changes in `block` from now on.
     pub fn add(&mut self, block: Block, replicas: &Replicas) {
         if self.blocks.is_empty() {
-            self.published = replicas.iter().map(|(shard, replica)| (shard, replica.applied())).collect();
+            self.last_slots = replicas.iter().map(|(shard, replica)| (shard, replica.applied())).collect();
         }
         self.blocks.insert(block);
     }
@@ -43,14 +43,14 @@ impl Subscription {
             return;
         }
         // A shard that this node has joined since starts at slot 0.
-        let published = self.published.entry(shard).or_default();
+        let published = self.last_slots.entry(shard).or_default();
         debug_assert!(*published <= replica.applied(), "{shard}: a replica never goes back");
         self.news.extend(replica.news(&self.blocks, *published));
         *published = replica.applied();
     }
 
     pub fn forget(&mut self, shard: ShardId) {
-        self.published.remove(&shard);
+        self.last_slots.remove(&shard);
     }
 
     pub fn take_news(&mut self) -> Vec<News> {
