@@ -60,7 +60,7 @@ pub enum NodeError {
     },
     /// The disk was rolled back to an older copy, and has been wiped: the node must be restarted.
     #[error(
-        "{} was set back to an older copy: {by} remembers a later start of {node}. The other nodes have everything, so it is emptied; \
+        "{} was rolled back to an older copy: {by} remembers a later start of {node}. The other nodes have everything, so it is emptied; \
          `icefarm admin repair {node}` makes {node} vote again", data.display()
     )]
     RolledBack {

@@ -53,7 +53,7 @@ impl MetadataBatch {
         }
         if let Some(StoredLevels { data: level, oldest, hold }) = self.levels {
             data.raise_level(level)?;
-            data.store_upgrade(Upgrade { born: oldest, hold: (hold.number, hold.on) })?;
+            data.store_upgrade(Upgrade { oldest, hold: (hold.number, hold.on) })?;
         }
         if let Some(roster) = self.roster.take() {
             unless_full(data.store_roster(&roster), "cannot store the roster")?;

@@ -134,9 +134,9 @@ impl NodeReadiness {
             }
             Some(DiskDoubt::RolledBack { by, boot: start }) => {
                 let detail = format!(
-                    "{} was set back to an older copy: {by} remembers start {} of this node, which is not in it. So this node does not \
+                    "{} was rolled back to an older copy: {by} remembers start {} of this node, which is not in it. So this node does not \
                      vote. If the other nodes are sound, empty the directory and add the node again (icefarm admin repair {}); if the \
-                     whole cluster was set back, stop it and run this for each node's data: icefarm admin adopt {}",
+                     whole cluster was rolled back, stop it and run this for each node's data: icefarm admin adopt {}",
                     data.path.display(),
                     start.boot,
                     data.node,

@@ -48,7 +48,7 @@ impl BootHistory {
     }
 
     /// The boots, the oldest first; the last one is the current one.
-    pub fn starts(&self) -> &[Boot] {
+    pub fn boots(&self) -> &[Boot] {
         &self.starts
     }
 
@@ -147,7 +147,7 @@ impl FromIterator<(Incarnation, Boot)> for PeerBoots {
 mod tests {
     use super::*;
 
-    const LIFE: Incarnation = Incarnation(7);
+    const DISK: Incarnation = Incarnation(7);
 
     fn start(boot: u64, name: u64, reached: u64) -> Boot {
         Boot { boot, name, reached }
@@ -163,16 +163,16 @@ mod tests {
     }
 
     fn known(start: Boot) -> PeerBoots {
-        PeerBoots::from_iter([(LIFE, start)])
+        PeerBoots::from_iter([(DISK, start)])
     }
 
     #[test]
     fn matching_histories_are_consistent() {
         let past = past(&[11, 12, 13]);
         for known_to_others in [start(1, 11, 10), start(2, 12, 15), start(2, 12, 20), start(3, 13, 99)] {
-            assert_eq!(known(known_to_others).contradicts(LIFE, &past), None, "{known_to_others:?}");
+            assert_eq!(known(known_to_others).contradicts(DISK, &past), None, "{known_to_others:?}");
         }
-        assert_eq!(PeerBoots::default().contradicts(LIFE, &past), None);
+        assert_eq!(PeerBoots::default().contradicts(DISK, &past), None);
         let earlier = known(start(9, 9, 9));
         assert_eq!(earlier.contradicts(Incarnation(8), &past), None, "that was another disk, before this one");
     }
@@ -181,16 +181,16 @@ mod tests {
     fn a_rollback_is_detected_by_a_later_boot_another_boot_id_or_a_longer_log() {
         let past = past(&[11, 12, 13]);
         for forgotten in [start(4, 14, 0), start(3, 23, 0), start(2, 22, 5), start(2, 12, 21)] {
-            assert_eq!(known(forgotten).contradicts(LIFE, &past), Some(forgotten));
+            assert_eq!(known(forgotten).contradicts(DISK, &past), Some(forgotten));
         }
     }
 
     #[test]
     fn a_disk_that_was_replaced_since_is_a_copy_whatever_it_remembers() {
         let mut peer_boots = PeerBoots::default();
-        assert!(peer_boots.note(LIFE, start(2, 12, 0)) && !peer_boots.note(LIFE, start(2, 12, 7)));
+        assert!(peer_boots.note(DISK, start(2, 12, 0)) && !peer_boots.note(DISK, start(2, 12, 7)));
         assert!(peer_boots.note(Incarnation(8), start(1, 1, 0)));
-        assert_eq!(peer_boots.contradicts(LIFE, &past(&[11, 12])), Some(start(1, 1, 0)));
+        assert_eq!(peer_boots.contradicts(DISK, &past(&[11, 12])), Some(start(1, 1, 0)));
         assert_eq!(peer_boots.contradicts(Incarnation(8), &past(&[1])), None);
         assert_eq!(peer_boots.0[0].1.reached, 7);
     }
@@ -202,9 +202,9 @@ mod tests {
         past.begin(start(boots + 1, 15, 20));
         let mut peer_boots = known(start(7, 17, 90));
         peer_boots.note(Incarnation(8), start(3, 3, 0));
-        assert_eq!(peer_boots.contradicts(LIFE, &past), None);
-        peer_boots.note(LIFE, start(boots + 2, 16, 30));
-        assert_eq!(peer_boots.contradicts(LIFE, &past), Some(start(boots + 2, 16, 30)));
+        assert_eq!(peer_boots.contradicts(DISK, &past), None);
+        peer_boots.note(DISK, start(boots + 2, 16, 30));
+        assert_eq!(peer_boots.contradicts(DISK, &past), Some(start(boots + 2, 16, 30)));
     }
 
     #[test]

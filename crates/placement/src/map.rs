@@ -329,40 +329,40 @@ mod tests {
     #[test]
     fn a_map_is_the_same_in_whatever_order_its_shards_are_heard_of() {
         let first = ShardMap::initial(4, &nodes(3), 3).unwrap();
-        let mut halves = first.clone();
+        let mut split = first.clone();
         let mut names = Vec::new();
         for shard in [ShardId(2), ShardId(2), ShardId(4)] {
-            names.push(halves.next_at(halves.middle(shard).unwrap()));
-            assert!(halves.learn(names[names.len() - 1]));
+            names.push(split.next_at(split.middle(shard).unwrap()));
+            assert!(split.learn(names[names.len() - 1]));
         }
-        names.push(halves.next_at(halves.middle(names[0]).unwrap()));
-        assert!(halves.learn(names[3]) && !halves.learn(names[3]) && !halves.learn(ShardId(3)));
+        names.push(split.next_at(split.middle(names[0]).unwrap()));
+        assert!(split.learn(names[3]) && !split.learn(names[3]) && !split.learn(ShardId(3)));
         // One ends, and another begins in its place.
-        assert_eq!(halves.left_neighbour(names[1]), Some(ShardId(2)));
-        assert!(halves.end(names[1]) && !halves.end(names[1]) && !halves.learn(names[1]));
-        assert_eq!(halves.shard_of(names[1].begins().unwrap()).shard, ShardId(2));
-        names.push(halves.next_at(names[1].begins().unwrap()));
-        assert!(halves.learn(names[4]) && names[4] != names[1] && names[4].begins() == names[1].begins());
+        assert_eq!(split.left_neighbour(names[1]), Some(ShardId(2)));
+        assert!(split.end(names[1]) && !split.end(names[1]) && !split.learn(names[1]));
+        assert_eq!(split.shard_of(names[1].begins().unwrap()).shard, ShardId(2));
+        names.push(split.next_at(names[1].begins().unwrap()));
+        assert!(split.learn(names[4]) && names[4] != names[1] && names[4].begins() == names[1].begins());
         for turn in 0..10 {
             let by = turn % names.len();
             names.rotate_left(by);
             let mut other = first.clone();
             for (nth, name) in names.iter().enumerate() {
                 if nth == turn / 2 {
-                    halves.ended().shards().for_each(|ended| _ = other.end(ended));
+                    split.ended().shards().for_each(|ended| _ = other.end(ended));
                 }
                 other.learn(*name);
             }
-            assert_eq!(other.shards(), halves.shards());
+            assert_eq!(other.shards(), split.shards());
         }
         let mut next = 0;
-        for info in halves.shards() {
+        for info in split.shards() {
             assert_eq!(u32::from(info.first.0), next, "no gap and no overlap");
             next = u32::from(info.last.0) + 1;
-            assert_eq!(halves.get(info.shard), Some(info));
+            assert_eq!(split.get(info.shard), Some(info));
             assert!(info.shard.begins().is_none_or(|first| first == info.first));
         }
-        assert_eq!((next, halves.shards().len()), (Bucket::COUNT, 8));
+        assert_eq!((next, split.shards().len()), (Bucket::COUNT, 8));
     }
 
     #[test]

@@ -95,7 +95,7 @@ impl Sabotage {
                     }
                 }
                 (Self::HiddenRollbacks, PeerMessage::KnownBoots { peer_boots, .. }) => {
-                    *peer_boots = PeerBoots::default()
+                    *peer_boots = PeerBoots::default();
                 }
                 (Self::FalseHealth, PeerMessage::Health(health)) => {
                     health.writable = true;

@@ -68,7 +68,7 @@ counters! {
     /// Disks replaced by empty ones.
     wipes = "disks replaced",
     /// Disks rolled back to an older copy.
-    rollbacks = "disks set back",
+    rollbacks = "disks rolled back",
     /// Rolled-back disks that were discarded.
     discarded_disks = "disks given up",
     /// Restored copies that were trusted because no peer knew of a later boot.

@@ -142,7 +142,7 @@ impl DataDir {
         if is_new {
             // This must happen before `VERSION` exists: a directory without `UPGRADE` counts as made by the first
             // release.
-            data.store_upgrade(Upgrade { born: FeatureLevel::NEWEST, ..Upgrade::default() })?;
+            data.store_upgrade(Upgrade { oldest: FeatureLevel::NEWEST, ..Upgrade::default() })?;
         }
         data.write_meta()?;
         data.spare.resize(SPARE_BYTES);

@@ -208,7 +208,7 @@ pub enum PagesError {
     },
     /// A delta is older than the checkpoint, which is a bug in the caller.
     #[error(
-        "shard {shard} is checkpointed at slot {stored}; a checkpoint at slot {cut} would take it back. This is a bug: report it"
+        "shard {shard} is checkpointed at slot {stored}; a checkpoint at slot {offered} would take it back. This is a bug: report it"
     )]
     Backwards {
         /// The shard.
@@ -216,7 +216,7 @@ pub enum PagesError {
         /// The slot of the stored checkpoint.
         stored: Slot,
         /// The slot of the refused delta.
-        cut: Slot,
+        offered: Slot,
     },
     /// The file is damaged.
     #[error("{} is damaged: {what}. The disk lost or changed data it had confirmed. Remove this node from its shards, wipe its data and add it again", file.display())]

@@ -15,7 +15,8 @@ pub struct NodeVersion {
     /// The feature level of its data: programs that do not read it can no longer start on that data.
     pub data: FeatureLevel,
     /// The feature level of the program that created its data directory.
-    pub born: FeatureLevel,
+    #[serde(rename = "born")]
+    pub oldest: FeatureLevel,
     /// The feature level of every node's data, as far as this node knows.
     pub cluster: FeatureLevel,
     /// Whether the cluster stays at its feature level, according to the latest setting that the node knows.

@@ -24,7 +24,7 @@ fn a_rolled_back_node_grants_no_field_twice_and_is_repaired_like_a_wiped_one() {
     restore(&cluster, N3, &kept);
     cluster.restart(N1);
     cluster.restart(N3);
-    cluster.wait_unready(N3, "set back to an older copy");
+    cluster.wait_unready(N3, "rolled back to an older copy");
     cli.json("claim 30980,8190 --as scrat --timeout 3s", 4);
     cluster.restart(N2);
     cluster.wait_ready(&[N1, N2], LONG);

@@ -72,11 +72,11 @@ impl RollbackDetector {
         (now, timeout): (Mono, Micros),
         fallback: Boot,
     ) -> Self {
-        if records.history.starts().is_empty() {
+        if records.history.boots().is_empty() {
             records.history.begin(fallback);
         }
         // A new disk has forgotten nothing, whatever the peers report.
-        let is_new = matches!(records.history.starts(), [Boot { boot: 1, .. }]);
+        let is_new = matches!(records.history.boots(), [Boot { boot: 1, .. }]);
         let awaited = if is_new && !records.copied { BTreeSet::new() } else { peers };
         let may_vote = !records.copied && awaited.is_empty();
         Self { records, may_vote, has_voted: may_vote, awaited, deadline: now.plus(timeout), ..Self::default() }
@@ -231,7 +231,7 @@ impl RollbackDetector {
 
     /// Repeats unfinished exchanges with `peers`, and announces the log position if it has advanced.
     pub fn send_all(&mut self, peers: &[NodeId], outbox: &mut Outbox) {
-        let reached = self.records.history.starts().last().map_or(0, |boot| boot.reached);
+        let reached = self.records.history.boots().last().map_or(0, |boot| boot.reached);
         let grown = std::mem::replace(&mut self.announced, reached) != reached;
         for &peer in peers.iter().filter(|peer| grown || self.unstored_boots.contains(peer)) {
             self.send(peer, outbox);
@@ -250,7 +250,7 @@ impl RollbackDetector {
     /// Announces this node's current boot, but only after `to` has reported the boots that it knows, which the announcement overwrites.
     pub fn announce_boot(&self, to: NodeId, outbox: &mut Outbox) {
         let known = self.may_vote && self.storing_peers.contains(&to) && !self.awaited.contains(&to);
-        let boot = self.records.history.starts().last().copied().filter(|_| known);
+        let boot = self.records.history.boots().last().copied().filter(|_| known);
         outbox.greet(to, boot.map(PeerMessage::Booted));
     }
 }

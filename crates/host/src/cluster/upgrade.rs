@@ -42,7 +42,7 @@ impl Peer {
     }
 
     fn oldest(&self) -> FeatureLevel {
-        self.version.as_ref().map_or(FeatureLevel::FIRST, |version| version.born)
+        self.version.as_ref().map_or(FeatureLevel::FIRST, |version| version.oldest)
     }
 }
 
@@ -66,7 +66,7 @@ impl Upgrade {
         let stored = StoredLevels { data, oldest, hold };
         let mut upgrade = Self {
             me,
-            own: NodeVersion { program, reads, data, born: oldest, cluster: FeatureLevel::FIRST, hold },
+            own: NodeVersion { program, reads, data, oldest, cluster: FeatureLevel::FIRST, hold },
             peers: nodes.into_iter().filter(|&node| node != me).map(|node| (node, Peer::default())).collect(),
             finalize_after,
             ready: None,
@@ -95,7 +95,7 @@ impl Upgrade {
     pub fn is_near(&self, level: FeatureLevel) -> bool {
         let new = |peer: &Peer| {
             peer.reads().is_none_or(|reads| reads >= level)
-                && peer.version.as_ref().is_none_or(|version| version.born >= level)
+                && peer.version.as_ref().is_none_or(|version| version.oldest >= level)
         };
         self.own.cluster >= level || !self.wanted.hold.on && self.wanted.oldest >= level && self.peers.values().all(new)
     }
@@ -138,7 +138,7 @@ impl Upgrade {
     pub fn handle_version(&mut self, node: NodeId, version: NodeVersion) -> Result<(), HostError> {
         let Some(peer) = self.peers.get_mut(&node) else { return Ok(()) };
         let (data, cluster, hold) = (version.data, version.cluster, version.hold);
-        let oldest = version.born.min(version.reads);
+        let oldest = version.oldest.min(version.reads);
         if cluster > self.own.reads {
             let (reads, program) = (self.own.reads, version.program);
             return Err(HostError::LeftBehind { cluster, reads, node, program });
@@ -234,7 +234,7 @@ impl Upgrade {
 
     pub fn note_stored(&mut self, stored: StoredLevels) {
         debug_assert!(stored.data >= self.own.data, "data never goes back to an earlier level");
-        (self.own.data, self.own.born, self.own.hold) = (stored.data, stored.oldest, stored.hold);
+        (self.own.data, self.own.oldest, self.own.hold) = (stored.data, stored.oldest, stored.hold);
         self.raise_cluster();
     }
 

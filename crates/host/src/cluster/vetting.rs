@@ -156,7 +156,7 @@ impl Vetting {
         let Some((since, _, intro)) = intro.filter(|_| !is_known && link.verdict != accepted) else { return accepted };
         // `admin adopt` overrules the boots that members know. It does not make a stray a member.
         let knows_unknown_boot =
-            intro.peer_boots.contradicts(disk, &BootHistory::new(history.starts().to_vec(), 0)).is_some();
+            intro.peer_boots.contradicts(disk, &BootHistory::new(history.boots().to_vec(), 0)).is_some();
         if knows_unknown_boot || intro.listed && self.strays.contains(&node) {
             return Verdict::Refused(PeerRefusal::Stray);
         }

@@ -37,7 +37,7 @@ impl Leadership {
             replicas.wake(self.leads().iter().copied());
         }
         self.freshness.learn(from, sent, &answer.watermarks, |shard| replicas.applied(shard));
-        self.led.releases.confirm(from, answer.seq);
+        self.led.releases().confirm(from, answer.seq);
     }
 
     /// Sends probe `seq` to every node, this one included.
@@ -56,7 +56,7 @@ impl Leadership {
     }
 
     fn probe(&mut self, now: Now, node: NodeId, seq: u64, cluster: &mut Cluster, outbox: &mut Outbox) {
-        let (released, known) = (self.led.releases.for_probe(node, seq), self.freshness.known(node));
+        let (released, known) = (self.led.releases().for_probe(node, seq), self.freshness.known(node));
         let you = cluster.incarnations().first_seen().get(&node).copied();
         outbox
             .send(node, PeerMessage::Probe(Probe { seq, header: cluster.heartbeat_header(now), known, released, you }));

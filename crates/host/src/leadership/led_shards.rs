@@ -16,8 +16,8 @@ use wire::peer::Epoch;
 pub(crate) struct LedShards {
     me: NodeId,
     leads: BTreeSet<ShardId>,
-    pub(super) leases: Leases,
-    pub(super) releases: Releases,
+    leases: Leases,
+    releases: Releases,
 }
 
 impl LedShards {
@@ -35,6 +35,19 @@ impl LedShards {
         } else if self.leads.remove(&shard) {
             self.leases.drop(shard);
         }
+    }
+
+    pub fn forget(&mut self, shard: ShardId) {
+        self.leads.remove(&shard);
+        self.leases.drop(shard);
+    }
+
+    pub fn forget_acks_of(&mut self, node: NodeId) {
+        self.leases.forget(node);
+    }
+
+    pub fn releases(&mut self) -> &mut Releases {
+        &mut self.releases
     }
 
     /// Makes `replica` resign, and queues the release of its ballot for the other voters.
@@ -78,7 +91,7 @@ impl LedShards {
 
 /// Ballots that this node has given up. Every probe of a voter repeats them until the voter answers one that carried them.
 #[derive(Debug, Default)]
-pub(super) struct Releases {
+pub(crate) struct Releases {
     unconfirmed: BTreeMap<NodeId, BTreeMap<ShardId, (Ballot, Option<u64>)>>,
 }
 

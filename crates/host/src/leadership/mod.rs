@@ -106,7 +106,7 @@ impl Leadership {
     /// `node` has another disk or was rolled back, and may reuse its epochs.
     pub fn forget_grants_of(&mut self, node: NodeId) {
         self.grants.forget(node);
-        self.led.leases.forget(node);
+        self.led.forget_acks_of(node);
     }
 
     pub fn note_step(&mut self, shard: ShardId) {
@@ -126,8 +126,7 @@ impl Leadership {
     /// The replica of `shard` is gone.
     pub fn forget(&mut self, shard: ShardId) {
         self.timers.cancel(shard);
-        self.led.note(shard, false);
-        self.led.leases.drop(shard);
+        self.led.forget(shard);
         self.freshness.drop(shard);
     }
 }

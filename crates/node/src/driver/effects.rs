@@ -62,7 +62,7 @@ impl Node {
             Effect::StoreMemberships(memberships) => self.submit_page(PageJob::Memberships(memberships))?,
             Effect::DropReplicas(replicas) => self.submit_page(PageJob::Drop(replicas))?,
             Effect::StoreIncarnation(node, incarnation) => {
-                self.metadata.pending().meetings.extend([(node, incarnation)])
+                self.metadata.pending().meetings.extend([(node, incarnation)]);
             }
             Effect::StoreBoots(boots) => self.metadata.store_boots(boots),
             Effect::TrustDisk => {

@@ -265,12 +265,12 @@ impl Node {
 
 /// This program's version and levels, and the level of the data that it found.
 fn upgrade_config(data: &DataDir) -> UpgradeConfig {
-    let storage::Upgrade { born, hold: (number, on) } = data.upgrade();
+    let storage::Upgrade { oldest, hold: (number, on) } = data.upgrade();
     UpgradeConfig {
         program: env!("CARGO_PKG_VERSION").to_owned(),
         reads: FeatureLevel::NEWEST,
         data: data.level(),
-        oldest: born,
+        oldest,
         hold: Hold { number, on },
         finalize_after: micros(FINALIZE_AFTER),
     }

@@ -167,7 +167,7 @@ async fn a_new_disk_takes_no_events_until_it_has_stored_the_clusters_level() {
     let (disk, mut now) = (slow_disk(&mut node), clock::now());
     let later = FeatureLevel::NEWEST;
     let (program, hold) = (String::new(), Hold { number: 0, on: false });
-    let standing = NodeVersion { program, reads: later, data: later, born: later, cluster: later, hold };
+    let standing = NodeVersion { program, reads: later, data: later, oldest: later, cluster: later, hold };
     node.event(now, Event::PeerUp(N2, KeyId(2), FeatureLevel::LEVELLED));
     receive(&mut node, now, PeerMessage::Version(Box::new(standing)));
     round(&mut node, &mut now);

@@ -8,9 +8,9 @@ use wire::{PeerRefusal, Unmet};
 /// The health gauges, and the counters of refused peers.
 pub(super) struct Health {
     unserved: Gauge,
-    /// In the order of [`Survey::unmet`].
+    /// In the order of [`host::NodeStatus::unmet`].
     unmet: [Gauge; 3],
-    /// In the order of [`Survey::files_differ`].
+    /// In the order of [`host::NodeStatus::files_differ`].
     files_differ: [Gauge; 2],
     refused: [(PeerRefusal, Counter); 3],
 }

@@ -138,7 +138,7 @@ struct Following {
     through: Slot,
 }
 
-/// One replica of a Multi-Paxos log. See the module for its guarantees, and the crate for what it needs from its embedder.
+/// One replica of a Multi-Paxos log. The crate documentation lists what it needs from its embedder.
 #[derive(Clone, Debug)]
 pub struct Replica {
     me: NodeId,

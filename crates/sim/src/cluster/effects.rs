@@ -33,10 +33,10 @@ impl Cluster {
                 Effect::SendAnswers => self.answer_clients(node),
                 Effect::ReadLog(read) => queue.schedule(machine.disk_mut().read(time, random, read), log_done()),
                 Effect::LoadChunk(shard, chunk) => {
-                    queue.schedule(machine.disk_mut().load(time, random, shard, chunk), page_done())
+                    queue.schedule(machine.disk_mut().load(time, random, shard, chunk), page_done());
                 }
                 Effect::Checkpoint(shard, delta) => {
-                    queue.schedule(machine.disk_mut().checkpoint(time, random, shard, delta), page_done())
+                    queue.schedule(machine.disk_mut().checkpoint(time, random, shard, delta), page_done());
                 }
                 Effect::ReadPart(read) => queue.schedule(machine.disk_mut().read_part(time, random, read), page_done()),
                 Effect::StagePart(part) => queue.schedule(machine.disk_mut().stage(time, random, part), page_done()),

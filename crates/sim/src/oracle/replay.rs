@@ -106,9 +106,8 @@ impl Oracle {
             let ItemResult::Output(output) = result else { continue };
             match (output, item.input().and_then(Input::ticket)) {
                 // An event will carry the outcome.
-                (Output::Outcome(Outcome::UnderWay(_)), _)
-                | (Output::Outcome(_), None)
-                | (Output::Received(_) | Output::Nothing, _) => {}
+                (Output::Outcome(Outcome::UnderWay(_)) | Output::Received(_) | Output::Nothing, _)
+                | (Output::Outcome(_), None) => {}
                 (Output::Outcome(outcome), Some(ticket)) => {
                     self.balances.decided(ticket.player, &outcome, grant);
                     outcomes.push(((ticket.client, ticket.number), outcome));

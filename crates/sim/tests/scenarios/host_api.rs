@@ -9,7 +9,7 @@ fn now(cluster: &Cluster, node: NodeId) -> Now {
     cluster.machine(node).now(cluster.now())
 }
 
-fn survey(cluster: &Cluster, node: NodeId) -> host::NodeStatus {
+fn status(cluster: &Cluster, node: NodeId) -> host::NodeStatus {
     let host = cluster.machine(node).host().expect("it runs");
     host.status(now(cluster, node))
 }
@@ -50,7 +50,7 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
         claim_nth(&mut cluster, 0, nth);
         cluster.run_for(SECOND);
     }
-    let (leader, follower) = (survey(&cluster, N1), survey(&cluster, N2));
+    let (leader, follower) = (status(&cluster, N1), status(&cluster, N2));
     assert_eq!((leader.replicas, leader.leads, leader.leaderless, leader.leases, leader.standbys), (1, 1, 0, 1, 0));
     assert_eq!((follower.replicas, follower.leads, follower.leaderless, follower.leases), (1, 0, 0, 0));
     assert_eq!((leader.writes, leader.checkpoints, leader.disk_full), (0, 0, false));
@@ -76,7 +76,7 @@ fn the_status_shows_leaders_reachable_peers_and_lag() {
     cluster.partition(&Partition::Sides(vec![N3]));
     claim_nth(&mut cluster, 0, 7);
     cluster.run_for(3 * SECOND);
-    let leader = survey(&cluster, N1);
+    let leader = status(&cluster, N1);
     let [heard, silent] = leader.peers[..] else { panic!("{:?}", leader.peers) };
     assert!(
         heard.heard && !silent.heard && silent.lease_grant.0 == 0 && silent.lag > 0 && heard.lag == 0,
@@ -92,19 +92,19 @@ fn the_status_shows_a_stalled_disk_a_full_disk_and_clock_skew() {
     let mut cluster = cluster(3);
     cluster.machine_mut(N2).set_wall_clock(60_000);
     cluster.run_for(SECOND);
-    assert!((59_900..60_100).contains(&survey(&cluster, N2).clock_lead_ms), "{:?}", survey(&cluster, N2));
-    assert!(survey(&cluster, N1).clock_lead_ms.abs() <= 2);
+    assert!((59_900..60_100).contains(&status(&cluster, N2).clock_lead_ms), "{:?}", status(&cluster, N2));
+    assert!(status(&cluster, N1).clock_lead_ms.abs() <= 2);
     cluster.stall(N1, 700 * MS);
     let contested = field(&cluster, 0);
     let op = claim(&mut cluster, 0, contested);
     cluster.run_for(100 * MS);
-    let stalled = survey(&cluster, N1);
+    let stalled = status(&cluster, N1);
     assert!(stalled.writes > 0, "{stalled:?}");
     assert!(is_claimed(&result(&mut cluster, 0, op, 5)));
     cluster.fill(N3);
     claim_nth(&mut cluster, 0, 1);
     cluster.run_for(SECOND);
-    assert!(survey(&cluster, N3).disk_full && !survey(&cluster, N1).disk_full);
+    assert!(status(&cluster, N3).disk_full && !status(&cluster, N1).disk_full);
     recover_and_check(&mut cluster);
 }
 
@@ -114,9 +114,9 @@ fn a_clean_shutdown_checkpoints_every_shard() {
     claim_nth(&mut cluster, 0, 0);
     cluster.run_for(SECOND);
     let is_checkpointing = |cluster: &Cluster| cluster.machine(N1).host().expect("it runs").is_checkpointing();
-    let applied: Vec<_> = survey(&cluster, N1).shards.iter().map(|shard| shard.applied).collect();
+    let applied: Vec<_> = status(&cluster, N1).shards.iter().map(|shard| shard.applied).collect();
     let whole = |cluster: &Cluster| {
-        survey(cluster, N1).shards.iter().zip(&applied).all(|(shard, applied)| shard.checkpointed >= *applied)
+        status(cluster, N1).shards.iter().zip(&applied).all(|(shard, applied)| shard.checkpointed >= *applied)
     };
     assert!(!whole(&cluster) && !is_checkpointing(&cluster), "no checkpoint was requested");
     let at = now(&cluster, N1);

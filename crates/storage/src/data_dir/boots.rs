@@ -59,7 +59,7 @@ impl Boots {
             |creation_times| creation_times.map(|created| created.to_string()).join(" "),
         );
         let mut text = format!("{TITLE}files {files}\nadopted {}\n", self.past.adopted());
-        for Boot { boot, name, reached } in self.past.starts() {
+        for Boot { boot, name, reached } in self.past.boots() {
             let _ = writeln!(text, "start {boot} {name:016x} {reached}");
         }
         for (node, peer_boots) in &self.peer_boots {

@@ -181,7 +181,7 @@ fn assert_every_flip_is_damage(dir: &Scratch, file: &Path) {
 #[test]
 fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release() {
     let dir = used();
-    let made_here = Upgrade { born: FeatureLevel::NEWEST, hold: (0, false) };
+    let made_here = Upgrade { oldest: FeatureLevel::NEWEST, hold: (0, false) };
     assert_eq!(open(&dir, 1).expect("ours").upgrade(), made_here);
     let held = Upgrade { hold: (7, true), ..made_here };
     open(&dir, 1).expect("ours").store_upgrade(held).expect("room");
@@ -196,18 +196,18 @@ fn a_directory_without_a_memory_of_upgrades_counts_as_one_of_the_first_release()
 fn the_longest_lease_grant_of_earlier_boots_binds_until_it_expires() {
     let dir = Scratch::new();
     let second = Duration::from_secs(1);
-    let life = |support: Duration| {
+    let boot = |support: Duration| {
         let mut data = open(&dir, 1).expect("ours");
         let bound = data.record_lease_grant(support).expect("room");
         (data, bound)
     };
-    assert_eq!(life(5 * second).1, Duration::ZERO, "nothing was ever promised");
-    assert_eq!(life(second).1, 5 * second);
-    let (mut data, bound) = life(second);
-    assert_eq!(bound, 5 * second, "a short life has not outlived it");
+    assert_eq!(boot(5 * second).1, Duration::ZERO, "nothing was ever promised");
+    assert_eq!(boot(second).1, 5 * second);
+    let (mut data, bound) = boot(second);
+    assert_eq!(bound, 5 * second, "a short run has not outlasted it");
     data.expire_old_lease_grants(second).expect("room");
     drop(data);
-    assert_eq!(life(second).1, second);
+    assert_eq!(boot(second).1, second);
 }
 
 #[test]
@@ -215,12 +215,12 @@ fn the_first_disk_met_of_each_node_is_remembered_and_a_damaged_memory_is_refused
     let dir = Scratch::new();
     let mut data = open(&dir, 1).expect("new");
     assert!(data.met().is_empty());
-    for (node, life) in [(2, 20), (3, 30), (2, 99)] {
-        data.meet(NodeId(node), Incarnation(life)).expect("room");
+    for (node, incarnation) in [(2, 20), (3, 30), (2, 99)] {
+        data.meet(NodeId(node), Incarnation(incarnation)).expect("room");
     }
     drop(data);
     let expected = [(NodeId(2), Incarnation(20)), (NodeId(3), Incarnation(30))];
-    assert!(open(&dir, 1).expect("ours").met().iter().map(|(node, life)| (*node, *life)).eq(expected));
+    assert!(open(&dir, 1).expect("ours").met().iter().map(|(node, incarnation)| (*node, *incarnation)).eq(expected));
     let path = dir.path().join("PEERS");
     assert_every_flip_is_damage(&dir, &path);
 }
@@ -355,7 +355,7 @@ fn a_reset_disk_is_empty_in_a_new_incarnation_and_remembers_peers_boots() {
     let mut data = open(&dir, 9).expect("ours");
     assert!(data.open_stores(options()).expect("made anew").recovered.is_empty());
     assert_eq!((data.identity().incarnation, data.boots(), data.is_copied()), (Incarnation(8), 1, false));
-    assert_eq!((data.met().len(), data.boot_history().starts().len()), (0, 1));
+    assert_eq!((data.met().len(), data.boot_history().boots().len()), (0, 1));
     assert_eq!(data.peer_boots()[&NodeId(2)], peer_boots);
     assert!(matches!(DataDir::adopt(Scratch::new().path()), Err(DataError::Empty { .. })));
 }

@@ -15,7 +15,7 @@ use primitives::FeatureLevel;
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Upgrade {
     /// The lowest feature level of any program known to have run in the cluster. Initially, that of the program that made the directory.
-    pub born: FeatureLevel,
+    pub oldest: FeatureLevel,
     /// The version of the hold setting, and whether the cluster stays at its feature level until an operator raises it.
     pub hold: (u64, bool),
 }
@@ -24,13 +24,13 @@ impl TextFile for Upgrade {
     fn render(&self) -> String {
         let (number, on) = self.hold;
         let on = if on { "yes" } else { "no" };
-        format!("icefarm upgrade 1\nborn {}\nhold {number} {on}\n", self.born)
+        format!("icefarm upgrade 1\nborn {}\nhold {number} {on}\n", self.oldest)
     }
 
     fn parse(text: &str) -> Option<Self> {
         let mut lines = text.strip_prefix("icefarm upgrade 1\n")?.lines();
-        let born = lines.next()?.strip_prefix("born ")?.parse().ok()?;
+        let oldest = lines.next()?.strip_prefix("born ")?.parse().ok()?;
         let (number, on) = lines.next()?.strip_prefix("hold ")?.split_once(' ')?;
-        Some(Self { born: FeatureLevel(born), hold: (number.parse().ok()?, on == "yes") })
+        Some(Self { oldest: FeatureLevel(oldest), hold: (number.parse().ok()?, on == "yes") })
     }
 }

@@ -112,7 +112,7 @@ impl MemoryPages {
         for CheckpointDelta { shard, slot, .. } in deltas {
             let stored = slots.get(shard).copied().or_else(|| self.shards.get(shard).map(|stored| stored.slot));
             if let Some(stored) = stored.filter(|stored| stored > slot && !ends_at(deltas, *shard, *stored)) {
-                return Err(PagesError::Backwards { shard: *shard, stored, cut: *slot });
+                return Err(PagesError::Backwards { shard: *shard, stored, offered: *slot });
             }
             slots.insert(*shard, *slot);
         }
@@ -322,7 +322,7 @@ impl Pages for MemoryPages {
     fn install(&mut self, shard: ShardId, slot: Slot, head: &Bytes) -> Result<(), PagesError> {
         self.check()?;
         if let Some(stored) = self.shards.get(&shard).map(|stored| stored.slot).filter(|stored| *stored > slot) {
-            return Err(PagesError::Backwards { shard, stored, cut: slot });
+            return Err(PagesError::Backwards { shard, stored, offered: slot });
         }
         if self.full {
             return Err(PagesError::Full { file: fake_path() });

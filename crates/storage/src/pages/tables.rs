@@ -108,7 +108,7 @@ fn write(transaction: &WriteTransaction, deltas: &[CheckpointDelta]) -> Result<O
         let stored = heads.get(shard.0)?.and_then(|head| Head::read(shard, head.value()));
         let is_ahead = |stored: &Slot| *stored > delta.slot && !ends_at(deltas, shard, *stored);
         if let Some(stored) = stored.as_ref().map(|head| head.slot).filter(is_ahead) {
-            return Ok(Some(PagesError::Backwards { shard, stored, cut: delta.slot }));
+            return Ok(Some(PagesError::Backwards { shard, stored, offered: delta.slot }));
         }
         let (generation, base) = stored.map_or((0, Slot::ZERO), |head| (head.generation, head.base));
         let head = Head { slot: delta.slot, generation, base, rest: delta.head.clone() };
@@ -289,7 +289,7 @@ pub(super) fn install(
         let mut heads = transaction.open_table(HEADS)?;
         let stored = heads.get(shard.0)?.and_then(|head| Head::read(shard, head.value()));
         if let Some(stored) = stored.map(|head| head.slot).filter(|stored| *stored > slot) {
-            return Ok(Some(PagesError::Backwards { shard, stored, cut: slot }));
+            return Ok(Some(PagesError::Backwards { shard, stored, offered: slot }));
         }
         if is_installed(shard, slot, &heads)? {
             return Ok(None);

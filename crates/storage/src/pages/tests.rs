@@ -269,7 +269,7 @@ fn a_checkpoint_from_elsewhere_does_not_take_a_shard_back(backend: &mut dyn Back
     backend.store(&[cut(1, 21, "own", &[("c1", Some("own"))])]);
     backend.pages().stage(ShardId(1), Slot(20), None, &[(bytes("c1"), bytes("old"))]).expect("room");
     let error = backend.pages().install(ShardId(1), Slot(20), &bytes("old")).expect_err("older");
-    assert!(matches!(error, PagesError::Backwards { stored: Slot(21), cut: Slot(20), .. }), "{error}");
+    assert!(matches!(error, PagesError::Backwards { stored: Slot(21), offered: Slot(20), .. }), "{error}");
     assert_eq!(backend.pages().page(ShardId(1), b"c1").expect("sound"), Some(bytes("own")));
 }
 
@@ -333,9 +333,9 @@ fn a_delta_that_goes_back_fails_the_whole_commit(backend: &mut dyn Backend) {
     backend.store(&[cut(2, 8, "eight", &[])]);
     let error = backend.pages().commit(&[cut(1, 1, "new", &[("p", Some("x"))]), cut(2, 7, "seven", &[])]);
     let error = error.expect_err("shard 2 is at 8");
-    assert!(matches!(error, PagesError::Backwards { shard: ShardId(2), stored: Slot(8), cut: Slot(7) }), "{error}");
+    assert!(matches!(error, PagesError::Backwards { shard: ShardId(2), stored: Slot(8), offered: Slot(7) }), "{error}");
     let error = backend.pages().commit(&[cut(3, 4, "", &[]), cut(3, 3, "", &[])]);
-    assert!(matches!(error, Err(PagesError::Backwards { shard: ShardId(3), stored: Slot(4), cut: Slot(3) })));
+    assert!(matches!(error, Err(PagesError::Backwards { shard: ShardId(3), stored: Slot(4), offered: Slot(3) })));
     assert_eq!(backend.pages().shards().expect("sound"), [(ShardId(2), Slot(8))]);
     assert_eq!(backend.pages().page(ShardId(1), b"p").expect("sound"), None);
 }

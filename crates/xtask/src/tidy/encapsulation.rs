@@ -9,7 +9,8 @@ use super::{
 use std::collections::BTreeSet;
 
 pub fn check(tree: &Tree) -> Vec<Finding> {
-    let is_source = |file: &&File| file.extension() == "rs" && !file.path.ends_with("tests.rs");
+    let is_test = |file: &File| file.path.ends_with("tests.rs") || file.path.ends_with("/tests/mod.rs");
+    let is_source = |file: &&File| file.extension() == "rs" && !is_test(file);
     tree.files.iter().filter(is_source).flat_map(shared_fields).collect()
 }
 
@@ -25,7 +26,7 @@ fn shared_fields(file: &File) -> Vec<Finding> {
         } else if let Some(name) = after(line, "struct ").filter(|_| !line.starts_with(' ') && line.ends_with('{')) {
             inside = Some(name);
         } else if let Some(name) = inside.filter(|name| mutable_types.contains(name))
-            && line.trim_start().starts_with("pub")
+            && ["pub ", "pub("].iter().any(|visibility| line.trim_start().starts_with(visibility))
         {
             let problem =
                 format!("`{name}` has methods that change it: keep its fields private, so that no other file does");

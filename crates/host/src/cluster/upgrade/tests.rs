@@ -182,7 +182,7 @@ fn a_downgrade_between_the_two_steps_only_delays_the_upgrade() {
 fn an_outdated_program_names_the_version_to_run() {
     let mut cluster = Cluster::of([NEXT; 3], FIRST);
     let (third, hold) = (FeatureLevel(3), Hold::default());
-    let ahead = NodeVersion { program: "3.1".into(), reads: third, data: third, born: FIRST, cluster: third, hold };
+    let ahead = NodeVersion { program: "3.1".into(), reads: third, data: third, oldest: FIRST, cluster: third, hold };
     let error = cluster.node(1).handle_version(NodeId(2), ahead).expect_err("level 3 is not read here").to_string();
     assert!(error.contains("level 3") && error.contains("n2 runs version 3.1"), "{error}");
 }
