@@ -4,7 +4,7 @@ use metrics::{Counter, Gauge, Histogram};
 use std::time::Duration;
 
 /// Handles to metrics that the node has registered under its own names.
-#[derive(Clone)]
+#[derive(Clone, Debug)]
 pub struct Meters {
     /// WebSockets that have land in view.
     pub viewers: Gauge,
@@ -58,11 +58,5 @@ impl Meters {
         if let Some(late) = late {
             self.delivery.record(late);
         }
-    }
-}
-
-impl std::fmt::Debug for Meters {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("meters")
     }
 }

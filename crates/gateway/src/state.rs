@@ -17,10 +17,8 @@ use tokio::sync::{Mutex, Semaphore, watch};
 use wire::Level;
 use world::PlayerName;
 
-/// How long the cluster's status is cached.
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
-/// Handlers hold it in an [`Arc`].
 #[derive(Debug)]
 pub struct AppState {
     pub cluster: String,
@@ -43,8 +41,8 @@ pub struct AppState {
     pub sockets: Arc<Semaphore>,
     /// Whether the node is shutting down.
     pub stopping: watch::Receiver<bool>,
-    pub(crate) next_viewer_id: AtomicU64,
-    pub(crate) status_cache: Mutex<Option<(Instant, Arc<json::Cluster>)>>,
+    pub next_viewer_id: AtomicU64,
+    pub status_cache: Mutex<Option<(Instant, Arc<json::Cluster>)>>,
 }
 
 impl AppState {
@@ -66,12 +64,10 @@ impl AppState {
         self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
     }
 
-    /// Charges `player` for `count` commands.
     pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
         self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
     }
 
-    /// A unique viewer id.
     pub fn next_viewer(&self) -> u64 {
         self.next_viewer_id.fetch_add(1, Ordering::Relaxed)
     }

@@ -29,8 +29,7 @@ mod session;
 mod test_data;
 
 use cli::{Cli, Verb};
-use output::failure::{Exit, Failure};
-use output::stdout;
+use output::{Exit, Failure, stdout};
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

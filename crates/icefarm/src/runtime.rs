@@ -1,10 +1,9 @@
 //! The single-threaded tokio runtime of a subcommand, and its signal handlers.
 
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use std::pin::{Pin, pin};
 use tokio::signal::unix::{self, Signal, SignalKind};
 
-/// Runs `work` to its end, on this thread.
 pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, Failure> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     let runtime = runtime.map_err(|error| Failure::cannot("start the runtime", error))?;
@@ -16,7 +15,6 @@ pub fn block_on<T>(work: impl Future<Output = Result<T, Failure>>) -> Result<T, 
     result
 }
 
-/// Installs a handler for a Unix signal.
 pub fn signal(kind: SignalKind) -> Result<Signal, Failure> {
     unix::signal(kind).map_err(|error| Failure::cannot("listen for signals", error))
 }
@@ -29,7 +27,6 @@ impl StopSignals {
         Ok(Self([signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?]))
     }
 
-    /// Waits for either signal.
     pub async fn recv(&mut self) {
         let [terminate, interrupt] = &mut self.0;
         tokio::select! {

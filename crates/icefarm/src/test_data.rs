@@ -10,12 +10,10 @@ use wire::{Level, Receipt, ReplicaReport};
 use world::rules::World;
 use world::{PlayerName, RuleBook};
 
-/// The default world's rule book.
 pub fn rules() -> RuleBook {
     World::ice_age().rules
 }
 
-/// A player's name.
 pub fn name(text: &str) -> PlayerName {
     text.parse().expect("a valid name")
 }

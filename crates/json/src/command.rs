@@ -4,16 +4,14 @@
 //! its description, the WebSocket, TypeScript and the command line alike.
 
 use crate::{Field, Receipt, Refusal, schemas};
-use serde::Deserialize;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{
     AdditionalProperties, KnownFormat, Object, ObjectBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
-use world::Deed;
 use world::rules::NoSuchEntry;
-use world::{Acorns, CharacterId, Command, FieldId, Purchase, RuleBook, Verb};
+use world::{Acorns, CharacterId, Command, Deed, FieldId, Purchase, RuleBook, Verb};
 
 /// The arguments of all verbs. [`Argument::of`] says which one a verb takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, TS)]

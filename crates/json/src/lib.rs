@@ -16,8 +16,6 @@ mod regions;
 mod rules;
 mod schemas;
 #[cfg(test)]
-mod test_data;
-#[cfg(test)]
 mod tests;
 mod trade;
 

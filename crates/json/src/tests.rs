@@ -1,18 +1,22 @@
 //! Checks the exact JSON text of answers and refusals.
 
-use crate::test_data;
 use crate::{Done, Field, Goods, PlayerAnswer, Receipt, Refusal, ViewAnswer};
 use client::{PlayerRead, ViewRead};
+use paxos::{NodeId, Slot};
+use placement::ShardId;
 use serde::Serialize;
+use wire::Level;
 use world::trade::Odd;
-use world::{Acorns, Millis, PlayerView, Rejection, Terrain};
-use world::{BuildingId, CharacterId, CropId, CropView, Deed, FieldView, Rect};
+use world::{
+    Acorns, BuildingId, CharacterId, CropId, CropView, Deed, FieldView, Millis, PlayerView, Rect, Rejection, Terrain,
+    World,
+};
 
 fn field() -> FieldView {
     FieldView {
         field: "5,6".parse().unwrap(),
         terrain: Terrain::Snow,
-        owner: Some(test_data::name("scrat")),
+        owner: Some("scrat".parse().unwrap()),
         character: Some(CharacterId(0)),
         crop: Some(CropView { crop: CropId(0), planted: Millis(1_000), ripe: Millis(21_000) }),
         structures: vec![BuildingId(0)],
@@ -25,11 +29,13 @@ fn text(object: &impl Serialize) -> String {
     serde_json::to_string(object).unwrap()
 }
 
+const STRONG: wire::Receipt =
+    wire::Receipt { shard: ShardId(12), node: NodeId(2), slot: Slot(811), level: Level::Strong, bound_ms: Some(0) };
 const RECEIPT: &str = r#"{"shard":12,"node":"n2","slot":811,"level":"strong","bound_ms":0}"#;
 
 #[test]
 fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
-    let rules = test_data::rules();
+    let rules = World::ice_age().rules;
     let crop = &rules.crops[0].name;
     let building = &rules.buildings[0].name;
     assert_eq!(
@@ -56,8 +62,8 @@ fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
 
 #[test]
 fn a_deed_is_its_past_tense_with_field_and_receipt() {
-    let rules = test_data::rules();
-    let done = client::Done { deed: Deed::Claimed, field: field(), receipt: test_data::receipt() };
+    let rules = World::ice_age().rules;
+    let done = client::Done { deed: Deed::Claimed, field: field(), receipt: STRONG };
     let object = text(&Done::new(&done, &rules));
     assert!(object.starts_with(r#"{"outcome":"claimed","field":{"x":5,"#), "{object}");
     assert!(object.ends_with(&format!(r#""receipt":{RECEIPT}}}"#)), "{object}");
@@ -67,8 +73,8 @@ fn a_deed_is_its_past_tense_with_field_and_receipt() {
 
 #[test]
 fn a_rejection_carries_what_it_is_about_and_nothing_else() {
-    let owned = world::Rejection::AlreadyOwned { field: "5,6".parse().unwrap(), owner: test_data::name("sid") };
-    let rejected = Refusal::rejected(&owned, Some(&test_data::receipt()), &test_data::rules());
+    let owned = world::Rejection::AlreadyOwned { field: "5,6".parse().unwrap(), owner: "sid".parse().unwrap() };
+    let rejected = Refusal::rejected(&owned, Some(&STRONG), &World::ice_age().rules);
     let expected = format!(r#"{{"outcome":"rejected","reason":"already_owned","owner":"sid","receipt":{RECEIPT}}}"#);
     assert_eq!(text(&rejected), expected);
     assert_eq!(text(&Refusal::not_applied("timeout")).find("unavailable"), Some(r#"{"outcome":""#.len()));
@@ -77,10 +83,10 @@ fn a_rejection_carries_what_it_is_about_and_nothing_else() {
 #[test]
 fn a_refused_trade_says_whose_wallet_which_field_and_what_is_odd() {
     let of = |rejection| {
-        let refused = Refusal::of_trade(&client::Error::Rejected(rejection, test_data::receipt()), &test_data::rules());
+        let refused = Refusal::of_trade(&client::Error::Rejected(rejection, STRONG), &World::ice_age().rules);
         text(&refused).replace(&format!(r#","receipt":{RECEIPT}"#), "")
     };
-    let poor = Rejection::TooFewAcorns { player: test_data::name("sid"), has: Acorns(3), needs: Acorns(5) };
+    let poor = Rejection::TooFewAcorns { player: "sid".parse().unwrap(), has: Acorns(3), needs: Acorns(5) };
     let expected = r#"{"outcome":"rejected","reason":"too_few_acorns","acorns":3,"player":"sid","price":5}"#;
     assert_eq!(of(poor), expected);
     let lost = Rejection::NotOwner { field: "5,6".parse().unwrap(), owner: None };
@@ -109,13 +115,13 @@ fn invalid_coordinates_are_reported_with_the_valid_range() {
 
 #[test]
 fn a_bound_that_is_not_known_is_left_out() {
-    let receipt = wire::Receipt { level: wire::Level::Eventual, bound_ms: None, ..test_data::receipt() };
+    let receipt = wire::Receipt { level: Level::Eventual, bound_ms: None, ..STRONG };
     assert_eq!(text(&Receipt::from(&receipt)), r#"{"shard":12,"node":"n2","slot":811,"level":"eventual"}"#);
 }
 
 #[test]
 fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
-    let player = Some(PlayerView { name: test_data::name("scrat"), acorns: Acorns(120) });
+    let player = Some(PlayerView { name: "scrat".parse().unwrap(), acorns: Acorns(120) });
     let holdings = wire::Holdings { fields: 3, pending: Acorns(5) };
     let read = PlayerRead { player, holdings, receipts: vec![] };
     assert_eq!(
@@ -128,9 +134,9 @@ fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
 #[test]
 fn a_view_repeats_its_rectangle() {
     let rect = Rect::new("1,2".parse().unwrap(), 4, 3).unwrap();
-    let read = ViewRead { fields: vec![], receipts: vec![test_data::receipt()] };
+    let read = ViewRead { fields: vec![], receipts: vec![STRONG] };
     assert_eq!(
-        text(&ViewAnswer::new(rect, &read, &test_data::rules())),
+        text(&ViewAnswer::new(rect, &read, &World::ice_age().rules)),
         format!(r#"{{"outcome":"ok","view":{{"x":1,"y":2,"w":4,"h":3}},"fields":[],"receipts":[{RECEIPT}]}}"#)
     );
 }

@@ -4,7 +4,7 @@ use super::proxies;
 use crate::config::ReloadableSettings;
 use crate::protocol::problem::Problem;
 use axum::http::HeaderMap;
-use governor::clock::{Clock, DefaultClock};
+use governor::clock::Clock;
 use governor::{DefaultDirectRateLimiter, DefaultKeyedRateLimiter, Quota, RateLimiter};
 use std::hash::Hash;
 use std::net::{IpAddr, Ipv6Addr};
@@ -25,7 +25,6 @@ struct Limiters {
     settings: ReloadableSettings,
     addresses: DefaultKeyedRateLimiter<IpAddr>,
     players: DefaultKeyedRateLimiter<PlayerName>,
-    clock: DefaultClock,
 }
 
 impl RateLimits {
@@ -44,13 +43,12 @@ impl RateLimits {
     /// Charges an address for a request that costs as much as `cost` ordinary ones.
     pub fn request(&self, from: IpAddr, cost: u32) -> Result<(), Problem> {
         let current = self.current();
-        current.check(&current.addresses, &network(from), "this address", cost)
+        Limiters::check(&current.addresses, &network(from), "this address", cost)
     }
 
-    /// Charges a player for `count` commands.
     pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
         let current = self.current();
-        current.check(&current.players, &player, player.as_str(), u32::try_from(count).unwrap_or(u32::MAX))
+        Limiters::check(&current.players, &player, player.as_str(), u32::try_from(count).unwrap_or(u32::MAX))
     }
 
     /// The address of the caller, which may be behind a proxy.
@@ -68,13 +66,11 @@ impl Limiters {
         Self {
             addresses: RateLimiter::keyed(quota(settings.requests_per_s)),
             players: RateLimiter::keyed(quota(settings.commands_per_s)),
-            clock: DefaultClock::default(),
             settings,
         }
     }
 
     fn check<K: Hash + Eq + Clone>(
-        &self,
         limiter: &DefaultKeyedRateLimiter<K>,
         key: &K,
         who: &str,
@@ -85,34 +81,30 @@ impl Limiters {
         }
         let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
         match limiter.check_key_n(key, cost) {
-            Ok(taken) => taken.map_err(|early| {
-                let wait = early.wait_time_from(self.clock.now());
-                Problem::too_many(who, millis(wait))
-            }),
+            Ok(taken) => {
+                taken.map_err(|early| Problem::too_many(who, millis(early.wait_time_from(limiter.clock().now()))))
+            }
             // A cost above the largest burst takes the whole burst.
-            Err(capacity) => self.check(limiter, key, who, capacity.0),
+            Err(capacity) => Self::check(limiter, key, who, capacity.0),
         }
     }
 }
 
 /// The limit of a single connection. It allows a burst of twice its rate.
 #[derive(Debug)]
-pub struct RateLimit {
-    limiter: DefaultDirectRateLimiter,
-    clock: DefaultClock,
-}
+pub struct RateLimit(DefaultDirectRateLimiter);
 
 impl RateLimit {
     pub fn new(per_s: u32) -> Self {
-        Self { limiter: RateLimiter::direct(quota(per_s)), clock: DefaultClock::default() }
+        Self(RateLimiter::direct(quota(per_s)))
     }
 
     /// Takes `cost` from the allowance, or returns after how many milliseconds the client may try again. A cost above the largest burst
     /// takes the whole burst.
     pub fn take(&self, cost: u32) -> Result<(), u64> {
         let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
-        match self.limiter.check_n(cost) {
-            Ok(taken) => taken.map_err(|early| millis(early.wait_time_from(self.clock.now()))),
+        match self.0.check_n(cost) {
+            Ok(taken) => taken.map_err(|early| millis(early.wait_time_from(self.0.clock().now()))),
             Err(capacity) => self.take(capacity.0),
         }
     }

@@ -23,7 +23,6 @@ pub struct Authenticator {
 }
 
 impl Authenticator {
-    /// Reads the node's keys from `directory`.
     pub fn load(keys: TokenKeys, directory: &Path) -> Result<Self, TokenKeyError> {
         let players = TokenKey::load(&directory.join(PLAYERS_KEY))?;
         Ok(Self { keys, players, operators_only: AtomicBool::new(false) })
@@ -84,7 +83,6 @@ impl Authenticator {
         self.players.recovers(self.keys.cluster, player, code)
     }
 
-    /// Issues a token for a player.
     pub fn issue(&self, player: PlayerName) -> SignedToken {
         let cluster = self.keys.cluster;
         self.players.issue(&Token { cluster, subject: Subject::Player(player), issued: now(), expires: None })
@@ -108,7 +106,6 @@ fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     Ok(Some(token.trim()))
 }
 
-/// Reads [`GATEWAY_TOKEN`] from the node's key directory.
 pub(crate) fn load_gateway_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
     SignedToken::load(&directory.join(GATEWAY_TOKEN))
 }

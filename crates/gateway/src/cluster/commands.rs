@@ -10,7 +10,6 @@ use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
 /// The most fields that one request may name.
 pub const MAX_FIELDS: usize = 256;
 
-/// Checks the number of fields in one request.
 pub fn check_field_count(count: usize) -> Result<(), Problem> {
     if (1..=MAX_FIELDS).contains(&count) {
         return Ok(());

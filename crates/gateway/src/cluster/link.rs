@@ -18,11 +18,9 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(100);
 /// What the gateway needs to connect to the cluster.
 #[derive(Clone, Debug)]
 pub struct LinkConfig {
-    /// The cluster's id.
     pub cluster: ClusterId,
     /// This node's id: requests that any replica may answer are sent to this node.
     pub node: NodeId,
-    /// All nodes of the cluster.
     pub nodes: Vec<NodeEntry>,
     /// The directory with the node's keys.
     pub keys: PathBuf,
@@ -38,7 +36,6 @@ pub struct Link {
     connector: Option<Arc<Connector>>,
 }
 
-/// The parameters for connecting a client.
 #[derive(Clone, Debug)]
 struct Connector {
     profile: Profile,
@@ -105,7 +102,6 @@ impl Link {
         self.client.borrow().clone()
     }
 
-    /// Connects a new client that authenticates with `token`.
     pub async fn client_with(&self, token: SignedToken) -> Result<Client, Problem> {
         let (Some(connector), Some(known)) = (&self.connector, self.try_client()) else {
             return Err(Problem::starting());

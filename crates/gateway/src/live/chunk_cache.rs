@@ -34,7 +34,6 @@ pub struct ChunkCache {
     last: Option<(Slot, Slot, Bytes)>,
 }
 
-/// What to send to a viewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Update {
     /// The viewer is up to date.
@@ -46,7 +45,6 @@ pub enum Update {
 }
 
 impl ChunkCache {
-    /// An empty cache.
     pub fn new(chunk: ChunkId) -> Self {
         Self {
             chunk,
@@ -183,7 +181,6 @@ impl ChunkCache {
     }
 }
 
-/// Replaces a receipt by a later one.
 fn raise(receipt: &mut Option<wire::Receipt>, by: wire::Receipt) {
     if receipt.is_none_or(|last| last.slot <= by.slot) {
         *receipt = Some(by);
@@ -231,7 +228,6 @@ mod tests {
     /// Whether the frame is the whole chunk, its slot, and the column and version of each field.
     type Decoded = (bool, u64, Vec<(u64, u64)>);
 
-    /// The contents of each frame.
     fn decode(update: Update) -> Vec<Decoded> {
         decode_from(ShardId(4), update)
     }

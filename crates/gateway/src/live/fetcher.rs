@@ -12,7 +12,6 @@ use tokio::task::AbortHandle;
 use wire::{Level, Receipt};
 use world::{Block, ChunkId, FieldView, Rect};
 
-/// The pause after a failed request.
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
 /// A read of a scene.
@@ -23,7 +22,6 @@ pub struct Query {
     pub loss_epoch: LossEpoch,
 }
 
-/// The result of a read.
 #[derive(Debug)]
 pub enum Fetched {
     /// All fields of a chunk that ever had an owner.
@@ -38,7 +36,6 @@ pub enum Fetched {
     Counted(Query, Result<CensusRead, Error>),
 }
 
-/// Makes the hub's requests.
 #[derive(Clone, Debug)]
 pub struct Fetcher {
     pub link: Link,
@@ -132,7 +129,6 @@ impl Fetcher {
         receipts.await.unwrap_or_default()
     }
 
-    /// Ends the subscription to changes in `block`.
     pub async fn unsubscribe(&self, block: Block) {
         // A node that has ended reports nothing anyway.
         let _ = self.tap_requests.send(TapRequest::Unsubscribe(block)).await;

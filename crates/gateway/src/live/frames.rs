@@ -67,7 +67,6 @@ pub fn aggregate_receipt(node: &str, bound_ms: Option<u64>) -> Receipt {
     Receipt(ALL_SHARDS, node.to_owned(), 0, "eventual".to_owned(), bound_ms)
 }
 
-/// The bulk message that consists of these frames.
 pub fn message(frames: &[Bytes]) -> Vec<u8> {
     let mut message = Vec::with_capacity(5 + frames.iter().map(Bytes::len).sum::<usize>());
     let count = u32::try_from(frames.len()).expect("a mailbox holds far fewer");

@@ -23,11 +23,9 @@ struct Inner {
     behind: bool,
     /// When the oldest change in these frames was applied.
     since: Option<Instant>,
-    /// Whether the hub has ended.
     closed: bool,
 }
 
-/// Everything that was in a mailbox.
 #[derive(Debug, Default)]
 pub struct Delivery {
     /// The frames of the next bulk message.
@@ -54,7 +52,6 @@ impl Mailbox {
         true
     }
 
-    /// Closes the mailbox: no more frames will come.
     pub(super) fn close(&self) {
         self.lock().closed = true;
         self.notify.notify_one();

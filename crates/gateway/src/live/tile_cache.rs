@@ -37,7 +37,6 @@ pub struct TileCache {
     bound_ms: Option<u64>,
 }
 
-/// What to send to a viewer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Update {
     /// The viewer is up to date.
@@ -49,7 +48,6 @@ pub enum Update {
 }
 
 impl TileCache {
-    /// An empty cache.
     pub fn new(block: Block) -> Self {
         Self {
             block,
@@ -67,7 +65,6 @@ impl TileCache {
         }
     }
 
-    /// Whether anything is known.
     pub fn is_known(&self) -> bool {
         self.version > 0
     }

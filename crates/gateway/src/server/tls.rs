@@ -7,11 +7,10 @@ use rustls::pki_types::pem::{self, PemObject};
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
-use std::fs;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::{fs, io};
 use tokio_rustls::TlsAcceptor;
 use x509_parser::parse_x509_certificate;
 
@@ -26,7 +25,6 @@ impl CertificateFiles {
     }
 }
 
-/// The current certificate and its key.
 #[derive(Debug)]
 pub struct Certificate(RwLock<Current>);
 
@@ -38,7 +36,6 @@ struct Current {
 }
 
 impl Certificate {
-    /// Reads the certificate from its files.
     pub fn load(files: &CertificateFiles) -> Result<Self, StartError> {
         Ok(Self(RwLock::new(read(files)?)))
     }

@@ -3,9 +3,9 @@
 use crate::nodes::{Cluster, SEED, land};
 use auth::{Subject, Token, TokenKey, TokenKeys};
 use gateway::{
-    GATEWAY_TOKEN, Meters, MetricsSource, Missing, NodeTap, PLAYERS_KEY, Readiness, Rendering, Timeouts, bind, tap,
+    GATEWAY_TOKEN, Listeners, LocalNode, Meters, MetricsSource, Missing, NodeTap, PLAYERS_KEY, Readiness,
+    ReloadableSettings, Rendering, Running, Settings, Timeouts, bind, tap,
 };
-use gateway::{Listeners, LocalNode, ReloadableSettings, Running, Settings};
 use paxos::NodeId;
 use serde_json::Value;
 use std::net::SocketAddr;

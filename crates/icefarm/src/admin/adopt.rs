@@ -2,8 +2,7 @@
 
 use super::verify_data;
 use crate::args::Globals;
-use crate::output::failure::Failure;
-use crate::output::stdout;
+use crate::output::{Failure, stdout};
 use serde_json::{Value, json};
 use std::path::Path;
 use storage::DataDir;

@@ -1,12 +1,10 @@
 //! Prints what `admin rules apply` or `admin policy apply` changes.
 
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use serde_json::{Value, json};
 use world::rules::Difference;
 
-/// Prints the changes as a table.
 pub fn print(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failure> {
     if session.globals.json {
         return Ok(());
@@ -17,7 +15,6 @@ pub fn print(session: &Session<'_>, changes: &[Difference]) -> Result<(), Failur
     stdout::text(&text::table(&std::iter::once(head).chain(rows).collect::<Vec<_>>()))
 }
 
-/// A change as JSON.
 pub fn to_json(change: &Difference) -> Value {
     json!({ "what": change.what, "before": change.before, "after": change.after })
 }

@@ -2,8 +2,7 @@
 //! itself; these commands start it and report its progress, so they can be interrupted at any time.
 
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use ::json::{Job, Jobs, PlanAnswer};
 use paxos::NodeId;
@@ -36,7 +35,6 @@ pub async fn split(session: &Session<'_>, shard: ShardId, detach: bool) -> Resul
     start_and_wait(session, &format!("splitting shard {shard}"), DirectoryAsk::Split(shard), detach).await
 }
 
-/// Merges two neighbouring shards.
 pub async fn merge(session: &Session<'_>, [one, other]: [ShardId; 2], detach: bool) -> Result<(), Failure> {
     let action = format!("merging shards {one} and {other}");
     start_and_wait(session, &action, DirectoryAsk::Merge(one, other), detach).await
@@ -107,7 +105,6 @@ pub async fn undrain(session: &Session<'_>, node: NodeId) -> Result<(), Failure>
     stdout::text(&format!("{node} may hold and lead shards again\n"))
 }
 
-/// Pauses a job, or lets it go on.
 pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<(), Failure> {
     let (action, done) = if paused { ("pausing", "is paused") } else { ("resuming", "goes on") };
     query_directory(session, &format!("{action} job {job}"), DirectoryAsk::Pause(job, paused)).await?;
@@ -117,7 +114,6 @@ pub async fn pause(session: &Session<'_>, job: JobId, paused: bool) -> Result<()
     stdout::text(&format!("job {job} {done}\n"))
 }
 
-/// Lists the jobs.
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     const ACTION: &str = "admin jobs";
     let DirectoryAnswer::Jobs(jobs) = query_directory(session, ACTION, DirectoryAsk::Jobs).await? else {

@@ -29,7 +29,7 @@ mod verify_replicas;
 mod why;
 
 use crate::args::{Globals, parse_shard, parse_time};
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use crate::session::{Session, with_session};
 use clap::Subcommand;
 use paxos::NodeId;

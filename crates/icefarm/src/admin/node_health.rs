@@ -1,7 +1,6 @@
 //! Finds out why running nodes do not fully serve: a replaced disk, a failed readiness check, or a drain.
 
-use crate::cluster::public_address;
-use crate::cluster::public_address::Missing;
+use crate::cluster::public_address::{self, Missing};
 use crate::output::text;
 use crate::session::Session;
 use client::{NodeState, NodeStatus, ShardStatus};
@@ -45,9 +44,9 @@ pub async fn of(
     nodes: &[NodeStatus],
     shards: &[ShardStatus],
 ) -> (BTreeMap<NodeId, NodeHealth>, Option<bool>) {
-    let (mut health_by_node, plan) =
-        tokio::join!(collect(nodes, shards), timeout(DIRECTORY_TIMEOUT, query_plan(session)));
-    let plan = plan.ok().flatten();
+    let plan = session.client.directory(DirectoryAsk::Plan);
+    let (mut health_by_node, plan) = tokio::join!(collect(nodes, shards), timeout(DIRECTORY_TIMEOUT, plan));
+    let plan = if let Ok(Ok(DirectoryAnswer::Plan(plan))) = plan { Some(plan) } else { None };
     for (node, how) in plan.iter().flat_map(drained) {
         let holds = |status: &&ShardStatus| {
             status.leader == Some(node) || how == Task::Drain(node).kind() && status.replicas.contains_key(&node)
@@ -57,13 +56,6 @@ pub async fn of(
         (health.drained, health.still_in) = (Some(how), Some(left).filter(|left| *left > 0));
     }
     (health_by_node, plan.map(|plan| plan.on_hold))
-}
-
-async fn query_plan(session: &Session<'_>) -> Option<Plan> {
-    match session.client.directory(DirectoryAsk::Plan).await {
-        Ok(DirectoryAnswer::Plan(plan)) => Some(plan),
-        _ => None,
-    }
 }
 
 /// The nodes that are drained, and how.

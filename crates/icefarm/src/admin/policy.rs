@@ -2,16 +2,14 @@
 
 use super::diff;
 use super::query::{query_directory, unexpected_answer};
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
 use node::config::read_text;
 use paxos::NodeId;
 use placement::{ClusterPolicy, PolicyBook};
 use serde_json::{Value, json};
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::timeout;
 use wire::{DirectoryAnswer, DirectoryAsk, PolicyReport, PolicySource};

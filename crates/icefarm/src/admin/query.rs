@@ -1,9 +1,8 @@
 //! Requests that several admin commands make, with their errors explained.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::{Exit, Failure};
 use crate::session::Session;
-use client::Shards;
-use client::{Error, NodeStatus, Reason};
+use client::{Error, NodeStatus, Reason, Shards};
 use paxos::NodeId;
 use std::time::Duration;
 use wire::{DirectoryAnswer, DirectoryAsk};
@@ -11,7 +10,6 @@ use wire::{DirectoryAnswer, DirectoryAsk};
 /// How often a command that waits for the cluster polls it.
 pub const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
-/// Sends a request to the cluster's directory.
 pub async fn query_directory(
     session: &Session<'_>,
     action: &str,

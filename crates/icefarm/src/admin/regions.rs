@@ -1,8 +1,7 @@
 //! `icefarm admin regions` and `admin move-home`: lists regions with their round-trip times, and pins a shard's leader to a region.
 
 use super::query::{query_directory, unexpected_answer};
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use ::json::Regions;
 use placement::ShardId;
@@ -16,7 +15,6 @@ async fn all(session: &Session<'_>, action: &str) -> Result<Vec<RegionReport>, F
     Ok(regions)
 }
 
-/// Lists the regions, with the milliseconds between them.
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let regions = all(session, "admin regions").await?;
     if session.globals.json {

@@ -6,8 +6,7 @@
 use super::node_health;
 use super::query::{POLL_INTERVAL, query_nodes};
 use super::replica::change;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use crate::session::errors::start_command;
 use client::{NodeState, NodeStatus, Reason, ShardStatus};

@@ -2,8 +2,7 @@
 
 use super::query::POLL_INTERVAL;
 use crate::args::parse_shard;
-use crate::output::failure::{Exit, Failure};
-use crate::output::stdout;
+use crate::output::{Exit, Failure, stdout};
 use crate::session::Session;
 use clap::Subcommand;
 use client::{Error, Reason};

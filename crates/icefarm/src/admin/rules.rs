@@ -2,13 +2,11 @@
 
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use super::{diff, policy};
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
 use serde_json::{Value, json};
-use std::path::Path;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use wire::{DirectoryAnswer, DirectoryAsk};
 use world::World;

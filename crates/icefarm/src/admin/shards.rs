@@ -1,8 +1,7 @@
 //! `icefarm admin shards` and `admin shard`: each shard's leader, members and progress.
 
 use super::query::query_shards;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use client::{Reason, ShardStatus, Shards};
 use paxos::NodeId;
@@ -105,7 +104,6 @@ fn shard_page(status: &ShardStatus) -> String {
     text
 }
 
-/// A replica's progress as JSON.
 fn replica_row((node, report): (&NodeId, &ReplicaReport)) -> (String, Value) {
     let figures = json!({
         "promised": report.ballot.to_string(),

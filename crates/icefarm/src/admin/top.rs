@@ -1,8 +1,7 @@
 //! `icefarm admin top`: the load of each node, refreshed periodically.
 
 use super::query::{query_nodes, query_shards};
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::runtime;
 use crate::session::Session;
 use client::{NodeState, NodeStatus, Shards};

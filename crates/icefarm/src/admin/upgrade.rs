@@ -1,8 +1,7 @@
 //! `icefarm admin upgrade`: shows the cluster's feature level, raises it, or holds it.
 
 use super::query::POLL_INTERVAL;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
 use client::Reason;

@@ -1,17 +1,15 @@
 //! `icefarm admin verify DIR`: checks the data of stopped nodes for corruption.
 
 use crate::args::Globals;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use json::Refusal;
 use node::NodeError;
 use placement::Membership;
 use serde_json::{Value, json};
-use std::fs;
 use std::io::IsTerminal;
 use std::path::{Path, PathBuf};
-use std::thread;
 use std::time::{Duration, Instant};
+use std::{fs, thread};
 use storage::{DataError, InspectedShard, Inspection, Progress};
 
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(2);
@@ -94,7 +92,6 @@ pub(crate) fn data_dirs(path: &Path) -> Result<Vec<PathBuf>, Failure> {
     Ok(found)
 }
 
-/// Prints the progress to stderr periodically.
 struct ProgressPrinter<'a> {
     data: &'a Path,
     on_terminal: bool,

@@ -1,8 +1,7 @@
 //! `icefarm admin verify --cluster`: checks that all replicas of each shard hold the same data. The cluster keeps running, so checksums are
 //! compared at equal slots.
 
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use client::{Client, Error, ReadOptions, Reason};
 use paxos::{NodeId, Slot};
@@ -39,7 +38,6 @@ impl Compared {
 struct Difference {
     shard: ShardId,
     found: Compared,
-    /// The first fields that differ.
     fields: Vec<(FieldId, Owners)>,
 }
 
@@ -108,7 +106,6 @@ fn compare(
 /// A field's owner at each replica.
 type Owners = BTreeMap<NodeId, Option<String>>;
 
-/// The first fields in which the replicas differ.
 async fn fields_that_differ(client: &Client, shard: ShardId, found: &Compared) -> Vec<(FieldId, Owners)> {
     let Ok(shards) = client.shards().await else { return Vec::new() };
     let Some(buckets) = shards.shards.iter().find(|status| status.shard == shard).map(|status| status.buckets) else {

@@ -2,14 +2,12 @@
 
 use super::node_health;
 use super::query::{query_directory, unexpected_answer};
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use ::json::WhyAnswer;
 use client::{NodeState, NodeStatus, ShardStatus};
-use paxos::NodeId;
-use paxos::QuorumSystem;
 use paxos::quorum::QuorumSpec;
+use paxos::{NodeId, QuorumSystem};
 use placement::ShardId;
 use placement::directory::Move;
 use placement::homes::HomeSource;
@@ -79,7 +77,6 @@ impl VoterState {
     }
 }
 
-/// The explanation for people, line by line.
 fn explain(shard: ShardId, why: PlacementReport, state: &VoterState, now: Millis) -> Vec<String> {
     let place = match &why.view {
         None if state.ended => format!("there is no shard {shard} any more: it was merged with another one"),
@@ -146,7 +143,6 @@ fn tolerated_failures(quorum: &QuorumSystem, state: &VoterState) -> u32 {
     (1..1_u32 << working.len()).filter(is_fatal).map(u32::count_ones).min().unwrap_or(0).saturating_sub(1)
 }
 
-/// Describes a flexible or weighted quorum system.
 fn describe_quorum(quorum: &QuorumSystem) -> Option<String> {
     match quorum.spec() {
         QuorumSpec::Flexible { prepare, accept, .. } => {

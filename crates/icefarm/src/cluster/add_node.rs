@@ -3,8 +3,7 @@
 use super::files::{NodeAddress, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::wan;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use auth::TokenKey;
 use client::{NodeEntry, Profile};
 use node::NodeFile;

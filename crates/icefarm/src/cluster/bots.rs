@@ -36,7 +36,6 @@ const TRADE_ONE_IN: u64 = 16;
 const OFFER_LIFETIME_MS: u64 = 120_000;
 /// The asking price of a field: its minimum, and its range.
 const PRICE: (u64, u64) = (5, 45);
-/// The pause after an error.
 const RETRY_INTERVAL: Duration = Duration::from_secs(2);
 
 /// Runs `count` bots until the client closes or the task is aborted.
@@ -175,7 +174,6 @@ impl Bot {
         offers.min().map(|(at_most, field)| Command::Buy { field, at_most })
     }
 
-    /// The land of the neighbours.
     async fn neighbouring_fields(&self) -> Option<Vec<FieldView>> {
         let (side, reach) = (u32::try_from(2 * RADIUS + 1).ok()?, RADIUS);
         let at = |home: u64| u32::try_from(home.checked_sub(reach)?).ok();

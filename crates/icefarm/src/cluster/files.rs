@@ -10,9 +10,8 @@
 //! | `LOCK` | held by the `icefarm up` that runs the cluster |
 //! | `nI/` | node I: `node.toml`, `keys/`, `data/`, `logs/`, `pid` |
 
-use crate::output::failure::Failure;
-use client::NodeEntry;
-use client::Profile;
+use crate::output::Failure;
+use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::read_text;
 use paxos::NodeId;
@@ -30,24 +29,19 @@ pub const REMOVED: &str = "removed";
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct ClusterFile {
-    /// The cluster's id.
     pub cluster: String,
     /// The number of nodes at creation.
     pub nodes: u32,
-    /// Voters of each shard.
     pub voters: usize,
     /// The number of shards at creation.
     pub shards: u32,
-    /// The name of the world.
     pub world: String,
 }
 
 /// The addresses and region of a new node.
 #[derive(Clone, Debug)]
 pub struct NodeAddress {
-    /// Its QUIC address.
     pub quic: Address,
-    /// Its HTTP address.
     pub http: Address,
     pub region: String,
 }

@@ -1,13 +1,10 @@
 //! `icefarm cluster init`: creates a cluster's certificate authority, node identities, configurations and client profile.
 
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
-use super::wan;
-use super::wan::RegionsText;
-use crate::output::failure::Failure;
-use crate::output::stdout;
+use super::wan::{self, RegionsText};
+use crate::output::{Failure, stdout};
 use auth::{Subject, Token, TokenKey};
-use client::NodeEntry;
-use client::Profile;
+use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{Http, Layout, NodeRow, Storage, Timing, read_text};
 use paxos::NodeId;
@@ -44,16 +41,12 @@ pub struct InitArgs {
     pub world: Option<PathBuf>,
 }
 
-/// The parameters of a new cluster.
 #[derive(Debug)]
 pub struct Plan {
     /// The nodes, n1 first.
     pub addresses: Vec<NodeAddress>,
-    /// Voters of each shard.
     pub voters: usize,
-    /// The number of shards.
     pub shards: u32,
-    /// The world's text, checked.
     pub world: WorldText,
     /// The regions whose distances are emulated, if they are.
     pub regions: Option<RegionsText>,
@@ -64,9 +57,7 @@ pub struct Plan {
 pub struct WorldText {
     /// What its file is called, for errors.
     pub file: String,
-    /// The file's text.
     pub text: String,
-    /// The parsed world.
     pub world: World,
 }
 
@@ -187,7 +178,6 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
 
 /// The keys that are needed to create a node.
 pub struct Keys {
-    /// The cluster's authority.
     pub ca: ClusterCa,
     /// The key that signs operators' and gateways' tokens.
     pub tokens: TokenKey,
@@ -221,7 +211,6 @@ pub fn default_voters(nodes: usize) -> usize {
     if nodes < 3 { 1 } else { 3 }
 }
 
-/// `icefarm cluster init`.
 pub fn run(args: &InitArgs) -> Result<(), Failure> {
     let addresses = args.nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
     // HTTP addresses may collide, because they can be overridden at start-up.
@@ -277,7 +266,6 @@ pub fn profile_nodes(rows: &[NodeRow]) -> Result<Vec<NodeEntry>, Failure> {
     rows.iter().map(entry).collect()
 }
 
-/// The wall-clock time.
 pub fn now() -> Millis {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))

@@ -23,7 +23,7 @@ pub mod up;
 pub mod wan;
 
 use crate::args::Globals;
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use add_node::AddNodeArgs;
 use clap::Subcommand;
 use init::InitArgs;

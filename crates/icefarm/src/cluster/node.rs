@@ -2,7 +2,7 @@
 
 use super::files::REMOVED;
 use crate::args::parse_listen;
-use crate::output::failure::{Exit, Failure};
+use crate::output::{Exit, Failure};
 use crate::runtime;
 use node::{Node, NodeConfig, NodeError};
 use std::cell::Cell;
@@ -117,7 +117,6 @@ fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<
     result
 }
 
-/// The reloadable log level.
 struct LogLevel {
     from_args: LevelFilter,
     set: reload::Handle<LevelFilter, Registry>,
@@ -232,7 +231,6 @@ impl Drop for PidFile {
     }
 }
 
-/// Maps a node's error to an exit status.
 fn to_failure(error: &NodeError) -> Failure {
     let status = match error {
         NodeError::Config(_) => Exit::Usage,

@@ -1,6 +1,6 @@
 //! Finds free ports for the nodes of a local cluster.
 
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use std::io::{self, ErrorKind};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
 use std::ops::Range;
@@ -10,7 +10,6 @@ const PORTS: Range<u16> = 20_000..32_768;
 /// After this many ports in use, an ephemeral one is taken.
 const MAX_TRIES: usize = 1_000;
 
-/// `count` free UDP ports of this machine.
 pub fn free_udp_ports(count: usize) -> Result<Vec<SocketAddr>, Failure> {
     let sockets = listen(count, |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)));
     let addrs = sockets.and_then(|sockets| sockets.iter().map(UdpSocket::local_addr).collect());
@@ -34,7 +33,6 @@ pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Fai
         .collect()
 }
 
-/// Listens on `count` free ports.
 fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<T>> {
     let mut free = Vec::new();
     for _ in 0..MAX_TRIES {

@@ -1,6 +1,6 @@
 //! Spawns, inspects and signals the processes of local nodes.
 
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use rustix::process::{Pid, Signal, kill_process};
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
@@ -22,7 +22,6 @@ pub struct NodeProcess {
 }
 
 impl NodeProcess {
-    /// Starts the node whose files are in `home`.
     pub fn start(home: &Path, name: &str) -> Result<Self, Failure> {
         let logs = home.join("logs");
         fs::create_dir_all(&logs).map_err(|error| Failure::io("create", &logs, &error))?;
@@ -53,7 +52,6 @@ impl NodeProcess {
         &self.name
     }
 
-    /// Its process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -73,7 +71,6 @@ impl NodeProcess {
         self.ended
     }
 
-    /// What it last wrote to stderr.
     pub fn stderr_tail(&self) -> String {
         let read = || -> std::io::Result<String> {
             let mut file = File::open(self.home.join("logs/stderr.log"))?;
@@ -121,24 +118,13 @@ pub fn is_alive(pid: u32) -> bool {
     })
 }
 
-/// Sends SIGTERM to a process of ours.
-pub fn terminate(pid: u32) {
-    signal(pid, Signal::TERM);
-}
-
-/// Sends SIGKILL to a process of ours.
-pub fn kill(pid: u32) {
-    signal(pid, Signal::KILL);
-}
-
-fn signal(pid: u32, signal: Signal) {
+pub fn signal(pid: u32, signal: Signal) {
     // A process that has ended in the meantime needs no signal.
     if let Some(pid) = i32::try_from(pid).ok().and_then(Pid::from_raw) {
         let _ = kill_process(pid, signal);
     }
 }
 
-/// How a process ended, in words.
 pub fn describe(status: ExitStatus) -> String {
     use std::os::unix::process::ExitStatusExt;
     match (status.code(), status.signal()) {

@@ -1,6 +1,6 @@
 //! A node's public HTTP address: its URL, and the readiness probe at `/readyz`.
 
-use crate::output::failure::{Exit, Failure};
+use crate::output::{Exit, Failure};
 use node::NodeConfig;
 use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier};
 use rustls::crypto::{CryptoProvider, ring, verify_tls12_signature, verify_tls13_signature};
@@ -20,7 +20,6 @@ use transport::Address;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 const MAX_RESPONSE_BYTES: u64 = 64 << 10;
 
-/// The public address of a local node.
 pub struct PublicAddress {
     /// The advertised address.
     name: Address,
@@ -30,7 +29,6 @@ pub struct PublicAddress {
 }
 
 impl PublicAddress {
-    /// From the node's configuration.
     pub fn of(config: &NodeConfig) -> Result<Self, Failure> {
         let tls = config.public.live.certificate.as_ref().map(|files| {
             let expected = files.own().map_err(Failure::machine)?;
@@ -47,7 +45,6 @@ impl PublicAddress {
         Ok(Self { name: config.http.clone(), addr: config.listen_http, tls: tls.transpose()? })
     }
 
-    /// The URL for browsers.
     pub fn url(&self) -> String {
         format!("{}://{}", if self.tls.is_some() { "https" } else { "http" }, self.name)
     }

@@ -4,12 +4,12 @@ use super::files::ClusterFile;
 use super::processes::{NodeProcess, describe};
 use super::public_address::PublicAddress;
 use super::{bots, files, processes};
-use crate::output::failure::{Exit, Failure};
-use crate::output::stdout;
+use crate::output::{Exit, Failure, stdout};
 use crate::runtime::StopSignals;
 use client::{Client, Profile};
 use node::NodeConfig;
 use paxos::NodeId;
+use rustix::process::Signal;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::time::{Instant, interval};
@@ -151,7 +151,6 @@ impl Supervisor {
         Ok(rows.join("\n"))
     }
 
-    /// How each node is configured.
     fn configs(&self) -> Result<Vec<NodeConfig>, Failure> {
         let load = |node: &NodeProcess| {
             let config = NodeConfig::load(&self.data.join(node.name()).join("node.toml"));
@@ -234,7 +233,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         let others = homes.iter().filter_map(|home| processes::running(home)).filter(|pid| !ours.contains(pid));
         let others: Vec<u32> = others.collect();
         for &pid in &others {
-            processes::terminate(pid);
+            processes::signal(pid, Signal::TERM);
         }
         let deadline = Instant::now() + STOP_TIMEOUT;
         let mut poll = interval(POLL_INTERVAL);
@@ -252,7 +251,7 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
             node.kill();
         }
         for &pid in &others {
-            processes::kill(pid);
+            processes::signal(pid, Signal::KILL);
         }
         // The processes take a moment to end, and only then is their data free.
         let deadline = Instant::now() + KILL_TIMEOUT;

@@ -2,8 +2,7 @@
 
 use super::init::now;
 use crate::args::Globals;
-use crate::output::failure::Failure;
-use crate::output::stdout;
+use crate::output::{Failure, stdout};
 use auth::{Subject, Token, TokenKey};
 use client::Profile;
 use serde_json::json;

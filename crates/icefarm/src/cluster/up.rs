@@ -5,8 +5,7 @@ use super::init::Plan;
 use super::supervisor::Supervisor;
 use super::{files, init, ports, processes, wan};
 use crate::args::parse_listen;
-use crate::output::failure::Failure;
-use crate::output::stdout;
+use crate::output::{Failure, stdout};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
 use paxos::NodeId;
@@ -64,10 +63,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         return Err(Failure::machine(format!("{id} of {data} runs on another machine, {}", node.quic))
             .hint(format!("start each node on its own machine: icefarm node --config {id}/node.toml")));
     }
-    let mut lock = match &known {
-        Some(_) => Some(lock_dir(&args.data)?),
-        None => None,
-    };
+    let mut lock = known.as_ref().map(|_| lock_dir(&args.data)).transpose()?;
     if args.fresh && lock.is_some() {
         if let Some((name, pid)) = still_running(&args.data) {
             return Err(Failure::machine(format!(
@@ -88,10 +84,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
         }
         None => create(args, world)?,
     };
-    let lock = match lock {
-        Some(lock) => lock,
-        None => lock_dir(&args.data)?,
-    };
+    let lock = lock.map_or_else(|| lock_dir(&args.data), Ok)?;
     if let (Some(http), false) = (args.http, is_new) {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }

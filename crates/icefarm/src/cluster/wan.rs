@@ -2,8 +2,7 @@
 
 use super::files::{NodeAddress, write};
 use crate::args::{Globals, parse_time};
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use placement::{RegionName, Regions};
 use serde_json::json;
 use std::collections::BTreeMap;
@@ -71,13 +70,10 @@ pub struct Ends {
 /// A validated region file.
 #[derive(Debug)]
 pub struct RegionsText {
-    /// The file's text.
     pub text: String,
-    /// The parsed regions.
     pub regions: Regions,
 }
 
-/// Reads and checks a region file.
 pub fn read_regions(path: &Path) -> Result<RegionsText, Failure> {
     let text = node::config::read_text(path)
         .map_err(|error| Failure::usage(format!("cannot read the region file {}: {error}", path.display())))?;
@@ -142,7 +138,6 @@ pub fn file_of(profile: &Path) -> PathBuf {
     profile.with_file_name(FILE)
 }
 
-/// Shows the network or changes it.
 pub fn run(globals: &Globals, verb: WanVerb) -> Result<(), Failure> {
     let path = file_of(&globals.cluster);
     let wan = load(&path)?;

@@ -10,8 +10,7 @@ mod serve;
 
 use crate::args::parse_listen;
 use crate::cluster::wan;
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use clap::Args;
 use lab::{Check, Experiment, Finding, Latencies, Protocol, Report, Run, Story, Trace, diagram};
 use serde::Serialize;

@@ -4,8 +4,7 @@
 //! one at a time on the only thread, which bounds the load.
 
 use super::{Table, catalogue, mistakes, print};
-use crate::output::failure::Failure;
-use crate::output::stdout;
+use crate::output::{Failure, stdout};
 use crate::runtime;
 use axum::extract::{Query, State};
 use axum::http::{HeaderValue, StatusCode, header};

@@ -9,17 +9,12 @@ use std::{fmt, io};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Exit {
-    /// Success.
     Done = 0,
-    /// A bug in this program.
     Bug = 1,
     /// Invalid in any state of the world: wrong usage, off the grid, an unknown crop, a bad name.
     Usage = 2,
-    /// Rejected by the game's rules.
     Rejected = 3,
-    /// The cluster is unavailable.
     Unavailable = 4,
-    /// The token does not allow it.
     NotAllowed = 5,
     /// A local fault: a port, the data, the disk.
     Machine = 6,
@@ -39,7 +34,6 @@ pub struct Failure {
     pub status: Exit,
     /// What happened, and to what.
     pub message: String,
-    /// What to do next.
     pub hint: Option<String>,
     /// The output of `--json`; `None` derives it from the status.
     refusal: Option<Box<Refusal>>,
@@ -57,7 +51,6 @@ impl Failure {
         Self::new(Exit::Usage, message.to_string())
     }
 
-    /// A fault of this machine.
     pub fn machine(message: impl fmt::Display) -> Self {
         Self::new(Exit::Machine, message.to_string())
     }
@@ -67,23 +60,19 @@ impl Failure {
         Self::new(Exit::Unavailable, message).with_refusal(Refusal::unavailable("no", reason.word(), missing, 1_000))
     }
 
-    /// A file operation failed.
     pub fn io(action: &str, path: &Path, error: &io::Error) -> Self {
         Self::new(Exit::Machine, format!("cannot {action} {}: {error}", path.display()))
     }
 
-    /// Another local operation failed.
     pub fn cannot(action: &str, error: impl fmt::Display) -> Self {
         Self::new(Exit::Machine, format!("cannot {action}: {error}"))
     }
 
-    /// Adds what to do next.
     #[must_use]
     pub fn hint(self, hint: impl Into<String>) -> Self {
         Self { hint: Some(hint.into()), ..self }
     }
 
-    /// Sets the output of `--json`.
     #[must_use]
     pub fn with_refusal(self, refusal: Refusal) -> Self {
         Self { refusal: Some(Box::new(refusal)), ..self }

@@ -9,14 +9,11 @@ use std::fmt::Write;
 use unicode_width::UnicodeWidthChar;
 use world::{FieldId, FieldView, Millis, PlayerName, Rect, RuleBook, Terrain, TerrainMap};
 
-/// What to draw.
 #[derive(Clone, Copy, Debug)]
 pub struct Scene<'a> {
-    /// Which part of the grid.
     pub rect: Rect,
     /// Its owned fields.
     pub fields: &'a [FieldView],
-    /// The terrain.
     pub terrain: &'a TerrainMap,
     /// Glyphs and names.
     pub rules: &'a RuleBook,
@@ -28,7 +25,6 @@ pub struct Scene<'a> {
 
 /// Colours that are distinct on dark and light backgrounds.
 const NEIGHBOUR_COLOURS: [u8; 12] = [31, 64, 94, 97, 130, 133, 136, 167, 66, 103, 29, 168];
-/// The colour of one's own land.
 const OWN_COLOUR: u8 = 220;
 /// Glyphs that the rule book uses are skipped. When these run out, all other neighbours share one glyph.
 const NEIGHBOUR_GLYPHS: &str = "123456789abcdefghijklmnopqrstuvwxyz";

@@ -6,7 +6,6 @@ use serde::Serialize;
 use std::fmt;
 use std::io::{self, ErrorKind, Write};
 
-/// Writes text as it is.
 pub fn text(text: &str) -> Result<(), Failure> {
     try_text(text).map(|_| ())
 }
@@ -51,7 +50,7 @@ fn check_write(result: io::Result<()>) -> Result<bool, Failure> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::output::failure::Exit;
+    use crate::output::Exit;
     use std::fs::File;
 
     #[test]

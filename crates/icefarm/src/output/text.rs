@@ -1,9 +1,8 @@
 //! Formats numbers, durations, lists and tables for people.
 
 use std::fmt::Display;
-use world::FieldId;
-use world::Millis;
 use world::rules::Effects;
+use world::{FieldId, Millis};
 
 /// `4 min 10 s`: the two largest units.
 pub fn duration(ms: u64) -> String {

@@ -1,8 +1,7 @@
 //! `icefarm claim`, `plant` and the other commands on fields: one subcommand for each [`Verb`].
 
 use crate::args::parse_size;
-use crate::output::failure::{Exit, Failure};
-use crate::output::{stdout, text};
+use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
@@ -73,7 +72,6 @@ impl FromArgMatches for FieldCommand {
     }
 }
 
-/// The subcommand for `verb`.
 fn subcommand(verb: Verb) -> clap::Command {
     let field = Arg::new("field").value_name("FIELD").help("The field, as X,Y").required(true);
     let command = clap::Command::new(verb.word()).about(verb.about());
@@ -123,13 +121,11 @@ fn argument_of(argument: Argument) -> Arg {
     }
 }
 
-/// The most fields that one command may name.
 const MAX_FIELDS: usize = 256;
 /// How long to wait for a new player's registration after the command has finished.
 const REGISTER_GRACE: Duration = Duration::from_secs(1);
 const MAX_LISTED_FAILURES: usize = 10;
 
-/// A price, or none.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Price(Option<u64>);
 
@@ -147,7 +143,6 @@ fn parse_price(text: &str) -> Result<Price, String> {
         .map_err(|_| "write a whole number of acorns, up to the highest price in `icefarm rules`, or none".into())
 }
 
-/// Submits the command, and prints the result.
 pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Failure> {
     let FieldCommand { verb, field, mut arguments, size } = typed.clone();
     let fields = fields_of(field, size)?;
@@ -270,7 +265,6 @@ fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Don
     stdout::text(&format!("done on {done} of {}\n", text::count(outcomes.len() as u64, "field")))
 }
 
-/// What was done, in a sentence.
 fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> String {
     let field = &done.field;
     let crop = field.crop.map(|crop| crop_name(&session.rules(), crop.crop));

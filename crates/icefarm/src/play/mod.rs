@@ -1,11 +1,4 @@
 //! The players' subcommands.
-//!
-//! | module | contents |
-//! |---|---|
-//! | `command` | `claim`, `plant` and the other commands on fields |
-//! | `trade` | `trade` |
-//! | `show` | `field`, `view`, `player` and `rules` |
-//! | `watch` | `watch` |
 
 mod command;
 mod show;
@@ -13,7 +6,7 @@ mod trade;
 mod watch;
 
 use crate::args::{Globals, parse_size};
-use crate::output::failure::Failure;
+use crate::output::Failure;
 use crate::session::with_session;
 use clap::Subcommand;
 use command::FieldCommand;

@@ -1,7 +1,6 @@
 //! `icefarm field`, `view`, `player` and `rules`: the players' reads.
 
-use crate::output::failure::Failure;
-use crate::output::{map, stdout, text};
+use crate::output::{Failure, map, stdout, text};
 use crate::session::{Session, errors};
 use json::{building_name, character_name, crop_name};
 use std::io::IsTerminal;
@@ -64,7 +63,6 @@ pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) ->
     stdout::text(&draw_map(session, rect, &read.fields))
 }
 
-/// Draws a piece of land.
 pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> String {
     let colour = std::io::stdout().is_terminal() && std::env::var_os("NO_COLOR").is_none_or(|value| value.is_empty());
     let scene = map::Scene {
@@ -79,10 +77,7 @@ pub fn draw_map(session: &Session<'_>, rect: Rect, fields: &[FieldView]) -> Stri
 }
 
 pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(), Failure> {
-    let name = match name {
-        Some(name) => name,
-        None => session.require_player()?,
-    };
+    let name = name.map_or_else(|| session.require_player(), Ok)?;
     let options = session.read_options();
     let read = session.client.player_summary(name.as_str(), options).await;
     let read = read.map_err(|error| session.explain_read(&format!("player {name}"), &error))?;

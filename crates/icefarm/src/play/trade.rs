@@ -1,8 +1,7 @@
 //! `icefarm trade`: offers, accepts, declines and lists trades.
 
 use crate::args::parse_time;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
 use client::{Applied, Error, ReadOptions};
@@ -11,7 +10,6 @@ use std::time::Duration;
 use tokio::task::JoinSet;
 use world::{Acorns, Bargain, FieldId, Goods, PlayerName, Rejection, Trade, TradeId, TradeState};
 
-/// The longest time for which an offer stands.
 const MAX_LIFETIME: Duration = Duration::from_millis(world::trade::LONGEST_MS);
 
 /// Trades with other players.
@@ -59,7 +57,6 @@ pub enum TradeVerb {
 pub enum Item {
     /// A field, with everything on it.
     Field(FieldId),
-    /// Acorns.
     Acorns(u64),
 }
 

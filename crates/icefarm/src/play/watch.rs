@@ -1,8 +1,7 @@
 //! `icefarm watch`: shows the land, and then a line for each change until it is interrupted.
 
 use super::show;
-use crate::output::failure::Failure;
-use crate::output::{stdout, text};
+use crate::output::{Failure, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::Session;
 use client::{Error, Event};

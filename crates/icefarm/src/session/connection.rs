@@ -1,11 +1,9 @@
 //! The connection of one invocation to its cluster, and the file of `--session`.
 
-use super::errors;
-use super::errors::Context;
+use super::errors::{self, Context};
 use crate::args::Globals;
 use crate::cluster::wan;
-use crate::output::failure::{Exit, Failure};
-use crate::output::text;
+use crate::output::{Exit, Failure, text};
 use crate::runtime;
 use client::{Client, Error, Far, Profile, ReadOptions};
 use placement::ClusterId;
@@ -140,7 +138,6 @@ impl Session<'_> {
         self.client.rules()
     }
 
-    /// The read options from the command line.
     pub fn read_options(&self) -> ReadOptions {
         let session = self.globals.session.is_some().then_some(Level::Session);
         ReadOptions { level: self.globals.read.or(session), from: self.globals.from }
@@ -161,7 +158,6 @@ impl Session<'_> {
         errors::failure(error, Context { action, rules: &rules, now, level, player, cluster: &self.globals.cluster })
     }
 
-    /// The player of this session.
     pub fn require_player(&self) -> Result<PlayerName, Failure> {
         self.player.ok_or_else(no_player)
     }

@@ -1,8 +1,7 @@
 //! Turns the SDK's errors into a [`Failure`] with a message, a hint and an exit status.
 
 use crate::cluster::files;
-use crate::output::failure::{Exit, Failure};
-use crate::output::text;
+use crate::output::{Exit, Failure, text};
 use client::{Applied, ConnectError, Error, Reason};
 use json::{Refusal, building_name, crop_name};
 use paxos::NodeId;
@@ -17,7 +16,6 @@ pub struct Context<'a> {
     pub action: &'a str,
     /// For the names of crops and buildings.
     pub rules: &'a RuleBook,
-    /// The cluster's time.
     pub now: Millis,
     /// The level that was asked for, if it was a read.
     pub level: Option<Level>,
@@ -26,7 +24,6 @@ pub struct Context<'a> {
     pub cluster: &'a Path,
 }
 
-/// The failure for an operation's error.
 pub fn failure(error: &Error, context: Context<'_>) -> Failure {
     let action = context.action;
     match error {
@@ -129,7 +126,6 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
     }
 }
 
-/// There is no such player.
 pub fn no_such_player(name: &str, receipt: Option<&wire::Receipt>) -> Failure {
     let refusal = Refusal::no_such_player(name, receipt);
     Failure::new(Exit::Rejected, format!("nobody called '{name}' has entered the world"))
@@ -148,7 +144,6 @@ pub fn start_command(cluster: &Path, node: NodeId) -> String {
     }
 }
 
-/// The failure for a connection error.
 pub fn not_connected(error: &ConnectError, profile: &str) -> Failure {
     if let Some(why) = error.refusal() {
         return Failure::new(Exit::NotAllowed, format!("the nodes refuse the token in {profile}: {why}"))

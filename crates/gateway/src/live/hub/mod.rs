@@ -36,9 +36,7 @@ const MAX_QUEUED_MESSAGES: usize = 4_096;
 const MAX_QUEUED_FETCHES: usize = 1_024;
 /// Changes within this time are combined into one frame.
 const COALESCE_WINDOW: Duration = Duration::from_millis(33);
-/// The interval between two rounds of periodic work.
 const TICK: Duration = Duration::from_millis(250);
-/// Ticks between two freshness reports to viewers.
 const FRESHNESS_TICKS: u64 = 4;
 /// Ticks between two recounts of a block that spans remote shards.
 const RECOUNT_TICKS: u64 = 4;
@@ -48,7 +46,6 @@ const IDLE_SCENE_TICKS: u64 = 40;
 const MAX_SCENES: usize = 65_536;
 /// How many bytes of encoded blocks may be cached.
 const MAX_ENCODED_BYTES: usize = 64 << 20;
-/// The most field changes in all histories together.
 const MAX_FIELD_HISTORY: usize = 262_144;
 /// The most changes of owner in all histories together; each takes 24 bytes.
 const MAX_OWNER_HISTORY: usize = 1 << 20;
@@ -56,12 +53,10 @@ const MAX_OWNER_HISTORY: usize = 1 << 20;
 const NEW_BLOCKS_PER_S: u32 = 512;
 /// How long a viewer whose session is ahead waits for this node to catch up.
 const CATCH_UP_TICKS: u64 = 12;
-/// The most shards in a viewer's session.
 const MAX_SESSION_SHARDS: usize = 4_096;
 /// How often a read is retried if a remote node answered despite a local replica, or if it lacks dropped changes.
 const MAX_RETRIES: u32 = 3;
 
-/// The consistency that a viewer wants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Consistency {
     /// At least what the viewer has seen and written.
@@ -145,12 +140,10 @@ impl Hub {
         self.send(HubMessage::Seen(viewer, shard, slot)).await;
     }
 
-    /// The viewer has emptied its mailbox.
     pub async fn drained(&self, viewer: ViewerId) {
         self.send(HubMessage::Drained(viewer)).await;
     }
 
-    /// The viewer has gone.
     pub async fn leave(&self, viewer: ViewerId) {
         self.send(HubMessage::Leave(viewer)).await;
     }
@@ -405,7 +398,6 @@ impl Scene {
         }
     }
 
-    /// Whether the scene can be dropped.
     fn is_droppable(&self) -> bool {
         self.idle_since.is_some() && self.in_flight == 0
     }

@@ -61,7 +61,6 @@ impl Harness {
         }
     }
 
-    /// How many requests the hub has made.
     async fn queries(&mut self) -> usize {
         let asked = self.state.scenes.values().map(|scene| scene.in_flight as usize).sum();
         for _ in 0..asked {
@@ -103,7 +102,6 @@ impl Harness {
         self.state.flush();
     }
 
-    /// Empties a viewer's mailbox and returns the frames.
     async fn taken(&mut self, viewer: u64) -> Vec<Frame> {
         let mailbox = &self.mailboxes[usize::try_from(viewer).unwrap()];
         let taken = tokio::time::timeout(Duration::ZERO, mailbox.take()).await;

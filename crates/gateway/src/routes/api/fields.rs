@@ -1,7 +1,6 @@
 //! `GET /v1/fields/{x}/{y}`: reads one field.
 
-use super::extract::ReadParams;
-use super::extract::{Field, QueryParams};
+use super::extract::{Field, QueryParams, ReadParams};
 use super::responses::{CommonErrors, no_store};
 use super::session::ClientSession;
 use crate::protocol::problem::{Details, Problem};

@@ -91,7 +91,7 @@ pub async fn accept(
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
     let player = app.auth.require_player(&headers)?;
-    bargain(&app, player, key.as_deref(), session, Bargain::Accept(parse_trade_id(&trade)?)).await
+    bargain(&app, player, key.as_deref(), session, Bargain::Accept(trade.parse().map_err(Problem::bad_request)?)).await
 }
 
 /// Decline an offer, or take one's own back.
@@ -116,7 +116,7 @@ pub async fn decline(
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
     let player = app.auth.require_player(&headers)?;
-    bargain(&app, player, key.as_deref(), session, Bargain::Decline(parse_trade_id(&trade)?)).await
+    bargain(&app, player, key.as_deref(), session, Bargain::Decline(trade.parse().map_err(Problem::bad_request)?)).await
 }
 
 /// The caller's trades: offers by and to the player, and the last ones that have ended.
@@ -140,10 +140,6 @@ pub async fn list(
     let player = app.auth.require_player(&headers)?;
     let (trades, receipt) = client.player(player.as_str())?.trades().await?;
     Ok(session.attach(no_store(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
-}
-
-fn parse_trade_id(trade: &str) -> Result<world::TradeId, Problem> {
-    trade.parse().map_err(|error: world::trade::NotATrade| Problem::bad_request(error))
 }
 
 async fn bargain(

@@ -7,8 +7,7 @@ use client::{Client, Error, Given};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
-use wire::Receipt;
-use wire::{ClientId, RequestNo};
+use wire::{ClientId, Receipt, RequestNo};
 use world::{Command, PlayerName, Purchase, RuleBook, Verb};
 
 /// The result of a command or read that ran in its own task.
@@ -28,11 +27,9 @@ pub struct CommandBatch {
     /// The client that has numbered the commands, and its lowest number without an answer.
     pub client: ClientId,
     pub floor: RequestNo,
-    /// Whether the message holds one command only.
     pub is_single: bool,
     /// Set if that command buys a field at a given version.
     pub purchase: Option<Purchase>,
-    /// Where the answers go.
     pub answers: mpsc::Sender<Completion>,
 }
 

@@ -1,10 +1,4 @@
 //! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
-//!
-//! | module | contents |
-//! |---|---|
-//! | `session` | one connection, from `hello` to `bye` |
-//! | `command_batch` | runs the commands of one message |
-//! | `viewport` | converts a `look` message into blocks |
 
 mod command_batch;
 mod session;

@@ -377,7 +377,6 @@ fn reserve(in_flight: &mut usize, count: usize) -> Result<(), Problem> {
     Ok(())
 }
 
-/// The client's next message.
 async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, Close> {
     loop {
         match socket.recv().await {

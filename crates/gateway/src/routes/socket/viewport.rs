@@ -55,7 +55,6 @@ pub fn consistency(read: Option<&str>) -> Result<Consistency, Problem> {
     })
 }
 
-/// Parses the `read` of a message.
 pub fn level(read: Option<&str>) -> Result<Option<Level>, Problem> {
     read.map(|read| read.parse().map_err(|error| Problem::bad_request(format!("read '{read}': {error}")))).transpose()
 }
