@@ -1,4 +1,4 @@
-//! A closed loop of any jobs: a fixed number in flight, each outcome making room for the next.
+//! A closed-loop load driver: it keeps a fixed number of jobs in flight.
 
 use crate::{Failure, NoAnswer, WrongAnswer};
 use client::{Client, Job, Success};
@@ -7,12 +7,12 @@ use std::time::{Duration, Instant};
 
 /// When a job began, and when its outcome arrived.
 #[derive(Clone, Copy, Debug)]
-pub struct Taken {
+pub struct Timing {
     pub begun: Instant,
     pub ended: Instant,
 }
 
-impl Taken {
+impl Timing {
     /// How long it took.
     pub fn time(self) -> Duration {
         self.ended - self.begun
@@ -25,7 +25,7 @@ pub async fn run<W: Copy + Debug>(
     client: &Client,
     depth: usize,
     jobs: impl IntoIterator<Item = (Job, W)>,
-    mut each: impl FnMut(W, &Success, Taken) -> Result<(), Failure>,
+    mut each: impl FnMut(W, &Success, Timing) -> Result<(), Failure>,
 ) -> Result<(), Failure> {
     let (submitter, mut completions) = client.pipeline(depth);
     let mut jobs = jobs.into_iter();
@@ -38,10 +38,10 @@ pub async fn run<W: Copy + Debug>(
         let now = Instant::now();
         let before = free.len();
         let batch = if more { before } else { 0 };
-        let started = jobs.by_ref().take(batch).map(|(job, word)| {
-            let place = free.pop().unwrap_or_default();
-            begun[place] = Some((word, now));
-            (job, place as u64)
+        let started = jobs.by_ref().take(batch).map(|(job, label)| {
+            let index = free.pop().unwrap_or_default();
+            begun[index] = Some((label, now));
+            (job, index as u64)
         });
         submitter.submit_all(started).await?;
         more = before - free.len() == batch;
@@ -52,12 +52,12 @@ pub async fn run<W: Copy + Debug>(
         completions.recv_many(&mut done).await;
         let now = Instant::now();
         for completion in &done {
-            let place = usize::try_from(completion.tag)?;
-            let (word, at) = begun[place].take().ok_or_else(|| WrongAnswer("an answer came twice".to_owned()))?;
-            free.push(place);
+            let index = usize::try_from(completion.tag)?;
+            let (label, at) = begun[index].take().ok_or_else(|| WrongAnswer("an answer came twice".to_owned()))?;
+            free.push(index);
             match &completion.result {
-                Ok(success) => each(word, success, Taken { begun: at, ended: now })?,
-                Err(failure) => return Err(NoAnswer(format!("{word:?}: {failure}")).into()),
+                Ok(success) => each(label, success, Timing { begun: at, ended: now })?,
+                Err(failure) => return Err(NoAnswer(format!("{label:?}: {failure}")).into()),
             }
         }
     }

@@ -23,7 +23,7 @@ pub struct HostConfig {
     pub roster: Roster,
     /// The policies in this node's world file.
     pub policies: PolicyBook,
-    /// The setting in this node's file; see [`placement::ClusterPolicy`].
+    /// After how many seconds a silent node's replicas are replaced, according to this node's file.
     pub replace_after_s: u64,
     /// The fingerprint of this node's key.
     pub key: KeyId,
@@ -70,7 +70,7 @@ pub struct HostConfig {
     pub checkpoint_bytes: usize,
     /// The memory budget for the chunks of all replicas together, in bytes; cold chunks are evicted.
     pub memory_bytes: usize,
-    /// About how many fields reads may return in one turn. It bounds the wait of messages that arrive meanwhile, above all probes.
+    /// About how many fields reads may return in one turn. It bounds the wait of messages that arrive meanwhile, especially probes.
     pub turn_fields: usize,
     /// The seed for random back-off.
     pub random_seed: u64,

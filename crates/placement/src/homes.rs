@@ -1,6 +1,6 @@
 //! Leader placement by latency. A shard's *home* is the region where its leader should be.
 //!
-//! A write travels from the player to the leader, and from there to the nearest quorum. [`better`] finds the region that minimizes this
+//! A write travels from the player to the leader, and from there to the nearest quorum. [`better_home`] finds the region that minimizes this
 //! latency on average. It suggests a move only for a significant gain, so a shard whose players are everywhere stays where it is.
 
 use crate::map::ShardId;
@@ -95,7 +95,7 @@ fn mean_latency(
 }
 
 /// The region among `candidates` to which a shard's leader should move from `now`, if the gain is significant.
-pub fn better(
+pub fn better_home(
     players: &BTreeMap<&str, u64>,
     voters: (&[&str], usize),
     now: &str,
@@ -130,7 +130,7 @@ mod tests {
 
     fn home(players: &[(&str, u64)], voters: &[&str], now: &str) -> Option<String> {
         let players = players.iter().copied().collect();
-        better(&players, (voters, voters.len() / 2 + 1), now, &["A", "B", "C", "D"].into(), &line())
+        better_home(&players, (voters, voters.len() / 2 + 1), now, &["A", "B", "C", "D"].into(), &line())
     }
 
     #[test]

@@ -83,7 +83,8 @@ async fn a_client_that_hangs_up_and_then_ends_is_gone_at_once() {
     });
     assert!(matches!(next(&mut events).await, Event::ClientUp { .. }));
     // This is sooner than for a connection that merely falls silent.
-    let gone = timeout(Tuning::default().client_idle / 2, next(&mut events)).await.expect("it has said that it goes");
+    let gone =
+        timeout(Tuning::default().client_idle / 2, next(&mut events)).await.expect("the client has sent its close");
     assert!(matches!(gone, Event::ClientDown { .. }));
     client.join().unwrap();
     assert_eq!(node.stats().clients_now, 0);
@@ -204,25 +205,28 @@ async fn a_graceful_close_ends_even_if_the_client_never_reads() {
     let (slow, conn) = connect(&endpoint, addr, &mut events).await;
     overfill(&node, conn);
     node.close_client(conn, "enough");
-    let gone = timeout(LONG, next(&mut events)).await.expect("it is let go of");
+    let gone = timeout(LONG, next(&mut events)).await.expect("the node disconnects the client");
     assert_eq!(gone, Event::ClientDown { conn });
     drop(slow);
 }
 
 #[tokio::test]
-async fn a_client_that_stops_reading_is_disconnected_although_little_waits_for_it() {
+async fn a_stalled_client_is_disconnected_below_the_queue_limit() {
     let (node, mut events, addr, endpoint) = serving(|settings| {
         settings.limits.client_queue = 64 << 20;
         settings.tuning.client_stall = Duration::from_secs(1);
     });
     let (mut slow, conn) = connect(&endpoint, addr, &mut events).await;
     overfill(&node, conn);
-    assert_eq!(timeout(LONG, next(&mut events)).await.expect("it is let go of"), Event::ClientDown { conn });
+    assert_eq!(
+        timeout(LONG, next(&mut events)).await.expect("the node disconnects the client"),
+        Event::ClientDown { conn }
+    );
     assert_eq!(drain(&mut slow).await, Some(CloseCode::TooSlow));
 }
 
 #[tokio::test]
-async fn a_client_that_wants_to_hear_nothing_more_is_disconnected() {
+async fn a_client_that_drops_its_receiver_is_disconnected() {
     let (node, mut events, addr, endpoint) = serving(|_| {});
     let (_sender, receiver) = endpoint.connect(addr, N1).await.unwrap().split();
     let Event::ClientUp { conn, .. } = next(&mut events).await else { panic!("no client") };
@@ -234,7 +238,7 @@ async fn a_client_that_wants_to_hear_nothing_more_is_disconnected() {
         }
         next(&mut events).await
     };
-    assert_eq!(timeout(LONG, told).await.expect("it is let go of"), Event::ClientDown { conn });
+    assert_eq!(timeout(LONG, told).await.expect("the node disconnects the client"), Event::ClientDown { conn });
 }
 
 #[tokio::test]

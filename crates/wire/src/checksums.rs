@@ -1,4 +1,4 @@
-//! Rolling checksums of shard state. Replicas that have applied the same slots have the same checksum.
+//! The messages that report the state checksums of a replica, by which nodes detect divergence.
 
 use paxos::{NodeId, Slot};
 use placement::ShardId;

@@ -14,7 +14,9 @@ const PROGRAMS: &str = "tests/programs";
 pub fn check(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
     let python = python(workspace)?;
     let typescript = typescript(workspace)?;
-    succeed(Command::new(workspace.tested_program("examples/document")).arg(python.join("bin/schemathesis")))?;
+    succeed(
+        Command::new(workspace.tested_program("examples/openapi_conformance")).arg(python.join("bin/schemathesis")),
+    )?;
     let mut programs = Command::new(workspace.tested_program("examples/programs"));
     succeed(programs.args([python, typescript]).args(extended.then_some("--extended")))
 }

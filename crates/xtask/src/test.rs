@@ -61,7 +61,7 @@ static STEPS: [Step; 15] = [
         work: |run| generate::verify(&run.workspace) },
     Step { name: "unit", about: "each crate's own tests", phase: Foreground, targets: &["--test=*"], work: unit },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground,
-        targets: &["--bin=icefarm", "--example=document", "--example=programs"],
+        targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],
         work: |run| api::check(&run.workspace, run.options.all) },
     Step { name: "test", about: "clusters of real processes", phase: Foreground,
         targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },

@@ -1,5 +1,4 @@
-//! Measures what one slow disk costs all players. Claims run while a node that leads nothing has its normal disk, and then while its syncs
-//! take longer, in turns.
+//! Measures the latency and rate of claims while one follower's disk alternates between normal and delayed syncs.
 
 use crate::Failure;
 use crate::bench::claims::{self, Claimants, PLAYERS, Until};

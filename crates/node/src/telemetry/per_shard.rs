@@ -1,4 +1,4 @@
-//! The metrics of each replica, made only on request, since a node may hold thousands.
+//! Per-replica gauges. They are rendered on demand, since a node may host thousands of replicas.
 
 use super::{float, recorder};
 use host::NodeStatus;

@@ -1,5 +1,5 @@
-//! The oracle's model of what one disk incarnation holds. It is independent of `storage`, because a check must not rely on the code under
-//! test.
+//! The oracle's model of one disk, per shard: submitted and durable log values, the checkpoint's slot and the durable chosen slot. It is
+//! independent of `storage`, which is under test.
 
 use paxos::{Record, Slot, Value};
 use placement::ShardId;

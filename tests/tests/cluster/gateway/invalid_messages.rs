@@ -1,4 +1,4 @@
-//! Invalid WebSocket messages get a problem or close their own socket, and affect no other viewer.
+//! An invalid WebSocket message gets a `problem` reply, or closes its own connection only.
 
 use super::*;
 use cluster_tests::viewer::Viewer;
@@ -70,7 +70,7 @@ fn ten_thousand_broken_messages_break_nothing() {
     let http = cluster.http(N1);
     let look =
         json!({"type": "look", "id": 1, "level": 0, "x": 30_930, "y": 8_190, "w": 64, "h": 64, "have": [[1, 2, 3, 4]]});
-    let good = rmp_serde::to_vec_named(&look).expect("it has a form");
+    let good = rmp_serde::to_vec_named(&look).expect("the message serializes");
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut random = move |sides: usize| {
         state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1_442_695_040_888_963_407);

@@ -1,4 +1,4 @@
-//! Nodes behind nginx, as a public world is served: with TLS, a path of its own, and two nodes.
+//! Tests nginx as a reverse proxy: TLS termination, a path prefix, and failover between two nodes.
 
 use super::operations::over_tls;
 use super::*;
@@ -39,21 +39,22 @@ fn configuration(port: u16, nodes: [&str; 2]) -> String {
 }
 
 #[test]
-fn behind_a_proxy_and_under_a_path_nobody_notices_that_a_node_is_restarted() {
+fn requests_through_a_proxy_succeed_while_one_node_stops() {
     let mut cluster = Cluster::prepare("gateway-nginx", SMALL);
     cluster.found();
     for node in cluster.nodes() {
         // The test plays faster than people do.
         let live = "[http]\ncommands_per_s = 100000\nrequests_per_s = 100000\ntrusted_proxies = [\"127.0.0.1\"]\n";
-        fs::write(cluster.home(node).join("live.toml"), live).expect("room");
+        fs::write(cluster.home(node).join("live.toml"), live).expect("the directory is writable");
     }
     cluster.up();
     let folder = cluster.folder().join("nginx");
-    fs::create_dir(&folder).expect("room");
+    fs::create_dir(&folder).expect("the directory is writable");
     program::run_to_end("openssl", Command::new("openssl").args(CERTIFICATE.split(' ')).current_dir(&folder));
     let port = cluster.spare_address().port();
     let nodes = [cluster.http(N1), cluster.http(N2)];
-    fs::write(folder.join("nginx.conf"), configuration(port, [&nodes[0], &nodes[1]])).expect("room");
+    fs::write(folder.join("nginx.conf"), configuration(port, [&nodes[0], &nodes[1]]))
+        .expect("the directory is writable");
     let _nginx = Program::start("nginx", Command::new(PATH).arg("-p").arg(&folder).args(["-c", "nginx.conf"]));
 
     let addr = format!("127.0.0.1:{port}");

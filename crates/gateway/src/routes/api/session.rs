@@ -1,4 +1,5 @@
-//! The `Icefarm-Session` header: the slots that a client has read or written. It gives session consistency across gateways.
+//! Session consistency across gateways. The `Icefarm-Session` header lists the slots that a client has read or written. A session read
+//! tries the nearest replica, and falls back to a strong read if that replica is behind.
 
 use crate::protocol::problem::Problem;
 use axum::extract::FromRequestParts;

@@ -2,7 +2,7 @@
 //!
 //! One instance of Paxos decides each participant's vote, and the transaction commits if all instances choose
 //! "prepared". A participant proposes its own vote in ballot zero. Any node can finish the transaction with a higher
-//! ballot, in which it proposes "aborted" for every instance that is still free.
+//! ballot, in which it proposes "aborted" for every instance without an accepted value.
 //!
 //! Every node is an acceptor. As in the paper's cost analysis, ballot zero goes to a majority only, and one message
 //! carries all instances: a set of participants stands for "prepared" in their instances and "aborted" in the rest.

@@ -1,5 +1,5 @@
-//! Checks that the API of real nodes answers as its OpenAPI document says, whatever the request. Schemathesis sends the requests; the
-//! argument is the path of its program. `cargo xtask test api` installs it and runs this example.
+//! Fuzzes the HTTP API of real nodes against its OpenAPI document. The argument is the path of the Schemathesis executable, which
+//! `cargo xtask test api` installs before it runs this example.
 
 use cluster_tests::http::ask;
 use cluster_tests::{Cluster, Size};
