@@ -1,7 +1,7 @@
 //! Leader placement by latency. A shard's *home* is the region where its leader should be.
 //!
-//! A write travels from the player to the leader, and from there to the nearest quorum. [`better_home`] finds the region that minimizes this
-//! latency on average. It suggests a move only for a significant gain, so a shard whose players are everywhere stays where it is.
+//! A write travels from the player to the leader, and from there to the nearest quorum. [`better_home`] finds the region that minimizes
+//! the mean latency. It suggests a move only for a significant gain, so a shard whose players are everywhere stays where it is.
 
 use crate::map::ShardId;
 use primitives::Millis;

@@ -91,7 +91,7 @@ mod tests {
         assert_eq!((usage.cpu_s, usage.syncs), (7.0, 70.0));
         assert!(
             ProcessHistory::new(1).between(&look(2, 101.0, 2.0), &[None]).is_none(),
-            "nobody knows what it did in the end"
+            "its usage is unknown without a final scrape"
         );
     }
 }

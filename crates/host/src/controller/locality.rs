@@ -5,7 +5,7 @@ use super::{Action, ClusterView, change};
 use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::directory::{Duty, Task};
-use placement::homes::{Distances, HomeSource, better};
+use placement::homes::{Distances, HomeSource, better_home};
 use placement::planner::{NodeView, ShardView};
 use placement::{FaultTolerance, HomePolicy, Homes, Policies, Policy, QuorumPolicy, ShardId, Survive};
 use std::collections::{BTreeMap, BTreeSet};
@@ -175,7 +175,7 @@ impl Locality {
             let voters: Vec<&str> = view.voters.iter().filter_map(|node| regions.get(node).copied()).collect();
             let present = homes.get(shard).map(|home| home.region.as_str()).filter(|home| open.contains(home));
             let present = present.or_else(|| regions.get(&view.leader).copied())?;
-            let home = better(&players, (&voters, view.waits_for()), present, &open, &self.distances)?;
+            let home = better_home(&players, (&voters, view.waits_for()), present, &open, &self.distances)?;
             Some((*shard, home, HomeSource::Players))
         });
         by_policy.chain(followed).take(MAX_CHANGES_PER_PLAN).collect()

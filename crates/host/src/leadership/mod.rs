@@ -100,7 +100,7 @@ impl Leadership {
     /// This machine's clocks have diverged, so leaders ask a quorum until they get new grants.
     pub fn distrust_clock(&mut self, now: Mono) {
         self.grants.distrust(now);
-        self.watermarks.distrust();
+        self.watermarks.recheck_leases();
     }
 
     /// `node` has another disk or was rolled back, and may reuse its epochs.
@@ -115,7 +115,7 @@ impl Leadership {
 
     /// The members or the leader of `shard` have changed, so a new node may need its watermark.
     pub fn note_reconfigured(&mut self, shard: ShardId) {
-        self.watermarks.renew(shard);
+        self.watermarks.republish(shard);
     }
 
     /// This node has a new replica, whose watermark it has ignored so far.

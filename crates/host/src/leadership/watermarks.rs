@@ -35,7 +35,7 @@ impl Watermarks {
     }
 
     /// All leases must be checked again.
-    pub fn distrust(&mut self) {
+    pub fn recheck_leases(&mut self) {
         self.leased_until = Mono(0);
     }
 
@@ -83,7 +83,7 @@ impl Watermarks {
     }
 
     /// Publishes the watermark of `shard` again, for nodes that have become members since.
-    pub fn renew(&mut self, shard: ShardId) {
+    pub fn republish(&mut self, shard: ShardId) {
         if let Some(&(_, watermark)) = self.shards.get(&shard) {
             self.publish(shard, watermark);
         }

@@ -18,8 +18,8 @@ pub fn render(status: &NodeStatus) -> String {
         describe_gauge!("icefarm_shard_queued_commands", "Commands that wait for a batch");
         describe_gauge!("icefarm_shard_waiting_reads", "Reads that cannot be answered yet");
         describe_gauge!("icefarm_shard_watchers", "Watchers that wait for a change");
-        describe_gauge!("icefarm_shard_lease_seconds", "So much longer this replica may answer strong reads alone");
-        describe_gauge!("icefarm_shard_voter_lag_slots", "What the slowest voter lacks, where this replica leads");
+        describe_gauge!("icefarm_shard_lease_seconds", "Remaining leader lease");
+        describe_gauge!("icefarm_shard_voter_lag_slots", "Lag of the slowest voter, where this replica leads");
         for replica in &status.shards {
             let shard = replica.shard.to_string();
             let set = |gauge: Gauge, value: u64| gauge.set(float(value));
