@@ -30,7 +30,7 @@ pub enum Effect {
     SendAnswers,
     /// Close the connection to a refused peer.
     Disconnect(NodeId, PeerRefusal),
-    /// Pass these changes to the node's gateway.
+    /// Pass these changes to the node's gateway. Every turn has this effect, since the driver may still have to report a lost change.
     Publish(Vec<News>),
     /// A shard has begun or ended. Clients of the first release learn of shards only from the greeting, and must reconnect.
     MapChanged,
@@ -73,7 +73,8 @@ pub enum Effect {
 impl Effect {
     pub(crate) fn phase(&self) -> Phase {
         match self {
-            Self::Fail(_) | Self::DiscardDisk(_) | Self::StoreFounding(_) => Phase::MayRestart,
+            Self::Fail(_) => Phase::Fail,
+            Self::DiscardDisk(_) | Self::StoreFounding(_) => Phase::MayRestart,
             Self::Send(..) => Phase::Send,
             Self::Truncate(..) => Phase::Truncate,
             Self::Write(_) => Phase::Write,
@@ -96,7 +97,6 @@ impl Effect {
             | Self::Diverged(..)
             | Self::OrderApplied(..)
             | Self::Proposed(_) => Phase::Background,
-
             Self::StoreRoster(_) => Phase::MayLeave,
         }
     }
@@ -105,6 +105,7 @@ impl Effect {
 /// The order of a turn's effects. Within a phase, effects keep the order in which they were emitted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Phase {
+    Fail,
     /// Nothing else may happen if one of these ends the process.
     MayRestart,
     /// Followers write a slot while the leader does.

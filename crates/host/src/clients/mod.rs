@@ -111,8 +111,7 @@ impl Clients {
 
     pub fn finish_turn(&mut self, outbox: &mut Outbox) {
         outbox.emit(Effect::SendAnswers);
-        let news = self.subscription.take_news();
-        outbox.emit_all((!news.is_empty()).then_some(Effect::Publish(news)));
+        outbox.emit(Effect::Publish(self.subscription.take_news()));
     }
 
     /// The replica of `shard` is gone.
