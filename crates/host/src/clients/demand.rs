@@ -28,10 +28,21 @@ impl Demand {
             return;
         }
         for request in requests {
-            let (shard, needs_leader) = match (&request.body, request.body.read()) {
-                (RequestBody::Command { shard, .. }, _) => (*shard, true),
-                (_, Some((shard, _, level))) => (shard, level == Level::Strong),
-                _ => continue,
+            let (shard, needs_leader) = match request.body {
+                RequestBody::Command { shard, .. }
+                | RequestBody::Purchase { shard, .. }
+                | RequestBody::Bargain { shard, .. } => (shard, true),
+                RequestBody::Read { shard, level, .. } | RequestBody::Gather { shard, level, .. } => {
+                    (shard, level == Level::Strong)
+                }
+                RequestBody::Change { .. }
+                | RequestBody::Node
+                | RequestBody::Shards
+                | RequestBody::Upgrade(_)
+                | RequestBody::Checksums
+                | RequestBody::Holdings(_)
+                | RequestBody::Directory(_)
+                | RequestBody::Locate(_) => continue,
             };
             match leads(shard) {
                 Some(true) if needs_leader => self.entry(shard, near).decisions += 1,
