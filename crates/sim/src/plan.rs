@@ -253,7 +253,7 @@ impl Plan {
             options: Options { request_timeout: Duration::from_secs(5), ..Options::default() },
             always_readd: false,
             encode: false,
-            releases: Releases::Held,
+            releases: Releases::OnHold,
             script: Vec::new(),
             min_duration: Time::ZERO,
             recovery_timeout: 15 * SECOND,

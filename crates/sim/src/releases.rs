@@ -16,7 +16,7 @@ pub enum Releases {
     /// The first release.
     First,
     /// The newest, while the cluster is held at the first level.
-    Held,
+    OnHold,
     /// The newest release from the founding on, so the cluster goes to the newest level without delay.
     Newest,
     /// The cluster was founded with the first release, and each boot draws a release that may run there. The level is raised once every
@@ -71,7 +71,7 @@ impl LevelState {
         self.reads = reads;
         let founded_by = if releases == Releases::Newest { FeatureLevel::NEWEST } else { FeatureLevel::FIRST };
         let oldest = *self.founded_at.get_or_insert(founded_by);
-        let hold = if releases == Releases::Held { Hold { number: 1, on: true } } else { self.hold };
+        let hold = if releases == Releases::OnHold { Hold { number: 1, on: true } } else { self.hold };
         let finalize_after = if let Releases::Mixed(after) = releases { after } else { Micros::MAX };
         UpgradeConfig {
             program: reads.first_version().to_owned(),

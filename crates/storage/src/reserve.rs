@@ -106,7 +106,7 @@ mod tests {
         assert!(!reserve.release_space(), "once only");
         assert!(reserve.restore() && other.is_held() && taken() >= 1 << 20);
         drop((reserve, other));
-        assert!(Reserve::found(&path).release_space(), "also that of an earlier life");
+        assert!(Reserve::found(&path).release_space(), "also that of an earlier boot");
     }
 
     #[test]

@@ -16,14 +16,14 @@ const MAX_WRITES: usize = 64;
 /// Each replica's last token in a write.
 type Tokens = BTreeMap<ShardId, Token>;
 /// Messages that wait for a write.
-type Held = Vec<(NodeId, PeerMessage)>;
+type Messages = Vec<(NodeId, PeerMessage)>;
 
 #[derive(Debug)]
 struct InFlight {
     id: u64,
     since: Mono,
     tokens: Tokens,
-    held: Held,
+    held: Messages,
     /// The positions of the acknowledgements in `held`, built on first use.
     acks: Option<BTreeMap<(NodeId, ShardId), usize>>,
 }
@@ -36,7 +36,7 @@ pub(crate) struct Writes {
     /// The records that this turn adds.
     records: Vec<(ShardId, Record)>,
     tokens: Tokens,
-    held: Held,
+    held: Messages,
     /// The id of this turn's write, if there will be one.
     next: u64,
     full: bool,
@@ -88,7 +88,7 @@ impl Writes {
     }
 
     /// Takes the tokens and the held messages of the oldest write up to `id`, which is durable.
-    pub fn finish(&mut self, id: u64) -> Option<(Tokens, Held)> {
+    pub fn finish(&mut self, id: u64) -> Option<(Tokens, Messages)> {
         debug_assert!(id < self.next, "write {id} was never begun");
         self.in_flight.pop_front_if(|writing| writing.id <= id).map(|writing| (writing.tokens, writing.held))
     }

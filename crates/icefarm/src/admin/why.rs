@@ -106,13 +106,13 @@ fn explain(shard: ShardId, why: PlacementReport, state: &VoterState, now: Millis
         format!("it goes on without {nodes} of {them}{regions}")
     });
     let home = why.home.map(|home| {
-        let require_player = match home.chosen {
+        let reason = match home.chosen {
             HomeSource::Policy => "the map file says so",
             HomeSource::Operator => "an operator asked for it",
             HomeSource::Players => "most of those who write there are near",
         };
         let ago = text::duration(now.0.saturating_sub(home.since.0));
-        format!("its leader should be in {} since {ago} ago: {require_player}", home.region)
+        format!("its leader should be in {} since {ago} ago: {reason}", home.region)
     });
     let moving =
         why.moving.map(|next| format!("a replica is on its way from {} to {}: {}", next.from, next.to, next.reason));

@@ -70,8 +70,8 @@ fn describe_change(before: Option<&FieldView>, now: &FieldView, rules: &RuleBook
     let (last, before) = (before, before.filter(|_| owner_before == now.owner));
     match (owner_before, now.owner) {
         (None, Some(owner)) => {
-            let require_player = now.character.map(|id| character_name(rules, id)).unwrap_or_default();
-            changes.push(format!("claimed by {owner}, a {require_player} lives there"));
+            let character = now.character.map(|id| character_name(rules, id)).unwrap_or_default();
+            changes.push(format!("claimed by {owner}, a {character} lives there"));
         }
         (Some(owner), None) => changes.push(format!("given up by {owner}")),
         (Some(old), Some(owner)) if old != owner => changes.push(format!("now owned by {owner}, before that by {old}")),

@@ -27,7 +27,7 @@ pub fn shortest_violation(mut space: Space<'_>) -> (usize, Option<Violation>) {
             }
             visited += 1;
 
-            if let Some((fault, explanation)) = space.judge(&global) {
+            if let Some((fault, explanation)) = space.violation(&global) {
                 let edges = std::iter::successors(reached[at].1.as_ref(), |(parent, _)| reached[*parent].1.as_ref());
                 let mut path: Vec<Edge> = edges.map(|(_, edge)| edge.clone()).collect();
                 path.reverse();
@@ -62,7 +62,7 @@ pub fn rule_out_divergence(mut space: Space<'_>) -> Option<usize> {
         known.retain(|other| !space.messages_are_subset(other, &global));
         known.push(global);
         visited += 1;
-        if space.judge(&global).is_some() {
+        if space.violation(&global).is_some() {
             return None;
         }
         stack.extend(space.successors(&global).into_iter().map(|(next, _)| next));

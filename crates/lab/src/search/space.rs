@@ -122,7 +122,7 @@ impl<'a> Space<'a> {
         (0..1 << nodes.len()).map(move |bits: u32| nodes.iter().filter(|&node| bits >> index(node) & 1 == 1).collect())
     }
 
-    pub fn judge(&mut self, global: &Global) -> Option<(Outcome, String)> {
+    pub fn violation(&mut self, global: &Global) -> Option<(Outcome, String)> {
         let ignored = if self.bound.uniform { global.liars } else { global.liars.union(global.dead) };
         let states = &global.states[..self.bound.nodes];
         let snapshot = Snapshot { machine: self.machine, states, dead: global.dead, ignored };

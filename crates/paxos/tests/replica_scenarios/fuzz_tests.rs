@@ -3,7 +3,7 @@
 use crate::{fuzz_events::Seen, fuzzer::Fuzzer, injected_bugs::InjectedBug};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 
-/// Steps of bad weather per seed. (Few long storms find more than many short ones: most mistakes need a log and a history.)
+/// Steps with faults per seed. (Few long runs find more than many short ones: most mistakes need a log and a history.)
 const STEPS: u64 = 4_000;
 /// How many seeds must find nothing. (`STORM_SEEDS`, set in the environment of the build, overrides it.)
 const SEEDS: u64 = 4_000;

@@ -1,6 +1,6 @@
 //! Whole clusters of replicas under a random schedule, with every fault that may happen to them: messages are lost,
 //! repeated, reordered and late, nodes crash and lose what was not durable, and several nodes lead at once. After every
-//! step the [`Observer`] compares what the replicas say with what their disks hold. Then the weather clears, and the
+//! step the [`Observer`] compares what the replicas say with what their disks hold. Then the faults end, and the
 //! replicas must arrive at the same log, with everything in it that was ever shown.
 //!
 //! Each seed draws its own weights (swarm testing; Groce and others 2012), so that nodes crash all the time in some
@@ -73,7 +73,7 @@ impl Fuzzer {
         self.record.unwrap_or_default()
     }
 
-    /// Runs `steps` steps of bad weather.
+    /// Runs `steps` steps with faults.
     pub fn blow(&mut self, steps: u64) -> Result<(), Violation> {
         (0..steps).try_for_each(|_| {
             self.seen.steps += 1;
@@ -81,7 +81,7 @@ impl Fuzzer {
         })
     }
 
-    /// Runs in good weather until all replicas have the same log, with the last proposal in it. Returns what was seen.
+    /// Runs without faults until all replicas have the same log, with the last proposal in it. Returns what was seen.
     pub fn clear_up(&mut self) -> Result<Seen, Violation> {
         self.weights = vec![(FuzzEvent::Deliver, 1)];
         self.flying.clear();
@@ -124,7 +124,7 @@ impl Fuzzer {
                 })?;
             }
         }
-        panic!("the weather is fine, and they come to no end");
+        panic!("no convergence without faults");
     }
 
     /// The members, according to the last configuration that any replica knows.

@@ -352,14 +352,14 @@ impl Stage {
             let (records, events) = self.machines.get_mut(&node).expect("on stage").sync(usize::MAX);
             for record in &records {
                 let result = self.observer.durable(node, record);
-                self.judge(result);
+                self.assert_safe(result);
             }
             self.happened(node, events);
         }
         let Some(replica) = self.machines[&node].replica() else { return };
         let (leads, promised, chosen) = (replica.is_leader(), replica.promised(), replica.chosen());
         let result = self.observer.says_chosen(node, chosen);
-        self.judge(result);
+        self.assert_safe(result);
         if leads && self.leading.insert(node) {
             self.tell(&format!("{node} leads {promised}"));
         } else if !leads && self.leading.remove(&node) {
@@ -376,7 +376,7 @@ impl Stage {
                 }
                 Event::Sent { to, configuration, message } => {
                     let result = self.observer.sent(&message);
-                    self.judge(result);
+                    self.assert_safe(result);
                     if !self.cut.contains(&(node, to)) {
                         self.flying.push(InFlight { from: node, to, configuration, message });
                     }
@@ -384,11 +384,11 @@ impl Stage {
                 Event::Applied { slot, value } => {
                     self.tell(&format!("{node} applies {slot}={}", transcript::value(&value)));
                     let result = self.observer.applied(node, slot, &value);
-                    self.judge(result);
+                    self.assert_safe(result);
                 }
                 Event::Answered { ticket, shown } => {
                     self.tell(&format!("{node} answers the read of round {}", ticket.round));
-                    self.judge(Observer::answered(node, ticket.index, shown));
+                    self.assert_safe(Observer::answered(node, ticket.index, shown));
                 }
                 Event::LogRead(read) => {
                     self.tell_message(&format!("{node} reads its log after {} for {}", read.after, read.to));
@@ -401,7 +401,7 @@ impl Stage {
         }
     }
 
-    fn judge(&mut self, result: Result<(), crate::observer::Violation>) {
+    fn assert_safe(&mut self, result: Result<(), crate::observer::Violation>) {
         if let Err(violation) = result {
             self.tell(&format!("! {violation}"));
         }

@@ -53,7 +53,7 @@ impl Game {
 
     /// The transaction to which an open errand belongs.
     pub(crate) fn transaction_of(&self, errand: ErrandId) -> Option<ErrandId> {
-        self.0.deal_of(errand)
+        self.0.transaction_of(errand)
     }
 
     /// Whether a participant has yet to vote. `is_reported` names the reports that have arrived but are not applied.

@@ -20,7 +20,7 @@ impl Cluster {
     /// Whether no machine can run the first release any more.
     pub(super) fn all_track_boots(&self) -> bool {
         let levelled = |machine: &Machine| machine.levels().data() >= FeatureLevel::LEVELLED;
-        matches!(self.plan.releases, Releases::Newest | Releases::Held) || self.machines.iter().all(levelled)
+        matches!(self.plan.releases, Releases::Newest | Releases::OnHold) || self.machines.iter().all(levelled)
     }
 
     /// Crashes these nodes and restores the copies of their disks, where there are any.

@@ -106,10 +106,10 @@ fn a_wiped_node_under_its_old_name_is_a_new_incarnation_and_cannot_take_over_old
     drop(data);
     fs::remove_dir_all(new.path().join("log")).expect("there");
     fs::rename(old.path().join("log"), new.path().join("log")).expect("same disk");
-    let error = open(&new, 8).expect("ours").open_stores(options()).err().expect("two lives are mixed");
+    let error = open(&new, 8).expect("ours").open_stores(options()).err().expect("two incarnations are mixed");
     assert!(matches!(error, DataError::Log(LogError::OtherIdentity { .. })), "{error}");
     fs::rename(old.path().join("pages.redb"), new.path().join("pages.redb")).expect("same disk");
-    let error = open(&new, 8).expect("ours").open_stores(options()).err().expect("two lives are mixed");
+    let error = open(&new, 8).expect("ours").open_stores(options()).err().expect("two incarnations are mixed");
     assert!(matches!(error, DataError::Pages(PagesError::OtherIdentity { .. })), "{error}");
 }
 

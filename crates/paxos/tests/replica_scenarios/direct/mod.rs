@@ -3,11 +3,11 @@
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Effect, Message, NodeId, QuorumSystem, Recovered, Replica, Slot, Token, Value};
 
-mod electing;
-mod following;
-mod joining;
-mod leading;
+mod elections;
+mod follower;
+mod leader;
 mod lease_grants;
+mod membership;
 
 const N1: NodeId = NodeId(1);
 const N2: NodeId = NodeId(2);

@@ -451,7 +451,7 @@ fn a_time_out_aborts_the_trade_and_late_prepares_too() {
     let acorns = fair.home.errands_after(None).find(|errand| errand.chore.chunk().is_none());
     fair.complete(&acorns.expect("scrat's acorns are asked for"));
     let late = fair.home.errands_after(None).next().expect("the land does not answer");
-    assert_eq!(fair.home.deal_of(late.id), Some(transaction));
+    assert_eq!(fair.home.transaction_of(late.id), Some(transaction));
     assert!(
         fair.home.lacks_votes(transaction, |_| false)
             && !fair.home.lacks_votes(transaction, |prepare| prepare == late.id)

@@ -114,8 +114,13 @@ impl Land {
         Ok(ErrandId { player, number })
     }
 
-    /// The transaction that a pending errand belongs to.
+    /// The former name of [`Self::transaction_of`].
     pub fn deal_of(&self, id: ErrandId) -> Option<ErrandId> {
+        self.transaction_of(id)
+    }
+
+    /// The transaction that a pending errand belongs to.
+    pub fn transaction_of(&self, id: ErrandId) -> Option<ErrandId> {
         let number = self.activities.get(&id.player)?.pending(id.number)?.transaction?;
         Some(ErrandId { number, ..id })
     }
