@@ -307,7 +307,7 @@ mod tests {
     #[test]
     fn a_removed_member_gets_a_withdrawal() {
         let mut pair = Pair::probed(5);
-        pair.leader.renew(A);
+        pair.leader.republish(A);
         let removed = pair.leader.since(N2, pair.fresh.known(N2), |_| false);
         pair.receive(200, &removed);
         pair.probe(300);
@@ -323,7 +323,7 @@ mod tests {
         pair.receive(100, &delta);
         pair.probe(200);
         assert_eq!(pair.proven(A, 5), None, "it was not a member");
-        pair.leader.renew(A);
+        pair.leader.republish(A);
         pair.probe(300);
         assert_eq!(pair.proven(A, 5), Some(300));
     }
