@@ -20,7 +20,7 @@ pub fn json(object: &impl Serialize) -> Result<(), Failure> {
     try_json(object).map(|_| ())
 }
 
-/// Like [`json`], and returns `false` if the reader has closed the pipe.
+/// Like [`json()`], and returns `false` if the reader has closed the pipe.
 pub fn try_json(object: &impl Serialize) -> Result<bool, Failure> {
     let mut line = serde_json::to_string(object).expect("our objects have a JSON form");
     line.push('\n');

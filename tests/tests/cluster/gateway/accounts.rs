@@ -130,7 +130,7 @@ fn an_operator_drains_a_node_over_http_and_nobody_else_does() {
         (json!({"kind": "split"}), "needs a `shard`"),
         (json!({"kind": "split", "shard": 99}), "no shard 99"),
         (json!({"kind": "merge", "shard": 1}), "neighbour"),
-        (json!({"kind": "merge", "shard": 1, "with": 2}), "founded with stay"),
+        (json!({"kind": "merge", "shard": 1, "with": 2}), "only a split-off shard"),
     ] {
         let refused = order("/v1/cluster/jobs", wrong);
         assert!(refused.status == 400 && refused.body.contains(mentions), "{refused:?}");
