@@ -181,7 +181,7 @@ impl Viewer {
         None
     }
 
-    /// Like [`receive`](Self::hear), but returns `None` if the connection ends or the message is not a control message.
+    /// Like [`Self::receive`], but returns `None` if the connection ends or the message is not a control message.
     pub fn receive_control(&mut self) -> Option<Value> {
         match self.socket.read() {
             Ok(Message::Binary(bytes)) => rmp_serde::from_slice(&bytes).ok(),
