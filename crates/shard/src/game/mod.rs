@@ -1,6 +1,6 @@
 //! The engine's interface to the game. No other module of `shard`, and none of `host`, imports `world`.
 //!
-//! The engine orders [`Input`]s, passes them to [`Game::apply`] and reads the [`Event`]s that result. It stores the game's pages and
+//! The engine orders [`Input`]s, passes them to `Game::apply` and reads the [`Event`]s that result. It stores the game's pages and
 //! answers queries from them without interpreting either.
 //!
 //! | module | content |
