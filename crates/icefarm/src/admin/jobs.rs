@@ -64,16 +64,15 @@ async fn start_and_wait(
         let progress = (report.done, report.state);
         if last.replace(progress) != Some(progress) {
             let what = if report.task == Task::Rebalance { "moves" } else { "shards" };
-            let line = format!("{action}: {} of {} {what}{}", report.done, report.of, reason_suffix(&report));
+            let hint =
+                if report.paused { format!("\n  let it go on: icefarm admin resume {job}") } else { String::new() };
+            let line = format!("{action}: {} of {} {what}{}{hint}", report.done, report.of, reason_suffix(&report));
             if session.globals.json {
                 stdout::json(&Job::from(&report))?;
             } else if line != printed {
                 // The line does not show the state, so a change of state alone must not repeat it.
                 eprintln!("{line}");
                 printed = line;
-                if report.paused {
-                    eprintln!("  let it go on: icefarm admin resume {job}");
-                }
             }
         }
         match report.state {

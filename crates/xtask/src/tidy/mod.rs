@@ -1,9 +1,9 @@
-//! `cargo xtask tidy`: the house rules that neither rustc nor clippy can check. The lints are in the root's `Cargo.toml`, and those that
-//! keep clocks, threads, files and sockets out of pure crates in `crates/pure-clippy.toml`.
+//! `cargo xtask tidy`: the house rules that neither rustc nor clippy can check. The lints are in the root's `Cargo.toml`.
 //!
 //! | module | rules |
 //! |---|---|
 //! | [`layers`] | which crates may import which, and what pure crates may depend on |
+//! | [`purity`] | pure crates name no clock, thread, environment, file, socket or random order |
 //! | [`game_interface`] | `shard` and `host` reach the game only through `shard::game` |
 //! | [`cycles`] | the top-level modules of the large crates import each other in one direction only |
 //! | [`encapsulation`] | a type with `&mut self` methods has no public fields |
@@ -22,6 +22,7 @@ mod encapsulation;
 mod game_interface;
 mod layers;
 mod modules;
+mod purity;
 mod style;
 pub mod tree;
 
@@ -88,6 +89,7 @@ pub fn report(workspace: &Workspace, tree: &Tree, warns: impl Fn(&str) -> bool) 
 fn check(tree: &Tree) -> Vec<Finding> {
     let rules = [
         layers::check,
+        purity::check,
         cycles::check,
         game_interface::check,
         encapsulation::check,

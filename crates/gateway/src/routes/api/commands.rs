@@ -48,7 +48,7 @@ fn path_of_many(verb: &str) -> String {
     params(
         ("x" = u32, Path, description = "Column, from the west", maximum = 999_999, example = 30_960),
         ("y" = u32, Path, description = "Row, from the north", maximum = 999_999, example = 8_190),
-        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: the same command with the same key takes effect once, and is answered the same for ten minutes")
+        IdempotencyKey
     ),
     responses(
         (status = 200, description = "Done: the field as it is now.", body = json::Done),
@@ -102,7 +102,7 @@ fn numbered(
 #[utoipa::path(
     post, path = "/v1/fields/{verb}", tag = "commands",
     params(
-        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: the same command with the same key takes effect once, and is answered the same for ten minutes")
+        IdempotencyKey
     ),
     responses(
         (status = 200, description = "What came of it on each field, in the order of the request: what the answer for a single field would hold, or `unavailable` with a `reason` where the cluster could not answer.", body = json::Each),

@@ -126,8 +126,14 @@ pub fn invalid_body(error: &serde_json::Error) -> Problem {
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// `Idempotency-Key`, if there is one.
-#[derive(Clone, Debug)]
-pub struct IdempotencyKey(pub Option<String>);
+#[derive(Clone, Debug, IntoParams)]
+#[into_params(names("Idempotency-Key"), parameter_in = Header)]
+pub struct IdempotencyKey(
+    /// 1 to 64 printable ASCII characters. A request that is repeated with the same key takes effect once, and gets the same answer for
+    /// ten minutes.
+    #[param(pattern = "^[!-~]([ -~]{0,62}[!-~])?$", nullable = false)]
+    pub Option<String>,
+);
 
 impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
     type Rejection = Problem;

@@ -43,7 +43,7 @@ pub struct NewTrade {
 /// Offer another player a trade.
 #[utoipa::path(
     post, path = "/v1/trades", tag = "trades", request_body = NewTrade,
-    params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: the same offer with the same key is made once, and is answered the same for ten minutes")),
+    params(IdempotencyKey),
     responses(
         (status = 201, description = "The other player can accept it now.", body = json::TradeAnswer),
         (status = 400, description = "A field off the grid, or a name that no player can have.", body = Details, content_type = "application/problem+json"),
@@ -74,7 +74,7 @@ pub async fn offer(
     post, path = "/v1/trades/{trade}/accept", tag = "trades",
     params(
         ("trade" = String, Path, description = "The trade's name", example = "scrat-7"),
-        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: with the same key, the answer stays the same for ten minutes")
+        IdempotencyKey
     ),
     responses(
         (status = 200, description = "Everything has changed hands.", body = json::TradeAnswer),
@@ -99,7 +99,7 @@ pub async fn accept(
     post, path = "/v1/trades/{trade}/decline", tag = "trades",
     params(
         ("trade" = String, Path, description = "The trade's name", example = "scrat-7"),
-        ("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters: with the same key, the answer stays the same for ten minutes")
+        IdempotencyKey
     ),
     responses(
         (status = 200, description = "Nobody can accept it any more.", body = json::TradeAnswer),
