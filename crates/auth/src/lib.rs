@@ -4,5 +4,6 @@ mod recovery;
 mod token;
 
 pub use token::{
-    SignedToken, Subject, Token, TokenError, TokenKey, TokenKeyError, TokenKeys, TokenPublic, TokenTextError,
+    FormerCluster, SignedToken, Subject, Token, TokenError, TokenKey, TokenKeyError, TokenKeys, TokenPublic,
+    TokenTextError, Verified,
 };

@@ -7,7 +7,7 @@
 use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use paxos::NodeId;
 use placement::ClusterId;
-use primitives::{Millis, PlayerName};
+use primitives::{Account, Birth, Millis, PlayerName};
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
@@ -34,6 +34,8 @@ pub enum Subject {
     /// The gateway of a node: may send commands for any player, because it has checked that player's own token, and may
     /// ask for reports.
     Gateway(NodeId),
+    /// An archiver: an observer that may also copy logs and checkpoints, and have the nodes retain their logs.
+    Archiver,
 }
 
 /// A token's claims.
@@ -47,6 +49,9 @@ pub struct Token {
     pub issued: Millis,
     /// The time from which it is no longer valid; `None` if it never expires.
     pub expires: Option<Millis>,
+    /// The birth number of the player's account. Omitted if there is none, so that earlier releases can read the token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub birth: Option<Birth>,
 }
 
 /// Formats milliseconds in the largest unit that fits.
@@ -193,7 +198,7 @@ impl TokenPublic {
 }
 
 /// The public keys that verify all of a cluster's tokens.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TokenKeys {
     /// The cluster.
     pub cluster: ClusterId,
@@ -201,19 +206,77 @@ pub struct TokenKeys {
     pub operator: TokenPublic,
     /// The gateways' key, which may sign only players' tokens. Its secret half is on every node.
     pub players: TokenPublic,
+    /// The clusters that this one was restored from. They had the same gateways' key.
+    pub former: Vec<FormerCluster>,
+}
+
+/// A cluster whose players' credentials remain valid after a restore.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct FormerCluster {
+    /// Its id.
+    pub cluster: ClusterId,
+    /// Its operator's key, if that is known.
+    pub operator: Option<TokenPublic>,
+}
+
+/// A token with a valid signature.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Verified {
+    /// Whom it authenticates.
+    pub subject: Subject,
+    birth: Option<Birth>,
+    is_former: bool,
+    is_by_operator: bool,
+}
+
+impl Verified {
+    /// The player, and the account that the player must still have for the token to be valid; `None` if no check is needed.
+    ///
+    /// Only a restore or a recovery can lose an account, and so free its name. An operator's token without a birth number is for whoever
+    /// has the name in this cluster.
+    pub fn required_account(&self, recoveries: u32) -> Option<(PlayerName, Account)> {
+        let Subject::Player(player) = self.subject else { return None };
+        let is_for_name = self.is_by_operator && self.birth.is_none();
+        (self.is_former || recoveries > 0 && !is_for_name).then_some((player, Account { birth: self.birth }))
+    }
 }
 
 impl TokenKeys {
-    /// Returns the subject that the token speaks for, provided that one of the keys signed it and may sign such tokens.
-    pub fn verify(&self, token: &[u8], now: Millis) -> Result<Subject, TokenError> {
-        match self.operator.verify(token, now, self.cluster) {
-            Err(TokenError::Signature) => {}
-            verified => return verified.map(|token| token.subject),
+    /// Checks that one of the keys has signed the token, and may sign such tokens.
+    pub fn verify(&self, token: &[u8], now: Millis) -> Result<Verified, TokenError> {
+        let error =
+            match self.verify_for(FormerCluster { cluster: self.cluster, operator: Some(self.operator) }, token, now) {
+                Err(error @ (TokenError::Signature | TokenError::OtherCluster { .. })) => error,
+                result => return result,
+            };
+        let is_foreign =
+            |result: &Result<_, _>| matches!(result, Err(TokenError::Signature | TokenError::OtherCluster { .. }));
+        let mut results = self.former.iter().map(|former| self.verify_for(*former, token, now));
+        results.find(|result| !is_foreign(result)).unwrap_or(Err(error))
+    }
+
+    fn verify_for(
+        &self,
+        FormerCluster { cluster, operator }: FormerCluster,
+        token: &[u8],
+        now: Millis,
+    ) -> Result<Verified, TokenError> {
+        let by_operator =
+            operator.map(|key| key.verify(token, now, cluster)).filter(|result| *result != Err(TokenError::Signature));
+        let (is_by_operator, is_former) = (by_operator.is_some(), cluster != self.cluster);
+        let Token { subject, birth, .. } = by_operator.unwrap_or_else(|| self.players.verify(token, now, cluster))?;
+        match subject {
+            Subject::Player(_) => {}
+            _ if !is_by_operator => return Err(TokenError::NotAPlayerToken),
+            _ if is_former => return Err(TokenError::OtherCluster { theirs: cluster, ours: self.cluster }),
+            _ => {}
         }
-        match self.players.verify(token, now, self.cluster)?.subject {
-            player @ Subject::Player(_) => Ok(player),
-            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => Err(TokenError::NotAPlayerToken),
-        }
+        Ok(Verified { subject, birth, is_former, is_by_operator })
+    }
+
+    /// The clusters whose recovery codes are valid, this one first.
+    pub fn clusters(&self) -> impl Iterator<Item = ClusterId> {
+        std::iter::once(self.cluster).chain(self.former.iter().map(|former| former.cluster))
     }
 }
 

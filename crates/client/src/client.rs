@@ -307,13 +307,18 @@ impl Client {
         heard
     }
 
-    /// Asks every known node at the same time. If one node does not allow it, the whole call fails, because no
-    /// node would.
-    async fn ask_all(&self, operation: impl Fn(NodeId) -> Operation) -> Result<Answers, Error> {
-        // A client that has only just connected has not tried every node yet, and must not report the others as silent.
+    /// Waits until every known node was dialled once. A client that has only just connected must not report the others as silent.
+    #[doc(hidden)]
+    pub async fn try_all_nodes(&self) {
         let mut tried = self.inner.shared.tried.subscribe();
         let all_tried = tried.wait_for(|tried| self.known_nodes().iter().all(|node| tried.contains(&node.id)));
         let _ = tokio::time::timeout(CONNECT_WINDOW, all_tried).await;
+    }
+
+    /// Asks every known node at the same time. If one node does not allow it, the whole call fails, because no
+    /// node would.
+    async fn ask_all(&self, operation: impl Fn(NodeId) -> Operation) -> Result<Answers, Error> {
+        self.try_all_nodes().await;
         let nodes = self.known_nodes();
         let mut outcomes = Vec::with_capacity(nodes.len());
         for entry in nodes {

@@ -5,6 +5,7 @@
 //! `select!`. All queues are bounded: while the protocol is full, callers wait in theirs.
 
 use crate::connection::{self, Dialer, LinkEvent};
+use crate::direct::{Caller, DirectRequests, Unanswered};
 use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
@@ -22,7 +23,7 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
-use wire::{Change, DirectoryAsk, Level, Request, RequestNo, Session, UpgradeOrder};
+use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, UpgradeOrder};
 use world::{Bargain, Bucket, Command, Millis, PlayerName, Purchase, RuleBook};
 
 /// The most entries taken from a queue in one round.
@@ -41,6 +42,8 @@ pub(crate) enum Call {
     Start(Operation, Waiter),
     /// Starts many operations, all for the same pipeline.
     StartAll(Vec<(Operation, u64)>, Arc<PipelineQueue>),
+    /// Sends a request to one node, once.
+    Direct(NodeId, Box<RequestBody>, Caller),
     /// Asks for what has been seen and written so far.
     Session(oneshot::Sender<Session>),
     /// Continues an earlier session.
@@ -132,6 +135,7 @@ pub(crate) struct Driver {
     /// Where the outcomes go, by the operations' slots.
     waiter: Vec<Option<Waiter>>,
     batch: Batch,
+    direct: DirectRequests,
     /// Operations for which there was no room, and all that were requested after them.
     backlog: VecDeque<(Operation, Waiter)>,
     calls: mpsc::Receiver<Call>,
@@ -170,6 +174,7 @@ impl Driver {
             buffer: Vec::new(),
             waiter: Vec::new(),
             batch: Batch::default(),
+            direct: DirectRequests::default(),
             backlog: VecDeque::new(),
             calls,
             events,
@@ -302,7 +307,8 @@ impl Driver {
                 self.forget_nodes(now, &welcome.removed);
                 self.update_time_and_rules(now, welcome.rules);
             }
-            LinkEvent::Answers { link, answers } => {
+            LinkEvent::Answers { link, mut answers } => {
+                self.direct.take_answers(&mut answers);
                 // Some answers may still arrive after this side has closed the connection; the protocol has already
                 // written them off.
                 if self.senders[link].is_some() {
@@ -316,6 +322,7 @@ impl Driver {
                 }
             }
             LinkEvent::Down { link, why } => {
+                self.direct.disconnected(link);
                 if self.senders[link].take().is_some() {
                     self.proto.handle_disconnected(now, self.nodes[link].id);
                 }
@@ -395,6 +402,7 @@ impl Driver {
                         self.start(now, operation, Waiter::PipelineQueue { queue: queue.clone(), tag });
                     }
                 }
+                Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
                 // If the caller has gone, it no longer needs the answer.
                 Call::Session(caller) => _ = caller.send(self.proto.session().clone()),
                 Call::Resume(session) => self.proto.resume(&session),
@@ -403,6 +411,17 @@ impl Driver {
                     self.closing.push(done);
                 }
             }
+        }
+    }
+
+    fn send_direct(&mut self, node: NodeId, body: RequestBody, caller: Caller) {
+        let link = self.nodes.iter().position(|entry| entry.id == node);
+        let Some(link) = link.filter(|link| self.senders[*link].is_some()) else { return };
+        if self.proto.level_of(node) < body.since() {
+            // The caller may have timed out.
+            let _ = caller.send(Err(Unanswered::TooOld));
+        } else if let Some(id) = self.direct.begin(link, caller) {
+            self.outgoing[link].push(Request { id, body });
         }
     }
 

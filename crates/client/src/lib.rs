@@ -32,6 +32,7 @@
 
 mod client;
 mod connection;
+mod direct;
 mod driver;
 mod error;
 mod node_cache;
@@ -47,6 +48,8 @@ pub use client::{CensusRead, Client, EstateRead, FieldRead, Options, PlayerRead,
 pub use client_proto::{
     Applied, Failure, Given, Options as RequestOptions, PackedFields, PackedFields as Shown, Read, Reason, Success,
 };
+#[doc(hidden)]
+pub use direct::Unanswered;
 pub use error::{ConnectError, Error, PurchaseError, Tried, WhyNot};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Answered, Done, Player, Registered, Traded};

@@ -4,6 +4,9 @@
 //! to which the watch has received everything, and a node answers as soon as there is more. So nothing is missed when a
 //! node dies or the watch moves to another node, and nothing is reported twice. A program that asks slowly gets many
 //! changes at once.
+//!
+//! A recovery without a majority may lose changes that were reported. The shard's slots then jump, and the watch reports every field that
+//! differs from what it has reported.
 
 use crate::client::{Client, ReadOptions, ViewRead};
 use crate::error::Error;
@@ -14,7 +17,18 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 use tokio::task::JoinSet;
 use wire::Receipt;
-use world::{FieldId, FieldView, Rect};
+use world::{FieldId, FieldView, Land, Rect};
+
+/// A recovery skips twice as many slots. No shard chooses that many between two queries.
+const RECOVERY_JUMP: u64 = 1 << 31;
+
+/// The answer to one query of a watch.
+#[derive(Debug)]
+struct Polled {
+    changes: ViewRead,
+    /// After a recovery: all fields of the rectangle that ever had an owner.
+    everything: Option<Vec<FieldView>>,
+}
 
 /// An event reported by a watch.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -50,7 +64,7 @@ pub struct Watch {
     versions: BTreeMap<FieldId, u32>,
     events: VecDeque<Event>,
     /// The query under way for each shard.
-    queries: JoinSet<(ShardId, Slot, Result<ViewRead, Error>)>,
+    queries: JoinSet<(ShardId, Slot, Result<Polled, Error>)>,
     polled: BTreeSet<ShardId>,
 }
 
@@ -84,8 +98,11 @@ impl Watch {
             let (shard, seen, answer) = joined.map_err(|_| Error::Closed)?;
             self.polled.remove(&shard);
             match answer {
-                Ok(ViewRead { fields, receipts }) => {
+                Ok(Polled { changes: ViewRead { fields, receipts }, everything }) => {
                     let Some(&receipt) = receipts.first() else { return Err(Error::Closed) };
+                    if let Some(everything) = everything {
+                        self.start_over(everything, receipt);
+                    }
                     self.push_events(fields, receipt);
                     // After a split there are several receipts, and after a merge the receipt names another shard.
                     for receipt in receipts {
@@ -98,6 +115,19 @@ impl Watch {
                     self.events.push_back(Event::Silent { shard, error });
                 }
                 Err(error) => return Err(error),
+            }
+        }
+    }
+
+    /// Reports the fields whose reported version is lost.
+    fn start_over(&mut self, everything: Vec<FieldView>, receipt: Receipt) {
+        let untouched = Land::new(self.client.seed(), (*self.client.rules()).clone());
+        let mut now: BTreeMap<FieldId, FieldView> = everything.into_iter().map(|view| (view.field, view)).collect();
+        for (id, version) in &mut self.versions {
+            let field = now.remove(id).unwrap_or_else(|| untouched.field(*id));
+            if field.version < *version {
+                *version = field.version;
+                self.events.push_back(Event::Changed { field, receipt });
             }
         }
     }
@@ -124,7 +154,15 @@ impl Watch {
         let (client, rect, options) = (self.client.clone(), self.rect, self.options);
         self.queries.spawn(async move {
             tokio::time::sleep(after).await;
-            (shard, seen, client.view_of(Read::Changes { shard, rect, seen, wait: true }, options).await)
+            let poll = async {
+                let changes = client.view_of(Read::Changes { shard, rect, seen, wait: true }, options).await?;
+                let has_jumped =
+                    changes.receipts.iter().any(|receipt| receipt.slot.0.saturating_sub(seen.0) >= RECOVERY_JUMP);
+                let everything =
+                    if has_jumped { Some(client.touched(rect, ReadOptions::strong()).await?.fields) } else { None };
+                Ok(Polled { changes, everything })
+            };
+            (shard, seen, poll.await)
         });
     }
 }

@@ -2,12 +2,13 @@
 
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
+use crate::cluster::accounts::Accounts;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
-use crate::live::{Hub, Tap};
+use crate::live::{AccountCheck, Hub, Tap};
 use crate::meters::Meters;
 use crate::routes::operator_auth::AdminListener;
 use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
@@ -16,13 +17,14 @@ use crate::server::http::{Service, serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::state::AppState;
 use axum::Extension;
+use futures_util::StreamExt;
 use std::net::TcpListener;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
-use tokio::sync::{Mutex, Semaphore, watch};
+use tokio::sync::{Mutex, Semaphore, mpsc, watch};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
@@ -32,6 +34,7 @@ const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the certificate's files are read without a reload signal.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
+const CONCURRENT_ACCOUNT_CHECKS: usize = 256;
 /// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
@@ -82,7 +85,7 @@ pub struct Listeners {
 /// Starts a gateway on a thread of its own.
 pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Result<Running, StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
-    let auth = Authenticator::load(settings.tokens, &settings.keys)?;
+    let auth = Authenticator::load(settings.tokens.clone(), &settings.keys)?;
     crate::access::tokens::load_gateway_token(&settings.keys)?;
     let files = settings.live.borrow().certificate.clone();
     let certificate = files.as_ref().map(Certificate::load).transpose()?.map(Arc::new);
@@ -132,7 +135,8 @@ async fn run(
     })?;
     // Long polls and queries to thousands of shards get their own client, so that commands never queue behind them.
     let slow_link = link.with_own_client();
-    let hub = Hub::spawn(settings.node, slow_link.clone(), tap, meters.clone());
+    let Tap { tap_requests, events, recoveries, account_checks } = tap;
+    let hub = Hub::spawn(settings.node, slow_link.clone(), (tap_requests, events), recoveries.clone(), meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
     let peers = if settings.tell_nodes {
         PeerGateways::spawn(scheme, settings.node, &settings.nodes, link.clone())
@@ -148,6 +152,7 @@ async fn run(
         peers,
         origins: (!any).then(|| settings.allow_origins.clone()),
         auth,
+        accounts: Accounts::new(link.clone(), recoveries),
         idempotency_keys: ReuseDetector::default(),
         request_numbers: ReuseDetector::default(),
         limits: RateLimits::new(settings.live.borrow().clone()),
@@ -163,6 +168,7 @@ async fn run(
     app.auth.set_operators_only(settings.live.borrow().operators_only);
     let (tls, certificate) = tls.unzip();
     tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
+    tokio::spawn(check_accounts(app.clone(), account_checks));
     let service = routes::service(&app, readiness, metrics, cors);
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
     let shutdown = || {
@@ -180,6 +186,18 @@ async fn run(
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
     Ok(())
+}
+
+/// Checks the accounts of the players who connect to the node itself.
+async fn check_accounts(app: Arc<AppState>, mut checks: mpsc::Receiver<AccountCheck>) {
+    let check = |AccountCheck { account, done }| {
+        let app = app.clone();
+        // The connection may have closed meanwhile.
+        async move { _ = done.send(app.accounts.check(account).await.map_err(|problem| problem.details().sentence())) }
+    };
+    futures_util::stream::poll_fn(|cx| checks.poll_recv(cx))
+        .for_each_concurrent(CONCURRENT_ACCOUNT_CHECKS, check)
+        .await;
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.

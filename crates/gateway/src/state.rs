@@ -1,14 +1,17 @@
 //! The state that all requests share.
 
 use crate::access::rate_limits::RateLimits;
-use crate::access::tokens::Authenticator;
+use crate::access::tokens::{Authenticator, bearer};
+use crate::cluster::accounts::Accounts;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::live::Hub;
 use crate::meters::Meters;
-use crate::protocol::problem::Problem;
+use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
+use auth::Subject;
+use axum::http::HeaderMap;
 use client::Client;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -28,6 +31,7 @@ pub struct AppState {
     /// Origins whose pages may open WebSockets; `None` allows all.
     pub origins: Option<Vec<String>>,
     pub auth: Authenticator,
+    pub accounts: Accounts,
     pub limits: RateLimits,
     pub idempotency_keys: ReuseDetector,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
@@ -46,6 +50,33 @@ pub struct AppState {
 }
 
 impl AppState {
+    /// Whom a token, given as text, authenticates.
+    pub async fn subject(&self, token: &str) -> Result<Subject, Problem> {
+        let verified = self.auth.verify(token)?;
+        let recoveries = *self.accounts.recoveries().borrow();
+        if let Some(account) = verified.required_account(recoveries) {
+            self.accounts.check(account).await?;
+        }
+        Ok(verified.subject)
+    }
+
+    /// The player that a token, given as text, belongs to.
+    pub async fn player(&self, token: &str) -> Result<PlayerName, Problem> {
+        let Subject::Player(name) = self.subject(token).await? else {
+            return Err(Problem::new(
+                Kind::NotAllowed,
+                "this is not a player's token: `POST /v1/players` gives a new player one",
+            ));
+        };
+        Ok(name)
+    }
+
+    /// The player whose token the request carries. Fails without one.
+    pub async fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
+        let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
+        self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?).await
+    }
+
     /// The SDK client. It uses all nodes, so a request that arrives just before this node stops is still served.
     pub fn client(&self) -> Result<Client, Problem> {
         self.link.try_client().ok_or_else(Problem::starting)

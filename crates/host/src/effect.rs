@@ -5,7 +5,7 @@ use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Record, Slot};
 use placement::{Founding, JobId, Membership, PeerBoots, ShardId};
 use primitives::{ChunkId, FeatureLevel};
-use shard::{CheckpointDelta, Replica};
+use shard::{CheckpointDelta, Origin, Replica};
 use std::collections::BTreeMap;
 use wire::peer::{Frame, SnapshotPart};
 use wire::{Hold, News, Order, PeerRefusal, Roster};
@@ -34,13 +34,13 @@ pub enum Effect {
     Publish(Vec<News>),
     /// A shard has begun or ended. Clients of the first release learn of shards only from the greeting, and must reconnect.
     MapChanged,
-    /// Read the log for a lagging peer, then call `handle_log_read`.
+    /// Read the log, then call `handle_log_read`.
     ReadLog(LogRead),
     /// Read a chunk's page, then call `handle_chunk`.
     LoadChunk(ShardId, ChunkId),
     /// Write a checkpoint, then call `handle_checkpointed`.
     Checkpoint(ShardId, CheckpointDelta),
-    /// Read a part of a snapshot for a peer, then call `handle_part_read`.
+    /// Read a part of a snapshot, then call `handle_part_read`.
     ReadPart(PartRead),
     /// Send a frame with a part of a snapshot, on a stream of its own.
     SendPart(NodeId, Frame),
@@ -141,28 +141,37 @@ pub struct Write {
     pub records: Vec<(ShardId, Record)>,
 }
 
-/// A read of the log for a lagging peer.
+/// Who waits for a read of the log or of a snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Reader {
+    /// A lagging peer.
+    Peer(NodeId),
+    /// An archiver, or the operator's recovery.
+    Client(Origin),
+}
+
+/// A read of the log.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LogRead {
     /// The shard.
     pub shard: ShardId,
-    /// The node that needs the log.
-    pub to: NodeId,
-    /// The last slot that the peer has.
+    /// Who needs the log.
+    pub to: Reader,
+    /// The last slot that the reader has.
     pub after: Slot,
     /// The last slot that is known to be chosen. Later ones must not be returned.
     pub through: Slot,
 }
 
-/// A read of the next part of a snapshot for a peer.
+/// A read of the next part of a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PartRead {
     /// The shard.
     pub shard: ShardId,
-    /// The node that needs the part.
-    pub to: NodeId,
+    /// Who needs the part.
+    pub to: Reader,
     /// The snapshot's slot once the transfer has begun, or `None` for the latest. It stays pinned until [`Effect::ReleaseSnapshot`].
     pub slot: Option<Slot>,
-    /// The last key that the peer has.
+    /// The last key that the reader has.
     pub after: Option<Bytes>,
 }

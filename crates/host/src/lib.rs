@@ -23,6 +23,7 @@
 //! | `replicas` | the node's replicas, and when each is stepped |
 //! | `routing` | the shard map as this node knows it |
 //! | `disk`, `snapshots` | log writes, checkpoints and chunk memory; checkpoints in transit between nodes |
+//! | `installer` | checkpoints that an operator's recovery sends |
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
 //! | `clients` | admission, refusals, answers and the gateway's subscription |
@@ -41,6 +42,7 @@ mod disk;
 mod effect;
 mod error;
 mod host;
+mod installer;
 mod leadership;
 mod membership;
 mod outbox;
@@ -53,7 +55,7 @@ mod tests;
 pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
 pub use config::{BootRecords, HostConfig, RecoveredShard, UpgradeConfig};
-pub use effect::{Effect, LogRead, PartRead, StoredLevels, Write};
+pub use effect::{Effect, LogRead, PartRead, Reader, StoredLevels, Write};
 pub use error::HostError;
 pub use host::{Host, NodeStatus, PeerStatus, ReplicaStatus};
 pub use snapshots::MAX_SERVED;

@@ -7,13 +7,13 @@
 //! Invariant: parts are stored in the order of their keys, each once, and all from the same checkpoint.
 
 use crate::clock::{Micros, Mono};
-use crate::effect::{Effect, PartRead};
+use crate::effect::{Effect, PartRead, Reader};
 use crate::outbox::Outbox;
 use crate::replicas::Replicas;
 use bytes::Bytes;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
-use shard::{Replica, Restored};
+use shard::{ConnId, Replica, Restored};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::peer::{PeerMessage, SnapshotPart};
 
@@ -58,6 +58,22 @@ struct Suspended {
     after: Bytes,
     /// The sender to prefer when the fetch resumes.
     from: Option<NodeId>,
+}
+
+/// Who fetches an outgoing snapshot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Receiver {
+    Peer(NodeId),
+    Client(ConnId),
+}
+
+impl From<Reader> for Receiver {
+    fn from(reader: Reader) -> Self {
+        match reader {
+            Reader::Peer(node) => Self::Peer(node),
+            Reader::Client(origin) => Self::Client(origin.conn),
+        }
+    }
 }
 
 /// An outgoing snapshot, which is kept for a while after its last part.
@@ -106,7 +122,7 @@ pub(crate) struct Snapshots {
     /// The number of part reads in flight.
     reading: usize,
     /// Outgoing snapshots, by shard and receiver.
-    served: BTreeMap<(ShardId, NodeId), Served>,
+    served: BTreeMap<(ShardId, Receiver), Served>,
     /// How long a snapshot stays pinned after its last request.
     kept_for: Micros,
     /// The rate limit for fetching, in bytes per second.
@@ -144,7 +160,7 @@ impl Snapshots {
     }
 
     fn served_of(&self, shard: ShardId) -> impl Iterator<Item = &Served> {
-        let range = (shard, NodeId(0))..=(shard, NodeId(u32::MAX));
+        let range = (shard, Receiver::Peer(NodeId(0)))..=(shard, Receiver::Client(ConnId(u64::MAX)));
         self.served.range(range).map(|(_, served)| served)
     }
 
@@ -244,38 +260,45 @@ impl Snapshots {
         }
     }
 
-    /// A peer requests a part.
-    pub fn handle_pull(&mut self, now: Mono, read: PartRead, has_replica: bool, outbox: &mut Outbox) {
-        let PartRead { shard, to, slot, .. } = read;
+    /// Begins to read a requested part. Returns `false` if the request is refused.
+    pub fn serve(&mut self, now: Mono, read: PartRead) -> bool {
+        let (key, slot) = ((read.shard, read.to.into()), read.slot);
         let busy =
             self.served.values().filter(|served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT).count();
-        let is_new = !self.served.contains_key(&(shard, to));
         // A transfer cannot resume from another sender, whose checkpoint of the same slot may have different pages.
-        let is_admitted = !is_new || slot.is_none() && busy < MAX_SERVED;
-        // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
-        if !has_replica || !is_admitted {
-            return outbox.send(to, PeerMessage::NoPart { shard, slot });
+        if !self.served.contains_key(&key) && (slot.is_some() || busy >= MAX_SERVED) {
+            return false;
         }
-        self.served.insert((shard, to), Served { last: now, slot, done: false });
+        self.served.insert(key, Served { last: now, slot, done: false });
         if self.reading < MAX_READS {
             self.reading += 1;
             self.effects.push(Effect::ReadPart(read));
         }
+        true
     }
 
-    /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
-    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<SnapshotPart>, outbox: &mut Outbox) {
+    /// A [`PartRead`] has finished, and has found this part.
+    pub fn note_part_read(&mut self, read: &PartRead, found: Option<&SnapshotPart>) {
         self.reading = self.reading.saturating_sub(1);
-        let &PartRead { shard, to, slot, .. } = read;
-        match found {
-            Some(part) => {
-                if let Some(served) = self.served.get_mut(&(shard, to)) {
-                    (served.slot, served.done) = (Some(part.slot), part.last);
-                }
-                self.parts.push((to, part));
+        let key = (read.shard, read.to.into());
+        // An archiver goes through all shards, and needs no time to catch up.
+        if matches!(read.to, Reader::Client(_)) && found.is_none_or(|part| part.last) {
+            self.served.remove(&key);
+            if self.served_of(read.shard).next().is_none() {
+                self.effects.push(Effect::ReleaseSnapshot(read.shard));
             }
-            None => outbox.send(to, PeerMessage::NoPart { shard, slot }),
+        } else if let Some((served, part)) = self.served.get_mut(&key).zip(found) {
+            (served.slot, served.done) = (Some(part.slot), part.last);
         }
+    }
+
+    pub fn send_part(&mut self, to: NodeId, part: SnapshotPart) {
+        self.parts.push((to, part));
+    }
+
+    /// Whether a part of a peer's snapshot of `shard` is being stored.
+    pub fn is_storing(&self, shard: ShardId) -> bool {
+        self.pulls.get(&shard).is_some_and(|pull| pull.storing)
     }
 
     pub fn handle_part(&mut self, now: Mono, from: NodeId, part: SnapshotPart, replicas: &mut Replicas) {
@@ -363,7 +386,7 @@ impl Snapshots {
         self.end(shard, replicas);
     }
 
-    /// Cancels the fetch of `shard`, which this node leaves.
+    /// Cancels the fetch of `shard`, which this node leaves or gets from a recovery.
     pub fn forget(&mut self, shard: ShardId) {
         self.pulls.remove(&shard);
         self.staged.remove(&shard);

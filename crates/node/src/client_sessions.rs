@@ -13,7 +13,7 @@ use wire::codec;
 use wire::{
     Answer, AnswerBody, DirectoryAsk, Envelope, Greeting, Refusal, Request, RequestBody, Ticket, UpgradeOrder, Welcome,
 };
-use world::{FeatureLevel, Millis};
+use world::{Account, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -22,6 +22,8 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct ClientSessions {
     keys: TokenKeys,
+    /// How often the cluster was recovered without a majority.
+    recoveries: u32,
     sessions: HashMap<ConnId, Option<Session>>,
     /// Frames that could not be decoded.
     bad_frames: u64,
@@ -31,7 +33,7 @@ pub struct ClientSessions {
 
 /// An authenticated client.
 #[derive(Debug)]
-struct Session {
+pub struct Session {
     subject: Subject,
     /// The highest feature level that the client can decode.
     level: FeatureLevel,
@@ -44,6 +46,8 @@ struct Session {
 pub enum Received {
     /// The client has authenticated: send the welcome.
     Greet,
+    /// The client is authenticated once the player is found to have this account; see [`ClientSessions::admit`].
+    CheckAccount((PlayerName, Account), Session),
     /// The authorized requests, and the refusals of the others.
     Requests(Vec<Request>, Vec<Answer>),
     /// Send this `Goodbye` frame, and close the connection for this reason.
@@ -55,7 +59,7 @@ pub enum Received {
 impl ClientSessions {
     /// `keys` verify the clients' tokens.
     pub fn new(keys: TokenKeys) -> Self {
-        Self { keys, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
+        Self { keys, recoveries: 0, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
     }
 
     /// Registers a new, unauthenticated connection.
@@ -121,6 +125,26 @@ impl ClientSessions {
         self.bad_frames
     }
 
+    /// Completes the authentication of `conn` with the result of its account's check.
+    pub fn admit(&mut self, conn: ConnId, checked: Result<Session, String>) -> Received {
+        match (self.sessions.get_mut(&conn), checked) {
+            (Some(session @ None), Ok(authenticated)) => {
+                *session = Some(authenticated);
+                Received::Greet
+            }
+            (_, Err(reason)) => goodbye(reason),
+            (_, Ok(_)) => Received::Close("this connection is closed, or has greeted twice".into()),
+        }
+    }
+
+    /// Sets how often the cluster was recovered. Returns the players' connections if that has changed: their accounts may be lost.
+    pub fn set_recoveries(&mut self, count: u32) -> Vec<ConnId> {
+        let has_changed = std::mem::replace(&mut self.recoveries, count) != count;
+        let is_player =
+            |session: &Option<Session>| matches!(session, Some(Session { subject: Subject::Player(_), .. }));
+        self.sessions.iter().filter(|(_, session)| has_changed && is_player(session)).map(|(conn, _)| *conn).collect()
+    }
+
     /// Handles a frame from `conn`.
     pub fn receive(&mut self, conn: ConnId, frame: &[u8], now: Millis) -> Received {
         match self.sessions.get_mut(&conn) {
@@ -137,8 +161,13 @@ impl ClientSessions {
                     return goodbye(format!("you speak version {}, this node speaks {VERSION}", hello.version));
                 }
                 match self.keys.verify(&hello.token, now) {
-                    Ok(subject) => {
-                        *session = Some(Session { subject, level: hello.reads, near: hello.near });
+                    Ok(verified) => {
+                        let account = verified.required_account(self.recoveries);
+                        let authenticated = Session { subject: verified.subject, level: hello.reads, near: hello.near };
+                        if let Some(account) = account {
+                            return Received::CheckAccount(account, authenticated);
+                        }
+                        *session = Some(authenticated);
                         Received::Greet
                     }
                     Err(error) => goodbye(error.to_string()),
@@ -180,6 +209,7 @@ fn goodbye(reason: String) -> Received {
 fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
     match (subject, body) {
         (Subject::LocalOperator, _)
+        | (Subject::Archiver, RequestBody::Backup(_))
         | (
             _,
             RequestBody::Read { .. } | RequestBody::Gather { .. } | RequestBody::Holdings(_) | RequestBody::Locate(_),
@@ -189,7 +219,7 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
             RequestBody::Command { .. } | RequestBody::Bargain { .. } | RequestBody::Purchase { .. },
         )
         | (
-            Subject::Gateway(_) | Subject::Observer,
+            Subject::Gateway(_) | Subject::Observer | Subject::Archiver,
             RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
@@ -204,8 +234,12 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
                 | DirectoryAsk::ApplyPolicy { dry_run: true, .. },
             ),
         ) => Ok(()),
+        (_, RequestBody::Backup(_)) => {
+            Err("this token may not copy the world: `icefarm cluster token --backup` makes one that may".to_owned())
+        }
+        (_, RequestBody::Recovery(_)) => Err("only an operator may recover a cluster".to_owned()),
         (
-            Subject::Observer,
+            Subject::Observer | Subject::Archiver,
             RequestBody::Command { .. }
             | RequestBody::Bargain { .. }
             | RequestBody::Purchase { .. }
@@ -253,7 +287,7 @@ mod tests {
 
     fn keys() -> TokenKeys {
         let key = || auth::TokenKey::create().expect("a key").public();
-        TokenKeys { cluster: transport::ClusterId(1), operator: key(), players: key() }
+        TokenKeys { cluster: transport::ClusterId(1), operator: key(), players: key(), former: Vec::new() }
     }
 
     #[test]

@@ -26,7 +26,7 @@ pub fn settings(
         node: config.node,
         region: config.region.clone(),
         nodes: config.nodes().iter().map(node).collect(),
-        tokens: config.tokens,
+        tokens: config.tokens.clone(),
         keys: config.keys.clone(),
         far,
         live,

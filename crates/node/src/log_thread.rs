@@ -437,7 +437,14 @@ mod tests {
 
     #[test]
     fn catch_up_reads_are_dropped_while_writes_wait_for_space() {
-        let read = || LogJob::Read(LogRead { shard: ShardId(1), to: NodeId(2), after: Slot(0), through: Slot(1) });
+        let read = || {
+            LogJob::Read(LogRead {
+                shard: ShardId(1),
+                to: host::Reader::Peer(NodeId(2)),
+                after: Slot(0),
+                through: Slot(1),
+            })
+        };
         for (failing_appends, answers) in [(0, 1), (1, 0)] {
             let (jobs, queue) = sync_channel(100);
             let (done, mut results) = mpsc::channel(100);

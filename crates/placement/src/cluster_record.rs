@@ -53,6 +53,8 @@ pub struct ClusterRecord {
     pub keys: BTreeMap<NodeId, KeyId>,
     /// The policy in force.
     pub policy: ClusterPolicy,
+    /// How often the cluster was recovered without a majority. Each time, acknowledged changes may have been lost.
+    pub recoveries: u32,
 }
 
 impl ClusterRecord {

@@ -12,6 +12,7 @@
 
 mod job;
 mod order;
+mod recovery;
 
 pub use job::{Job, JobId, JobOutcome, Move, PastMove, Reason, Task};
 pub use order::{Order, OrderError};
@@ -107,7 +108,7 @@ impl<R> Default for Roster<R> {
     }
 }
 
-/// The directory. It changes by [`Directory::apply`] alone.
+/// The directory. In a running cluster it changes by [`Directory::apply`] alone.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Directory<R> {
     version: u64,
@@ -187,10 +188,7 @@ impl<R: Edition> Directory<R> {
             Order::End(job, ending) => {
                 let task = self.running_job(job)?.task;
                 if let (Task::Remove(node), JobOutcome::Done) = (task, &ending) {
-                    self.version += 1;
-                    self.nodes.remove(&node);
-                    self.third.record.keys.remove(&node);
-                    self.removed.insert(node);
+                    self.remove(node);
                 }
                 if let (Task::Merge(shard), JobOutcome::Done) = (task, &ending)
                     && self.ended.add(shard)
@@ -262,7 +260,18 @@ impl<R: Edition> Directory<R> {
                 Ok(None)
             }
             Order::AtRevision(revision, order) => self.apply_at(now, revision, *order),
+            Order::Expel(nodes) => {
+                self.expel(&nodes);
+                Ok(None)
+            }
         }
+    }
+
+    fn remove(&mut self, node: NodeId) {
+        self.version += 1;
+        self.nodes.remove(&node);
+        self.third.record.keys.remove(&node);
+        self.removed.insert(node);
     }
 
     /// Applies an operator's order, unless what it was validated against has changed.

@@ -2,6 +2,7 @@
 //!
 //! | module | content |
 //! |---|---|
+//! | [`birth`] | the birth numbers of accounts |
 //! | [`bucket`] | the hash space that shards divide |
 //! | [`edition`] | successive editions of a configuration |
 //! | [`feature`] | feature levels |
@@ -11,6 +12,7 @@
 //! | [`text`] | decoding of hand-edited text files |
 //! | [`time`] | log time |
 
+pub mod birth;
 pub mod bucket;
 pub mod edition;
 pub mod feature;
@@ -20,6 +22,7 @@ pub mod seed;
 pub mod text;
 pub mod time;
 
+pub use birth::{Account, Birth};
 pub use bucket::Bucket;
 pub use edition::{Difference, Edition};
 pub use feature::FeatureLevel;

@@ -19,8 +19,16 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 5] =
-    [("Answers", 3), ("Building", 4), ("Report", 3), ("RequestBody::Read", 4), ("Roster", 5)];
+const EXTENDED: [(&str, usize); 8] = [
+    ("Answers", 3),
+    ("Building", 4),
+    ("PeerMessage::Errand", 3),
+    ("PeerMessage::Paid", 4),
+    ("PeerMessage::Pay", 3),
+    ("Report", 3),
+    ("RequestBody::Read", 4),
+    ("Roster", 5),
+];
 
 /// What each feature level added.
 const LEVELS: [(FeatureLevel, &str); 3] = [
@@ -69,7 +77,7 @@ fn lines() -> BTreeSet<String> {
         placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,
         placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
         wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
-        wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
+        wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
     }
     let registry = tracer.registry().expect("every nested enum is traced");

@@ -41,7 +41,7 @@ pub(crate) fn no_healthy_leader(_: NodeId, _: &QuorumSystem) -> bool {
 }
 
 pub(crate) fn ack(payment: world::Payment) -> ShardMessage {
-    ShardMessage::PaymentAck { bucket: payment.from, player: payment.player, seq: payment.seq }
+    ShardMessage::PaymentAck { bucket: payment.from, player: payment.player, seq: payment.seq, causes: Vec::new() }
 }
 
 pub(crate) fn origin(id: u64) -> Origin {

@@ -211,6 +211,8 @@ impl Player {
                 | RequestBody::Checksums
                 | RequestBody::Holdings(_)
                 | RequestBody::Directory(_)
+                | RequestBody::Backup(_)
+                | RequestBody::Recovery(_)
                 | RequestBody::Locate(_) => {}
             }
             outgoing.entry(node).or_default().push(request);

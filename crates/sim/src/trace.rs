@@ -93,11 +93,11 @@ fn peer(message: &PeerMessage) -> String {
             format!("{founding:?}, certain: {certain}")
         }
         PeerMessage::KnownBoots { peer_boots, sure } => format!("remembers {peer_boots:?}, sure: {sure}"),
-        PeerMessage::Pay { from, to, payment } => {
+        PeerMessage::Pay { from, to, payment, .. } => {
             format!("pay s{from} to s{to}: {} acorns to {}, number {}", payment.amount, payment.player, payment.seq)
         }
         PeerMessage::Paid { to, player, seq, .. } => format!("paid s{to}: {player}'s number {seq}"),
-        PeerMessage::Errand { home, to, errand } => format!("errand of s{} to s{to}: {errand:?}", home.1),
+        PeerMessage::Errand { home, to, errand, .. } => format!("errand of s{} to s{to}: {errand:?}", home.1),
         PeerMessage::Report { to, report, receipt } => {
             format!("report to s{to}, from s{} slot {}: {report:?}", receipt.shard, receipt.slot)
         }
@@ -154,6 +154,8 @@ pub fn request(request: &Request) -> String {
         RequestBody::Read { shard, query, level, .. } => format!("s{shard} {level} {query:?}"),
         RequestBody::Gather { shard, last, query, level, .. } => format!("s{shard} up to {last:?} {level} {query:?}"),
         RequestBody::Change { shard, change } => format!("s{shard} change {change:?}"),
+        RequestBody::Backup(ask) => format!("backup: {ask:?}"),
+        RequestBody::Recovery(_) => "a step of a recovery".to_owned(),
         RequestBody::Node => "node?".to_owned(),
         RequestBody::Shards => "shards?".to_owned(),
         RequestBody::Upgrade(order) => format!("upgrade {order:?}"),
@@ -172,6 +174,7 @@ pub fn answer(answer: &Answer) -> String {
         AnswerBody::Read { reply, receipt } => format!("slot {}: {reply:?}", receipt.slot),
         AnswerBody::Refused(refusal) => format!("{refusal:?}"),
         AnswerBody::Changed => "changed".to_owned(),
+        AnswerBody::Backup(_) => "backup".to_owned(),
         AnswerBody::Node(_) => "node".to_owned(),
         AnswerBody::Upgrade(_) => "levels".to_owned(),
         AnswerBody::Checksums(reports) => format!("checksums of {} replicas", reports.len()),

@@ -270,6 +270,12 @@ impl DataDir {
         Ok(meta.identity)
     }
 
+    /// Closes a directory that was prepared offline. It may be copied to its machine without counting as a rolled-back disk.
+    pub fn close_prepared(self) -> Result<(), DataError> {
+        remove_if_there(&self.path.join("STARTS"), |path| fs::remove_file(path))?;
+        fsops::sync_dir(&self.path).map_err(failed("sync", &self.path))
+    }
+
     /// The feature level of everything in the directory.
     pub fn level(&self) -> FeatureLevel {
         self.meta.level

@@ -13,7 +13,10 @@ pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
 use crate::checksums::ReplicaChecksums;
 use crate::codec::{self, CodecError};
-use crate::{DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, ShardLocation, UpgradeOrder, UpgradeReport};
+use crate::{
+    BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
+    UpgradeOrder, UpgradeReport,
+};
 use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
@@ -177,6 +180,10 @@ pub enum RequestBody {
         /// What the player wants.
         bargain: Box<Bargain>,
     },
+    /// Reads the node's data for a backup or a recovery.
+    Backup(Box<BackupAsk>),
+    /// Takes a step of a recovery without a majority.
+    Recovery(Box<RecoveryAsk>),
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -216,6 +223,8 @@ impl RequestBody {
             | Self::Checksums
             | Self::Holdings(_)
             | Self::Directory(_)
+            | Self::Backup(_)
+            | Self::Recovery(_)
             | Self::Locate(_) => None,
         }
     }
@@ -281,6 +290,8 @@ pub enum AnswerBody {
     Located(Box<ShardLocation>),
     /// Pushed by the node: the default read levels, as of this version of the roster.
     ReadLevels(u64, Box<ReadLevels>),
+    /// Answers [`RequestBody::Backup`].
+    Backup(Box<BackupAnswer>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

@@ -14,6 +14,11 @@ impl PeerMessage {
     pub fn since(&self) -> FeatureLevel {
         match self {
             Self::Paxos { message, .. } => of_paxos(message),
+            Self::Pay { causes, .. } | Self::Paid { causes, .. } | Self::Errand { causes, .. }
+                if !causes.is_empty() =>
+            {
+                FeatureLevel::THIRD
+            }
             Self::Errand { errand, .. } => errand.chore.since(),
             Self::Report { report, .. } => report.since(),
             Self::Probe(_)
@@ -78,6 +83,7 @@ impl RequestBody {
             Self::Read { query, .. } => query.since(),
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
+            Self::Backup(_) | Self::Recovery(_) => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_)
             | Self::Checksums
@@ -101,6 +107,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
+            Self::Account(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
         }
     }
@@ -131,11 +138,12 @@ impl AnswerBody {
                 | Reply::Estate(_)
                 | Reply::Census(_)
                 | Reply::Changes(_) => FeatureLevel::FIRST,
+                Reply::Account(_) => FeatureLevel::THIRD,
                 Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
             },
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
-            Self::ReadLevels(..) => FeatureLevel::THIRD,
+            Self::ReadLevels(..) | Self::Backup(_) => FeatureLevel::THIRD,
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
                 FeatureLevel::LEVELLED

@@ -4,8 +4,9 @@
 //! |---|---|
 //! | [`client`] | the client protocol |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`] | operators' requests and reports |
+//! | [`backup`] | the requests of the archiver, and of recovery without a majority |
 //! | [`receipt`], [`session`], [`holdings`], [`shard_location`] | parts of answers |
-//! | [`peer`], [`peer_handshake`] | the protocol between nodes |
+//! | [`peer`], [`peer_handshake`], [`causes`] | the protocol between nodes |
 //! | [`news`] | change events from a node to its own gateway |
 //! | [`codec`], `field_rows` | encodings |
 //! | `feature_gates` | the feature level of each message |
@@ -14,6 +15,8 @@
 //! because there are millions of them. The greeting has named fields, so that two versions that differ can still tell
 //! each other so. Every size is checked before anything is decoded.
 
+pub mod backup;
+pub mod causes;
 pub mod checksums;
 pub mod client;
 pub mod codec;
@@ -30,6 +33,8 @@ pub mod session;
 pub mod shard_location;
 pub mod upgrade;
 
+pub use backup::{BackupAnswer, BackupAsk, RecoveryAsk};
+pub use causes::Causes;
 pub use checksums::{Checksum, ReplicaChecksums};
 pub use client::{
     Answer, AnswerBody, Change, ClientId, Envelope, Greeting, Hello, NodeFigures, NodeReport, Query, Refusal,

@@ -4,7 +4,7 @@
 //! all its shards. The transport has proven the sender's identity.
 
 use crate::codec::{self, CodecError};
-use crate::{Change, Checksum, Introduction, NodeVersion, PeerRefusal, Receipt, Roster};
+use crate::{Causes, Change, Checksum, Introduction, NodeVersion, PeerRefusal, Receipt, Roster};
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, Incarnation, Message, NodeId, QuorumSystem, Slot};
 use placement::planner::ShardView;
@@ -127,6 +127,9 @@ pub enum PeerMessage {
         to: ShardId,
         /// The payment: its number, the amount and the payee.
         payment: Payment,
+        /// The slots that the message depends on.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        causes: Causes,
     },
     /// The payment, and every earlier one of its channel, is in the wallet: chosen and applied.
     Paid {
@@ -138,6 +141,9 @@ pub enum PeerMessage {
         player: PlayerName,
         /// The number of the payment.
         seq: u64,
+        /// The slots that the message depends on.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        causes: Causes,
     },
     /// Which program the sender runs, and the feature level of its data.
     #[serde(rename = "Standing")]
@@ -191,6 +197,9 @@ pub enum PeerMessage {
         to: ShardId,
         /// The errand.
         errand: Box<Errand>,
+        /// The slots that the message depends on.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        causes: Causes,
     },
     /// An errand was run: its outcome is chosen and applied.
     Report {

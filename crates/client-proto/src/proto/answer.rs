@@ -116,6 +116,7 @@ impl ClientProto {
             | AnswerBody::Checksums(_)
             | AnswerBody::Holdings(_)
             | AnswerBody::Located(_)
+            | AnswerBody::Backup(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }
     }

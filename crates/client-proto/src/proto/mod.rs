@@ -306,6 +306,11 @@ impl ClientProto {
         self.overloads
     }
 
+    /// The highest feature level that the program of `node` reads.
+    pub fn level_of(&self, node: NodeId) -> world::FeatureLevel {
+        self.nodes.reads(node)
+    }
+
     /// How many operations are under way.
     pub fn in_flight(&self) -> usize {
         self.operations.len()

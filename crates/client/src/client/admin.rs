@@ -1,7 +1,8 @@
 //! Operators' calls: membership changes, the directory, upgrades, and status reports from all nodes.
 
 use super::Client;
-use crate::driver::Operation;
+use crate::direct::Unanswered;
+use crate::driver::{Call, Operation};
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::profile::NodeEntry;
@@ -11,7 +12,11 @@ use paxos::NodeId;
 use placement::ShardId;
 use std::collections::BTreeMap;
 use std::sync::PoisonError;
-use wire::{Change, DirectoryAnswer, DirectoryAsk, ReplicaChecksums, UpgradeOrder, UpgradeReport};
+use std::time::Duration;
+use tokio::sync::oneshot;
+use wire::{
+    AnswerBody, Change, DirectoryAnswer, DirectoryAsk, ReplicaChecksums, RequestBody, UpgradeOrder, UpgradeReport,
+};
 
 impl Client {
     /// Changes the members of a shard, as an operator. Returns once the change has been chosen; repeating it has no
@@ -101,6 +106,22 @@ impl Client {
             Success::Upgrade(report) => Ok(UpgradeReport { behind: behind.max(report.behind), ..*report }),
             _ => Err(mismatched_answer()),
         }
+    }
+
+    /// Sends a request to `node` once, and returns its answer as it is.
+    #[doc(hidden)]
+    pub async fn ask_node(&self, node: NodeId, body: RequestBody, timeout: Duration) -> Result<AnswerBody, Unanswered> {
+        let (caller, answer) = oneshot::channel();
+        let asked = async {
+            self.inner.calls.send(Call::Direct(node, Box::new(body), caller)).await.ok()?;
+            answer.await.ok()
+        };
+        let why = match tokio::time::timeout(timeout, asked).await {
+            Ok(Some(answer)) => return answer,
+            Ok(None) => self.connection_errors().remove(&node).unwrap_or_else(|| "not connected".to_owned()),
+            Err(_) => format!("no answer within {timeout:?}"),
+        };
+        Err(Unanswered::Unreachable(why))
     }
 
     fn connection_errors(&self) -> BTreeMap<NodeId, String> {

@@ -1,17 +1,18 @@
 //! Reads of land and players: their options, methods and results.
 
 use super::Client;
+use crate::direct::Unanswered;
 use crate::driver::Operation;
 use crate::error::Error;
 use crate::player::mismatched_answer;
 use crate::watch::Watch;
-use client_proto::{Read, Success};
+use client_proto::{Applied, Read, Reason, Success};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use std::time::Duration;
 use tokio::time::timeout;
-use wire::{Holdings, Level, Receipt, ShardSetDigest};
-use world::{Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
+use wire::{AnswerBody, Holdings, Level, Query, Receipt, Reply, RequestBody, ShardSetDigest};
+use world::{Account, Acorns, Block, Census, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Rect};
 
 /// Which consistency a read needs, and which node answers it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -100,6 +101,8 @@ pub struct PlayerRead {
 
 /// How long to wait for the leaders to say what a player has. After that, each shard is asked separately.
 const HOLDINGS_TIMEOUT: Duration = Duration::from_millis(250);
+const ACCOUNT_TIMEOUT: Duration = Duration::from_secs(1);
+const ACCOUNT_ATTEMPTS: usize = 4;
 
 impl Client {
     /// Reads one field.
@@ -193,6 +196,42 @@ impl Client {
             Success::Player { player, holdings, receipts } => Ok(PlayerRead { player, holdings, receipts }),
             _ => Err(mismatched_answer()),
         }
+    }
+
+    /// The account of `player`, by a strong read.
+    #[doc(hidden)]
+    pub async fn account(&self, player: PlayerName) -> Result<Option<Account>, Error> {
+        // The wallet is read with the usual routing and retries. The node that has answered knows the account too.
+        for _ in 0..ACCOUNT_ATTEMPTS {
+            let Success::Wallet { player: wallet, receipt } =
+                self.read(Read::Wallet(player), ReadOptions::strong()).await?
+            else {
+                break;
+            };
+            if wallet.is_none() {
+                return Ok(None);
+            }
+            let Receipt { shard, node, slot, .. } = receipt;
+            let read = RequestBody::Read {
+                shard,
+                query: Query::Account(player),
+                level: Level::Session,
+                after: slot,
+                past: Vec::new(),
+            };
+            match self.ask_node(node, read, ACCOUNT_TIMEOUT).await {
+                Ok(AnswerBody::Read { reply: Reply::Account(account), .. }) => return Ok(account),
+                // While such a program runs, the cluster is below the level at which accounts get birth numbers.
+                Err(Unanswered::TooOld) => return Ok(Some(Account { birth: None })),
+                Ok(_) | Err(Unanswered::Unreachable(_)) => {}
+            }
+        }
+        Err(Error::Unavailable {
+            applied: Applied::No,
+            reason: Reason::Timeout,
+            missing: Vec::new(),
+            retry_after_ms: 1_000,
+        })
     }
 
     /// What a player has, according to the leaders of all shards. This takes one query per node, however many shards

@@ -148,7 +148,13 @@ impl Cluster {
     }
 
     pub fn profile_with(&self, key: &TokenKey) -> Profile {
-        let token = Token { cluster: ClusterId(7), subject: Subject::LocalOperator, issued: Millis(0), expires: None };
+        let token = Token {
+            cluster: ClusterId(7),
+            subject: Subject::LocalOperator,
+            issued: Millis(0),
+            expires: None,
+            birth: None,
+        };
         Profile {
             cluster: ClusterId(7),
             ca: self.scratch.0.join("ca.pem"),
@@ -272,6 +278,8 @@ impl World {
             | RequestBody::Checksums
             | RequestBody::Holdings(_)
             | RequestBody::Directory(_)
+            | RequestBody::Backup(_)
+            | RequestBody::Recovery(_)
             | RequestBody::Locate(_)
             | RequestBody::Purchase { .. }
             | RequestBody::Bargain { .. } => {
@@ -318,7 +326,9 @@ impl World {
                 if matches!(query, Query::View(_)) { Reply::View(seen) } else { Reply::Changes(seen) }
             }
             Query::Trades(_) => Reply::Trades(Vec::new()),
-            Query::Dues(_) | Query::Purse(..) => unreachable!("nodes that do not know it are not asked"),
+            Query::Dues(_) | Query::Purse(..) | Query::Account(_) => {
+                unreachable!("nodes that do not know it are not asked")
+            }
             Query::Player(name) => Reply::Player(Some(PlayerView { name: *name, acorns: Acorns(100) })),
             Query::Holdings(name) => {
                 let owned = fields.iter().filter(|(field, owner)| *owner == name && here(field)).count();

@@ -1,13 +1,13 @@
 //! Authentication: verifies bearer tokens, and issues tokens and recovery codes to players.
 
 use crate::protocol::problem::{Kind, Problem};
-use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys};
+use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys, Verified};
 use axum::http::{HeaderMap, header};
 use std::fmt::Display;
 use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
-use world::{Millis, PlayerName};
+use world::{Account, Millis, PlayerName};
 
 /// The private key that signs players' tokens, in the node's key directory.
 pub const PLAYERS_KEY: &str = "players.key";
@@ -38,54 +38,32 @@ impl Authenticator {
         self.operators_only.store(only, Ordering::Relaxed);
     }
 
-    /// The subject of a token, given as text.
-    pub fn subject(&self, token: &str) -> Result<Subject, Problem> {
+    /// Checks the signature of a token, given as text. A player's token may also need a check of the account.
+    pub fn verify(&self, token: &str) -> Result<Verified, Problem> {
         let signed: SignedToken = token.parse().map_err(invalid_token)?;
         self.keys.verify(signed.as_bytes(), now()).map_err(invalid_token)
     }
 
-    /// The player that a token, given as text, belongs to.
-    pub fn player(&self, token: &str) -> Result<PlayerName, Problem> {
-        match self.subject(token)? {
-            Subject::Player(name) => Ok(name),
-            Subject::LocalOperator | Subject::Observer | Subject::Gateway(_) => Err(Problem::new(
-                Kind::NotAllowed,
-                "this is not a player's token: `POST /v1/players` gives a new player one",
-            )),
-        }
-    }
-
-    /// The subject of a request's token, if the request has one.
-    pub fn subject_of(&self, headers: &HeaderMap) -> Result<Option<Subject>, Problem> {
-        bearer(headers)?.map(|token| self.subject(token)).transpose()
-    }
-
-    /// The verified token of a request, with its subject.
+    /// The token of a request, with its subject, if the request has one. It serves to recognize operators.
     pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
         let Some(text) = bearer(headers)? else { return Ok(None) };
         let signed = text.parse().map_err(invalid_token)?;
-        Ok(Some((self.subject(text)?, signed)))
-    }
-
-    /// The player whose token the request carries. Fails without one.
-    pub fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
-        let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
-        self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?)
+        Ok(Some((self.verify(text)?.subject, signed)))
     }
 
     /// The code that a player writes down in order to play on another device.
-    pub fn recovery_code(&self, player: PlayerName) -> String {
+    pub fn recovery_code(&self, player: (PlayerName, Account)) -> String {
         self.players.recovery_code(self.keys.cluster, player)
     }
 
-    /// Whether `code` is this player's recovery code.
-    pub fn recovers(&self, player: PlayerName, code: &str) -> bool {
-        self.players.recovers(self.keys.cluster, player, code)
+    /// Whether `code` is this player's recovery code, here or in a cluster that this one was restored from.
+    pub fn recovers(&self, player: (PlayerName, Account), code: &str) -> bool {
+        self.keys.clusters().any(|cluster| self.players.recovers(cluster, player, code))
     }
 
-    pub fn issue(&self, player: PlayerName) -> SignedToken {
-        let cluster = self.keys.cluster;
-        self.players.issue(&Token { cluster, subject: Subject::Player(player), issued: now(), expires: None })
+    pub fn issue(&self, (player, Account { birth }): (PlayerName, Account)) -> SignedToken {
+        let (cluster, subject) = (self.keys.cluster, Subject::Player(player));
+        self.players.issue(&Token { cluster, subject, issued: now(), expires: None, birth })
     }
 }
 
@@ -98,7 +76,7 @@ fn invalid_token(error: impl Display) -> Problem {
 }
 
 /// The bearer token of a request, if there is one.
-fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
+pub fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     let Some(value) = headers.get(header::AUTHORIZATION) else { return Ok(None) };
     let token = value.to_str().ok().and_then(|value| value.split_once(' '));
     let token = token.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));

@@ -134,7 +134,7 @@ mod tests {
     #[tokio::test]
     async fn a_clone_shares_the_client_and_a_second_link_does_not() {
         let cluster = ClusterId(7);
-        let token = Token { cluster, subject: Subject::Observer, issued: world::Millis(0), expires: None };
+        let token = Token { cluster, subject: Subject::Observer, issued: world::Millis(0), expires: None, birth: None };
         let token = TokenKey::create().unwrap().issue(&token);
         // Without a certificate, no client calls anyone.
         let profile = Profile { cluster, ca: PathBuf::new(), token, nodes: Vec::new(), player: None };

@@ -1,5 +1,6 @@
 //! The gateway as a client of its cluster.
 
+pub mod accounts;
 pub mod commands;
 pub mod idempotency;
 pub mod link;

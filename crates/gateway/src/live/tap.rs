@@ -2,9 +2,9 @@
 //! never waits for the gateway: it drops changes instead, and reports the loss.
 
 use std::time::Instant;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use wire::{News, Receipt};
-use world::Block;
+use world::{Account, Block, PlayerName};
 
 /// How many requests may wait for the driver.
 const MAX_QUEUED_REQUESTS: usize = 1_024;
@@ -27,6 +27,13 @@ pub enum TapRequest {
     Freshness(oneshot::Sender<Vec<Receipt>>),
 }
 
+/// A request from the node to its gateway, which can read any shard: does this player have this account?
+#[derive(Debug)]
+pub struct AccountCheck {
+    pub(crate) account: (PlayerName, Account),
+    pub(crate) done: oneshot::Sender<Result<(), String>>,
+}
+
 /// The changes of one turn.
 #[derive(Debug)]
 pub struct TapEvent {
@@ -41,6 +48,8 @@ pub struct TapEvent {
 pub struct Tap {
     pub(crate) tap_requests: mpsc::Sender<TapRequest>,
     pub(crate) events: mpsc::Receiver<TapEvent>,
+    pub(crate) recoveries: watch::Receiver<u32>,
+    pub(crate) account_checks: mpsc::Receiver<AccountCheck>,
 }
 
 /// The node's end of the channel.
@@ -48,6 +57,8 @@ pub struct Tap {
 pub struct NodeTap {
     tap_requests: mpsc::Receiver<TapRequest>,
     events: mpsc::Sender<TapEvent>,
+    recoveries: watch::Sender<u32>,
+    account_checks: mpsc::Sender<AccountCheck>,
     lost: bool,
 }
 
@@ -55,7 +66,18 @@ pub struct NodeTap {
 pub fn tap() -> (Tap, NodeTap) {
     let (tap_requests_tx, tap_requests) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (events_tx, events) = mpsc::channel(MAX_QUEUED_TURNS);
-    (Tap { tap_requests: tap_requests_tx, events }, NodeTap { tap_requests, events: events_tx, lost: false })
+    let (recoveries_tx, recoveries) = watch::channel(0);
+    let (account_checks_tx, account_checks) = mpsc::channel(MAX_QUEUED_REQUESTS);
+    (
+        Tap { tap_requests: tap_requests_tx, events, recoveries, account_checks },
+        NodeTap {
+            tap_requests,
+            events: events_tx,
+            recoveries: recoveries_tx,
+            account_checks: account_checks_tx,
+            lost: false,
+        },
+    )
 }
 
 impl NodeTap {
@@ -73,6 +95,21 @@ impl NodeTap {
     pub fn close(&mut self) {
         self.tap_requests.close();
         while self.tap_requests.try_recv().is_ok() {}
+    }
+
+    /// Reports how often the cluster was recovered without a majority.
+    pub fn set_recoveries(&self, count: u32) {
+        self.recoveries.send_if_modified(|known| std::mem::replace(known, count) != count);
+    }
+
+    /// Checks that a player has this account. The error is for the player.
+    pub fn check_account(&self, account: (PlayerName, Account)) -> impl Future<Output = Result<(), String>> + use<> {
+        let (done, checked) = oneshot::channel();
+        // If the queue is full, the dropped request ends the wait.
+        let _ = self.account_checks.try_send(AccountCheck { account, done });
+        async {
+            checked.await.unwrap_or_else(|_| Err("this node cannot check accounts just now: try again".to_owned()))
+        }
     }
 
     /// Reports the changes of a turn; never waits.

@@ -39,8 +39,8 @@ fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
     if !app.auth.operators_only() || request.extensions().get::<AdminListener>().is_some() {
         return Ok(());
     }
-    match app.auth.subject_of(request.headers())? {
-        Some(Subject::LocalOperator | Subject::Observer) => Ok(()),
+    match app.auth.signed_token(request.headers())?.map(|(subject, _)| subject) {
+        Some(Subject::LocalOperator | Subject::Observer | Subject::Archiver) => Ok(()),
         Some(Subject::Player(_) | Subject::Gateway(_)) => {
             Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {READ_HINT}")))
         }
@@ -52,7 +52,7 @@ fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
 pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Problem> {
     match app.auth.signed_token(headers)? {
         Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,
-        Some((Subject::Observer | Subject::Player(_) | Subject::Gateway(_), _)) => {
+        Some((Subject::Observer | Subject::Archiver | Subject::Player(_) | Subject::Gateway(_), _)) => {
             Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}")))
         }
         None => Err(Problem::new(Kind::OperatorsOnly, WRITE_HINT)),

@@ -67,7 +67,12 @@ impl Gateways {
                 node,
                 region: "local".into(),
                 nodes: profile.nodes.clone(),
-                tokens: TokenKeys { cluster: profile.cluster, operator: players.public(), players: players.public() },
+                tokens: TokenKeys {
+                    cluster: profile.cluster,
+                    operator: players.public(),
+                    players: players.public(),
+                    former: Vec::new(),
+                },
                 keys: cluster.path(""),
                 far: None,
                 live,
@@ -95,7 +100,7 @@ impl Gateways {
     pub fn token(&self, player: &str) -> String {
         let subject = Subject::Player(player.parse().unwrap());
         let cluster = self.cluster.profile().cluster;
-        self.players.issue(&Token { cluster, subject, issued: Millis(0), expires: None }).to_hex()
+        self.players.issue(&Token { cluster, subject, issued: Millis(0), expires: None, birth: None }).to_hex()
     }
 
     /// Sends a request to a gateway; returns the status and the object that it answers.

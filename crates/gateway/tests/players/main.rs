@@ -75,6 +75,7 @@ async fn invalid_coordinates_are_refused_with_the_value_and_the_range() {
 async fn an_invalid_token_is_refused_with_a_hint_to_the_recovery_code() {
     let gateways = Gateways::start().await;
     let others = TokenKey::create().unwrap().issue(&Token {
+        birth: None,
         cluster: ClusterId(7),
         subject: Subject::Player("scrat".parse().unwrap()),
         issued: Millis(0),

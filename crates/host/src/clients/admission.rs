@@ -48,6 +48,8 @@ impl Limit {
             | RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
+            | RequestBody::Backup(_)
+            | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => Self::Operator,
         }
     }

@@ -42,6 +42,8 @@ impl Demand {
                 | RequestBody::Checksums
                 | RequestBody::Holdings(_)
                 | RequestBody::Directory(_)
+                | RequestBody::Backup(_)
+                | RequestBody::Recovery(_)
                 | RequestBody::Locate(_) => continue,
             };
             match leads(shard) {

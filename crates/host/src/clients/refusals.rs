@@ -33,6 +33,8 @@ impl Router<'_> {
             | RequestBody::Checksums
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)
+            | RequestBody::Backup(_)
+            | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => None,
         }
     }

@@ -73,11 +73,14 @@ impl Cluster {
     }
 
     /// Adopts `roster` if it is newer and of this world. Returns whether it was adopted.
-    pub fn handle_roster(&mut self, now: Mono, roster: Roster, outbox: &mut Outbox) -> bool {
+    pub fn handle_roster(&mut self, now: Mono, mut roster: Roster, outbox: &mut Outbox) -> bool {
         let is_other_world = roster.record.world.zip(self.vetting.world()).is_some_and(|(theirs, ours)| theirs != ours);
         if roster.version <= self.roster.version || is_other_world {
             return false;
         }
+        // A recovery fences nodes before the directory knows of it.
+        roster.removed.extend(&self.roster.removed);
+        roster.nodes.retain(|node, _| !self.roster.removed.contains(node));
         // This node may never be founded if its disk was wiped, but the sender of a roster is.
         for &node in roster.nodes.keys().filter(|node| !roster.removed.contains(node)) {
             if node != self.me && !self.detector.knows(node) {
@@ -91,6 +94,15 @@ impl Cluster {
         self.learn_world(now, self.roster.record.world, outbox);
         self.vet_all(now, outbox);
         true
+    }
+
+    /// Treats `nodes` as removed from now on, without the directory, which may have lost its quorum.
+    pub fn fence(&mut self, nodes: &[NodeId]) {
+        for node in nodes {
+            self.remove_peer(*node);
+            self.roster.nodes.remove(node);
+            self.is_roster_new |= self.roster.removed.insert(*node);
+        }
     }
 
     /// Returns whether `node` is a peer, and makes it one unless it was removed or the cluster is still being founded.

@@ -206,14 +206,19 @@ impl Locality {
         }
         let others = cluster.nodes.iter().filter(|listed| !view.voters.contains(&listed.node));
         let most = view.voters.len() + others.filter(|listed| listed.duty != Duty::Nothing).count();
-        replicas.min(most - usize::from(most.is_multiple_of(2)))
+        let odd = most - usize::from(most.is_multiple_of(2));
+        // The second of two voters is the only other copy.
+        replicas.min(if view.voters.len() == 2 { odd.max(2) } else { odd })
     }
 
-    /// Gives shards as many voters as the policy says, one step at a time.
-    pub fn fit_voters(&self, cluster: &ClusterView<'_>) -> Vec<Action> {
+    /// Gives shards as many voters as the policy says, one step at a time. Without a policy, a recovered cluster regains the number that it
+    /// was `founded` with.
+    pub fn fit_voters(&self, cluster: &ClusterView<'_>, founded: usize) -> Vec<Action> {
+        let was_recovered = cluster.directory.record().recoveries > 0;
         let fit = |view: &&ShardView| {
-            let replicas =
-                self.policies.of(view.shard).replicas.filter(|_| !cluster.moves.contains_key(&view.shard))?;
+            let regained = (was_recovered && view.voters.len() < founded).then_some(founded);
+            let replicas = self.policies.of(view.shard).replicas.or(regained);
+            let replicas = replicas.filter(|_| !cluster.moves.contains_key(&view.shard))?;
             let next = match view.voters.len().cmp(&Self::voters_wanted(cluster, view, replicas)) {
                 std::cmp::Ordering::Equal => return None,
                 std::cmp::Ordering::Less => Self::next_voter(cluster, view)?,

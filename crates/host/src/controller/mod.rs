@@ -266,8 +266,9 @@ impl Controller {
         let homes = self.locality.choose_homes(now, &cluster);
         actions.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
         actions.extend(self.locality.add_read_standbys(&cluster));
-        actions.extend(self.locality.fit_voters(&cluster));
-        let is_down = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
+        actions.extend(self.locality.fit_voters(&cluster, self.founded.1));
+        let is_silent = |node| self.silent_since.get(&node).is_some_and(|since| now.since(*since) > REPORT_TTL);
+        let is_down = |node| is_silent(node) || directory.was_removed(node);
         let (fits, checked) = self.locality.fit_quorums(&cluster, (is_stable, self.policy.book.is_some()), is_down);
         actions.extend(fits);
         let is_due = cluster.shards.len() <= SMALL_CLUSTER_SHARDS || now >= self.unmet.0.plus(IDLE_PLAN_INTERVAL);

@@ -4,12 +4,14 @@
 //! |---|---|
 //! | `writes` | one log write per turn, and the messages that wait for it |
 //! | `checkpoints` | when shards are checkpointed, and how far the log may be truncated |
+//! | `retention` | the log that archivers still need |
 //! | `memory` | the budget for chunks in memory, and eviction |
 //! | `chunk_loads` | the queue of chunks to read |
 
 pub(crate) mod checkpoints;
 mod chunk_loads;
 pub(crate) mod memory;
+mod retention;
 mod writes;
 
 use crate::clock::Mono;
@@ -23,6 +25,7 @@ use memory::Memory;
 use paxos::{NodeId, Record, Slot, Token};
 use placement::ShardId;
 use primitives::ChunkId;
+use retention::Retention;
 use shard::Replica;
 use wire::peer::PeerMessage;
 use writes::Writes;
@@ -31,6 +34,7 @@ use writes::Writes;
 pub(crate) struct Disk {
     writes: Writes,
     checkpoints: Checkpoints,
+    retention: Retention,
     memory: Memory,
     loads: ChunkLoads,
 }
@@ -40,6 +44,7 @@ impl Disk {
         Self {
             writes: Writes::new(config.election_timeout),
             checkpoints: Checkpoints::new(config.me, config.checkpoint_bytes),
+            retention: Retention::default(),
             memory: Memory::new(config.memory_bytes),
             loads: ChunkLoads::default(),
         }
@@ -51,6 +56,10 @@ impl Disk {
 
     pub fn checkpoints(&self) -> &Checkpoints {
         &self.checkpoints
+    }
+
+    pub fn retention(&self) -> &Retention {
+        &self.retention
     }
 
     pub fn memory(&self) -> &Memory {
@@ -117,6 +126,48 @@ impl Disk {
         self.checkpoints.truncate_all(shard);
     }
 
+    /// The frozen `replica` of `shard` is handed to its left neighbour.
+    pub fn note_merging(&mut self, shard: ShardId, replica: &Replica) {
+        self.retention.note_merging(shard, replica.paxos().first(), replica.applied());
+    }
+
+    /// The merge of `shard` is durable, so its log may go once it is archived.
+    pub fn handle_merged(&mut self, shard: ShardId) {
+        self.retention.note_merged(shard);
+        self.truncate_merged(None);
+    }
+
+    /// Gives up the log of the merged `shard`, even if an archiver needs it.
+    pub fn drop_merged_log(&mut self, shard: ShardId) {
+        self.truncate_merged(Some(shard));
+    }
+
+    fn truncate_merged(&mut self, forced: Option<ShardId>) {
+        for shard in self.retention.take_droppable(forced) {
+            self.checkpoints.truncate_all(shard);
+        }
+    }
+
+    pub fn update_retention(&mut self, now: Mono, request: wire::backup::Retention, replicas: &mut Replicas) {
+        self.retention.update(now, request);
+        self.retention.expire(now);
+        self.release_archived(replicas);
+    }
+
+    pub fn expire_retention(&mut self, now: Mono, replicas: &mut Replicas) {
+        if self.retention.expire(now) {
+            self.release_archived(replicas);
+        }
+    }
+
+    /// Wakes the replicas that may truncate more of their logs, which they do when they are stepped.
+    fn release_archived(&mut self, replicas: &mut Replicas) {
+        self.truncate_merged(None);
+        let retains = |(_, replica): &(ShardId, &Replica)| replica.released() < replica.checkpointed();
+        let retaining: Vec<ShardId> = replicas.iter().filter(retains).map(|(shard, _)| shard).collect();
+        replicas.wake(retaining);
+    }
+
     /// The replica of `shard` is gone.
     pub fn forget(&mut self, shard: ShardId) {
         self.checkpoints.forget(shard);
@@ -129,6 +180,7 @@ impl Disk {
 
     /// `replica` has been stepped. A peer that fetches a snapshot needs the log after slot `needed`.
     pub fn note_step(&mut self, now: Mono, shard: ShardId, replica: &mut Replica, needed: Option<Slot>) {
+        let needed = needed.into_iter().chain(self.retention.needed(shard)).min();
         self.checkpoints.note_step(now, shard, replica, needed);
         if self.memory.note_step(shard, replica) {
             self.checkpoints.request([shard]);

@@ -2,13 +2,14 @@
 
 use super::Host;
 use crate::clock::Now;
-use crate::effect::{LogRead, PartRead, StoredLevels};
+use crate::effect::{LogRead, PartRead, Reader, StoredLevels};
 use paxos::{Incarnation, NodeId, Slot, Value};
 use placement::{Membership, ShardId};
 use primitives::ChunkId;
 use shard::Restored;
 use shard::game::PageError;
-use wire::peer::SnapshotPart;
+use wire::BackupAnswer;
+use wire::peer::{PeerMessage, SnapshotPart};
 
 impl Host {
     /// Write `id` and all earlier writes are durable.
@@ -26,9 +27,17 @@ impl Host {
     }
 
     /// The result of a [`LogRead`].
-    pub fn handle_log_read(&mut self, read: LogRead, values: Vec<Value>) {
-        if let Some(replica) = self.replicas.touch(read.shard) {
-            replica.handle_log_read(read.to, read.after, read.through, values);
+    pub fn handle_log_read(&mut self, LogRead { shard, to, after, through }: LogRead, mut values: Vec<Value>) {
+        match to {
+            Reader::Peer(node) => {
+                if let Some(replica) = self.replicas.touch(shard) {
+                    replica.handle_log_read(node, after, through, values);
+                }
+            }
+            Reader::Client(origin) => {
+                values.truncate(usize::try_from(through.0 - after.0).unwrap_or(usize::MAX));
+                self.clients.answer(origin, BackupAnswer::Log(values).into());
+            }
         }
     }
 
@@ -54,21 +63,34 @@ impl Host {
 
     /// The merge of `shard` into its left neighbour is durable.
     pub fn handle_merged(&mut self, shard: ShardId) {
-        self.disk.handle_deleted(shard);
+        self.disk.handle_merged(shard);
     }
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
     pub fn handle_part_read(&mut self, read: &PartRead, found: Option<SnapshotPart>) {
-        self.snapshots.handle_part_read(read, found, &mut self.outbox);
+        self.snapshots.note_part_read(read, found.as_ref());
+        match (read.to, found) {
+            (Reader::Peer(node), Some(part)) => self.snapshots.send_part(node, part),
+            (Reader::Peer(node), None) => {
+                self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot })
+            }
+            (Reader::Client(origin), found) => self.clients.answer(origin, BackupAnswer::Part(found).into()),
+        }
     }
 
     /// A part of a snapshot is stored. If it does not fit the earlier parts, the transfer starts over.
     pub fn handle_staged(&mut self, shard: ShardId, fits: bool) {
-        self.snapshots.handle_staged(shard, fits, &mut self.replicas);
+        match self.installer.handle_stored(shard, fits, &mut self.replicas) {
+            Some((origin, answer)) => self.clients.answer(origin, answer),
+            None => self.snapshots.handle_staged(shard, fits, &mut self.replicas),
+        }
     }
 
     /// A whole snapshot is durably in place, with this state; `None` if the store refused it as too old.
     pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>) {
+        if let Some((origin, answer)) = self.installer.handle_stored(shard, restored.is_some(), &mut self.replicas) {
+            self.clients.answer(origin, answer);
+        }
         self.snapshots.handle_installed(shard, restored, &mut self.replicas);
     }
 
@@ -110,12 +132,16 @@ impl Host {
     }
 
     /// The slots of `shard` up to `through` keep an old log segment from being freed, so the shard is checkpointed. If it already is and
-    /// the log is `pressed` for space, it is truncated anyway, and a peer that lacks those slots must fetch a snapshot.
+    /// the log is `pressed` for space, it is truncated anyway, and a peer or an archiver that lacks those slots must fetch
+    /// a snapshot.
     pub fn handle_laggard(&mut self, shard: ShardId, through: Slot, pressed: bool) {
         if self.replicas.get(shard).is_some_and(|replica| replica.checkpointed() < through) {
             self.disk.request_checkpoints([shard]);
-        } else if pressed && let Some(replica) = self.replicas.touch(shard) {
-            replica.release(true, None);
+        } else if pressed {
+            match self.replicas.touch(shard) {
+                Some(replica) => replica.release(true, None),
+                None => self.disk.drop_merged_log(shard),
+            }
         }
     }
 

@@ -3,6 +3,7 @@
 //! | module | input |
 //! |---|---|
 //! | `requests` | clients' requests |
+//! | `backup` | the requests of archivers, and of a recovery |
 //! | `peers` | connections and frames from other nodes |
 //! | `completions` | finished reads and writes of the disk |
 //! | `ticks` | the passing of time |
@@ -11,6 +12,7 @@
 //! | `controller` | status polls, and the controller's actions |
 //! | `status` | readiness and metrics, for the driver |
 
+mod backup;
 mod completions;
 mod controller;
 mod cross_shard;
@@ -29,6 +31,7 @@ use crate::config::{HostConfig, RecoveredShard};
 use crate::controller::Controller;
 use crate::disk::Disk;
 use crate::error::HostError;
+use crate::installer::Installer;
 use crate::leadership::{Elector, Leadership};
 use crate::membership::{self, Membership};
 use crate::outbox::Outbox;
@@ -50,6 +53,7 @@ pub struct Host {
     routing: RoutingTable,
     disk: Disk,
     snapshots: Snapshots,
+    installer: Installer,
     cluster: Cluster,
     leadership: Leadership,
     clients: Clients,
@@ -75,6 +79,7 @@ impl Host {
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),
             snapshots: Snapshots::new(staged, config.snapshot_rate, config.snapshot_retention),
+            installer: Installer::default(),
             cluster: Cluster::new(now.mono, &config, &replicas),
             leadership: Leadership::new(now.mono, &config),
             controller: Controller::new(config.me, (config.founding.shards, config.founding.voters)),

@@ -1,12 +1,13 @@
 //! Dispatches connections and frames from other nodes.
 
 use super::Host;
-use crate::clock::Now;
-use crate::effect::PartRead;
+use crate::clock::{Mono, Now};
+use crate::effect::{PartRead, Reader};
 use crate::leadership::Sender;
 use crate::outbox::Class;
+use bytes::Bytes;
 use paxos::{NodeId, Slot};
-use placement::{Founding, KeyId};
+use placement::{Founding, KeyId, ShardId};
 use primitives::FeatureLevel;
 use shard::{Replica, ShardMessage};
 use wire::peer::{Frame, PeerMessage};
@@ -59,14 +60,14 @@ impl Host {
                 membership.consider_joining(from, shard, (configuration, &message), &mut cx);
             }
 
-            PeerMessage::Pay { from: payer, to, payment } => {
-                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment });
+            PeerMessage::Pay { from: payer, to, payment, causes } => {
+                self.deliver(to, ShardMessage::Payment { sender: (from, payer), payment, causes });
             }
-            PeerMessage::Paid { to, bucket, player, seq } => {
-                self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq });
+            PeerMessage::Paid { to, bucket, player, seq, causes } => {
+                self.deliver(to, ShardMessage::PaymentAck { bucket, player, seq, causes });
             }
-            PeerMessage::Errand { home, to, errand } => {
-                self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand });
+            PeerMessage::Errand { home, to, errand, causes } => {
+                self.deliver_or_forward(to, from == home.0, ShardMessage::Errand { sender: home, errand, causes });
             }
             PeerMessage::Report { to, report, receipt } => self.deliver(to, ShardMessage::Report { report, receipt }),
 
@@ -95,10 +96,7 @@ impl Host {
                 }
             }
 
-            PeerMessage::Pull { shard, slot, after } => {
-                let read = PartRead { shard, to: from, slot, after };
-                snapshots.handle_pull(now.mono, read, replicas.get(shard).is_some(), outbox);
-            }
+            PeerMessage::Pull { shard, slot, after } => self.handle_pull(now.mono, from, shard, (slot, after)),
             PeerMessage::Part(part) => snapshots.handle_part(now.mono, from, *part, replicas),
             PeerMessage::NoPart { shard, slot } => snapshots.handle_no_part(now.mono, from, (shard, slot), replicas),
 
@@ -138,6 +136,21 @@ impl Host {
                 let (membership, mut cx) = self.membership();
                 membership.follow_plan(now, shard, configuration, change, &mut cx);
             }
+        }
+    }
+
+    /// `from` requests the part of the snapshot at `slot` that follows the key `after`.
+    pub(super) fn handle_pull(
+        &mut self,
+        now: Mono,
+        from: NodeId,
+        shard: ShardId,
+        (slot, after): (Option<Slot>, Option<Bytes>),
+    ) {
+        let read = PartRead { shard, to: Reader::Peer(from), slot, after };
+        // An explicit refusal saves the peer a time-out, for instance if this node has left the shard during the transfer.
+        if self.replicas.get(shard).is_none() || !self.snapshots.serve(now, read) {
+            self.outbox.send(from, PeerMessage::NoPart { shard, slot });
         }
     }
 

@@ -85,6 +85,8 @@ impl Host {
                     Err(refusal) => return Some(AnswerBody::Refused(refusal)),
                 }
             }
+            RequestBody::Backup(ask) => return self.handle_backup(now.mono, origin, *ask),
+            RequestBody::Recovery(ask) => return self.handle_recovery(now.mono, origin, *ask),
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {

@@ -6,6 +6,7 @@ use crate::cluster::DiskDoubt;
 use paxos::{NodeId, Slot};
 use placement::{Founding, PeerBoots, ReadLevels, ShardId, WorldId};
 use primitives::FeatureLevel;
+use shard::game::Game;
 use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{PeerRefusal, Receipt, UpgradeReport};
@@ -52,6 +53,10 @@ pub struct NodeStatus {
     pub clock_lead_ms: i64,
     /// The feature level of the cluster, and of this node's data.
     pub levels: (FeatureLevel, FeatureLevel),
+    /// The age of the last restore point; `None` if no archiver has reported one since the node started.
+    pub backup_age: Option<Micros>,
+    /// The acorns that recoveries have booked in the shards led here: those that appeared, and those that went missing.
+    pub unaccounted: (u64, u64),
     /// Every other node.
     pub peers: Vec<PeerStatus>,
     /// Every replica, by shard.
@@ -282,6 +287,11 @@ impl Host {
             || self.is_founded() && self.cluster_level() == FeatureLevel::FIRST
     }
 
+    /// How often the cluster was recovered without a majority.
+    pub fn recoveries(&self) -> u32 {
+        self.cluster.roster().record.recoveries
+    }
+
     /// Whether this node was removed from the cluster.
     pub fn is_removed(&self) -> bool {
         self.cluster.roster().removed.contains(&self.cluster.me())
@@ -378,9 +388,16 @@ impl Host {
             differing: self.cluster.checksums().differing(),
             clock_lead_ms: now.wall.0.cast_signed().saturating_sub(median.0.cast_signed()),
             levels: (self.cluster.upgrade().cluster(), self.cluster.upgrade().data()),
+            backup_age: self.disk.retention().point_age(now.mono),
+            unaccounted: self.unaccounted(),
             peers: self.cluster.peers().iter().map(|&node| self.peer_status(now, node)).collect(),
             shards,
         }
+    }
+
+    fn unaccounted(&self) -> (u64, u64) {
+        let games = self.replicas.among(self.leadership.leads()).filter_map(|(_, replica)| replica.state().game());
+        games.map(Game::unaccounted).fold((0, 0), |sum, next| (sum.0 + next.0, sum.1 + next.1))
     }
 
     fn peer_status(&self, now: Now, node: NodeId) -> PeerStatus {

@@ -110,6 +110,7 @@ impl Host {
             );
         }
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
+        disk.expire_retention(now.mono, replicas);
         self.poll_status(now);
     }
 
@@ -128,6 +129,9 @@ impl Host {
     /// `shard` still waits for the replica of `frozen` to merge it in. If this node has no complete one, it fetches a snapshot of
     /// `shard` from after the merge.
     fn recover_merge(&mut self, now: Mono, shard: ShardId, frozen: ShardId) {
+        if self.installer.is_installing(now, shard) {
+            return;
+        }
         let is_here = self.replicas.get(frozen).is_some_and(|replica| replica.state().frozen().is_some());
         let Some(replica) = self.replicas.get(shard).filter(|_| !is_here) else { return };
         let is_source = |node: &NodeId| *node != self.cluster.me() && self.cluster.is_reachable(now, *node);

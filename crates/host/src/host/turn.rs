@@ -2,7 +2,7 @@
 
 use super::Host;
 use crate::clock::Now;
-use crate::effect::{Effect, LogRead};
+use crate::effect::{Effect, LogRead, Reader};
 use crate::error::HostError;
 use crate::outbox::{Class, frames};
 use paxos::{Message, NodeId};
@@ -75,7 +75,7 @@ impl Host {
             (replica.leader(), std::iter::from_fn(|| replica.poll_shard_message()).collect::<Vec<_>>());
         let follow_ups = self.take_replica_effects(shard);
         self.note_step(now, shard);
-        if let Some(from) = follow_ups.snapshot_from {
+        if let Some(from) = follow_ups.snapshot_from.filter(|_| !self.installer.is_installing(now.mono, shard)) {
             self.snapshots.fetch(shard, from);
         }
         if let Some(leader) = leader.filter(|_| follow_ups.wants_proof) {
@@ -100,7 +100,7 @@ impl Host {
                 shard::Effect::Answer { conn, answer, until } => clients.push_answer(conn, answer, until),
                 shard::Effect::LoadChunk { chunk } => disk.load(shard, chunk),
                 shard::Effect::ReadLog { to, after, through } => {
-                    outbox.emit(Effect::ReadLog(LogRead { shard, to, after, through }));
+                    outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));
                 }
                 shard::Effect::Proposed { items } => outbox.emit(Effect::Proposed(items)),
                 shard::Effect::Unreadable { slot, why } => {

@@ -141,6 +141,11 @@ impl LeaseGrants {
         self.received.remove(&node);
     }
 
+    /// How long from `now` a grant of this node may remain valid.
+    pub fn longest(&self, now: Mono) -> Micros {
+        self.length.max(self.quarantine.since(now))
+    }
+
     /// Whether a grant of an earlier boot may still be valid.
     pub fn in_quarantine(&self, now: Mono) -> bool {
         now < self.quarantine

@@ -28,6 +28,11 @@ impl Membership {
         {
             return;
         }
+        self.join(shard, number, cx);
+    }
+
+    /// Begins to join `shard` in configuration `number`.
+    pub fn join(&mut self, shard: ShardId, number: u64, cx: &mut Context<'_>) {
         self.is_map_changed |= cx.routing.add_child(shard);
         if cx.routing.map().get(shard).is_some() {
             self.transitions.join(shard, number);

@@ -85,6 +85,7 @@ impl Membership {
             && !self.has_unstored_child(frozen);
         if let Some(replica) = is_ready.then(|| remove_replica(frozen, cx)).flatten() {
             self.transitions.exclude(frozen, u64::MAX);
+            cx.disk.note_merging(frozen, &replica);
             if let Some(survivor) = cx.replicas.touch(shard) {
                 survivor.supply_frozen(replica.into_frozen());
             }

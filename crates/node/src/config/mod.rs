@@ -14,9 +14,9 @@ mod node_toml;
 
 pub use error::ConfigError;
 pub use live_toml::ServingConfig;
-pub use node_toml::{Http, Layout, NodeFile, NodeRow, Storage, Timing, read_text};
+pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Timing, read_text};
 
-use auth::TokenKeys;
+use auth::{FormerCluster, TokenKeys};
 use paxos::NodeId;
 use placement::PolicyBook;
 use std::io::ErrorKind;
@@ -113,6 +113,11 @@ impl NodeConfig {
         let directory = path.parent().unwrap_or(Path::new("."));
         let node: NodeId = file.node.parse().map_err(|error| invalid(format!("node: {error}")))?;
         let cluster = file.cluster.parse().map_err(|error| invalid(format!("cluster: {error}")))?;
+        let former = |row: &FormerRow| match row.cluster.parse() {
+            Ok(cluster) => Ok(FormerCluster { cluster, operator: row.token_key }),
+            Err(error) => Err(invalid(format!("former: {error}"))),
+        };
+        let former = file.former.iter().map(former).collect::<Result<_, _>>()?;
         let mut nodes = Vec::new();
         for row in file.nodes {
             let id: NodeId = row.node.parse().map_err(|error| invalid(format!("nodes: {error}")))?;
@@ -181,7 +186,7 @@ impl NodeConfig {
             keys: resolve(directory, &file.keys),
             world_file: resolve(directory, &file.world),
             wan: file.wan.map(|wan| resolve(directory, &wan)),
-            tokens: TokenKeys { cluster, operator: file.token_key, players: file.player_key },
+            tokens: TokenKeys { cluster, operator: file.token_key, players: file.player_key, former },
             public: ServingConfig::load(file.http, directory)?,
             layout: file.layout,
             founders,

@@ -42,6 +42,9 @@ pub struct NodeFile {
     pub http: Http,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeRow>,
+    /// The clusters that this one was restored from, whose players keep their tokens and recovery codes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub former: Vec<FormerRow>,
 }
 
 impl NodeFile {
@@ -219,6 +222,17 @@ impl Http {
             format!("allow_origins: '{other}' is not an origin: write `*`, or origins like https://play.example.org")
         })
     }
+}
+
+/// A cluster that this one was restored from.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct FormerRow {
+    /// Its id.
+    pub cluster: String,
+    /// Its `token_key`, which verifies the players' tokens that its operator has issued.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token_key: Option<TokenPublic>,
 }
 
 /// One entry in the list of nodes.

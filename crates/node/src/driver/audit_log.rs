@@ -4,7 +4,7 @@ use placement::JobId;
 use placement::directory::{JobOutcome, Reason};
 use placement::homes::HomeSource;
 use tracing::info;
-use wire::{Order, RequestBody, UpgradeOrder};
+use wire::{Order, RecoveryAsk, RequestBody, UpgradeOrder};
 
 /// Logs an order that the directory has applied. The controller's routine orders are left out.
 pub(super) fn applied(order: &Order, job: Option<JobId>) {
@@ -21,6 +21,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
         Order::Policy(policy) => info!(policy = ?policy.to_string(), "policy applied"),
         Order::PolicyFiles(policy) => info!(policy = ?policy.to_string(), "the files of all nodes agree on a policy"),
         Order::Identify(world, _) => info!(%world, "the world has an id"),
+        Order::Expel(nodes) => info!(?nodes, "lost nodes removed by a recovery"),
         Order::Moves(moves) => {
             for asked in moves.iter().filter(|next| next.reason == Reason::Asked) {
                 info!(shard = %asked.shard, from = %asked.from, to = %asked.to, "an operator moves a replica");
@@ -42,11 +43,17 @@ pub(super) fn requested(request: &RequestBody) {
         RequestBody::Upgrade(order) if *order != UpgradeOrder::Status => {
             info!(?order, "an operator gives an upgrade order");
         }
+        RequestBody::Recovery(ask) => {
+            if let RecoveryAsk::Fence(nodes) = &**ask {
+                info!(?nodes, "an operator fences lost nodes for a recovery");
+            }
+        }
         RequestBody::Read { .. }
         | RequestBody::Gather { .. }
         | RequestBody::Holdings(_)
         | RequestBody::Locate(_)
         | RequestBody::Node
+        | RequestBody::Backup(_)
         | RequestBody::Shards
         | RequestBody::Checksums
         | RequestBody::Upgrade(_)

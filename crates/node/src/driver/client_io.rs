@@ -20,6 +20,10 @@ impl Node {
                 self.send_to_client(conn, greeting);
                 self.push_read_levels(&[conn]);
             }
+            Received::CheckAccount(account, session) => {
+                let check = self.tap.check_account(account);
+                self.account_checks.spawn(async move { (conn, check.await.map(|()| session)) });
+            }
             Received::Requests(requests, _) if self.legacy_clients.must_reconnect(conn, &requests) => {
                 self.close_client(conn, "the shards have changed: connect again to learn of them");
             }
@@ -72,6 +76,8 @@ impl Node {
     pub(super) fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
         let weight = |answer: &Answer| match &answer.body {
             AnswerBody::Read { reply, .. } => reply.fields().max(1),
+            // It may fill half of the largest frame.
+            AnswerBody::Backup(_) => MAX_FIELDS_PER_FRAME,
             _ => 1,
         };
         let (mut from, mut sum) = (0, 0);

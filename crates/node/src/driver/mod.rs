@@ -10,7 +10,7 @@
 //! | `roster`, `peer_admission` | which nodes are peers, and which are refused |
 //! | `audit_log` | log lines for operators' changes |
 
-use crate::client_sessions::{ClientSessions, Received};
+use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
 use crate::embedded_gateway;
 use crate::error::NodeError;
@@ -28,6 +28,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use storage::Reserve;
 use tokio::sync::mpsc;
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
 use transport::{Event, EventReceiver, Transport};
 use wire::peer::Frame;
@@ -69,6 +70,8 @@ pub struct Node {
     legacy_clients: LegacyClients,
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
+    /// The players whose accounts the gateway is checking. Its queue bounds their number.
+    account_checks: JoinSet<(ConnId, Result<Session, String>)>,
     /// The gateway, until it is started.
     gateway: Option<embedded_gateway::PendingGateway>,
     /// The channel to the gateway: subscriptions come in, changes go out.
@@ -101,6 +104,7 @@ impl Node {
 
     /// Runs until `stop` completes, or until an error that the node must not survive.
     pub async fn run(mut self, stop: impl Future<Output = ()>) -> Result<(), NodeError> {
+        self.follow_recoveries();
         let gateway = self.gateway.take().map(embedded_gateway::PendingGateway::start).transpose()?;
         let (ready, drain) = (self.ready.clone(), self.drain);
         let stop = async move {
@@ -165,6 +169,10 @@ impl Node {
                 self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
             Some(request) = self.tap.next_request() => embedded_gateway::handle_request(&mut self.host, clock::now(), request),
+            Some(Ok((conn, checked))) = self.account_checks.join_next() => {
+                let received = self.clients.admit(conn, checked);
+                self.received(clock::now(), conn, received);
+            }
             () = sleep_until(tick) => {}
             () = stop => return Ok(false),
         }

@@ -255,6 +255,7 @@ impl Node {
             bad_frames: 0,
             upkeep_at: Mono(0),
             pending_welcomes: Vec::new(),
+            account_checks: tokio::task::JoinSet::new(),
             drain: config.public.drain,
             readiness_at: Mono(0),
             reclaim_at: Mono(0),

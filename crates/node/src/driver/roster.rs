@@ -25,6 +25,7 @@ impl Node {
         let (nodes, removed, rules) =
             (roster.nodes.len(), roster.removed.len(), roster.rules.as_ref().map(|rules| rules.version));
         tracing::info!(version = roster.version, nodes, removed, rules, "the roster has changed");
+        self.follow_recoveries();
         self.push_roster(&roster);
         self.push_read_levels(&self.clients.all().collect::<Vec<_>>());
         // Nothing waits for this write: after a restart, the peers send the roster again.
@@ -33,6 +34,14 @@ impl Node {
             return Err(NodeError::Removed { node: self.data.node, data: self.data.path.clone() });
         }
         Ok(())
+    }
+
+    /// After a recovery, players authenticate again and pages drop what they hold.
+    pub(super) fn follow_recoveries(&mut self) {
+        self.tap.set_recoveries(self.host.recoveries());
+        for conn in self.clients.set_recoveries(self.host.recoveries()) {
+            self.close_client(conn, "the cluster was recovered: connect again");
+        }
     }
 
     /// A sample of the connected peers, with their addresses.

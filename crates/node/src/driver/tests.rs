@@ -44,6 +44,7 @@ impl NodeDir {
         let key = || TokenKey::create().expect("randomness").public();
         let here = || "127.0.0.1:0".parse().expect("an address");
         let file = NodeFile {
+            former: Vec::new(),
             node: N1.to_string(),
             cluster: self.1.to_string(),
             data: "data".into(),

@@ -44,6 +44,8 @@ impl Commands {
                 | RequestBody::Checksums
                 | RequestBody::Upgrade(_)
                 | RequestBody::Directory(_)
+                | RequestBody::Backup(_)
+                | RequestBody::Recovery(_)
                 | RequestBody::Change { .. } => continue,
             };
             self.verbs[verb].0.increment(1);

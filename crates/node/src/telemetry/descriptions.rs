@@ -122,6 +122,12 @@ pub fn describe() {
     describe_gauge!("icefarm_log_writes_under_way", "Writes handed to the log and not durable yet");
     describe_gauge!("icefarm_log_size_bytes", Unit::Bytes, "Disk space that the log takes");
     describe_gauge!("icefarm_checkpoints_under_way", "Checkpoints being written");
+    describe_gauge!(
+        "icefarm_backup_age_seconds",
+        Unit::Seconds,
+        "Age of the last restore point; infinite if none is known"
+    );
+    describe_gauge!("icefarm_acorns_unaccounted", "Acorns that recoveries have booked in the shards led here, by kind");
     describe_gauge!("icefarm_clock_lead_seconds", Unit::Seconds, "Wall clock minus the median of the clocks heard");
     describe_gauge!("icefarm_queued_commands", "Commands that wait for a batch");
     describe_gauge!("icefarm_waiting_reads", "Reads that cannot be answered yet");

@@ -233,6 +233,7 @@ impl Telemetry {
             | AnswerBody::Holdings(_)
             | AnswerBody::Directory(_)
             | AnswerBody::Located(_)
+            | AnswerBody::Backup(_)
             | AnswerBody::ReadLevels(..) => {}
         }
     }

@@ -39,6 +39,11 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let (cluster, data) = status.levels;
     gauge!("icefarm_feature_level").set(f64::from(cluster.0));
     gauge!("icefarm_data_feature_level").set(f64::from(data.0));
+    let backup_age = status.backup_age.map_or(f64::INFINITY, |age| float(age.0) / 1e6);
+    gauge!("icefarm_backup_age_seconds").set(backup_age);
+    let (surplus, missing) = status.unaccounted;
+    gauge!("icefarm_acorns_unaccounted", "kind" => "surplus").set(float(surplus));
+    gauge!("icefarm_acorns_unaccounted", "kind" => "missing").set(float(missing));
     let lead = float(status.clock_lead_ms.unsigned_abs()) / 1e3;
     gauge!("icefarm_clock_lead_seconds").set(if status.clock_lead_ms < 0 { -lead } else { lead });
 }

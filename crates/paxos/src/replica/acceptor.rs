@@ -37,7 +37,7 @@ impl Replica {
             self.persist(Record::Promise { ballot });
         }
         let above = chosen.max(self.chosen);
-        let accepted = self.accepted_after(above);
+        let accepted = self.accepted_after(above).collect();
         let promise = Message::Promise { ballot, chosen: self.chosen, first: self.first, accepted };
         self.send_after(from, promise);
     }
@@ -81,11 +81,8 @@ impl Replica {
     }
 
     /// Everything accepted above `slot`, as phase 1 reports it.
-    pub(super) fn accepted_after(&self, slot: Slot) -> Vec<Accepted> {
-        self.tail
-            .after(slot)
-            .map(|(slot, entry)| Accepted { slot, ballot: entry.ballot, value: entry.value.clone() })
-            .collect()
+    pub fn accepted_after(&self, slot: Slot) -> impl Iterator<Item = Accepted> {
+        self.tail.after(slot).map(|(slot, entry)| Accepted { slot, ballot: entry.ballot, value: entry.value.clone() })
     }
 
     pub(super) fn refuse(&mut self, to: NodeId, ballot: Ballot) {

@@ -325,6 +325,11 @@ impl Replica {
         self.chosen
     }
 
+    /// The first slot that the log can still serve.
+    pub fn first(&self) -> Slot {
+        self.first
+    }
+
     /// Every member holds everything up to here and will never forget that it is chosen: no member will ask for it again.
     pub fn kept(&self) -> Slot {
         self.kept

@@ -46,6 +46,8 @@ pub enum Order<R> {
     PolicyFiles(Box<ClusterPolicy>),
     /// An operator's order that was validated against this [revision](super::Directory::revision). At any other it is refused.
     AtRevision(u64, Box<Self>),
+    /// Removes nodes that are lost for good, without draining them. It ends a recovery.
+    Expel(Vec<NodeId>),
 }
 
 impl<R> Order<R> {
@@ -62,9 +64,12 @@ impl<R> Order<R> {
             | Self::Moved(_)
             | Self::Homes(_)
             | Self::Rules(_) => FeatureLevel::LEVELLED,
-            Self::Identify(..) | Self::Keys(_) | Self::Policy(_) | Self::PolicyFiles(_) | Self::AtRevision(..) => {
-                FeatureLevel::THIRD
-            }
+            Self::Identify(..)
+            | Self::Keys(_)
+            | Self::Policy(_)
+            | Self::PolicyFiles(_)
+            | Self::AtRevision(..)
+            | Self::Expel(_) => FeatureLevel::THIRD,
         }
     }
 }

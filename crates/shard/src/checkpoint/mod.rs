@@ -23,6 +23,8 @@ use wire::codec::CodecError;
 pub(crate) const CLIENT_TAG: u8 = 0xC0;
 /// The key of the directory's page.
 pub(crate) const DIRECTORY_TAG: u8 = 0xD0;
+/// The key of the page of causes. Written from feature level 3 on.
+pub(crate) const CAUSES_TAG: u8 = 0xE0;
 
 /// The difference between a checkpoint and the one before it.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -66,7 +68,7 @@ impl ChildCheckpoint {
     pub fn page_homes(&self, key: &[u8]) -> (bool, bool) {
         let home = match key.first() {
             Some(&CLIENT_TAG) => PageHome::Both,
-            Some(&DIRECTORY_TAG) => PageHome::Parent,
+            Some(&(DIRECTORY_TAG | CAUSES_TAG)) => PageHome::Parent,
             _ => PageHome::of(self.seed, key),
         };
         match home {
@@ -79,7 +81,7 @@ impl ChildCheckpoint {
 
 /// Whether a merge moves the page with this key to the surviving shard. That shard rewrites the other pages.
 pub fn moves_in_merge(key: &[u8]) -> bool {
-    !matches!(key.first(), Some(&(CLIENT_TAG | DIRECTORY_TAG))) && !PageHome::is_summary(key)
+    !matches!(key.first(), Some(&(CLIENT_TAG | DIRECTORY_TAG | CAUSES_TAG))) && !PageHome::is_summary(key)
 }
 
 /// A whole checkpoint, as the store returns it.

@@ -5,6 +5,7 @@ use crate::effect::Origin;
 use crate::game::{Errand, ErrandId, Game, ShardSlot};
 use primitives::{Millis, PlayerName};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use wire::Causes;
 
 /// The most errands in one round of retries.
 const RETRY_WINDOW: usize = 1_024;
@@ -69,7 +70,7 @@ impl Errands {
         for (player, first) in std::mem::take(&mut self.due) {
             let before = ErrandId { player, number: first.saturating_sub(1) };
             for errand in game.errands(Some(before)).take_while(|errand| errand.id.player == player) {
-                outbox.send_errand(errand.leaving(now));
+                outbox.send_errand(errand.leaving(now), Causes::new());
             }
         }
         if std::mem::take(&mut self.is_retry_due) {
@@ -78,16 +79,16 @@ impl Errands {
             self.outstanding = round.len();
             self.has_backlog &= self.cursor.is_some();
             for errand in round {
-                outbox.send_errand(errand.leaving(now));
+                outbox.send_errand(errand.leaving(now), Causes::new());
             }
         }
     }
 
-    /// Sends commit errands that are not in the replicated state yet.
-    pub fn send_early(&mut self, errands: Vec<Errand>, outbox: &mut Outbox) {
+    /// Sends commit errands that are not in the replicated state yet. Nor are their `votes`, so each errand names them all.
+    pub fn send_early(&mut self, errands: Vec<Errand>, votes: &[ShardSlot], outbox: &mut Outbox) {
         for errand in errands {
             self.sent_early.insert(errand.id);
-            outbox.send_errand(errand);
+            outbox.send_errand(errand, votes.to_vec());
         }
     }
 

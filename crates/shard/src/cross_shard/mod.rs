@@ -7,12 +7,14 @@
 //! | module | content |
 //! |---|---|
 //! | `outbox` | messages between shards, and their addresses |
+//! | `causes` | the slots of other shards that the next batch depends on |
 //! | `payments` | acorns from a field's shard to a wallet's |
 //! | `errands` | requests from a wallet's shard to another, and their reports |
 //! | `transactions` | the atomic commit of a trade, made of errands |
 //! | `blocked` | items that wait for a prepared transaction |
 
 mod blocked;
+mod causes;
 mod errands;
 mod outbox;
 mod payments;
@@ -25,12 +27,14 @@ use crate::effect::{Effects, Origin, ReplicaAddress};
 use crate::game::{Errand, ErrandId, Event, Game, Input, Outcome, Output, Payment, Report, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{Proposals, Waiter};
+use crate::state::State;
 use crate::state::machine::StateMachine;
 use blocked::Blocked;
+use causes::PendingCauses;
 use errands::Errands;
 use outbox::Outbox;
 use payments::Payments;
-use primitives::{Millis, WorldSeed};
+use primitives::{FeatureLevel, Millis, WorldSeed};
 use transactions::Transactions;
 use wire::{Receipt, Refusal};
 
@@ -48,6 +52,7 @@ pub(crate) struct Context<'a> {
 #[derive(Debug)]
 pub(crate) struct CrossShard {
     outbox: Outbox,
+    causes: PendingCauses,
     payments: Payments,
     errands: Errands,
     transactions: Transactions,
@@ -57,14 +62,17 @@ pub(crate) struct CrossShard {
 /// Messages from other shards. One that cannot be handled now is dropped, and its sender retries.
 impl CrossShard {
     pub fn handle_message(&mut self, message: ShardMessage, cx: &mut Context<'_>) {
+        if cx.paxos.is_leader() {
+            self.causes.note(message.causes().filter(|(shard, _)| *shard != cx.machine.shard()));
+        }
         match message {
-            ShardMessage::Payment { sender, payment } => self.handle_payment(sender, payment, cx),
-            ShardMessage::PaymentAck { bucket, player, seq } => {
+            ShardMessage::Payment { sender, payment, .. } => self.handle_payment(sender, payment, cx),
+            ShardMessage::PaymentAck { bucket, player, seq, .. } => {
                 if cx.paxos.is_leader() && cx.proposals.has_room() && self.payments.accept_ack((bucket, player), seq) {
                     cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody);
                 }
             }
-            ShardMessage::Errand { sender, errand } => self.handle_errand(sender, errand, cx),
+            ShardMessage::Errand { sender, errand, .. } => self.handle_errand(sender, errand, cx),
             ShardMessage::Report { report, receipt } => self.handle_report(report, receipt, cx),
         }
     }
@@ -117,7 +125,7 @@ impl CrossShard {
         if let Some(transaction) = transaction
             && let Some(commit) = game.commit(id, |vote| self.errands.succeeded_at(vote))
         {
-            self.errands.send_early(commit.errands, &mut self.outbox);
+            self.errands.send_early(commit.errands, &commit.votes, &mut self.outbox);
             self.answer_waiting(transaction, &commit.outcome, &commit.votes, cx);
             cx.proposals.queue_announced(item);
         } else if is_urgent {
@@ -224,8 +232,8 @@ fn is_blocked(item: &Item, cx: &Context<'_>) -> bool {
 /// Sending and retrying.
 impl CrossShard {
     pub fn new(address: ReplicaAddress, seed: WorldSeed) -> Self {
-        let (payments, errands, transactions, blocked) = Default::default();
-        Self { outbox: Outbox::new(address, seed), payments, errands, transactions, blocked }
+        let (causes, payments, errands, transactions, blocked) = Default::default();
+        Self { outbox: Outbox::new(address, seed), causes, payments, errands, transactions, blocked }
     }
 
     /// Discards the volatile state, because the leader or the shard's range has changed.
@@ -243,8 +251,14 @@ impl CrossShard {
         self.errands.send_due(now, game, &mut self.outbox);
     }
 
-    pub fn poll_message(&mut self) -> Option<Outgoing> {
-        self.outbox.pop()
+    pub fn poll_message(&mut self, machine: &StateMachine) -> Option<Outgoing> {
+        self.outbox.pop((machine.state().level() >= FeatureLevel::THIRD).then(|| machine.applied()))
+    }
+
+    /// The item that records the causes of the next batch, if it needs one.
+    pub fn causes_item(&mut self, state: &State) -> Option<Item> {
+        let causes = (state.level() >= FeatureLevel::THIRD).then(|| self.causes.unrecorded(state))?;
+        (!causes.is_empty()).then_some(Item::Causes(causes))
     }
 
     /// Whether the shard has a payment or an errand to retry.

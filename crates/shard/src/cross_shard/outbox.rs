@@ -1,12 +1,13 @@
 //! Messages between shards. A request is addressed to a bucket, whichever shard holds it; a reply to the replica that asked.
 
 use crate::effect::ReplicaAddress;
-use crate::game::{Errand, Input, Payment, Report};
+use crate::game::{Errand, Input, Payment, Report, ShardSlot};
+use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, PlayerName, WorldSeed};
 use std::collections::VecDeque;
-use wire::Receipt;
 use wire::peer::PeerMessage;
+use wire::{Causes, Receipt};
 
 /// A message from one shard to another.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -17,6 +18,8 @@ pub enum ShardMessage {
         sender: ReplicaAddress,
         /// The payment.
         payment: Payment,
+        /// The slots that the message depends on.
+        causes: Causes,
     },
     /// The payment is in the wallet.
     PaymentAck {
@@ -26,6 +29,8 @@ pub enum ShardMessage {
         player: PlayerName,
         /// The payment's number.
         seq: u64,
+        /// The slots that the message depends on.
+        causes: Causes,
     },
     /// Run this errand.
     Errand {
@@ -33,6 +38,8 @@ pub enum ShardMessage {
         sender: ReplicaAddress,
         /// The errand.
         errand: Box<Errand>,
+        /// The slots that the message depends on.
+        causes: Causes,
     },
     /// The errand has run.
     Report {
@@ -44,12 +51,23 @@ pub enum ShardMessage {
 }
 
 impl ShardMessage {
+    /// The slots that the message depends on.
+    pub(super) fn causes(&self) -> impl Iterator<Item = ShardSlot> {
+        let (listed, reported) = match self {
+            Self::Payment { causes, .. } | Self::PaymentAck { causes, .. } | Self::Errand { causes, .. } => {
+                (&causes[..], None)
+            }
+            Self::Report { receipt, .. } => (&[][..], Some((receipt.shard, receipt.slot))),
+        };
+        listed.iter().copied().chain(reported)
+    }
+
     /// The message as it travels to shard `to` on another node.
     pub fn into_peer_message(self, to: ShardId) -> PeerMessage {
         match self {
-            Self::Payment { sender: (_, from), payment } => PeerMessage::Pay { from, to, payment },
-            Self::PaymentAck { bucket, player, seq } => PeerMessage::Paid { to, bucket, player, seq },
-            Self::Errand { sender, errand } => PeerMessage::Errand { home: sender, to, errand },
+            Self::Payment { sender: (_, from), payment, causes } => PeerMessage::Pay { from, to, payment, causes },
+            Self::PaymentAck { bucket, player, seq, causes } => PeerMessage::Paid { to, bucket, player, seq, causes },
+            Self::Errand { sender, errand, causes } => PeerMessage::Errand { home: sender, to, errand, causes },
             Self::Report { report, receipt } => PeerMessage::Report { to, report, receipt },
         }
     }
@@ -82,23 +100,38 @@ impl Outbox {
 
     pub fn pay(&mut self, payment: Payment) {
         let to = Destination::Bucket(Input::Payment(&payment).bucket(self.seed));
-        self.messages.push_back((to, ShardMessage::Payment { sender: self.sender, payment }));
+        self.messages.push_back((to, ShardMessage::Payment { sender: self.sender, payment, causes: Causes::new() }));
     }
 
     pub fn acknowledge(&mut self, to: ReplicaAddress, Payment { from: bucket, player, seq, .. }: Payment) {
-        self.messages.push_back((Destination::Replica(to), ShardMessage::PaymentAck { bucket, player, seq }));
+        let ack = ShardMessage::PaymentAck { bucket, player, seq, causes: Causes::new() };
+        self.messages.push_back((Destination::Replica(to), ack));
     }
 
-    pub fn send_errand(&mut self, errand: Errand) {
+    /// `causes` are those that the sender's own log does not imply yet.
+    pub fn send_errand(&mut self, errand: Errand, causes: Causes) {
         let to = Destination::Bucket(Input::Errand(&errand).bucket(self.seed));
-        self.messages.push_back((to, ShardMessage::Errand { sender: self.sender, errand: Box::new(errand) }));
+        self.messages.push_back((to, ShardMessage::Errand { sender: self.sender, errand: Box::new(errand), causes }));
     }
 
     pub fn report(&mut self, to: ReplicaAddress, report: Report, receipt: Receipt) {
         self.messages.push_back((Destination::Replica(to), ShardMessage::Report { report: Box::new(report), receipt }));
     }
 
-    pub fn pop(&mut self) -> Option<Outgoing> {
-        self.messages.pop_front()
+    /// Takes the next message, and adds the sender's `applied` slot to its causes. `None` is for a log below feature level 3, whose
+    /// messages name no causes.
+    pub fn pop(&mut self, applied: Option<Slot>) -> Option<Outgoing> {
+        let (to, mut message) = self.messages.pop_front()?;
+        match &mut message {
+            ShardMessage::Payment { causes, .. }
+            | ShardMessage::PaymentAck { causes, .. }
+            | ShardMessage::Errand { causes, .. } => match applied {
+                Some(slot) => causes.push((self.sender.1, slot)),
+                None => causes.clear(),
+            },
+            // Its receipt is its cause.
+            ShardMessage::Report { .. } => {}
+        }
+        Some((to, message))
     }
 }

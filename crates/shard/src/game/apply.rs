@@ -57,6 +57,12 @@ pub struct CommandEnded {
     pub decided_at: Vec<ShardSlot>,
 }
 
+impl From<(Asker, ErrandId, Outcome, Vec<Mark>)> for CommandEnded {
+    fn from((Asker(client, number), errand, outcome, marks): (Asker, ErrandId, Outcome, Vec<Mark>)) -> Self {
+        Self { request: (ClientId(client), RequestNo(number)), errand, outcome, decided_at: shard_slots(&marks) }
+    }
+}
+
 impl Game {
     /// The inputs that follow belong to this slot.
     pub(crate) fn begin_slot(&mut self, slot: Slot) {
@@ -130,10 +136,7 @@ fn concluded(concluded: Option<Concluded>, events: &mut Vec<Event>) -> Output {
     let Concluded { ended, begun, owes } = concluded.unwrap_or_default();
     events.extend(begun.map(Event::ErrandsBegun));
     events.extend(owes.map(Event::PaymentDue));
-    if let Some((Asker(client, number), errand, outcome, marks)) = ended {
-        let (request, decided_at) = ((ClientId(client), RequestNo(number)), shard_slots(&marks));
-        events.push(Event::CommandEnded(Box::new(CommandEnded { request, errand, outcome, decided_at })));
-    }
+    events.extend(ended.map(|ended| Event::CommandEnded(Box::new(ended.into()))));
     Output::Nothing
 }
 

@@ -67,4 +67,15 @@ impl Game {
     pub fn land(&self) -> &Land {
         &self.0
     }
+
+    /// The same, for offline tools that change it.
+    pub fn land_mut(&mut self) -> &mut Land {
+        &mut self.0
+    }
+
+    /// The acorns that recoveries have booked here: those that appeared, and those that went missing.
+    pub fn unaccounted(&self) -> (u64, u64) {
+        let totals = self.0.totals();
+        (totals.surplus.0, totals.missing.0)
+    }
 }

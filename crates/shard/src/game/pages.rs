@@ -74,12 +74,12 @@ impl Game {
     }
 
     /// Evicts cold chunks until about `bytes` are free; returns their number.
-    pub(crate) fn evict_cold(&mut self, bytes: usize) -> usize {
+    pub fn evict_cold(&mut self, bytes: usize) -> usize {
         self.0.evict_cold(bytes)
     }
 
     /// The size of the chunks in memory.
-    pub(crate) fn chunk_bytes(&self) -> usize {
+    pub fn chunk_bytes(&self) -> usize {
         self.0.chunk_bytes()
     }
 

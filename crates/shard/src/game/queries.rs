@@ -13,7 +13,7 @@ pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) ->
     match query {
         Query::Field(field) => holds_field(field),
         Query::Fields(fields) => fields.chunk_by(|a, b| a.chunk() == b.chunk()).all(|run| holds_field(&run[0])),
-        Query::Player(player) | Query::Purse(player, _) | Query::Trades(player) => {
+        Query::Player(player) | Query::Purse(player, _) | Query::Trades(player) | Query::Account(player) => {
             holds(Bucket::of_player(seed, player))
         }
         Query::View(_)
@@ -38,6 +38,7 @@ pub(crate) fn scanned_chunks(query: &Query) -> usize {
         | Query::Dues(_)
         | Query::Estate(_)
         | Query::Trades(_)
+        | Query::Account(_)
         | Query::Census(_) => 0,
     }
 }
@@ -61,6 +62,7 @@ impl Game {
             | Query::Dues(_)
             | Query::Estate(_)
             | Query::Census(_)
+            | Query::Account(_)
             | Query::Trades(_) => BTreeSet::new(),
         }
     }
@@ -83,6 +85,7 @@ impl Game {
                 None => land.touched_in(*rect, holds).into_iter().collect(),
             }),
             Query::Player(player) => Reply::Player(land.player(player)),
+            Query::Account(player) => Reply::Account(land.account(player)),
             Query::Purse(player, dues) => Reply::Purse(land.player(player), land.lacks(player, dues)),
             Query::Holdings(player) => Reply::Holdings(self.holdings(player)),
             Query::Dues(player) => Reply::Dues(land.holdings(player).0, land.dues(player)),
@@ -104,7 +107,7 @@ impl Game {
             Query::Trades(player) => may_wait && land.is_trading(player),
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
             // the wallet.
-            Query::Changes { .. } | Query::Census(_) | Query::Player(_) | Query::Purse(..) => false,
+            Query::Changes { .. } | Query::Census(_) | Query::Player(_) | Query::Purse(..) | Query::Account(_) => false,
         }
     }
 

@@ -7,7 +7,7 @@ use placement::ShardId;
 use primitives::{Bucket, FeatureLevel, Millis, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError};
-use wire::{Envelope, Order, Ticket};
+use wire::{Causes, Envelope, Order, Ticket};
 
 /// The items that a leader proposed together in one slot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +61,8 @@ pub enum Item {
     Abort(ErrandId),
     /// A player buys a field at the version that the player saw.
     Purchase(Ticket, Purchase),
+    /// The slots of other shards that this batch depends on, beyond those that earlier batches have recorded.
+    Causes(Causes),
 }
 
 /// Who applies an item.
@@ -97,6 +99,7 @@ impl Item {
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
+            Self::Causes(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },
             Self::Order(order) => Kind::Engine { since: order.since() },
             Self::Rules(_) | Self::Split(..) | Self::Freeze | Self::Absorb(..) => {

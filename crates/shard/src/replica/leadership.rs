@@ -178,10 +178,12 @@ impl Replica {
 
     pub(super) fn propose(&mut self, now: Mono, wall: Millis, cluster: FeatureLevel) {
         let readable = cluster.max(self.state().level());
-        while let Some((items, waiters)) = self.proposals.next_batch(now, &self.paxos) {
+        while let Some((mut items, waiters)) = self.proposals.next_batch(now, &self.paxos) {
             let newest = items.iter().map(Item::since).max().unwrap_or_default();
             assert!(newest <= readable, "an item of level {newest} while some program reads only level {readable}");
             let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());
+            // It comes last, because it has no waiter.
+            items.extend(self.cross_shard.causes_item(self.machine.state()));
             let bytes = Batch { time, items }.encode();
             let slot = self.paxos.propose(Value::Command(bytes.clone())).expect("leads, as it accepts proposals");
             self.proposals.note_proposed(slot, bytes, waiters);

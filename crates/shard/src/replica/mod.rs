@@ -152,7 +152,7 @@ impl Replica {
 
     /// The next message to route to another shard.
     pub fn poll_shard_message(&mut self) -> Option<Outgoing> {
-        self.cross_shard.poll_message()
+        self.cross_shard.poll_message(&self.machine)
     }
 
     /// Whether [`Replica::handle_retry`] has anything to resend.

@@ -442,7 +442,8 @@ impl Trade {
     /// Delivers and applies the errands in flight.
     fn run(&mut self) {
         for errand in std::mem::take(&mut self.errands) {
-            let message = ShardMessage::Errand { sender: (ME, ShardId(1)), errand: Box::new(errand) };
+            let message =
+                ShardMessage::Errand { sender: (ME, ShardId(1)), errand: Box::new(errand), causes: Vec::new() };
             self.solo.replica.handle_shard_message(message);
         }
         self.solo.run();

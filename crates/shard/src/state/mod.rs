@@ -5,13 +5,18 @@
 //! | `machine` | feeds chosen slots to the state in order, once their chunks are loaded |
 //! | `persistence` | the state to and from checkpoints |
 //! | `split_merge` | splitting the state, and merging two |
+//! | `causes` | the slots of other shards that the state depends on |
+//! | `offline` | the changes of a restore or a recovery |
 //! | `checksum` | the rolling checksum by which replicas are compared |
 
+mod causes;
 mod checksum;
 pub(crate) mod machine;
+mod offline;
 mod persistence;
 mod split_merge;
 
+pub use causes::HighestCauses;
 pub use persistence::Restored;
 pub use split_merge::{ChildShard, FrozenShard, RangeOperation};
 
@@ -68,6 +73,7 @@ pub struct State {
     /// The bytes and pages of the last delta, as a capacity hint for the next.
     delta_size: (usize, usize),
     history: RangeHistory,
+    causes: HighestCauses,
     /// The split, freeze or merge that follows the batch being applied.
     due: Option<RangeOperation>,
 }
@@ -113,12 +119,17 @@ impl State {
         self.genesis.as_ref().is_some_and(|genesis| (genesis.buckets.0..=genesis.buckets.1).contains(&bucket))
     }
 
+    /// The slots of other shards that this state depends on.
+    pub fn causes(&self) -> &HighestCauses {
+        &self.causes
+    }
+
     pub(crate) fn requests(&self) -> &RequestTable {
         &self.requests
     }
 
     /// The chunks to load before `batch` is applied.
-    fn missing(&self, batch: &Batch) -> BTreeSet<ChunkId> {
+    pub fn missing(&self, batch: &Batch) -> BTreeSet<ChunkId> {
         let chunks = || batch.items.iter().filter_map(|item| item.input()?.chunk());
         // Usually no chunk is missing, and then none has to be pinned.
         let game = self.game().filter(|game| chunks().any(|chunk| game.is_evicted(chunk)));
@@ -218,6 +229,7 @@ impl State {
                 return ItemResult::Ordered(self.directory.apply(self.log_time, (**order).clone()));
             }
             (Item::Split(first, configuration), ..) => self.schedule_split(*first, configuration),
+            (Item::Causes(causes), ..) => self.causes.record(causes.iter().copied()),
             (Item::Freeze, ..) => self.schedule_freeze(),
             (Item::Absorb(shard, _), ..) => self.schedule_merge(*shard),
             (

@@ -1,6 +1,6 @@
 //! Converts a shard's state to checkpoint deltas, and restores it from a checkpoint.
 
-use super::State;
+use super::{HighestCauses, State};
 use crate::checkpoint::{CLIENT_TAG, CheckpointDelta, DIRECTORY_TAG, Head, PageBuffer, RestoreError, StoredCheckpoint};
 use crate::game::{Game, PageError};
 use paxos::Slot;
@@ -33,6 +33,8 @@ impl State {
         for entry @ (key, page) in &stored.pages {
             if key[..] == [DIRECTORY_TAG] {
                 state.directory = codec::decode("directory", page)?;
+            } else if key == HighestCauses::KEY {
+                state.causes = HighestCauses::from_page(page)?;
             } else if let Some((&CLIENT_TAG, id)) = key.split_first() {
                 let id = <[u8; 16]>::try_from(id).map_err(|_| RestoreError::ClientKey(key.len()))?;
                 state.requests.restore(ClientId(u128::from_be_bytes(id)), page)?;
@@ -77,6 +79,9 @@ impl State {
         }
         if std::mem::take(&mut self.directory_changed) {
             pages.push(|bytes| bytes.push(DIRECTORY_TAG), Some(&codec::encode(&self.directory)));
+        }
+        if let Some(page) = self.causes.take_page() {
+            pages.push(|bytes| bytes.extend_from_slice(HighestCauses::KEY), Some(&page));
         }
         self.delta_size = pages.size();
         CheckpointDelta { slot, head: codec::encode(&head), pages: pages.into_pages(), range_change: None }

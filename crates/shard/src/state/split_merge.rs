@@ -58,7 +58,7 @@ impl State {
     }
 
     /// The frozen shard that `batch` merges in, and without which it cannot be applied.
-    pub(super) fn merge_source(&self, batch: &Batch) -> Option<ShardId> {
+    pub fn merge_source(&self, batch: &Batch) -> Option<ShardId> {
         let mut absorbed =
             batch.items.iter().filter_map(|item| if let Item::Absorb(shard, _) = item { Some(*shard) } else { None });
         absorbed.find(|shard| self.is_next(*shard)).filter(|_| self.history.frozen.is_none())
@@ -108,6 +108,7 @@ impl State {
             game.absorb(other);
         }
         self.requests.absorb(state.requests);
+        self.causes.record(state.causes.iter());
         self.log_time = self.log_time.max(state.log_time);
         self.history.ended.extend(state.history.ended.shards().chain([shard]));
         CheckpointDelta { range_change: Some(RangeChange::Merged(shard, Box::new(delta))), ..self.take_delta(slot) }
@@ -134,6 +135,7 @@ impl State {
             genesis: Some(child_genesis),
             game: Some(game.split_off(first)),
             requests: self.requests.copy(),
+            causes: self.causes.copy(),
             configuration: Some(Box::new(Configuration { number, ..configuration })),
             since: slot,
             history: RangeHistory { split: true, ended, frozen: None },

@@ -37,6 +37,7 @@ impl Oracle {
             | AnswerBody::Holdings(_)
             | AnswerBody::Directory(_)
             | AnswerBody::Located(_)
+            | AnswerBody::Backup(_)
             | AnswerBody::ReadLevels(..) => return,
         };
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);

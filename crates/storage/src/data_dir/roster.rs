@@ -10,8 +10,8 @@
 //! checksum 89abcdef01234567
 //! ```
 //!
-//! Format 2, from feature level 3 on, also has the cluster record: `world ID`, `key n1 ID` for each node, `replace_after_s N`, and
-//! `policies` followed by the policies as TOML.
+//! Format 2, from feature level 3 on, also has the cluster record: `world ID`, `key n1 ID` for each node, `recoveries N`,
+//! `replace_after_s N`, and `policies` followed by the policies as TOML.
 
 use super::text_file::TextFile;
 use placement::{ClusterRecord, Location, PolicyBook, Roster, ShardId};
@@ -33,12 +33,15 @@ impl TextFile for Roster<()> {
             let ended: Vec<String> = self.ended.shards().map(|shard| shard.to_string()).collect();
             let _ = writeln!(text, "ended {}", ended.join(" "));
         }
-        let ClusterRecord { world, keys, policy } = &self.record;
+        let ClusterRecord { world, keys, policy, recoveries } = &self.record;
         if let Some(world) = world {
             let _ = writeln!(text, "world {world}");
         }
         for (node, key) in keys {
             let _ = writeln!(text, "key {node} {key}");
+        }
+        if *recoveries > 0 {
+            let _ = writeln!(text, "recoveries {recoveries}");
         }
         if let Some(seconds) = policy.replace_after_s {
             let _ = writeln!(text, "replace_after_s {seconds}");
@@ -64,6 +67,10 @@ impl TextFile for Roster<()> {
             }
             if let Some((node, key)) = line.strip_prefix("key ").and_then(|rest| rest.split_once(' ')) {
                 roster.record.keys.insert(node.parse().ok()?, key.parse().ok()?);
+                continue;
+            }
+            if let Some(count) = line.strip_prefix("recoveries ") {
+                roster.record.recoveries = count.parse().ok()?;
                 continue;
             }
             if let Some(seconds) = line.strip_prefix("replace_after_s ") {
@@ -117,6 +124,7 @@ mod tests {
                 world: Some(placement::WorldId(7)),
                 keys: [(paxos::NodeId(1), placement::KeyId(u64::MAX))].into(),
                 policy: placement::ClusterPolicy { book, replace_after_s: Some(0) },
+                recoveries: 2,
             };
             let roster = Roster { version: 3, record, ..Roster::default() };
             assert_eq!(Roster::parse(&roster.render()), Some(roster));

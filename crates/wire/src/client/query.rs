@@ -5,7 +5,9 @@ use crate::{Holdings, field_rows};
 use paxos::Slot;
 use serde::{Deserialize, Serialize};
 use world::land::Due;
-use world::{Acorns, Block, Census, ChunkId, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect, Trade};
+use world::{
+    Account, Acorns, Block, Census, ChunkId, FeatureLevel, FieldId, FieldView, PlayerName, PlayerView, Rect, Trade,
+};
 
 /// The most fields in a [`Query::Fields`].
 pub const MAX_FIELDS: usize = 128;
@@ -42,6 +44,8 @@ pub enum Query {
         /// How long the answer may wait, in milliseconds, while nothing has changed.
         wait_ms: u64,
     },
+    /// A player's account; asked of the player's own shard.
+    Account(PlayerName),
 }
 
 /// A shard's reply to a [`Query`].
@@ -69,6 +73,8 @@ pub enum Reply {
     Trades(Vec<Trade>),
     /// The fields that have changed or, if the replica no longer remembers that, all that ever have. By packed id.
     Changes(Rows),
+    /// The account, or `None` if that player never registered.
+    Account(Option<Account>),
 }
 
 impl Reply {
@@ -80,7 +86,7 @@ impl Reply {
             Self::Estate(chunks) => chunks.len(),
             Self::Census(cells) => cells.len(),
             Self::Trades(trades) => trades.len(),
-            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(..) => 0,
+            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(..) | Self::Account(_) => 0,
         }
     }
 }
@@ -95,14 +101,24 @@ impl Query {
             | Self::Dues(_)
             | Self::Estate(_)
             | Self::Census(_) => true,
-            Self::Field(_) | Self::Fields(_) | Self::Player(_) | Self::Purse(..) | Self::Trades(_) => false,
+            Self::Field(_)
+            | Self::Fields(_)
+            | Self::Player(_)
+            | Self::Purse(..)
+            | Self::Trades(_)
+            | Self::Account(_) => false,
         }
     }
 
     /// Whether this is about a player's acorns or trades.
     pub fn is_about_a_player(&self) -> bool {
         match self {
-            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(_) | Self::Trades(_) => true,
+            Self::Player(_)
+            | Self::Purse(..)
+            | Self::Holdings(_)
+            | Self::Dues(_)
+            | Self::Trades(_)
+            | Self::Account(_) => true,
             Self::Field(_)
             | Self::Fields(_)
             | Self::View(_)

@@ -32,6 +32,12 @@ pub struct Totals {
     pub brought: Acorns,
     /// The part of `brought` that was spent on buildings, and has left the world.
     pub gone: Acorns,
+    /// Booked by recoveries: acorns that the world holds although their origin was lost.
+    #[serde(default)]
+    pub surplus: Acorns,
+    /// Booked by recoveries: acorns that were lost with the end of a log.
+    #[serde(default)]
+    pub missing: Acorns,
 }
 
 /// Two opposite totals are both reduced by this amount once both have reached it.
@@ -80,30 +86,29 @@ pub struct Imbalance {
 
 /// Whether the acorns of a whole world add up: `wallets + outboxes + set aside + gone = granted + harvested`. A payment
 /// that its receiver already has, but that its source still counts as in flight, counts once. So does what an errand has
-/// spent, although the wallet's land still counts it as set aside.
+/// spent, although the wallet's land still counts it as set aside. What recoveries have booked is added to either side.
 ///
 /// `lands` must hold every land of the world exactly once, each from its most up-to-date replica.
 pub fn audit(lands: &[&Land]) -> Result<Totals, Imbalance> {
-    let (mut wallets, mut outboxes, mut granted, mut harvested) = (0, 0, 0, 0);
-    let (mut set_aside, mut gone) = (0, 0);
-    let mut world = Totals::default();
+    lands.iter().try_for_each(|land| land.totals().check())?;
+    let (held, created) = held_and_created(lands);
+    balance([("wallets + outboxes + set aside + gone = granted + harvested", held, created)])?;
+    Ok(lands.iter().fold(Totals::default(), |world, land| add(&world, &land.totals())))
+}
+
+/// The two sides of the equation of [`audit`].
+pub(super) fn held_and_created(lands: &[&Land]) -> (u128, u128) {
+    let (mut held, mut created) = (0, 0);
     for land in lands {
         let totals = land.totals();
-        totals.check()?;
-        wallets += sum([totals.wallets]);
-        granted += sum([totals.granted]);
-        harvested += sum([totals.harvested]);
-        outboxes += sum([totals.accruing]);
         let received = |payment: &Payment| lands.iter().any(|land| land.has_received(payment));
-        outboxes += sum(land.payments().filter(|payment| !received(payment)).map(|payment| payment.amount));
+        let in_flight = sum(land.payments().filter(|payment| !received(payment)).map(|payment| payment.amount));
         let spent = |errand: Errand| lands.iter().find_map(|land| land.report(&errand)).map(|report| report.spent);
-        set_aside += sum([totals.set_aside]) - sum(land.errands_after(None).filter_map(spent));
-        gone += sum([totals.gone]);
-        world = add(&world, &totals);
+        let set_aside = sum([totals.set_aside]).saturating_sub(sum(land.errands_after(None).filter_map(spent)));
+        held += sum([totals.wallets, totals.accruing, totals.gone, totals.missing]) + in_flight + set_aside;
+        created += sum([totals.granted, totals.harvested, totals.surplus]);
     }
-    let held = wallets + outboxes + set_aside + gone;
-    balance([("wallets + outboxes + set aside + gone = granted + harvested", held, granted + harvested)])?;
-    Ok(world)
+    (held, created)
 }
 
 pub(super) fn add(a: &Totals, b: &Totals) -> Totals {
@@ -120,6 +125,8 @@ pub(super) fn add(a: &Totals, b: &Totals) -> Totals {
         spent: plus(a.spent, b.spent),
         brought: plus(a.brought, b.brought),
         gone: plus(a.gone, b.gone),
+        surplus: plus(a.surplus, b.surplus),
+        missing: plus(a.missing, b.missing),
     }
 }
 

@@ -183,6 +183,16 @@ impl Chunk {
         Ok(chunk)
     }
 
+    /// The highest version of any field.
+    pub(super) fn highest_version(&self) -> u32 {
+        self.plots.iter().map(Plot::version).max().unwrap_or(0)
+    }
+
+    /// The owners, and how many fields each has.
+    pub(super) fn owners(&self) -> impl Iterator<Item = (&PlayerName, u16)> {
+        self.owners.iter().filter(|owner| owner.plots > 0).map(|owner| (&owner.name, owner.plots))
+    }
+
     /// Sets the reference bit.
     pub(super) fn touch(&self) {
         self.used.set(true);

@@ -29,7 +29,35 @@ impl ErrandHistory {
         self.intents.values()
     }
 
-    fn report(&self, id: ErrandId) -> Option<Report> {
+    /// The intents, each with the number of the errand that prepared it.
+    pub fn numbered_intents(&self) -> impl Iterator<Item = (u64, &Intent)> {
+        self.intents.iter().map(|(number, intent)| (*number, intent))
+    }
+
+    pub fn has_intent(&self, prepare: u64) -> bool {
+        self.intents.contains_key(&prepare)
+    }
+
+    pub fn take_intent(&mut self, prepare: u64) -> Option<Intent> {
+        self.intents.remove(&prepare)
+    }
+
+    /// Whether the sender has seen the end of this errand, and so the errand can never run again.
+    pub fn has_ended(&self, number: u64) -> bool {
+        number < self.floor
+    }
+
+    /// Whether the latest errand was rejected.
+    pub fn has_just_refused(&self) -> bool {
+        self.reports.last().is_some_and(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))
+    }
+
+    /// The highest errand number that the sender is known to have used.
+    pub fn highest_number(&self) -> u64 {
+        self.reports.last().map_or(0, |(number, ..)| *number).max(self.floor.saturating_sub(1))
+    }
+
+    pub fn report(&self, id: ErrandId) -> Option<Report> {
         let at = self.reports.binary_search_by_key(&id.number, |(number, ..)| *number).ok()?;
         let (_, outcome, spent) = self.reports[at].clone();
         Some(Report { id, outcome, spent, versions: self.versions.get(&id.number).cloned().unwrap_or_default() })
@@ -65,7 +93,7 @@ impl Land {
             return Some(Run { report, changes: Vec::new(), owes: None });
         }
         let from = chore.site().bucket(self.seed);
-        if self.histories.get(&(from, id.player)).is_some_and(|history| id.number < history.floor) {
+        if self.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
             return None;
         }
         let run = match chore {
@@ -95,7 +123,7 @@ impl Land {
             }
             Chore::Settle(_, prepare, commit) => {
                 let history = self.histories.get_mut(&(from, id.player));
-                let intent = history.and_then(|history| history.intents.remove(prepare));
+                let intent = history.and_then(|history| history.take_intent(*prepare));
                 let (changes, owes) = intent.map(|intent| self.resolve(id.player, intent, *commit)).unwrap_or_default();
                 Run { changes, owes, ..unchanged(id, Ok(())) }
             }

@@ -29,6 +29,10 @@ impl Activities {
         self.players.get(player)
     }
 
+    pub fn iter(&self) -> impl Iterator<Item = (&PlayerName, &PlayerActivity)> {
+        self.players.iter()
+    }
+
     /// Changes a player's activity, and maintains the index.
     fn change<T>(&mut self, player: PlayerName, change: impl FnOnce(&mut PlayerActivity) -> T) -> T {
         let activity = self.players.entry(player).or_default();
@@ -116,6 +120,16 @@ impl PlayerActivity {
     /// An errand that has no report yet.
     pub(super) fn pending(&self, number: u64) -> Option<&PendingErrand> {
         self.pending.get(&number)
+    }
+
+    /// The number of the latest errand.
+    pub fn last_number(&self) -> u64 {
+        self.last
+    }
+
+    /// Leaves the numbers up to `last` unused.
+    pub fn skip_numbers(&mut self, last: u64) {
+        self.last = self.last.max(last);
     }
 
     /// Reserves the next errand number.

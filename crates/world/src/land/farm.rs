@@ -93,7 +93,11 @@ impl Land {
             return Err(Rejection::NotClaimable { field, terrain });
         }
         self.check_room(field, player)?;
-        self.chunks.entry(field.chunk()).or_default().occupy(field.offset(), terrain, &player, character).touch();
+        self.chunks
+            .entry(field.chunk())
+            .or_default()
+            .occupy(field.offset(), terrain, &player, character)
+            .touch(self.version_floor);
         self.estates.enter(&player, field.chunk());
         self.estate_changed(player);
         Ok(Deed::Claimed)
@@ -104,7 +108,7 @@ impl Land {
         let chunk = self.chunks.get_mut(&field.chunk()).expect("its owner was seen there");
         let plot = chunk.hand_over(field.offset(), &to);
         plot.set_price(None);
-        plot.touch();
+        plot.touch(self.version_floor);
         self.estates.leave(&from, field.chunk());
         self.estates.enter(&to, field.chunk());
         self.estate_changed(from);
@@ -125,7 +129,7 @@ impl Land {
         }
         let effects = self.rules.effects(plot.character(), plot.structures().iter().copied());
         plot.sow(Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false });
-        plot.touch();
+        plot.touch(self.version_floor);
         Ok(Deed::Planted)
     }
 
@@ -146,7 +150,7 @@ impl Land {
         let effects = self.rules.effects(plot.character(), plot.structures().iter().copied());
         let ripens_after_ms = passed + effects.left_when_tended(entry, left);
         plot.sow(Sown { ripens_after_ms, tended: true, ..sown });
-        plot.touch();
+        plot.touch(self.version_floor);
         Ok(Deed::Tended)
     }
 
@@ -160,7 +164,7 @@ impl Land {
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
         let amount = self.rules.effects(plot.character(), plot.structures().iter().copied()).harvest(entry);
         plot.clear_crop();
-        plot.touch();
+        plot.touch(self.version_floor);
         self.totals.harvested = plus(self.totals.harvested, amount);
         self.earn(Bucket::of_chunk(self.seed, field.chunk()), player, amount);
         Ok(Deed::Harvested(amount))
@@ -178,7 +182,7 @@ impl Land {
             return Err(Rejection::CostsMore { field, price });
         }
         plot.build(building);
-        plot.touch();
+        plot.touch(self.version_floor);
         self.totals.gone = plus(self.totals.gone, price);
         Ok((Deed::Built, price))
     }
@@ -190,14 +194,14 @@ impl Land {
             return Err(Rejection::PriceTooHigh { price, max });
         }
         plot.set_price(price);
-        plot.touch();
+        plot.touch(self.version_floor);
         Ok(Deed::Offered)
     }
 
     fn abandon(&mut self, context: Context) -> Result<Deed, Rejection> {
         owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
         let chunk = self.chunks.get_mut(&context.field.chunk()).expect("found just now");
-        chunk.vacate(context.field.offset()).touch();
+        chunk.vacate(context.field.offset()).touch(self.version_floor);
         self.estates.leave(&context.player, context.field.chunk());
         self.estate_changed(context.player);
         Ok(Deed::Abandoned)

@@ -8,6 +8,7 @@
 //! Channels belong to their bucket and wallets to their player's, so a split moves both whole. Numbers are never forgotten.
 
 use crate::{Acorns, Bucket, PlayerName};
+use primitives::Birth;
 use serde::{Deserialize, Serialize};
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -139,8 +140,8 @@ impl Outbox {
     }
 
     /// All channels.
-    pub(super) fn channels(&self) -> impl Iterator<Item = (&PlayerName, &Channel)> {
-        self.channels.iter().map(|((_, player), channel)| (player, channel))
+    pub(super) fn channels(&self) -> impl Iterator<Item = (&(Bucket, PlayerName), &Channel)> {
+        self.channels.iter()
     }
 
     pub(super) fn entries(&self) -> usize {
@@ -156,6 +157,9 @@ pub(super) struct Wallet {
     pub(super) balance: Acorns,
     /// The number of the last payment from each bucket, sorted by bucket.
     pub(super) received: Vec<(Bucket, u64)>,
+    /// Never set, and so omitted, below feature level 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) birth: Option<Birth>,
 }
 
 impl Wallet {
@@ -211,12 +215,16 @@ impl Wallets {
         self.players.get(player)
     }
 
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&PlayerName, &Wallet)> {
+        self.players.iter()
+    }
+
     /// Registers the player and gives it `grant`; false if it was registered already.
-    pub(super) fn register(&mut self, player: &PlayerName, grant: Acorns) -> bool {
+    pub(super) fn register(&mut self, player: &PlayerName, grant: Acorns, birth: Option<Birth>) -> bool {
         self.change(player, |wallet| {
             let new = !std::mem::replace(&mut wallet.registered, true);
             if new {
-                wallet.balance = plus(wallet.balance, grant);
+                (wallet.balance, wallet.birth) = (plus(wallet.balance, grant), birth);
             }
             new
         })

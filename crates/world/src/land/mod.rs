@@ -18,6 +18,7 @@
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
 //! | `trades` | offers, and the atomic commit of trades |
 //! | `audit` | the conservation of acorns |
+//! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
 //! | `chunk`, `plot` | fields in memory, compactly |
 //! | `page` | the keys and encoding of checkpoint pages |
 //! | `residency` | checkpoints, recovery, and the chunk cache |
@@ -35,6 +36,7 @@ mod farm;
 mod ledger;
 mod page;
 mod plot;
+mod reconcile;
 mod residency;
 mod split;
 mod trades;
@@ -53,10 +55,13 @@ use estate::Estates;
 pub use ledger::{Due, Payment};
 use ledger::{Outbox, Wallet, Wallets, minus, plus};
 pub use page::{PageError, PageFault, PageKey};
-pub use residency::Readiness;
+use primitives::{Account, Birth};
+pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, reconcile};
+pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
 pub use trades::Decided;
 use trades::IntentIndex;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// One shard's part of the world.
 #[derive(Clone, Debug)]
@@ -84,6 +89,8 @@ pub struct Land {
     entry: u64,
     estates: Estates,
     totals: Totals,
+    /// A field that changes gets a version above this one; see [`Land::skip_versions`].
+    version_floor: u32,
     changes: Changes,
     /// The feature level of the log.
     level: FeatureLevel,
@@ -132,6 +139,7 @@ impl Land {
             entry: 0,
             estates: Estates::default(),
             totals: Totals::default(),
+            version_floor: 0,
             changes: Changes::default(),
             level: FeatureLevel::FIRST,
             lists_owners: false,
@@ -170,7 +178,7 @@ impl Land {
     pub fn apply_for(&mut self, asker: Asker, now: Millis, player: &PlayerName, command: &Command) -> Outcome {
         let field = match command.route() {
             Route::Field(field) => field,
-            Route::Register => return self.register(player),
+            Route::Register => return self.register(player, self.draw_birth(asker, now)),
             Route::Errand => {
                 let chore = Chore::Do(*command, now.plus(TIME_TO_LIVE.0));
                 return self.send_paid(*player, chore, command.funds().unwrap_or(Acorns::ZERO), asker);
@@ -331,9 +339,31 @@ impl Land {
         self.totals
     }
 
-    fn register(&mut self, player: &PlayerName) -> Outcome {
+    /// The account of a registered player.
+    pub fn account(&self, name: &PlayerName) -> Option<Account> {
+        self.wallets.get(name).filter(|wallet| wallet.registered).map(|wallet| Account { birth: wallet.birth })
+    }
+
+    /// How many accounts there are. It visits every wallet.
+    pub fn accounts(&self) -> usize {
+        self.wallets.iter().filter(|(_, wallet)| wallet.registered).count()
+    }
+
+    /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again.
+    pub fn skip_versions(&mut self, floor: u32) {
+        self.version_floor = self.version_floor.max(floor);
+        self.changes.head = true;
+    }
+
+    /// Every replica must draw the same number, so its randomness comes from the client's id and the time.
+    fn draw_birth(&self, Asker(client, number): Asker, now: Millis) -> Option<Birth> {
+        (self.level >= FeatureLevel::THIRD)
+            .then(|| Birth(xxh3_64_with_seed(&client.to_le_bytes(), now.0 ^ number.rotate_right(16))))
+    }
+
+    fn register(&mut self, player: &PlayerName, birth: Option<Birth>) -> Outcome {
         let grant = self.rules.starting_acorns;
-        let new = self.wallets.register(player, grant);
+        let new = self.wallets.register(player, grant, birth);
         if new {
             self.totals.wallets = plus(self.totals.wallets, grant);
             self.totals.granted = plus(self.totals.granted, grant);

@@ -69,9 +69,10 @@ impl Plot {
         self.version
     }
 
-    /// Counts one more change. (From the 2^32nd on, a change can no longer be told from the one before.)
-    pub(super) fn touch(&mut self) {
-        self.version = self.version.saturating_add(1);
+    /// Counts one more change, and skips the versions up to `floor`. (From the 2^32nd on, a change can no longer be told from the one
+    /// before.)
+    pub(super) fn touch(&mut self, floor: u32) {
+        self.version = self.version.max(floor).saturating_add(1);
     }
 
     pub(super) fn owner(&self) -> Option<OwnerIndex> {

@@ -7,7 +7,7 @@ use super::{
     ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
 };
-use crate::{Acorns, ChunkId, FeatureLevel, RuleBook, WorldSeed};
+use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, RuleBook, WorldSeed};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -37,8 +37,20 @@ struct Head {
     harvested: Acorns,
     settled: Acorns,
     /// `spent`, `brought` and `gone`. Omitted while they are zero, so that the first release can read the page.
-    #[serde(default, skip_serializing_if = "is_zero")]
-    spending: (Acorns, Acorns, Acorns),
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    spending: Option<(Acorns, Acorns, Acorns)>,
+    /// `surplus`, `missing` and the version floor. Omitted until a recovery, which takes feature level 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    recovery: Option<(Acorns, Acorns, u32)>,
+}
+
+/// What [`Land::audit_chunk`] has found.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ChunkAudit {
+    /// How many fields have an owner.
+    pub owned: u64,
+    /// The highest version of any field.
+    pub highest_version: u32,
 }
 
 /// The ownership data collected during recovery.
@@ -64,10 +76,6 @@ impl Owners {
 
 fn invalid_ownership(key: PageKey) -> PageError {
     refused(key)(PageFault::Invalid("an impossible list of owners"))
-}
-
-fn is_zero(spending: &(Acorns, Acorns, Acorns)) -> bool {
-    *spending == Default::default()
 }
 
 impl Land {
@@ -193,6 +201,20 @@ impl Land {
         Ok(())
     }
 
+    /// Checks a chunk's page without keeping it: its fields must be valid, and the ownership index must agree with them.
+    pub fn audit_chunk(&self, id: ChunkId, page: &[u8]) -> Result<ChunkAudit, PageError> {
+        let key = PageKey::Chunk(id);
+        let chunk = Chunk::from_page(id, page, &self.rules).map_err(refused(key))?;
+        let is_indexed = |(owner, fields): (&PlayerName, u16)| self.estate(owner).binary_search(&(id, fields)).is_ok();
+        if !chunk.owners().all(is_indexed) {
+            return Err(refused(key)(PageFault::Invalid("owners that the ownership index lacks")));
+        }
+        Ok(ChunkAudit {
+            owned: chunk.owners().map(|(_, fields)| u64::from(fields)).sum(),
+            highest_version: chunk.highest_version(),
+        })
+    }
+
     /// Evicts a chunk from memory, if it is there and has not changed since [`Land::take_changes`]; returns whether it did.
     ///
     /// Call this only when those changes are durable, since the store's page is all that is left.
@@ -270,8 +292,14 @@ impl Land {
             take(key, write.map(|_| &page[..]));
         };
         if head {
-            let Totals { granted, received, harvested, settled, spent, brought, gone, .. } = self.totals;
-            let head = Head { granted, received, harvested, settled, spending: (spent, brought, gone) };
+            let Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, .. } =
+                self.totals;
+            let recovery =
+                Some((surplus, missing, self.version_floor)).filter(|recovery| *recovery != Default::default());
+            // Fields are encoded by position, so only trailing ones can be omitted.
+            let spending =
+                Some((spent, brought, gone)).filter(|spending| recovery.is_some() || *spending != Default::default());
+            let head = Head { granted, received, harvested, settled, spending, recovery };
             take(PageKey::Head, Some(&|page| Page::encode(page, &head)));
         }
         for id in chunks {
@@ -312,13 +340,11 @@ impl Land {
     pub fn heap_bytes(&self) -> usize {
         self.chunks.values().map(Chunk::bytes).sum::<usize>()
             + self.stored.len() * (size_of::<ChunkId>() + BTREE_OVERHEAD)
-            + self.wallets.entries() * (size_of::<(super::PlayerName, Wallet)>() * 4 / 3 + BTREE_OVERHEAD)
-            + self.outbox.entries() * (size_of::<(super::PlayerName, Channel)>() * 4 / 3 + BTREE_OVERHEAD)
-            + self.activities.entries() * (size_of::<(super::PlayerName, PlayerActivity)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.wallets.entries() * (size_of::<(PlayerName, Wallet)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.outbox.entries() * (size_of::<(PlayerName, Channel)>() * 4 / 3 + BTREE_OVERHEAD)
+            + self.activities.entries() * (size_of::<(PlayerName, PlayerActivity)>() * 4 / 3 + BTREE_OVERHEAD)
             + self.histories.len()
-                * (size_of::<(super::PlayerName, ErrandHistory)>() * 4 / 3
-                    + BTREE_OVERHEAD
-                    + ErrandHistory::USUAL_BYTES)
+                * (size_of::<(PlayerName, ErrandHistory)>() * 4 / 3 + BTREE_OVERHEAD + ErrandHistory::USUAL_BYTES)
             + self.estates.heap_bytes()
     }
 
@@ -330,8 +356,12 @@ impl Land {
     }
 
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {
-        let Head { granted, received, harvested, settled, spending: (spent, brought, gone) } = Page::decode(page)?;
-        self.totals = Totals { granted, received, harvested, settled, spent, brought, gone, ..self.totals };
+        let Head { granted, received, harvested, settled, spending, recovery } = Page::decode(page)?;
+        let ((spent, brought, gone), (surplus, missing, version_floor)) =
+            (spending.unwrap_or_default(), recovery.unwrap_or_default());
+        self.totals =
+            Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, ..self.totals };
+        self.version_floor = version_floor;
         Ok(())
     }
 }

@@ -45,6 +45,7 @@ impl Land {
             intents: self.intents.split_off(seed, moves),
             entry: self.entry,
             estates: self.estates.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
+            version_floor: self.version_floor,
             level: self.level,
             lists_owners: self.lists_owners,
             lists_estates: self.lists_estates,
@@ -52,7 +53,7 @@ impl Land {
         };
         self.chunk_bytes -= child.chunk_bytes;
         self.hand = None;
-        for (player, channel) in child.outbox.channels() {
+        for ((_, player), channel) in child.outbox.channels() {
             self.estates.owe(player, |pending| minus(pending, channel.owed()));
             child.estates.owe(player, |pending| plus(pending, channel.owed()));
         }
@@ -82,6 +83,7 @@ impl Land {
         }
         self.estates.absorb(other.estates);
         self.totals = audit::add(&self.totals, &other.totals);
+        self.version_floor = self.version_floor.max(other.version_floor);
         self.changes.head = true;
     }
 

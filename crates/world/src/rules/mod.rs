@@ -6,6 +6,7 @@
 
 mod duration;
 pub mod file;
+mod render;
 pub mod succession;
 mod terrains;
 pub mod version;

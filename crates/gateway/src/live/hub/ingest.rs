@@ -1,6 +1,6 @@
 //! Feeds the scenes with the results of reads, and with the changes that local replicas apply.
 
-use super::{Cache, Cursor, HubState, MAX_RETRIES, Scene, SceneKey, worst};
+use super::{Cache, Cursor, HubMessage, HubState, MAX_RETRIES, Scene, SceneKey, worst};
 use crate::live::fetcher::{Fetched, Query};
 use crate::live::frames;
 use crate::live::tap::TapEvent;
@@ -217,6 +217,18 @@ impl HubState {
                     self.dirty.insert(key);
                 }
             }
+        }
+    }
+
+    /// A recovery may have lost changes that the scenes show. The viewers' connections close, and the caches start over.
+    pub(super) async fn on_recovery(&mut self) {
+        for viewer in self.viewers.keys().copied().collect::<Vec<_>>() {
+            self.on_message(HubMessage::Leave(viewer)).await;
+        }
+        self.loss_epoch.0 += 1;
+        for (key, scene) in &mut self.scenes {
+            scene.stop_polling();
+            (scene.cache, scene.min_epoch) = (Scene::new(key.block).cache, self.loss_epoch);
         }
     }
 

@@ -13,7 +13,7 @@ use super::chunk_cache::{self, ChunkCache};
 use super::fetcher::{Fetched, Fetcher};
 use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::mailbox::Mailbox;
-use super::tap::{Tap, TapEvent};
+use super::tap::{TapEvent, TapRequest};
 use super::tile_cache::TileCache;
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::link::Link;
@@ -25,7 +25,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::AbortHandle;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 use wire::{Level, Receipt};
@@ -106,13 +106,18 @@ pub struct Hub(mpsc::Sender<HubMessage>);
 
 impl Hub {
     /// Starts a hub for a node; it ends when its last handle is dropped.
-    pub fn spawn(node: NodeId, link: Link, tap: Tap, meters: Meters) -> Self {
+    pub fn spawn(
+        node: NodeId,
+        link: Link,
+        (tap_requests, events): (mpsc::Sender<TapRequest>, mpsc::Receiver<TapEvent>),
+        recoveries: watch::Receiver<u32>,
+        meters: Meters,
+    ) -> Self {
         let (sender, messages) = mpsc::channel(MAX_QUEUED_MESSAGES);
         let (fetched_tx, fetched) = mpsc::channel(MAX_QUEUED_FETCHES);
-        let Tap { tap_requests, events } = tap;
         let state = HubState::new(node, Fetcher { link, tap_requests, fetched: fetched_tx }, meters);
         // Boxed, so that tokio does not instantiate it several times, which saves build time.
-        let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(state.run(messages, fetched, events));
+        let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(state.run(messages, fetched, events, recoveries));
         tokio::spawn(work);
         Self(sender)
     }
@@ -270,6 +275,7 @@ impl HubState {
         mut messages: mpsc::Receiver<HubMessage>,
         mut fetched: mpsc::Receiver<Fetched>,
         mut events: mpsc::Receiver<TapEvent>,
+        mut recoveries: watch::Receiver<u32>,
     ) {
         let mut tick = interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -285,6 +291,7 @@ impl HubState {
                     Some(news) => self.on_tap_event(news),
                     None => break,
                 },
+                Ok(()) = recoveries.changed() => self.on_recovery().await,
                 _ = tick.tick() => self.tick().await,
                 () = sleep_until(due.into()), if !self.dirty.is_empty() => {}
             }

@@ -68,7 +68,7 @@ async fn submit(
     Body(body): Body<Map<String, Value>>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     let rules = client.rules();
     let arguments = arguments(verb, body, verb == Verb::Buy)?;
     let command = commands::parse(verb, field, &arguments, &rules)?;
@@ -123,7 +123,7 @@ async fn submit_each(
     Body(mut body): Body<Map<String, Value>>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     let rules = client.rules();
     let fields = fields(body.remove(FIELDS))?;
     let arguments = arguments(verb, body, false)?;

@@ -3,7 +3,7 @@
 use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, level};
 use super::responses::{CommonErrors, no_store, refused};
 use super::session::ClientSession;
-use crate::access::player_names;
+use crate::access::{player_names, tokens};
 use crate::cluster::idempotency;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
@@ -85,7 +85,8 @@ pub async fn enter(
     }
     match register(&client, name, key.as_deref()).await {
         Ok(entered) if entered.new || existing.is_some() => {
-            let (token, code) = (app.auth.issue(name).to_hex(), app.auth.recovery_code(name));
+            let account = (name, client.account(name).await?.ok_or_else(Problem::unexpected_answer)?);
+            let (token, code) = (app.auth.issue(account).to_hex(), app.auth.recovery_code(account));
             Ok(no_store(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
         }
         Ok(entered) => {
@@ -102,7 +103,10 @@ async fn authenticated_player(
     headers: &HeaderMap,
     body: &NewPlayer,
 ) -> Result<Option<PlayerName>, Problem> {
-    let subject = app.auth.subject_of(headers)?;
+    let subject = match tokens::bearer(headers)? {
+        Some(token) => Some(app.subject(token).await?),
+        None => None,
+    };
     // The input may differ from the registered name until it is normalized, for example by full-width letters.
     let mut names: Vec<PlayerName> = [PlayerName::new(body.name.trim()).ok(), player_names::validate(&body.name).ok()]
         .into_iter()
@@ -110,8 +114,10 @@ async fn authenticated_player(
         .collect();
     names.dedup();
     if let Some(code) = &body.recovery_code {
-        if let Some(name) = names.iter().find(|name| app.auth.recovers(**name, code)) {
-            return Ok(Some(*name));
+        for &name in &names {
+            if client.account(name).await?.is_some_and(|account| app.auth.recovers((name, account), code)) {
+                return Ok(Some(name));
+            }
         }
         if names.is_empty() {
             return Ok(None);
@@ -126,10 +132,10 @@ async fn authenticated_player(
     match subject {
         Some(Subject::Player(player)) => Ok(names.contains(&player).then_some(player)),
         Some(Subject::LocalOperator) => first_player(client, &names).await,
-        Some(Subject::Observer | Subject::Gateway(_)) if !names.is_empty() => {
+        Some(Subject::Observer | Subject::Archiver | Subject::Gateway(_)) if !names.is_empty() => {
             Err(Problem::new(Kind::NotAllowed, "this is neither a player's token nor an operator's"))
         }
-        Some(Subject::Observer | Subject::Gateway(_)) | None => Ok(None),
+        Some(Subject::Observer | Subject::Archiver | Subject::Gateway(_)) | None => Ok(None),
     }
 }
 

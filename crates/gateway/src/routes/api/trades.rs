@@ -59,7 +59,7 @@ pub async fn offer(
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     Body(body): Body<NewTrade>,
 ) -> Result<Response, Problem> {
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     let with = PlayerName::new(body.with.trim()).map_err(|error| Problem::bad_request(format!("`with`: {error}")))?;
     let for_ms = body.for_ms.unwrap_or(DEFAULT_LIFETIME_MS);
     if for_ms > LONGEST_MS {
@@ -90,7 +90,7 @@ pub async fn accept(
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     bargain(&app, player, key.as_deref(), session, Bargain::Accept(trade.parse().map_err(Problem::bad_request)?)).await
 }
 
@@ -115,7 +115,7 @@ pub async fn decline(
     (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
     PathParam(trade): PathParam,
 ) -> Result<Response, Problem> {
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     bargain(&app, player, key.as_deref(), session, Bargain::Decline(trade.parse().map_err(Problem::bad_request)?)).await
 }
 
@@ -137,7 +137,7 @@ pub async fn list(
     session: ClientSession,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let player = app.auth.require_player(&headers)?;
+    let player = app.require_player(&headers).await?;
     let (trades, receipt) = client.player(player.as_str())?.trades().await?;
     Ok(session.attach(no_store(StatusCode::OK, &json::TradesAnswer::new(&trades, &receipt)), &[receipt]))
 }

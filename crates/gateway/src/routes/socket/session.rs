@@ -22,7 +22,7 @@ use placement::ShardId;
 use serde::Deserialize;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, mpsc};
+use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
 use wire::{ClientId, Level, Receipt, RequestNo};
 use world::{FieldId, PlayerName};
@@ -55,6 +55,11 @@ impl Close {
 
     fn refused(problem: Problem) -> Self {
         Self::with(close_code::POLICY, problem)
+    }
+
+    /// A client whose account cannot be read just now must try again, and keep its token.
+    fn unauthenticated(problem: Problem) -> Self {
+        if problem.status().is_server_error() { Self::with(close_code::AGAIN, problem) } else { Self::refused(problem) }
     }
 
     fn with(code: u16, problem: Problem) -> Self {
@@ -99,6 +104,7 @@ struct Session {
     seen_at_hello: Arc<wire::Session>,
     /// The version of the rules in the welcome.
     rules: u32,
+    recoveries: watch::Receiver<u32>,
     mailbox: Arc<Mailbox>,
 }
 
@@ -124,12 +130,21 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
         let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
         return Err(Close::refused(Problem::bad_request(what)));
     }
-    let player = token.as_deref().map(|token| app.auth.player(token)).transpose().map_err(Close::refused)?;
+    let mut recoveries = app.accounts.recoveries().clone();
+    // Clients drop what they hold when this name changes.
+    let cluster = match *recoveries.borrow_and_update() {
+        0 => app.cluster.clone(),
+        count => format!("{}+{count}", app.cluster),
+    };
+    let player = match &token {
+        Some(token) => Some(app.player(token).await.map_err(Close::unauthenticated)?),
+        None => None,
+    };
     let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
     let rules = client.rules();
     let welcome = Welcome {
         protocol: PROTOCOL,
-        cluster: app.cluster.clone(),
+        cluster,
         node: app.node.clone(),
         region: app.region.clone(),
         seed: client.seed().0,
@@ -148,7 +163,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
         seen_at_hello.saw(ShardId(*shard), Slot(*slot));
     }
     let seen_at_hello = Arc::new(seen_at_hello);
-    Ok(Session { app: app.clone(), client, player, seen, seen_at_hello, rules, mailbox: Arc::default() })
+    Ok(Session { app: app.clone(), client, player, seen, seen_at_hello, rules, recoveries, mailbox: Arc::default() })
 }
 
 impl Session {
@@ -160,7 +175,7 @@ impl Session {
         }
         let (answers_in, mut answers) = mpsc::channel::<Completion>(MAX_IN_FLIGHT);
         let (mut in_flight, mut malformed, mut version) = (0, 0, self.rules);
-        let mut stopping = self.app.stopping.clone();
+        let (mut stopping, mut recoveries) = (self.app.stopping.clone(), self.recoveries.clone());
         let messages = RateLimit::new(MESSAGES_PER_S);
         let mut throttled_until = None;
         let mut last_received = Instant::now();
@@ -221,6 +236,7 @@ impl Session {
                     }
                     sent
                 }
+                Ok(()) = recoveries.changed() => return Close::with(close_code::AGAIN, Problem::starting()),
                 () = shutdown_signalled(&mut stopping) => {
                     return Close::with(close_code::AWAY, Problem::stopping());
                 }

@@ -1,7 +1,7 @@
 //! Snapshot transfer, from the receiver's side and from the sender's.
 
 use super::*;
-use crate::effect::PartRead;
+use crate::effect::{PartRead, Reader};
 use crate::snapshots::{MAX_ATTEMPTS, MAX_PULLS, MAX_READS, MAX_SERVED, PART_TIMEOUT, STORE_RETRY_DELAY};
 use bytes::Bytes;
 use wire::peer::{PeerMessage, SnapshotPart};
@@ -262,9 +262,7 @@ fn a_snapshot_is_not_installed_while_a_delta_is_written() {
 /// `from` requests a part from n1.
 fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> Turn {
     let now = nodes.now();
-    let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
-    let read = PartRead { shard, to: from, slot, after: None };
-    snapshots.handle_pull(now.mono, read, replicas.get(shard).is_some(), outbox);
+    nodes.host(N1).handle_pull(now.mono, from, shard, (slot, None));
     Turn::of(nodes.host(N1), now)
 }
 
@@ -285,7 +283,7 @@ fn begin(nodes: &mut Nodes, to: NodeId, shard: ShardId, last: bool) {
 fn a_snapshot_stays_pinned_until_all_receivers_are_idle() {
     let mut nodes = Nodes::serving(3, 8);
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
-    assert_eq!((read.shard, read.to, read.slot), (SHARD, N2, None));
+    assert_eq!((read.shard, read.to, read.slot), (SHARD, Reader::Peer(N2), None));
     assert_eq!(nodes.host(N1).snapshots.needed(SHARD), None, "the snapshot's slot is not known yet");
     let given = complete_read(&mut nodes, &read, false);
     let [(N2, frame)] = &given.parts[..] else { panic!("{:?}", given.parts) };
@@ -338,7 +336,7 @@ fn concurrent_outgoing_snapshots_are_limited() {
     // Two transfers finish. That leaves two in progress, and the one that n3 continues.
     let now = nodes.now;
     for shard in &shards[..2] {
-        let read = PartRead { shard: *shard, to: N2, slot: Some(Slot(2)), after: None };
+        let read = PartRead { shard: *shard, to: Reader::Peer(N2), slot: Some(Slot(2)), after: None };
         complete_read(&mut nodes, &read, true);
     }
     assert_eq!(refusals(&ask(&mut nodes, N2, late, None)), []);

@@ -80,7 +80,7 @@ fn queued_payments_and_acks_are_deduplicated() {
 /// A payment from another shard's land to `player`.
 fn payment(player: PlayerName, seq: u64) -> ShardMessage {
     let payment = Payment { from: Bucket(9), player, seq, amount: Acorns(5) };
-    ShardMessage::Payment { sender: (N2, ShardId(2)), payment }
+    ShardMessage::Payment { sender: (N2, ShardId(2)), payment, causes: Vec::new() }
 }
 
 fn fill(solo: &mut Solo, player: PlayerName, from: u64) {

@@ -38,6 +38,22 @@ enum Phase {
     Aborting,
 }
 
+impl Transaction {
+    /// Whether it commits; `None` while the participants are voting.
+    pub fn decision(&self) -> Option<bool> {
+        match self.phase {
+            Phase::Preparing(_) => None,
+            Phase::Committing => Some(true),
+            Phase::Aborting => Some(false),
+        }
+    }
+
+    /// Whether the report of this errand is missing.
+    pub fn awaits(&self, errand: u64) -> bool {
+        self.outstanding.contains(&errand)
+    }
+}
+
 /// The yes votes, by the number of the prepare errand: the participant, and the log position of its intent.
 type Votes = BTreeMap<u64, (Site, Mark)>;
 
@@ -55,7 +71,7 @@ pub struct Decided {
 }
 
 /// The number that is reserved for the errand that commits or aborts `prepare`.
-fn resolution_of(prepare: u64) -> u64 {
+pub(in crate::land) fn resolution_of(prepare: u64) -> u64 {
     prepare + 1
 }
 

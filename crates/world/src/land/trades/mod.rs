@@ -23,7 +23,7 @@ use crate::errand::Transfer;
 use crate::{Acorns, ChunkId, Millis, Offer, Trade, TradeId, TradeState};
 use appraisals::Appraisals;
 pub use coordinator::Decided;
-use coordinator::Transaction;
+pub(super) use coordinator::{Transaction, resolution_of};
 pub(super) use intents::{Intent, IntentIndex};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -51,7 +51,7 @@ pub(super) struct TradeBook {
 }
 
 /// The fields of an offer by chunk, each with the players who give and get it.
-fn transfers(offer: &Offer) -> BTreeMap<ChunkId, Vec<Transfer>> {
+pub(super) fn transfers(offer: &Offer) -> BTreeMap<ChunkId, Vec<Transfer>> {
     let mut fields = BTreeMap::<ChunkId, Vec<Transfer>>::new();
     for (goods, from, to) in [(&offer.gives, offer.id.by, offer.with), (&offer.wants, offer.with, offer.id.by)] {
         for &field in &goods.fields {
@@ -65,6 +65,31 @@ impl TradeBook {
     /// The versions at which fields are offered.
     pub fn appraisals(&self) -> &Appraisals {
         &self.appraisals
+    }
+
+    /// The number of the player's latest offer.
+    pub fn last_offer(&self) -> u64 {
+        self.offers
+    }
+
+    /// Leaves the offer numbers up to `last` unused.
+    pub fn skip_offers(&mut self, last: u64) {
+        self.offers = self.offers.max(last);
+    }
+
+    /// The trades that the player knows, by id.
+    pub fn trades(&self) -> impl Iterator<Item = &Trade> {
+        self.trades.values()
+    }
+
+    /// Adds an open offer that this book has forgotten.
+    pub fn recall(&mut self, offer: &Offer) {
+        self.trades.entry(offer.id).or_insert_with(|| Trade { offer: offer.clone(), state: TradeState::Open });
+    }
+
+    /// The transactions that the player coordinates, each with its number and its offer.
+    pub fn transactions(&self) -> impl Iterator<Item = (u64, &Transaction, &Offer)> {
+        self.transactions.iter().filter_map(|(number, txn)| Some((*number, txn, &self.trades.get(&txn.trade)?.offer)))
     }
 
     /// Whether the player coordinates no transaction.

@@ -70,7 +70,7 @@ impl Land {
         Ok(self.send(player, PendingErrand::unfunded(Tell(Box::new(offer)), asker, None)))
     }
 
-    pub(super) fn find_trade(&self, player: &PlayerName, id: TradeId) -> Option<&Trade> {
+    pub(in crate::land) fn find_trade(&self, player: &PlayerName, id: TradeId) -> Option<&Trade> {
         self.activities.get(player)?.book().trades.get(&id)
     }
 

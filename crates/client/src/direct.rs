@@ -1,0 +1,57 @@
+//! Requests that go to one chosen node once, outside the protocol's routing and retries. The archiver and the gateway use them.
+
+use std::collections::BTreeMap;
+use tokio::sync::oneshot;
+use wire::{Answer, AnswerBody};
+
+/// The ids of direct requests begin here, far above the protocol's.
+const FIRST_ID: u64 = u64::MAX - u32::MAX as u64;
+/// The most requests that wait for an answer.
+const MAX_WAITING: usize = 16_384;
+
+/// Why a direct request has no answer.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum Unanswered {
+    /// The node is not connected, or has not answered in time.
+    #[error("{0}")]
+    Unreachable(String),
+    /// The node's program cannot decode the request.
+    #[error("its version is too old")]
+    TooOld,
+}
+
+pub(crate) type Caller = oneshot::Sender<Result<AnswerBody, Unanswered>>;
+
+/// The direct requests in flight, by id, each with its link. Dropping a caller tells it that the node is unreachable.
+#[derive(Debug, Default)]
+pub(crate) struct DirectRequests {
+    waiting: BTreeMap<u64, (usize, Caller)>,
+    sent: u32,
+}
+
+impl DirectRequests {
+    /// Returns the id of a new request; `None` if too many are in flight.
+    pub fn begin(&mut self, link: usize, caller: Caller) -> Option<u64> {
+        if self.waiting.len() >= MAX_WAITING {
+            self.waiting.retain(|_, (_, caller)| !caller.is_closed());
+        }
+        self.sent = self.sent.wrapping_add(1);
+        let id = (self.waiting.len() < MAX_WAITING).then_some(FIRST_ID + u64::from(self.sent))?;
+        self.waiting.insert(id, (link, caller));
+        Some(id)
+    }
+
+    /// Removes the answers to direct requests from `answers`, and passes them to their callers.
+    pub fn take_answers(&mut self, answers: &mut Vec<Answer>) {
+        for Answer { id, body } in answers.extract_if(.., |answer| answer.id >= FIRST_ID) {
+            if let Some((_, caller)) = self.waiting.remove(&id) {
+                // The caller may have timed out.
+                let _ = caller.send(Ok(body));
+            }
+        }
+    }
+
+    pub fn disconnected(&mut self, link: usize) {
+        self.waiting.retain(|_, (of, _)| *of != link);
+    }
+}

@@ -1,0 +1,57 @@
+//! Checks that a player's token is for the account that now has the name. After a restore or a recovery, another player may have it.
+
+use super::link::Link;
+use crate::protocol::problem::{Kind, Problem};
+use std::collections::HashSet;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use tokio::sync::watch;
+use world::{Account, PlayerName};
+
+/// The cache is emptied at this size.
+const MAX_CONFIRMED: usize = 65_536;
+
+/// An account that was found, and the number of recoveries at that time. It stays until the next recovery.
+type Confirmed = (PlayerName, Option<u64>, u32);
+
+#[derive(Debug)]
+pub struct Accounts {
+    link: Link,
+    recoveries: watch::Receiver<u32>,
+    confirmed: Mutex<HashSet<Confirmed>>,
+}
+
+impl Accounts {
+    pub fn new(link: Link, recoveries: watch::Receiver<u32>) -> Self {
+        Self { link, recoveries, confirmed: Mutex::default() }
+    }
+
+    /// How often the cluster was recovered without a majority.
+    pub fn recoveries(&self) -> &watch::Receiver<u32> {
+        &self.recoveries
+    }
+
+    /// Fails unless `player` has this account.
+    pub async fn check(&self, (player, account): (PlayerName, Account)) -> Result<(), Problem> {
+        let key = (player, account.birth.map(|birth| birth.0), *self.recoveries.borrow());
+        if self.confirmed().contains(&key) {
+            return Ok(());
+        }
+        let client = self.link.try_client().ok_or_else(Problem::starting)?;
+        if client.account(player).await? != Some(account) {
+            let lost = format!(
+                "the account of {player} was lost when the world was restored: `POST /v1/players` makes a new one"
+            );
+            return Err(Problem::new(Kind::BadToken, lost));
+        }
+        let mut confirmed = self.confirmed();
+        if confirmed.len() >= MAX_CONFIRMED {
+            confirmed.clear();
+        }
+        confirmed.insert(key);
+        Ok(())
+    }
+
+    fn confirmed(&self) -> MutexGuard<'_, HashSet<Confirmed>> {
+        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

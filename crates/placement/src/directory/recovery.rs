@@ -1,0 +1,37 @@
+//! What a restore from an archive, and a recovery without a majority, do to the directory.
+
+use super::{Directory, Level3State};
+use crate::{ClusterRecord, MergedShards};
+use paxos::NodeId;
+use primitives::Edition;
+
+/// More changes of the roster than the lost end of a log can hold.
+const SKIPPED_VERSIONS: u64 = 1 << 20;
+
+impl<R: Edition> Directory<R> {
+    /// The directory of a new cluster with the same world, in which the shards `ended` were merged. It keeps the rules and the policy,
+    /// and forgets nodes, jobs and the world's id.
+    #[must_use]
+    pub fn restored(&self, ended: MergedShards) -> Self {
+        let record = ClusterRecord { policy: self.third.record.policy.clone(), ..ClusterRecord::default() };
+        let third = Level3State { record, ..Level3State::default() };
+        Self { version: 1, rules: self.rules.clone(), ended, third, ..Self::default() }
+    }
+
+    /// Moves the version past that of any roster from a lost history.
+    pub fn skip_versions(&mut self) {
+        self.version += SKIPPED_VERSIONS;
+    }
+
+    pub(super) fn expel(&mut self, nodes: &[NodeId]) {
+        if nodes.iter().all(|node| self.removed.contains(node)) {
+            return;
+        }
+        for node in nodes {
+            self.remove(*node);
+        }
+        self.moves.retain(|_, begun| !nodes.contains(&begun.from) && !nodes.contains(&begun.to));
+        self.cancel_jobs(|task| task.node().is_some_and(|node| nodes.contains(&node)), "the node was declared lost");
+        self.third.record.recoveries += 1;
+    }
+}

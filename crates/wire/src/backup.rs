@@ -1,0 +1,180 @@
+//! The requests with which an archiver copies a world, and those of a recovery without a majority. Each is answered by the node that
+//! gets it, from that node's own replicas.
+
+use crate::AnswerBody;
+use crate::codec::{self, CodecError};
+use crate::peer::SnapshotPart;
+use bytes::Bytes;
+use paxos::{Accepted, Configuration, Incarnation, NodeId, Slot, Value};
+use placement::{ShardId, WorldId};
+use serde::{Deserialize, Serialize};
+use world::{Bucket, FeatureLevel, WorldSeed};
+
+/// A request that reads a node's data, and changes nothing in the world.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BackupAsk {
+    /// Asks what the node holds.
+    Survey,
+    /// Retains the log that the archiver still needs.
+    Retain(Retention),
+    /// Checkpoints every shard that has changed.
+    Checkpoint,
+    /// Reads consecutive chosen values. The answer may end before `through`, and is empty if the node lacks the first.
+    Log {
+        /// The shard.
+        shard: ShardId,
+        /// The last slot that the reader has.
+        after: Slot,
+        /// The last slot that the reader wants.
+        through: Slot,
+    },
+    /// Reads a part of a checkpoint.
+    Part {
+        /// The shard.
+        shard: ShardId,
+        /// The checkpoint's slot and the last key received; `None` for the first part of the latest checkpoint.
+        resume: Option<(Slot, Bytes)>,
+        /// The request is refused until the checkpoint includes this slot.
+        at_least: Slot,
+    },
+    /// Asks for the configuration of each replica.
+    Members,
+    /// Reads values that the replica has accepted and does not know to be chosen. The answer is empty after the last one.
+    Accepted {
+        /// The shard.
+        shard: ShardId,
+        /// The last slot that the reader has.
+        after: Slot,
+    },
+}
+
+/// How far an archiver has got. The node retains later slots until its log exceeds its budget.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Retention {
+    /// A random number that identifies the archiver's process.
+    pub archiver: u64,
+    /// The last archived slot of some shards. The whole log of any other shard is retained.
+    pub archived: Vec<(ShardId, Slot)>,
+    /// Whether `archived` replaces the earlier list. Otherwise it extends it.
+    pub replaces: bool,
+    /// The retention expires after this many milliseconds.
+    pub keep_ms: u64,
+    /// The age of the last complete restore point, in milliseconds.
+    pub point_age_ms: Option<u64>,
+}
+
+/// The answer to a [`BackupAsk`]. `Retain` and `Checkpoint` are answered with [`AnswerBody::Changed`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum BackupAnswer {
+    /// What the node holds.
+    Survey(Survey),
+    /// Chosen values.
+    Log(Vec<Value>),
+    /// The part; `None` if the node does not hold that checkpoint, or is sending too many.
+    Part(Option<SnapshotPart>),
+    /// The configurations.
+    Members(Vec<ShardMembers>),
+    /// Accepted values, by slot.
+    Accepted(Vec<Accepted>),
+}
+
+impl From<BackupAnswer> for AnswerBody {
+    fn from(answer: BackupAnswer) -> Self {
+        Self::Backup(Box::new(answer))
+    }
+}
+
+/// What a node holds, and knows of its cluster.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "BackupSurvey")]
+pub struct Survey {
+    /// The world's id, once the directory has recorded it.
+    pub world: Option<WorldId>,
+    /// The world's seed.
+    pub seed: WorldSeed,
+    /// The number of shards at founding.
+    pub founding_shards: u32,
+    /// The cluster's feature level.
+    pub level: FeatureLevel,
+    /// Whether the cluster is about to reach level 3 by itself, as just after its founding.
+    pub is_rising: bool,
+    /// The incarnation of the node's disk.
+    pub incarnation: Incarnation,
+    /// The other nodes, each with whether it is reachable.
+    pub peers: Vec<(NodeId, bool)>,
+    /// The nodes that were removed or fenced.
+    pub removed: Vec<NodeId>,
+    /// How long a lease that rests on this node can last, in milliseconds.
+    pub lease_ms: u64,
+    /// The node's replicas.
+    pub replicas: Vec<ReplicaSurvey>,
+    /// The merged shards whose logs the node retains, each with the first and the last slot.
+    pub merged: Vec<(ShardId, Slot, Slot)>,
+}
+
+/// What one replica holds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReplicaSurvey {
+    /// The shard.
+    pub shard: ShardId,
+    /// Its first and last bucket.
+    pub buckets: (Bucket, Bucket),
+    /// The first slot that the log still has.
+    pub first: Slot,
+    /// The slot of the durable checkpoint.
+    pub checkpointed: Slot,
+    /// The last applied slot.
+    pub applied: Slot,
+    /// The last slot that is known to be chosen.
+    pub chosen: Slot,
+    /// Whether the replica leads.
+    pub leads: bool,
+}
+
+/// A shard's members, as one replica knows them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShardMembers {
+    /// The shard.
+    pub shard: ShardId,
+    /// Its configuration.
+    pub configuration: Configuration,
+    /// The members whose votes do not count, because their disks were emptied.
+    pub stale: Vec<NodeId>,
+}
+
+/// A step of a recovery without a majority. Each is idempotent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum RecoveryAsk {
+    /// Refuses these nodes as peers from now on.
+    Fence(Vec<NodeId>),
+    /// Replaces a replica's state with a checkpoint, which is sent in parts. A part is larger than a request may be, and so comes in
+    /// fragments.
+    Install(Fragment),
+    /// Removes these nodes from the directory. Only the leader of the directory's shard can do this.
+    Expel(Vec<NodeId>),
+}
+
+/// A piece of an encoded [`SnapshotPart`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Fragment {
+    /// The shard.
+    pub shard: ShardId,
+    /// The number of the checkpoint's configuration. A node without a replica of the shard joins it in that configuration.
+    pub configuration: u64,
+    /// Where `bytes` begin in the encoded part.
+    pub offset: u64,
+    /// The bytes.
+    pub bytes: Bytes,
+    /// Whether this is the part's last fragment, which is answered once the part is stored.
+    pub ends_part: bool,
+}
+
+impl Fragment {
+    /// The most bytes in one fragment.
+    pub const MAX_BYTES: usize = codec::MAX_REQUEST_FRAME / 2;
+
+    /// Decodes the concatenated fragments of a part.
+    pub fn decode_part(bytes: &[u8]) -> Result<SnapshotPart, CodecError> {
+        codec::decode("part of a checkpoint", bytes)
+    }
+}
