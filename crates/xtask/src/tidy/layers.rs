@@ -6,7 +6,7 @@ use super::{Finding, tree::Tree};
 pub enum Kind {
     /// No clock, no OS randomness, no tokio: values in, values out.
     Pure,
-    /// Also deterministic, but a program: the simulator.
+    /// Also deterministic, but built on `storage`: the simulator, and the archiver that it runs.
     Deterministic,
     /// Does I/O.
     Io,
@@ -39,6 +39,7 @@ pub const LAYERS: &[Layer] = &[
     layer("paths", Pure, "world paxos placement wire"),
     layer("lab", Pure, "paxos placement"),
     layer("storage", Io, "primitives paxos placement"),
+    layer("archive", Deterministic, "world paxos placement wire shard storage"),
     layer("transport", Io, "primitives paxos placement"),
     layer("auth", Io, "primitives paxos placement transport"),
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
@@ -46,8 +47,12 @@ pub const LAYERS: &[Layer] = &[
     layer("json", Io, "world paxos placement wire client"),
     layer("gateway", Io, "world paxos placement wire transport auth client json"),
     layer("node", Io, "primitives world paxos placement wire shard host storage transport auth client json gateway"),
-    layer("icefarm", Io, "world paxos placement wire storage transport auth client json node lab"),
-    layer("sim", Deterministic, "primitives world paxos placement wire shard host client-proto checker storage"),
+    layer("icefarm", Io, "world paxos placement wire storage archive transport auth client json node lab"),
+    layer(
+        "sim",
+        Deterministic,
+        "primitives world paxos placement wire shard host client-proto checker storage archive",
+    ),
     layer("harness", Io, "paxos"),
     layer(
         "icefarm-load",

@@ -1,0 +1,286 @@
+//! The archiver: takes a base, and then appends one restore point per round.
+//!
+//! Every archiver begins with a base of its own, so it needs no state from an earlier process, and a generation never depends on the log of
+//! another. While it uploads a later base, the rounds of the current generation go on.
+
+use crate::base::{self, UploadedBase};
+use crate::chain::{self, ChainWriter};
+use crate::cut;
+use crate::error::Error;
+use crate::layout::{Body, PackId, Point, Run, Source};
+use crate::nodes::{Nodes, retry};
+use crate::replay::Replay;
+use crate::store::Store;
+use crate::survey::{self, ClusterSurvey};
+use futures_util::future::{Either, select};
+use paxos::{Slot, Value};
+use placement::{ClusterId, ShardId};
+use std::pin::pin;
+use std::time::Duration;
+use wire::backup::Retention;
+
+/// A round that fetches more log than this spans several records.
+const RECORD_BYTES: usize = 8 << 20;
+/// A killed archiver's hold on the log expires after this long.
+const HOLD_MS: u64 = 120_000;
+
+/// When the archiver does what.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Schedule {
+    /// The time between the beginnings of two rounds.
+    pub round_interval: Duration,
+    /// A new base is taken after this long. Only whole generations can be pruned.
+    pub base_interval: Duration,
+    /// A new base is also taken once the log exceeds both this size and that of the base, which bounds the time of a restore.
+    pub log_bytes: u64,
+    /// How long an unavailable cluster is retried, unless the archiver follows it.
+    pub patience: Duration,
+}
+
+impl Default for Schedule {
+    fn default() -> Self {
+        let (round_interval, patience) = (Duration::from_secs(1), Duration::from_secs(10));
+        Self { round_interval, base_interval: Duration::from_hours(6), log_bytes: 256 << 20, patience }
+    }
+}
+
+/// A step of a backup.
+#[derive(Debug)]
+pub enum Progress<'a> {
+    /// A base is stored.
+    Base {
+        /// The number of shards.
+        shards: usize,
+        /// Its compressed size.
+        bytes: u64,
+        /// The part of that size that no earlier base had.
+        uploaded_bytes: u64,
+    },
+    /// A restore point is stored.
+    Point(&'a Point),
+    /// The nodes have truncated a slot of this shard before it was archived, so a new base is needed.
+    Gap(ShardId),
+    /// A step has failed, and will be retried.
+    Retry(&'a Error),
+}
+
+/// The generation that the rounds extend.
+struct Generation {
+    skeleton: Replay,
+    began: Duration,
+    has_gap: bool,
+    /// The merged shards whose logs some node retains, although they are archived.
+    merged: Vec<ShardId>,
+}
+
+/// Copies a running cluster into an archive.
+pub struct Archiver<'a> {
+    nodes: &'a dyn Nodes,
+    store: &'a dyn Store,
+    report: &'a dyn Fn(Progress<'_>),
+    schedule: Schedule,
+    source: Source,
+    id: u64,
+    chain: ChainWriter,
+    generation: Option<Generation>,
+    /// How many bases this archiver has begun.
+    bases: u64,
+    /// When the last round began, and when the last one began that has stored a complete point.
+    round_began: Duration,
+    point_began: Option<Duration>,
+}
+
+impl<'a> Archiver<'a> {
+    /// Opens the archive for the world of `cluster`. `id` is random.
+    pub async fn open(
+        (nodes, store): (&'a dyn Nodes, &'a dyn Store),
+        (cluster, id): (ClusterId, u64),
+        schedule: Schedule,
+        is_following: bool,
+        report: &'a dyn Fn(Progress<'_>),
+    ) -> Result<Self, Error> {
+        let source =
+            retry(nodes, schedule.patience, async || ClusterSurvey::take(nodes, None).await?.source(cluster)).await?;
+        let (chain, has_follower) = ChainWriter::open(store, source, id, is_following).await?;
+        if has_follower {
+            // Otherwise a quick backup would fence an archiver that works.
+            nodes.sleep(2 * schedule.round_interval).await;
+            if chain::last(store).await? >= Some(chain.next()) {
+                return Err(Error::Fenced);
+            }
+        }
+        let round_began = nodes.elapsed();
+        Ok(Self {
+            nodes,
+            store,
+            report,
+            schedule,
+            source,
+            id,
+            chain,
+            generation: None,
+            bases: 0,
+            round_began,
+            point_began: None,
+        })
+    }
+
+    /// Stores a base and one complete point.
+    pub async fn back_up(mut self) -> Result<Point, Error> {
+        let (nodes, patience) = (self.nodes, self.schedule.patience);
+        let mut result = self.attempt().await;
+        if matches!(result, Err(Error::Unavailable(_))) {
+            result = retry(nodes, patience, async || self.attempt().await).await;
+        }
+        self.hold(Vec::new(), 0).await;
+        result
+    }
+
+    async fn attempt(&mut self) -> Result<Point, Error> {
+        if self.needs_base() {
+            self.take_base().await?;
+        }
+        let point = self.round().await?;
+        self.hold(self.positions(), HOLD_MS).await;
+        let silent: Vec<String> = point.silent.iter().map(ShardId::to_string).collect();
+        match &silent[..] {
+            [] => Ok(point),
+            [shard] => Err(Error::Unavailable(format!("shard {shard} does not answer, so the backup is partial"))),
+            [shard, others @ ..] => Err(Error::Unavailable(format!(
+                "shard {shard} and {} others do not answer, so the backup is partial",
+                others.len()
+            ))),
+        }
+    }
+
+    /// Stores a point in every round, until an error occurs that no retry can cure.
+    pub async fn follow(mut self) -> Error {
+        loop {
+            if let Err(error) = self.follow_step().await {
+                self.hold(Vec::new(), 0).await;
+                return error;
+            }
+            self.nodes.sleep(self.until_next_round()).await;
+        }
+    }
+
+    async fn follow_step(&mut self) -> Result<(), Error> {
+        if self.needs_base() {
+            let taken = self.take_base().await;
+            self.tolerate(taken)?;
+        }
+        self.follow_once(false).await
+    }
+
+    /// Runs a round if there is a generation, and renews the hold. A base that `is_uploading` needs the whole log that the nodes have.
+    async fn follow_once(&mut self, is_uploading: bool) -> Result<(), Error> {
+        self.round_began = self.nodes.elapsed();
+        if self.generation.is_some() {
+            let result = self.round().await;
+            self.tolerate(result.map(drop))?;
+        }
+        self.hold(if is_uploading { Vec::new() } else { self.positions() }, HOLD_MS).await;
+        Ok(())
+    }
+
+    fn tolerate(&self, result: Result<(), Error>) -> Result<(), Error> {
+        match result {
+            Err(error) if error.is_transient() => {
+                (self.report)(Progress::Retry(&error));
+                Ok(())
+            }
+            result => result,
+        }
+    }
+
+    fn until_next_round(&self) -> Duration {
+        (self.round_began + self.schedule.round_interval).saturating_sub(self.nodes.elapsed())
+    }
+
+    fn needs_base(&self) -> bool {
+        let (summary, schedule) = (self.chain.summary(), &self.schedule);
+        self.generation.as_ref().is_none_or(|generation| {
+            let is_long = summary.log_bytes > summary.base_bytes.max(schedule.log_bytes);
+            let is_old = self.nodes.elapsed() >= generation.began + schedule.base_interval;
+            generation.has_gap || (is_long || is_old) && summary.last.is_some()
+        })
+    }
+
+    async fn take_base(&mut self) -> Result<(), Error> {
+        self.chain.flush(self.store).await?;
+        self.hold(Vec::new(), HOLD_MS).await;
+        self.bases += 1;
+        let first_pack = PackId { start: self.chain.next(), writer: self.id, number: self.bases << 32 };
+        let mut upload =
+            pin!(base::upload((self.nodes, self.store), self.source, self.chain.summary().base, first_pack));
+        let uploaded = loop {
+            if let Either::Left((uploaded, _)) =
+                select(upload.as_mut(), self.nodes.sleep(self.until_next_round())).await
+            {
+                break uploaded;
+            }
+            match select(upload.as_mut(), pin!(self.follow_once(true))).await {
+                Either::Left((uploaded, round)) => break round.await.and(uploaded),
+                Either::Right((round, _)) => round?,
+            }
+        };
+        let UploadedBase { shards, uploaded_bytes, skeleton } = uploaded?;
+        let count = shards.len();
+        self.chain.push_base(shards, uploaded_bytes);
+        self.generation =
+            Some(Generation { skeleton, began: self.nodes.elapsed(), has_gap: false, merged: Vec::new() });
+        self.chain.flush(self.store).await?;
+        (self.report)(Progress::Base { shards: count, bytes: self.chain.summary().base_bytes, uploaded_bytes });
+        Ok(())
+    }
+
+    /// Stores the log up to a new point.
+    async fn round(&mut self) -> Result<Point, Error> {
+        let Self { nodes, store, chain, generation, report, .. } = self;
+        let (nodes, store, generation) = (*nodes, *store, generation.as_mut().expect("a round follows a base"));
+        chain.flush(store).await?;
+        let (began, began_at) = (nodes.now(), nodes.elapsed());
+        let (mut runs, mut bytes) = (Vec::new(), 0);
+        let sink = async |run: Run| {
+            bytes += run.values.iter().map(|value| size_of::<Value>() + value.len()).sum::<usize>();
+            runs.push(run);
+            if bytes >= RECORD_BYTES {
+                bytes = 0;
+                chain.push(Body::Log(std::mem::take(&mut runs)));
+                chain.flush(store).await?;
+            }
+            Ok(())
+        };
+        // An error of the store leaves no run unqueued, and any other error ends the archiver.
+        let cut = cut::advance(nodes, self.source.world, &mut generation.skeleton, sink).await?;
+        if let Some(shard) = cut.gap.filter(|_| !generation.has_gap) {
+            generation.has_gap = true;
+            report(Progress::Gap(shard));
+        }
+        let merged = cut.survey.nodes.values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
+        generation.merged = merged.filter(|shard| generation.skeleton.ended().has(*shard)).collect();
+        let point = chain.mark_point(began, nodes.now(), cut.silent);
+        chain.push(Body::Log(runs));
+        chain.flush(store).await?;
+        if point.silent.is_empty() {
+            self.point_began = Some(began_at);
+        }
+        report(Progress::Point(&point));
+        Ok(point)
+    }
+
+    /// The last slot that the archiver has of each shard.
+    fn positions(&self) -> Vec<(ShardId, Slot)> {
+        let Some(Generation { skeleton, merged, .. }) = &self.generation else { return Vec::new() };
+        let last = |slot: Slot, is_frozen: bool| if is_frozen { Slot(u64::MAX) } else { slot };
+        let live = skeleton.shards().map(|(shard, slot, state)| (shard, last(slot, state.frozen().is_some())));
+        live.chain(merged.iter().map(|shard| (*shard, Slot(u64::MAX)))).collect()
+    }
+
+    async fn hold(&self, archived: Vec<(ShardId, Slot)>, keep_ms: u64) {
+        let age = self.point_began.map(|began| self.nodes.elapsed().saturating_sub(began));
+        let point_age_ms = age.map(|age| u64::try_from(age.as_millis()).unwrap_or(u64::MAX));
+        survey::retain(self.nodes, Retention { archiver: self.id, archived, replaces: true, keep_ms, point_age_ms })
+            .await;
+    }
+}

@@ -1,0 +1,110 @@
+//! Uploads a base: one checkpoint per shard, as changes to the previous base.
+
+use crate::chain;
+use crate::checkpoints::{CheckpointReader, FIRST_SHARD, head_state, right_neighbour};
+use crate::error::Error;
+use crate::layers::{LayerWriter, Packs};
+use crate::layout::{Layer, PackId, ShardBase, Source};
+use crate::nodes::{Nodes, retry};
+use crate::packs::{PackReader, PackWriter};
+use crate::replay::Replay;
+use crate::store::Store;
+use crate::survey::{ClusterSurvey, tell_all};
+use paxos::NodeId;
+use placement::ShardId;
+use shard::state::HighestCauses;
+use std::collections::BTreeMap;
+use std::time::Duration;
+use wire::BackupAsk;
+use wire::backup::ReplicaSurvey;
+use wire::peer::SnapshotPart;
+
+/// How long one shard is retried. It may have been merged, and then the base must start over.
+const SHARD_PATIENCE: Duration = Duration::from_secs(3);
+
+/// A base whose packs are durable.
+pub(crate) struct UploadedBase {
+    pub shards: Vec<ShardBase>,
+    pub uploaded_bytes: u64,
+    /// The shards' ranges and causes.
+    pub skeleton: Replay,
+}
+
+/// Uploads what differs from the base in record `previous`, which is 0 in an empty archive.
+pub(crate) async fn upload(
+    (nodes, store): (&dyn Nodes, &dyn Store),
+    source: Source,
+    previous: u64,
+    first_pack: PackId,
+) -> Result<UploadedBase, Error> {
+    let mut previous: BTreeMap<ShardId, Vec<Layer>> = match chain::read_base(store, previous).await {
+        Err(error) if error.is_damage() => BTreeMap::new(),
+        read => read?.into_iter().map(|base| (base.shard, base.layers)).collect(),
+    };
+    let mut packs = Packs { reader: PackReader::new(store), writer: PackWriter::new(store, first_pack) };
+    let mut survey = Some(ClusterSurvey::take(nodes, Some(source.world)).await?);
+    tell_all(nodes, BackupAsk::Checkpoint).await;
+    let (mut shards, mut skeleton, mut next) = (Vec::new(), Replay::skeleton(), Some(FIRST_SHARD));
+    while let Some(shard) = next {
+        let mut layers = previous.remove(&shard).unwrap_or_default();
+        let attempt = async || {
+            let known = match survey.take() {
+                Some(known) => known,
+                None => ClusterSurvey::take(nodes, Some(source.world)).await?,
+            };
+            let uploaded = from_any_replica(nodes, (&known, shard), &mut layers, &mut packs).await?;
+            survey = Some(known);
+            Ok(uploaded)
+        };
+        let (base, outline) = retry(nodes, SHARD_PATIENCE, attempt).await?;
+        next = right_neighbour(&head_state(&outline)?, source.founding_shards);
+        skeleton.write(outline)?;
+        skeleton.open(shard)?;
+        shards.push(base);
+    }
+    Ok(UploadedBase { shards, uploaded_bytes: packs.writer.finish().await?, skeleton })
+}
+
+async fn from_any_replica(
+    nodes: &dyn Nodes,
+    (survey, shard): (&ClusterSurvey, ShardId),
+    previous: &mut Vec<Layer>,
+    packs: &mut Packs<'_>,
+) -> Result<(ShardBase, SnapshotPart), Error> {
+    let mut failure = Error::Unavailable(format!("no replica of shard {shard} answers{}", survey.reasons()));
+    for replica in survey.replicas(shard) {
+        let mut result = from_replica(nodes, replica, previous, packs).await;
+        if result.as_ref().is_err_and(Error::is_damage) {
+            // A new base must not build on a damaged pack.
+            previous.clear();
+            result = from_replica(nodes, replica, previous, packs).await;
+        }
+        match result {
+            Err(error @ Error::Unavailable(_)) => failure = error,
+            result => return result,
+        }
+    }
+    Err(failure)
+}
+
+/// Also returns the checkpoint's outline: its head and its causes.
+async fn from_replica(
+    nodes: &dyn Nodes,
+    replica: &(NodeId, ReplicaSurvey),
+    previous: &[Layer],
+    packs: &mut Packs<'_>,
+) -> Result<(ShardBase, SnapshotPart), Error> {
+    let (mut reader, mut writer) = (CheckpointReader::new(replica), LayerWriter::new(previous));
+    let mut outline: Option<SnapshotPart> = None;
+    while let Some(mut part) = reader.next(nodes).await? {
+        let pages = std::mem::take(&mut part.pages);
+        head_state(&part)?;
+        outline.get_or_insert(part).pages.extend(pages.iter().filter(|(key, _)| key == HighestCauses::KEY).cloned());
+        for page in pages {
+            writer.push(page, packs).await?;
+        }
+    }
+    let outline = outline.expect("a checkpoint has at least one part");
+    let SnapshotPart { shard, slot, ref head, .. } = outline;
+    Ok((ShardBase { shard, slot, head: head.clone(), layers: writer.finish(packs).await? }, outline))
+}

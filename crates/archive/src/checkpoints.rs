@@ -1,0 +1,73 @@
+//! Fetches the checkpoints of a world, shard by shard in the order of their buckets.
+//!
+//! The checkpoints are of different times, and shards may split and merge in between. Each checkpoint names its right neighbour as of its
+//! own slot, so the fetched ones cover every bucket once, and their logs lead to every later shard.
+
+use crate::error::Error;
+use crate::nodes::{self, Nodes, SLOW, retry};
+use crate::replay::inconsistent;
+use paxos::{NodeId, Slot};
+use placement::ShardId;
+use shard::StoredCheckpoint;
+use shard::state::State;
+use std::time::Duration;
+use wire::backup::ReplicaSurvey;
+use wire::peer::SnapshotPart;
+use wire::{BackupAnswer, BackupAsk};
+use world::{Bucket, FeatureLevel};
+
+/// The shard with the first bucket.
+pub(crate) const FIRST_SHARD: ShardId = ShardId(1);
+/// How long a node may take to write a checkpoint, or to finish its other transfers.
+const FIRST_PART_PATIENCE: Duration = Duration::from_secs(5);
+
+/// Reads one replica's checkpoint in parts.
+pub(crate) struct CheckpointReader {
+    node: NodeId,
+    shard: ShardId,
+    at_least: Slot,
+    resume: Option<(Slot, bytes::Bytes)>,
+    is_done: bool,
+}
+
+impl CheckpointReader {
+    /// Reads a checkpoint with everything that the replica had applied when it was surveyed.
+    pub fn new(&(node, replica): &(NodeId, ReplicaSurvey)) -> Self {
+        Self { node, shard: replica.shard, at_least: replica.applied, resume: None, is_done: false }
+    }
+
+    pub async fn next(&mut self, nodes: &dyn Nodes) -> Result<Option<SnapshotPart>, Error> {
+        if self.is_done {
+            return Ok(None);
+        }
+        let Self { node, shard, at_least, .. } = *self;
+        let request = BackupAsk::Part { shard, resume: self.resume.clone(), at_least };
+        let patience = if self.resume.is_none() { FIRST_PART_PATIENCE } else { Duration::ZERO };
+        let attempt = async || match nodes::read(nodes, node, request.clone(), SLOW).await? {
+            BackupAnswer::Part(Some(part)) => Ok(part),
+            _ => Err(Error::Unavailable(format!("{node}: it cannot send its checkpoint of shard {shard}"))),
+        };
+        let part = retry(nodes, patience, attempt).await?;
+        self.resume = part.pages.last().map(|(key, _)| (part.slot, key.clone()));
+        self.is_done = part.last;
+        Ok(Some(part))
+    }
+}
+
+/// The state in a checkpoint's head, without any page. It fails below feature level 3, where logs record no causes.
+pub(crate) fn head_state(part: &SnapshotPart) -> Result<State, Error> {
+    let stored = StoredCheckpoint { slot: part.slot, head: part.head.clone(), ..StoredCheckpoint::default() };
+    let state = State::restore(&stored).map_err(|error| inconsistent(part.shard, error))?;
+    if state.level() < FeatureLevel::THIRD || state.genesis().is_none() {
+        return Err(Error::Unavailable(format!("shard {} has not reached feature level 3 yet", part.shard)));
+    }
+    Ok(state)
+}
+
+/// The shard whose range follows that of `state`, in a world that was founded with this many shards.
+pub(crate) fn right_neighbour(state: &State, founding_shards: u32) -> Option<ShardId> {
+    let next = state.genesis()?.buckets.1.0.checked_add(1)?;
+    let width = Bucket::COUNT / founding_shards;
+    let is_founding = u32::from(next).is_multiple_of(width);
+    Some(if is_founding { ShardId(u32::from(next) / width + 1) } else { state.ended().next_at(Bucket(next)) })
+}

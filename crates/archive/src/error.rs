@@ -1,0 +1,82 @@
+//! Why a backup, a restore or a recovery has failed.
+
+use crate::store::StoreError;
+use storage::PagesError;
+use world::Millis;
+
+/// The error of every operation of this crate.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The object store has failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// A file of the archive is missing or damaged.
+    #[error("the archive is damaged: {path} {what}")]
+    Damaged {
+        /// The file, relative to the archive.
+        path: String,
+        /// What is wrong with it.
+        what: &'static str,
+        /// When the last restore point ended that does not need the file, if that is known.
+        intact_until: Option<Millis>,
+    },
+    /// A later release wrote the file.
+    #[error("{path} has archive format {found}, which this version cannot read")]
+    LaterFormat {
+        /// The file, relative to the archive.
+        path: String,
+        /// Its format.
+        found: u32,
+    },
+    /// The store has no record.
+    #[error("there is no archive")]
+    Empty,
+    /// The archive has no complete restore point, or none that is early enough.
+    #[error("the archive has no such restore point")]
+    NoPoint {
+        /// When the earliest point ended, if there is one.
+        earliest: Option<Millis>,
+    },
+    /// The archive holds another world than the cluster.
+    #[error("the archive holds another world than this cluster")]
+    OtherWorld,
+    /// Another archiver has appended a record.
+    #[error("another archiver is writing to this archive")]
+    Fenced,
+    /// The store replaces files that it should refuse.
+    #[error("the store does not honour create-if-absent, so two archivers could overwrite each other's files")]
+    Overwrites,
+    /// The token does not allow a request.
+    #[error("{0}")]
+    NotAllowed(String),
+    /// The cluster's logs do not record causes yet.
+    #[error("the cluster is below feature level 3")]
+    BelowLevel,
+    /// The cluster does not answer as needed, and may later.
+    #[error("{0}")]
+    Unavailable(String),
+    /// A recovery would be unsafe, or is impossible.
+    #[error("{0}")]
+    Refused(String),
+    /// The local page store has failed.
+    #[error(transparent)]
+    Pages(#[from] PagesError),
+    /// The data is intact, but is no valid world.
+    #[error("the world is inconsistent: {0}")]
+    Inconsistent(String),
+}
+
+impl Error {
+    /// Whether a retry may succeed.
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Store(_) | Self::Unavailable(_))
+    }
+
+    pub(crate) fn damaged(path: &str, what: &'static str) -> Self {
+        Self::Damaged { path: path.to_owned(), what, intact_until: None }
+    }
+
+    pub(crate) fn is_damage(&self) -> bool {
+        matches!(self, Self::Damaged { .. })
+    }
+}

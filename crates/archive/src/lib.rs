@@ -1,0 +1,59 @@
+//! Backup, restore, and recovery without a majority.
+//!
+//! An *archive* is a chain of numbered records in an object store. A *base* record lists one checkpoint per shard, and begins a
+//! *generation*. The records after it hold the chosen log, and mark *restore points*: one slot per shard such that every cause is
+//! included. A restore replays one generation with the production state machine.
+//!
+//! The crate has no clock and does no I/O of its own. The command line and the simulator implement [`Nodes`] and [`Store`].
+//!
+//! A module imports only modules above it in this table.
+//!
+//! | module | content |
+//! |---|---|
+//! | `error`, `store` | errors; the object store |
+//! | `envelope`, `layout` | the format: the version and checksum of every file; records, packs and their paths |
+//! | `chain`, `catalog`, `prune` | appending and reading records; finding generations and points; deleting old ones |
+//! | `packs`, `layers` | the files with checkpoint pages; a shard's pages as layers of changes |
+//! | `replay`, `audit` | a world outside any node; the check of its owners and acorns |
+//! | `nodes`, `survey`, `checkpoints`, `cut` | requests to a cluster; what its nodes hold; fetching checkpoints, and a consistent cut |
+//! | `base`, `archiver` | uploading a base; the rounds of a backup |
+//! | `restore`, `founding` | replaying an archive; turning the result into a new cluster |
+//! | `recovery` | recovery without a majority |
+//!
+//! # Invariants
+//!
+//! * A file is written once, with create-if-absent, and after every file that it refers to.
+//! * A complete point holds everything that was acknowledged before its round began.
+
+mod archiver;
+mod audit;
+mod base;
+mod catalog;
+mod chain;
+mod checkpoints;
+mod cut;
+mod envelope;
+mod error;
+mod founding;
+mod layers;
+mod layout;
+mod nodes;
+mod packs;
+mod prune;
+pub mod recovery;
+mod replay;
+mod restore;
+mod store;
+mod survey;
+
+pub use archiver::{Archiver, Progress, Schedule};
+pub use audit::{Audit, audit};
+pub use catalog::{Catalog, Generation};
+pub use error::Error;
+pub use founding::NewCluster;
+pub use layout::{Point, Source};
+pub use nodes::{Nodes, Unanswered};
+pub use prune::{Pruned, prune};
+pub use replay::Replay;
+pub use restore::{check_files, restore};
+pub use store::{MemoryStore, Store, StoreError};

@@ -1,0 +1,122 @@
+//! Finds the shards that have lost their quorum, and refuses a recovery that would be unsafe or is impossible.
+
+use super::Recovery;
+use crate::error::Error;
+use crate::layout::Source;
+use crate::nodes::{self, SLOW};
+use crate::survey::ClusterSurvey;
+use paxos::{Configuration, NodeId};
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
+use wire::backup::ShardMembers;
+use wire::{BackupAnswer, BackupAsk};
+use world::Bucket;
+
+#[derive(Debug)]
+pub(super) struct Assessment {
+    pub source: Source,
+    pub survey: ClusterSurvey,
+    /// The latest configuration that a survivor knows of each shard.
+    pub configurations: BTreeMap<ShardId, Configuration>,
+    /// The shards that can go on without the lost nodes.
+    healthy: BTreeSet<ShardId>,
+}
+
+impl Assessment {
+    pub async fn take(recovery: &Recovery<'_>) -> Result<Self, Error> {
+        let survey = ClusterSurvey::take(recovery.nodes, None).await?;
+        let source = survey.source(recovery.cluster)?;
+        check_nodes(&survey, &recovery.lost)?;
+        match &recovery.archived {
+            Some((archived, _)) if *archived != source => return Err(Error::OtherWorld),
+            Some(_) => {}
+            None => check_coverage(&survey)?,
+        }
+        let mut latest = BTreeMap::<ShardId, ShardMembers>::new();
+        for &node in survey.nodes.keys() {
+            let BackupAnswer::Members(shards) = nodes::read(recovery.nodes, node, BackupAsk::Members, SLOW).await?
+            else {
+                continue;
+            };
+            for members in shards {
+                let known = latest.entry(members.shard).or_insert_with(|| members.clone());
+                if members.configuration.number > known.configuration.number {
+                    *known = members;
+                } else if members.configuration.number == known.configuration.number {
+                    known.stale.extend(members.stale);
+                }
+            }
+        }
+        let mut healthy = BTreeSet::new();
+        for members in latest.values() {
+            healthy.extend(is_healthy(&survey, members)?.then_some(members.shard));
+        }
+        let configurations = latest.into_iter().map(|(shard, members)| (shard, members.configuration)).collect();
+        Ok(Self { source, survey, configurations, healthy })
+    }
+
+    pub fn is_healthy(&self, shard: ShardId) -> bool {
+        self.healthy.contains(&shard)
+    }
+}
+
+/// Every node must be either lost and silent, or answer.
+fn check_nodes(survey: &ClusterSurvey, lost: &BTreeSet<NodeId>) -> Result<(), Error> {
+    let refuse = |reason: String| Err(Error::Refused(reason));
+    let peers = || survey.nodes.iter().flat_map(|(node, of)| of.peers.iter().map(move |peer| (*node, *peer)));
+    let was_removed = |node: &NodeId| survey.nodes.values().any(|of| of.removed.contains(node));
+    for node in lost {
+        if survey.nodes.contains_key(node) {
+            return refuse(format!("{node} is not lost: it answers"));
+        }
+        if let Some((by, _)) = peers().find(|(_, peer)| *peer == (*node, true)) {
+            return refuse(format!("{node} is not lost: {by} hears it"));
+        }
+        if !was_removed(node) && peers().all(|(_, (peer, _))| peer != *node) {
+            return refuse(format!("the cluster has no node {node}"));
+        }
+    }
+    let is_unaccounted = |peer: &NodeId| !lost.contains(peer) && !survey.nodes.contains_key(peer) && !was_removed(peer);
+    match peers().map(|(_, (peer, _))| peer).find(is_unaccounted) {
+        Some(node) => refuse(format!("{node} does not answer, and may have newer data: start it, or name it as lost")),
+        None => Ok(()),
+    }
+}
+
+/// Fencing cannot be undone, so it must not happen if some land has no copy.
+fn check_coverage(survey: &ClusterSurvey) -> Result<(), Error> {
+    let replicas = survey.shards().flat_map(|shard| survey.replicas(shard));
+    let ranges: BTreeSet<(Bucket, Bucket)> = replicas.map(|(_, replica)| replica.buckets).collect();
+    let reach = |next: u32, (first, last): (Bucket, Bucket)| {
+        if u32::from(first.0) <= next { next.max(u32::from(last.0) + 1) } else { next }
+    };
+    match ranges.into_iter().fold(0, reach) {
+        Bucket::COUNT => Ok(()),
+        bucket => Err(Error::Refused(format!(
+            "no survivor has the shard with bucket {bucket}: name an archive with --archive"
+        ))),
+    }
+}
+
+fn is_healthy(
+    survey: &ClusterSurvey,
+    ShardMembers { shard, configuration, stale }: &ShardMembers,
+) -> Result<bool, Error> {
+    let has_disk = |node: NodeId, disk| configuration.incarnations.get(&node).is_none_or(|named| *named == disk);
+    let votes =
+        |node| survey.nodes.get(&node).is_some_and(|of| has_disk(node, of.incarnation)) && !stale.contains(&node);
+    let quorum = &configuration.quorum;
+    let (can_accept, can_elect) = (quorum.accept_quorum_where(votes), quorum.prepare_quorum_where(votes));
+    let leader = survey.replicas(*shard).iter().find(|(_, replica)| replica.leads);
+    match leader {
+        // With a small write quorum, a leader goes on although no successor could be elected.
+        Some((leader, _)) if can_accept && !can_elect => {
+            let has_majority =
+                2 * quorum.voters().iter().filter(|voter| votes(**voter)).count() > quorum.voters().len();
+            let reason =
+                format!("{leader} still leads shard {shard}, which has lost its majority: restart {leader} first");
+            if has_majority { Ok(true) } else { Err(Error::Refused(reason)) }
+        }
+        _ => Ok(can_accept && can_elect),
+    }
+}

@@ -1,0 +1,86 @@
+//! Recovery without a majority: lost nodes are removed for good, and each shard that has lost its quorum begins a new history.
+//!
+//! 1. The survivors fence the lost nodes, and the leases that may rest on survivors expire.
+//! 2. The whole world is loaded into a scratch store. A shard without a quorum gets the values that a survivor or the archive knows to be
+//!    chosen, and then those of the highest ballot.
+//! 3. These shards are reconciled with the others, which keep running and are never changed.
+//! 4. Each is installed on a survivor, far ahead in slots and configurations. Then the directory removes the lost nodes.
+//!
+//! A recovery that was interrupted can be repeated: the shards that it has installed then count as healthy.
+//!
+//! | module | content |
+//! |---|---|
+//! | `assessment` | which shards have lost their quorum, and whether a recovery is safe |
+//! | `salvage` | loading the world from the survivors and the archive |
+//! | `settlement` | reconciling the shards, and the report on what may be lost |
+//! | `install` | fencing, installing and expelling |
+
+mod assessment;
+mod install;
+mod salvage;
+mod settlement;
+
+pub use settlement::{Concern, Report, ShardLoss, settle_partial};
+
+use crate::error::Error;
+use crate::layout::Source;
+use crate::nodes::Nodes;
+use crate::replay::Replay;
+use assessment::Assessment;
+use paxos::NodeId;
+use placement::{ClusterId, ShardId};
+use std::collections::BTreeSet;
+
+/// A step of a recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// The survivors refuse the lost nodes, and all leases have expired.
+    Fenced,
+    /// The world is loaded and reconciled.
+    Reconciled,
+    /// This shard is installed on this node.
+    Installed(ShardId, NodeId),
+    /// The directory has removed the lost nodes.
+    Expelled,
+}
+
+/// The recovery of one cluster.
+pub struct Recovery<'a> {
+    /// The cluster's nodes.
+    pub nodes: &'a dyn Nodes,
+    /// The cluster's id.
+    pub cluster: ClusterId,
+    /// The nodes that are lost for good.
+    pub lost: BTreeSet<NodeId>,
+    /// The world of an archive, as of its last round.
+    pub archived: Option<(Source, Replay)>,
+    /// A random number, which identifies the hold on the survivors' logs.
+    pub id: u64,
+}
+
+impl Recovery<'_> {
+    /// Reports what a recovery would do, and changes nothing. `scratch` is empty.
+    pub async fn plan(&mut self, mut scratch: Replay) -> Result<Report, Error> {
+        let assessment = Assessment::take(self).await?;
+        self.prepare(&assessment, &mut scratch).await
+    }
+
+    /// Recovers the cluster. `scratch` is empty.
+    pub async fn run(&mut self, mut scratch: Replay, progress: &dyn Fn(Step)) -> Result<Report, Error> {
+        install::fence(self.nodes, &Assessment::take(self).await?, &self.lost).await?;
+        progress(Step::Fenced);
+        let assessment = Assessment::take(self).await?;
+        let report = self.prepare(&assessment, &mut scratch).await?;
+        progress(Step::Reconciled);
+        install::install_all(self.nodes, &assessment, &mut scratch, &report, progress).await?;
+        install::expel(self.nodes, assessment.source.world, &self.lost).await?;
+        progress(Step::Expelled);
+        Ok(report)
+    }
+
+    async fn prepare(&mut self, assessment: &Assessment, world: &mut Replay) -> Result<Report, Error> {
+        let archived = self.archived.as_mut().map(|(_, archived)| archived);
+        let salvaged = salvage::load((self.nodes, self.id), assessment, archived, world).await?;
+        settlement::settle(world, assessment, salvaged)
+    }
+}

@@ -1,0 +1,129 @@
+//! Reconciles the shards that have lost the end of their logs with the others, and reports what may be lost and who is concerned.
+
+use super::assessment::Assessment;
+use super::salvage::Salvaged;
+use crate::audit::audit_fields;
+use crate::error::Error;
+use crate::replay::Replay;
+use paxos::{NodeId, Slot};
+use placement::ShardId;
+use std::collections::{BTreeMap, BTreeSet};
+use world::land::{Discrepancy, WorldPart, chunks_in_trades, reconcile};
+use world::{Bucket, Millis, PlayerName};
+
+/// More changes of one field than a lost history can have had.
+const SKIPPED_VERSIONS: u32 = 1_000_000;
+
+/// What a recovery loses or may lose.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Report {
+    /// The number of shards of the world.
+    pub shards: usize,
+    /// The shards without a quorum, by bucket.
+    pub recovered: Vec<ShardLoss>,
+    /// The players that are known to be concerned. A lost change that no other shard has seen leaves no trace.
+    pub players: BTreeMap<PlayerName, BTreeSet<Concern>>,
+    /// The acorns that the world holds beyond what was granted and harvested; negative if some are missing.
+    pub difference: i128,
+}
+
+/// What is left of one shard.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ShardLoss {
+    /// The shard.
+    pub shard: ShardId,
+    /// The survivors that have a replica, the most advanced first.
+    pub survivors: Vec<NodeId>,
+    /// Whether the archive had more than any survivor.
+    pub is_from_archive: bool,
+    /// The last slot that is known to be chosen.
+    pub chosen: Slot,
+    /// The log's time at that slot. Later changes may be lost.
+    pub chosen_at: Millis,
+    /// How many later slots a survivor had accepted. They are kept.
+    pub adopted: u64,
+    /// The highest slot that another shard has acted on, if it is above `chosen`.
+    pub acted_on: Option<Slot>,
+    /// Whether that slot is above all that are kept, so that changes are certainly lost.
+    pub has_lost_changes: bool,
+}
+
+/// How a player is concerned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Concern {
+    /// A command takes effect, although it may not have been acknowledged.
+    AdoptedCommand,
+    /// Two shards disagreed about the player.
+    Settled(Discrepancy),
+}
+
+pub(super) fn settle(
+    world: &mut Replay,
+    assessment: &Assessment,
+    salvaged: BTreeMap<ShardId, Salvaged>,
+) -> Result<Report, Error> {
+    let recovered: BTreeSet<ShardId> = salvaged.keys().copied().collect();
+    let mut report = reconcile_shards(world, &recovered)?;
+    let mut causes = BTreeMap::<ShardId, Slot>::new();
+    for (shard, slot) in world.shards().flat_map(|(.., state)| state.causes().iter()) {
+        causes.insert(shard, causes.get(&shard).map_or(slot, |highest| slot.max(*highest)));
+    }
+    for (shard, salvaged) in world.ranges().into_iter().filter_map(|(shard, _)| salvaged.get_key_value(&shard)) {
+        let &Salvaged { is_from_archive, chosen, chosen_at, adopted, ref players } = salvaged;
+        for player in players {
+            report.players.entry(*player).or_default().insert(Concern::AdoptedCommand);
+        }
+        let survivors = assessment.survey.replicas(*shard).iter().map(|(node, _)| *node).collect();
+        let acted_on = causes.get(shard).copied().filter(|cause| *cause > chosen);
+        let has_lost_changes = acted_on > world.get(*shard).map(|it| it.slot);
+        report.recovered.push(ShardLoss {
+            shard: *shard,
+            survivors,
+            is_from_archive,
+            chosen,
+            chosen_at,
+            adopted,
+            acted_on,
+            has_lost_changes,
+        });
+    }
+    Ok(report)
+}
+
+/// Makes a valid world of a partial restore point, whose `silent` shards lack slots that others may have acted on.
+pub fn settle_partial(world: &mut Replay, silent: &[ShardId]) -> Result<Report, Error> {
+    reconcile_shards(world, &silent.iter().copied().collect())
+}
+
+fn reconcile_shards(world: &mut Replay, recovered: &BTreeSet<ShardId>) -> Result<Report, Error> {
+    let audit = audit_fields(world)?;
+    let ranges = world.ranges();
+    let holder = |bucket: Bucket| ranges[ranges.partition_point(|(_, (first, _))| *first <= bucket) - 1].0;
+    let Some(seed) = world.shards().find_map(|(.., state)| Some(state.genesis()?.seed)) else {
+        return Ok(Report::default());
+    };
+    for chunk in chunks_in_trades(&world.lands()) {
+        world.load_chunk(holder(Bucket::of_chunk(seed, chunk)), chunk)?;
+    }
+    let mut parts = Vec::new();
+    for (shard, state) in world.states_mut() {
+        let (first, is_recovered) =
+            (state.genesis().map_or(Bucket(0), |genesis| genesis.buckets.0), recovered.contains(&shard));
+        parts.extend(state.game_mut().map(|game| WorldPart { land: game.land_mut(), first, is_recovered }));
+    }
+    parts.sort_by_key(|part| part.first);
+    // Trades are settled first: their participants may have applied the next version of a field.
+    let reconciliation = reconcile(&mut parts);
+    for part in parts.iter_mut().filter(|part| part.is_recovered) {
+        part.land.skip_versions(audit.highest_version.saturating_add(SKIPPED_VERSIONS));
+    }
+    for ended in reconciliation.ended {
+        let home = holder(Bucket::of_player(seed, &ended.1.player));
+        world.get_mut(home)?.state.conclude(&ended.into());
+    }
+    let concerns = |(player, found): (PlayerName, BTreeSet<Discrepancy>)| {
+        (player, found.into_iter().map(Concern::Settled).collect())
+    };
+    let players = reconciliation.discrepancies.into_iter().map(concerns).collect();
+    Ok(Report { shards: ranges.len(), recovered: Vec::new(), players, difference: reconciliation.difference })
+}

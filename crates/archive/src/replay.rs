@@ -1,0 +1,272 @@
+//! A world outside any node: the state of every shard, driven by the production state machine. Chunks stay in a scratch page store until
+//! a batch needs them, as in a node.
+
+use crate::error::Error;
+use bytes::Bytes;
+use paxos::{Configuration, Slot, Value};
+use placement::{Membership, MergedShards, ShardId};
+use shard::game::Game;
+use shard::state::{RangeOperation, State};
+use shard::{Batch, CheckpointDelta, FrozenShard, Item, RangeChange, Restored, StoredCheckpoint};
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt::{self, Display};
+use storage::{MemoryPages, Pages};
+use wire::peer::SnapshotPart;
+use world::{Bucket, ChunkId, Land, PageKey};
+
+/// Pages are committed in transactions of about this size.
+const COMMIT_BYTES: usize = 16 << 20;
+/// Changed pages are written after this much log, so that their chunks can be evicted.
+const CHECKPOINT_BYTES: usize = 64 << 20;
+/// The size of a part that is read back.
+const PART_BYTES: usize = 2 << 20;
+
+/// The shards of a world, each at its own slot. Together they cover every bucket once.
+pub struct Replay {
+    pages: Box<dyn Pages>,
+    shards: BTreeMap<ShardId, Restored>,
+    ended: MergedShards,
+    /// The memory budget for chunks; `None` if only ranges and causes are tracked, and the game is left out.
+    memory_bytes: Option<usize>,
+    /// The shards that have changed since their last delta, and the bytes of log that changed them.
+    changed: BTreeSet<ShardId>,
+    log_bytes: usize,
+    uncommitted: Vec<storage::CheckpointDelta>,
+    uncommitted_bytes: usize,
+}
+
+impl fmt::Debug for Replay {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_map().entries(self.shards().map(|(shard, slot, _)| (shard, slot))).finish()
+    }
+}
+
+pub(crate) fn inconsistent(shard: ShardId, what: impl Display) -> Error {
+    Error::Inconsistent(format!("shard {shard}: {what}"))
+}
+
+impl Replay {
+    /// An empty world in the empty store `pages`, which keeps about `memory_bytes` of chunks in memory.
+    pub fn new(pages: Box<dyn Pages>, memory_bytes: usize) -> Self {
+        let (shards, ended, changed, uncommitted) = Default::default();
+        Self {
+            pages,
+            shards,
+            ended,
+            memory_bytes: Some(memory_bytes),
+            changed,
+            log_bytes: 0,
+            uncommitted,
+            uncommitted_bytes: 0,
+        }
+    }
+
+    /// A world that tracks only the shards' ranges and causes.
+    pub(crate) fn skeleton() -> Self {
+        Self { memory_bytes: None, ..Self::new(Box::new(MemoryPages::new()), 0) }
+    }
+
+    /// Each shard with its last slot and its state.
+    pub fn shards(&self) -> impl Iterator<Item = (ShardId, Slot, &State)> {
+        self.shards.iter().map(|(shard, restored)| (*shard, restored.slot, &restored.state))
+    }
+
+    /// The shards in the order of their buckets, each with its first and last bucket.
+    pub fn ranges(&self) -> Vec<(ShardId, (Bucket, Bucket))> {
+        let mut ranges: Vec<_> =
+            self.shards().filter_map(|(shard, _, state)| Some((shard, state.genesis()?.buckets))).collect();
+        ranges.sort_by_key(|(_, buckets)| *buckets);
+        ranges
+    }
+
+    /// The land of each shard.
+    pub fn lands(&self) -> Vec<&Land> {
+        self.shards().filter_map(|(.., state)| state.game().map(Game::land)).collect()
+    }
+
+    /// The shards that were merged.
+    pub fn ended(&self) -> &MergedShards {
+        &self.ended
+    }
+
+    pub(crate) fn get(&self, shard: ShardId) -> Option<&Restored> {
+        self.shards.get(&shard)
+    }
+
+    /// A shard, for changes that no log item makes.
+    pub(crate) fn get_mut(&mut self, shard: ShardId) -> Result<&mut Restored, Error> {
+        self.changed.insert(shard);
+        self.shards.get_mut(&shard).ok_or_else(|| inconsistent(shard, "it does not exist"))
+    }
+
+    pub(crate) fn states_mut(&mut self) -> impl Iterator<Item = (ShardId, &mut State)> {
+        self.changed.extend(self.shards.keys());
+        self.shards.iter_mut().map(|(shard, restored)| (*shard, &mut restored.state))
+    }
+
+    /// Adds pages to the checkpoint of a shard that is not open yet.
+    pub(crate) fn write(&mut self, SnapshotPart { shard, slot, head, pages, .. }: SnapshotPart) -> Result<(), Error> {
+        let pages = pages.into_iter().map(|(key, page)| (key, Some(page))).collect();
+        self.queue(storage::CheckpointDelta { shard, slot, head, pages })
+    }
+
+    /// Restores the state of a shard whose pages are all written.
+    pub(crate) fn open(&mut self, shard: ShardId) -> Result<(), Error> {
+        self.commit()?;
+        let found =
+            self.pages.load(shard, PageKey::needed)?.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
+        let stored =
+            StoredCheckpoint { slot: found.slot, head: found.head, pages: found.pages, chunks: found.prefixes };
+        let restored = Restored::new(&stored).map_err(|error| inconsistent(shard, error))?;
+        self.ended.extend(restored.state.ended().shards());
+        self.shards.insert(shard, restored);
+        Ok(())
+    }
+
+    /// Applies the value of the shard's next slot. If it merges in a shard that is not frozen here yet, nothing is applied, and that shard
+    /// is returned with the slot of its freeze.
+    pub(crate) fn apply(&mut self, shard: ShardId, value: &Value) -> Result<Option<(ShardId, Slot)>, Error> {
+        let slot = self.get_mut(shard)?.slot.next();
+        match value {
+            Value::Noop => {}
+            Value::Reconfigure(next) => self.get_mut(shard)?.state.configure(slot, next.clone()),
+            Value::Command(bytes) => {
+                let mut batch =
+                    Batch::decode(bytes).map_err(|error| inconsistent(shard, format_args!("slot {slot}: {error}")))?;
+                if self.memory_bytes.is_none() {
+                    batch.items.retain(|item| item.input().is_none() && !matches!(item, Item::Order(_)));
+                }
+                if let Some(awaited) = self.awaited_merge(shard, &batch) {
+                    return Ok(Some(awaited));
+                }
+                self.apply_batch(shard, slot, &batch)?;
+                self.log_bytes += bytes.len();
+            }
+        }
+        self.get_mut(shard)?.slot = slot;
+        if self.log_bytes >= CHECKPOINT_BYTES {
+            self.checkpoint()?;
+        }
+        Ok(None)
+    }
+
+    fn awaited_merge(&self, shard: ShardId, batch: &Batch) -> Option<(ShardId, Slot)> {
+        let is_frozen = |source: &ShardId| self.get(*source).is_some_and(|source| source.state.frozen().is_some());
+        let source = self.get(shard)?.state.merge_source(batch).filter(|source| !is_frozen(source))?;
+        batch.items.iter().find_map(|item| match item {
+            Item::Absorb(absorbed, at) if *absorbed == source => Some((source, *at)),
+            _ => None,
+        })
+    }
+
+    fn apply_batch(&mut self, shard: ShardId, slot: Slot, batch: &Batch) -> Result<(), Error> {
+        for chunk in self.get_mut(shard)?.state.missing(batch) {
+            self.load_chunk(shard, chunk)?;
+        }
+        let state = &mut self.get_mut(shard)?.state;
+        state.apply(slot, batch);
+        match state.take_due() {
+            None => {}
+            Some(RangeOperation::Freeze) => state.freeze(slot),
+            Some(RangeOperation::Split(first, configuration)) => _ = self.split(shard, slot, first, *configuration)?,
+            Some(RangeOperation::Absorb(source)) => self.absorb(shard, slot, source)?,
+        }
+        Ok(())
+    }
+
+    /// Brings a chunk into memory, unless it is there.
+    pub(crate) fn load_chunk(&mut self, shard: ShardId, chunk: ChunkId) -> Result<(), Error> {
+        let page = self.pages.page(shard, &PageKey::Chunk(chunk).to_bytes())?;
+        self.get_mut(shard)?.state.load_chunk(chunk, page.as_deref()).map_err(|error| inconsistent(shard, error))
+    }
+
+    /// Splits off the buckets from `first` on. Returns the child.
+    fn split(&mut self, shard: ShardId, slot: Slot, first: Bucket, members: Configuration) -> Result<ShardId, Error> {
+        self.commit()?;
+        let split = self.get_mut(shard)?.state.split(slot, first, members);
+        let (child, mut delta) = split.ok_or_else(|| inconsistent(shard, "it is split before its genesis"))?;
+        if let Some(RangeChange::Split(of_child)) = delta.range_change.take() {
+            let (head, pages) = (of_child.head.clone(), of_child.pages.clone());
+            let child_delta = storage::CheckpointDelta { shard: child.shard, slot, head, pages };
+            self.pages.split(&stored(shard, delta), &child_delta, child.number, &|key| of_child.page_homes(key))?;
+        }
+        self.shards.insert(child.shard, child.restored);
+        Ok(child.shard)
+    }
+
+    /// Drops the buckets from `first` on, because a later split has given them to a shard that survives.
+    pub(crate) fn truncate(&mut self, shard: ShardId, first: Bucket, members: Configuration) -> Result<(), Error> {
+        let slot = self.get_mut(shard)?.slot;
+        let child = self.split(shard, slot, first, members)?;
+        self.shards.remove(&child);
+        Ok(self.pages.set_memberships(&[(child, Membership::Left(0))])?)
+    }
+
+    fn absorb(&mut self, shard: ShardId, slot: Slot, source: ShardId) -> Result<(), Error> {
+        self.commit()?;
+        let Restored { slot: last, mut state } =
+            self.shards.remove(&source).ok_or_else(|| inconsistent(source, "it does not exist"))?;
+        self.changed.remove(&source);
+        self.ended.add(source);
+        let frozen = FrozenShard { shard: source, delta: state.take_delta(last), state };
+        let mut delta = self.get_mut(shard)?.state.absorb(slot, frozen);
+        if let Some(RangeChange::Merged(_, last)) = delta.range_change.take() {
+            self.pages.merge(&stored(shard, delta), &stored(source, *last), &shard::checkpoint::moves_in_merge)?;
+        }
+        Ok(())
+    }
+
+    /// Writes all changes to the store, and evicts the chunks that exceed the budget.
+    pub(crate) fn checkpoint(&mut self) -> Result<(), Error> {
+        self.log_bytes = 0;
+        for shard in std::mem::take(&mut self.changed) {
+            if let Some(Restored { slot, state }) = self.shards.get_mut(&shard) {
+                let delta = stored(shard, state.take_delta(*slot));
+                self.queue(delta)?;
+            }
+        }
+        self.commit()?;
+        let share = self.memory_bytes.unwrap_or(0) / self.shards.len().max(1);
+        for game in self.shards.values_mut().filter_map(|restored| restored.state.game_mut()) {
+            // The first sweep only clears the chunks' reference bits.
+            for _ in 0..2 * game.land().resident().count().div_ceil(1_024) {
+                game.evict_cold(game.chunk_bytes().saturating_sub(share));
+            }
+        }
+        Ok(())
+    }
+
+    /// The part of the shard's last checkpoint that follows the part `before`; `None` after the last.
+    pub(crate) fn part(
+        &mut self,
+        shard: ShardId,
+        before: Option<&SnapshotPart>,
+    ) -> Result<Option<SnapshotPart>, Error> {
+        if before.is_some_and(|part| part.last) {
+            self.pages.unpin(shard);
+            return Ok(None);
+        }
+        let after: Option<Bytes> = before.and_then(|part| Some(part.pages.last()?.0.clone()));
+        let found =
+            storage::next_part(&mut *self.pages, shard, before.map(|part| part.slot), after.as_deref(), PART_BYTES)?;
+        let (slot, part) = found.ok_or_else(|| inconsistent(shard, "it has no checkpoint"))?;
+        Ok(Some(SnapshotPart { shard, slot, after, head: part.head, pages: part.pages, last: part.last }))
+    }
+
+    fn queue(&mut self, delta: storage::CheckpointDelta) -> Result<(), Error> {
+        let pages = delta.pages.iter().map(|(key, page)| key.len() + page.as_ref().map_or(0, Bytes::len));
+        self.uncommitted_bytes += delta.head.len() + pages.sum::<usize>();
+        self.uncommitted.push(delta);
+        if self.uncommitted_bytes >= COMMIT_BYTES { self.commit() } else { Ok(()) }
+    }
+
+    fn commit(&mut self) -> Result<(), Error> {
+        self.uncommitted_bytes = 0;
+        let deltas = std::mem::take(&mut self.uncommitted);
+        if deltas.is_empty() { Ok(()) } else { Ok(self.pages.commit(&deltas)?) }
+    }
+}
+
+fn stored(shard: ShardId, CheckpointDelta { slot, head, pages, .. }: CheckpointDelta) -> storage::CheckpointDelta {
+    storage::CheckpointDelta { shard, slot, head, pages }
+}

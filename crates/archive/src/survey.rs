@@ -1,0 +1,137 @@
+//! What the nodes of a cluster hold at one moment, and the holds that keep them from truncating their logs.
+
+use crate::error::Error;
+use crate::layout::Source;
+use crate::nodes::{self, Nodes, QUICK, SLOW};
+use futures_util::future::join_all;
+use paxos::{NodeId, Slot, Value};
+use placement::{ClusterId, ShardId, WorldId};
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use wire::backup::{ReplicaSurvey, Retention, Survey};
+use wire::{BackupAnswer, BackupAsk, RequestBody};
+use world::FeatureLevel;
+
+/// The most shards in one request, which keeps it below the frame limit.
+const SHARDS_PER_HOLD: usize = 8_192;
+
+/// The answers of all nodes.
+#[derive(Debug, Default)]
+pub(crate) struct ClusterSurvey {
+    pub nodes: BTreeMap<NodeId, Survey>,
+    /// The other nodes, each with the reason why its answer is missing or does not count.
+    pub silent: BTreeMap<NodeId, Error>,
+    /// Each shard's replicas that have applied anything, the most advanced first.
+    replicas: BTreeMap<ShardId, Vec<(NodeId, ReplicaSurvey)>>,
+    /// Each shard's logs, including those of merged replicas: the node, the first slot and the last chosen one.
+    logs: BTreeMap<ShardId, Vec<(NodeId, Slot, Slot)>>,
+}
+
+impl ClusterSurvey {
+    /// Asks every node. If `world` is given, only its nodes count: a node may run on an empty disk.
+    pub async fn take(nodes: &dyn Nodes, world: Option<WorldId>) -> Result<Self, Error> {
+        let ask = async |node| (node, nodes::read(nodes, node, BackupAsk::Survey, QUICK).await);
+        let mut all = Self::default();
+        for (node, answer) in join_all(nodes.known().into_iter().map(ask)).await {
+            match answer {
+                Ok(BackupAnswer::Survey(survey)) if world.is_none() || survey.world == world => all.add(node, survey),
+                Ok(_) => {
+                    _ = all.silent.insert(node, Error::Unavailable(format!("{node}: it does not hold this world")))
+                }
+                Err(error @ Error::NotAllowed(_)) => return Err(error),
+                Err(error) => _ = all.silent.insert(node, error),
+            }
+        }
+        for replicas in all.replicas.values_mut() {
+            replicas.sort_by_key(|(_, replica)| Reverse((replica.chosen, replica.applied, replica.leads)));
+        }
+        for logs in all.logs.values_mut() {
+            logs.sort_by_key(|(.., last)| Reverse(*last));
+        }
+        Ok(all)
+    }
+
+    fn add(&mut self, node: NodeId, survey: Survey) {
+        for replica in survey.replicas.iter().filter(|replica| replica.applied > Slot::ZERO) {
+            self.replicas.entry(replica.shard).or_default().push((node, *replica));
+            self.logs.entry(replica.shard).or_default().push((node, replica.first, replica.chosen));
+        }
+        for &(shard, first, last) in &survey.merged {
+            self.logs.entry(shard).or_default().push((node, first, last));
+        }
+        self.nodes.insert(node, survey);
+    }
+
+    /// The world that the cluster serves.
+    pub fn source(&self, cluster: ClusterId) -> Result<Source, Error> {
+        let ready = self.nodes.values().filter(|survey| survey.level >= FeatureLevel::THIRD);
+        if let Some((world, survey)) =
+            ready.filter_map(|survey| Some((survey.world?, survey))).max_by_key(|(_, survey)| survey.replicas.len())
+        {
+            return Ok(Source { cluster, world, seed: survey.seed, founding_shards: survey.founding_shards });
+        }
+        if self.nodes.values().any(|survey| survey.is_rising || survey.level >= FeatureLevel::THIRD) {
+            return Err(Error::Unavailable("the cluster is still being founded".to_owned()));
+        }
+        let is_old = !self.nodes.is_empty() || self.silent.values().any(|error| matches!(error, Error::BelowLevel));
+        Err(if is_old { Error::BelowLevel } else { Error::Unavailable(format!("no node answers{}", self.reasons())) })
+    }
+
+    /// Why the silent nodes are silent, as the end of a sentence.
+    pub fn reasons(&self) -> String {
+        let reasons: Vec<String> = self.silent.values().map(Error::to_string).collect();
+        if reasons.is_empty() { String::new() } else { format!(" ({})", reasons.join("; ")) }
+    }
+
+    /// The shards that have a replica.
+    pub fn shards(&self) -> impl Iterator<Item = ShardId> {
+        self.replicas.keys().copied()
+    }
+
+    pub fn replicas(&self, shard: ShardId) -> &[(NodeId, ReplicaSurvey)] {
+        self.replicas.get(&shard).map_or(&[], Vec::as_slice)
+    }
+
+    /// The highest slot of `shard` that any node knows to be chosen.
+    pub fn chosen(&self, shard: ShardId) -> Slot {
+        self.logs.get(&shard).and_then(|logs| logs.first()).map_or(Slot::ZERO, |(.., last)| *last)
+    }
+
+    /// Whether every node that is past slot `after` has truncated the next one.
+    pub fn is_truncated(&self, shard: ShardId, after: Slot) -> bool {
+        let mut logs = self.logs.get(&shard).into_iter().flatten();
+        self.chosen(shard) > after && !logs.any(|(_, first, last)| first.prev() <= after && after < *last)
+    }
+
+    /// Fetches chosen values that follow slot `after`, at most up to `through`; none if no node has them.
+    pub async fn fetch(&self, nodes: &dyn Nodes, shard: ShardId, after: Slot, through: Slot) -> Vec<Value> {
+        for (node, ..) in self.logs.get(&shard).into_iter().flatten().filter(|(_, first, _)| first.prev() <= after) {
+            if let Ok(BackupAnswer::Log(values)) =
+                nodes::read(nodes, *node, BackupAsk::Log { shard, after, through }, SLOW).await
+                && !values.is_empty()
+            {
+                return values;
+            }
+        }
+        Vec::new()
+    }
+}
+
+/// Sends a request to every node, and ignores the answers.
+pub(crate) async fn tell_all(nodes: &dyn Nodes, request: BackupAsk) {
+    let tell = |node| nodes.ask(node, RequestBody::Backup(Box::new(request.clone())), QUICK);
+    join_all(nodes.known().into_iter().map(tell)).await;
+}
+
+/// Asks every node to retain its log. A node that misses the request may truncate too much, which costs a new base.
+pub(crate) async fn retain(nodes: &dyn Nodes, mut hold: Retention) {
+    let mut rest = std::mem::take(&mut hold.archived);
+    loop {
+        let archived = rest.drain(..rest.len().min(SHARDS_PER_HOLD)).collect();
+        tell_all(nodes, BackupAsk::Retain(Retention { archived, ..hold })).await;
+        hold.replaces = false;
+        if rest.is_empty() {
+            return;
+        }
+    }
+}
