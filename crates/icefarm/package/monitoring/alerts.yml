@@ -36,6 +36,14 @@ groups:
         annotations:
           summary: "{{ $value }} replicas hold other data than the rest of their shard"
           runbook: "Replicas that differ"
+      - alert: IcefarmBackupOld
+        # For an archiver that follows. With a daily backup, compare with 90000 instead.
+        expr: min(icefarm_backup_age_seconds) > 300
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The last restore point is more than five minutes old, or there is none"
+          runbook: "Backups"
       - alert: IcefarmNodeDown
         expr: up{job="icefarm"} == 0
         for: 1m

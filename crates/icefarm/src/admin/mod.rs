@@ -6,11 +6,13 @@
 //! | `jobs` | drain, remove, rebalance, split and merge |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
+//! | `backup` | backup, restore, and recovery without a majority |
 //! | `verify_replicas` | compares the replicas of a running cluster |
 //! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
 //! | `query`, `node_health`, `diff` | helpers of the above |
 
 mod adopt;
+mod backup;
 mod diff;
 mod jobs;
 mod node_health;
@@ -31,6 +33,7 @@ mod why;
 use crate::args::{Globals, parse_shard, parse_time};
 use crate::output::Failure;
 use crate::session::{Session, with_session};
+use backup::{BackupVerb, RecoverArgs, RestoreArgs};
 use clap::Subcommand;
 use paxos::NodeId;
 use placement::directory::Task;
@@ -79,6 +82,13 @@ pub enum AdminVerb {
         #[arg(long)]
         dry_run: bool,
     },
+    /// Copy the running world to a directory or an S3-compatible store, and manage such archives
+    #[command(subcommand)]
+    Backup(BackupVerb),
+    /// Create a new cluster from an archive
+    Restore(RestoreArgs),
+    /// Go on without nodes that are lost for good, even if shards have lost their majority; acknowledged changes may be lost
+    Recover(RecoverArgs),
     /// Check all data of stopped nodes for damage, or compare the replicas of a running cluster; nothing is changed
     #[command(
         after_help = "Examples:\n  icefarm admin verify icefarm-data/n2     # one stopped node\n  icefarm admin verify icefarm-data        # all nodes of a stopped local cluster\n  icefarm admin verify --cluster           # a running cluster"
@@ -88,10 +98,10 @@ pub enum AdminVerb {
         #[arg(required_unless_present = "cluster")]
         data: Option<PathBuf>,
     },
-    /// Accept the data of stopped nodes as the newest there is, though other nodes remember more: for use after a whole cluster was
-    /// restored from a backup
+    /// Accept the data of stopped nodes as the newest there is, though other nodes remember more: for use after all data directories were
+    /// put back from copies
     #[command(
-        after_help = "Examples:\n  icefarm admin adopt icefarm-data/n2     # one node\n  icefarm admin adopt icefarm-data        # all nodes of a local cluster\n\nIf a majority is restored from a backup, what other nodes decided with newer data is lost: read \"Copies and backups\" in docs/runbook.md first."
+        after_help = "Examples:\n  icefarm admin adopt icefarm-data/n2     # one node\n  icefarm admin adopt icefarm-data        # all nodes of a local cluster\n\nIf a majority is put back from copies, what other nodes decided with newer data is lost: read \"Copies of data directories\" in docs/runbook.md first."
     )]
     Adopt {
         /// A node's data directory, its home, or the directory of a local cluster
@@ -220,6 +230,9 @@ pub fn run(globals: &Globals, verb: AdminVerb) -> Result<(), Failure> {
     match &verb {
         AdminVerb::Verify { data: Some(data) } => verify_data::run(globals, data),
         AdminVerb::Adopt { data } => adopt::run(globals, data),
+        AdminVerb::Backup(verb) => backup::run(globals, verb),
+        AdminVerb::Restore(args) => backup::restore::run(globals, args),
+        AdminVerb::Recover(args) => backup::recover::run(globals, args),
         _ => with_session(globals, false, async |session| run_connected(session, verb).await),
     }
 }
@@ -238,7 +251,11 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Policy(PolicyVerb::Apply { file, dry_run }) => policy::apply(session, &file, dry_run).await,
         AdminVerb::Upgrade(verb) => upgrade::run(session, verb).await,
         AdminVerb::Verify { data: None } => verify_replicas::run(session).await,
-        AdminVerb::Verify { .. } | AdminVerb::Adopt { .. } => unreachable!("`run` handles the offline verbs"),
+        AdminVerb::Verify { .. }
+        | AdminVerb::Adopt { .. }
+        | AdminVerb::Backup(_)
+        | AdminVerb::Restore(_)
+        | AdminVerb::Recover(_) => unreachable!("`run` handles the verbs that may work offline"),
         AdminVerb::Drain { node, leaders, detach } => {
             jobs::begin(session, if leaders { Task::DrainLeaders(node) } else { Task::Drain(node) }, detach).await
         }

@@ -1,6 +1,7 @@
 //! `icefarm cluster init`: creates a cluster's certificate authority, node identities, configurations and client profile.
 
 use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
+use super::inheritance::Inheritance;
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
 use auth::{Subject, Token, TokenKey};
@@ -9,7 +10,7 @@ use node::NodeFile;
 use node::config::{Http, Layout, NodeRow, Storage, Timing, read_text};
 use paxos::NodeId;
 use placement::founding::interleave;
-use placement::{PolicyBook, ShardMap};
+use placement::{Founding, PolicyBook};
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -76,22 +77,42 @@ pub fn read_world(file: Option<&Path>) -> Result<WorldText, Failure> {
     Ok(WorldText { file, text, world })
 }
 
-/// How `node.toml` divides the world among these nodes.
-fn layout(plan: &Plan, ids: &[NodeId]) -> Layout {
-    let placed: Vec<(NodeId, &str)> =
-        ids.iter().zip(&plan.addresses).map(|(id, address)| (*id, address.region.as_str())).collect();
-    let order = interleave(&placed);
-    let founders = if order == ids { Vec::new() } else { order.iter().map(ToString::to_string).collect() };
-    Layout { shards: plan.shards, voters: plan.voters, founders }
+impl Plan {
+    fn ids(&self) -> Vec<NodeId> {
+        (1..).map(NodeId).take(self.addresses.len()).collect()
+    }
+
+    /// How the world is divided among the nodes.
+    pub fn founding(&self) -> Founding {
+        let placed: Vec<(NodeId, &str)> =
+            self.ids().into_iter().zip(&self.addresses).map(|(id, address)| (id, address.region.as_str())).collect();
+        Founding { seed: self.world.world.seed, shards: self.shards, voters: self.voters, nodes: interleave(&placed) }
+    }
+
+    /// The same, as `node.toml` has it.
+    fn layout(&self) -> Layout {
+        let order = self.founding().nodes;
+        let founders = if order == self.ids() { Vec::new() } else { order.iter().map(ToString::to_string).collect() };
+        Layout { shards: self.shards, voters: self.voters, founders }
+    }
 }
 
 /// Makes a cluster's files in `dir`, which must be empty or not there.
 pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
     world::rules::version::check(None, plan.world.world.rules.version)
         .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
-    let ids: Vec<NodeId> = (1..).map(NodeId).take(plan.addresses.len()).collect();
-    // Report impossible settings before anything is written.
-    ShardMap::initial(plan.shards, &ids, plan.voters).map_err(Failure::usage)?;
+    check(plan)?;
+    check_empty(dir)?;
+    write_files(dir, plan, new_cluster_id()?, None)
+}
+
+pub fn new_cluster_id() -> Result<ClusterId, Failure> {
+    draw_cluster_id().map_err(|error| Failure::cannot("draw random bits", error))
+}
+
+/// Reports impossible settings, and warns of unlikely ones.
+pub fn check(plan: &Plan) -> Result<(), Failure> {
+    plan.founding().map().map_err(Failure::usage)?;
     let policies = PolicyBook::parse(&plan.world.file, &plan.world.text, plan.shards).map_err(Failure::usage)?;
     let mut regions: BTreeMap<&str, usize> = BTreeMap::new();
     for address in &plan.addresses {
@@ -111,6 +132,10 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
             break;
         }
     }
+    Ok(())
+}
+
+pub fn check_empty(dir: &Path) -> Result<(), Failure> {
     if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
         let holds = if read_cluster_file(dir)?.is_some() {
             "holds a cluster already"
@@ -119,14 +144,30 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
         };
         return Err(Failure::machine(format!("{} {holds}", dir.display())).hint("name another directory"));
     }
-    let cluster = draw_cluster_id().map_err(|error| Failure::cannot("draw random bits", error))?;
+    Ok(())
+}
+
+/// Writes the keys, the configurations and the profile. No node can start before.
+pub fn write_files(
+    dir: &Path,
+    plan: &Plan,
+    cluster: ClusterId,
+    inheritance: Option<Inheritance>,
+) -> Result<ClusterFile, Failure> {
+    let ids = plan.ids();
     let ca_dir = dir.join("ca");
     fs::create_dir_all(&ca_dir).map_err(|error| Failure::io("create", &ca_dir, &error))?;
     let ca = ClusterCa::create(cluster).map_err(|error| Failure::cannot("make the cluster's authority", error))?;
     ca.save(&ca_dir).map_err(|error| Failure::cannot("save the cluster's authority", error))?;
     let key = TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?;
     key.save(&ca_dir.join("token.key")).map_err(|error| Failure::cannot("save the tokens' key", error))?;
-    let players = TokenKey::create().map_err(|error| Failure::cannot("make the players' key", error))?;
+    let Inheritance { players, former } = match inheritance {
+        Some(inheritance) => inheritance,
+        None => {
+            let players = TokenKey::create().map_err(|error| Failure::cannot("make the players' key", error))?;
+            Inheritance { players, former: Vec::new() }
+        }
+    };
     write(&dir.join("world.toml"), &plan.world.text)?;
     if let Some(regions) = &plan.regions {
         wan::create(dir, regions, &plan.addresses)?;
@@ -150,16 +191,18 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
             wan: plan.regions.as_ref().map(|_| Path::new("..").join(wan::FILE)),
             token_key: keys.tokens.public(),
             player_key: keys.players.public(),
-            layout: layout(plan, &ids),
+            layout: plan.layout(),
             timing: Timing::default(),
             storage: Storage::default(),
             http: Http::default(),
             nodes: rows.clone(),
+            former: former.clone(),
         };
         create_node_dir(dir, *id, cluster, &keys, &file)?;
     }
     let key = keys.tokens;
-    let token = key.issue(&Token { cluster, subject: Subject::LocalOperator, issued: now(), expires: None });
+    let token =
+        key.issue(&Token { cluster, subject: Subject::LocalOperator, issued: now(), expires: None, birth: None });
     let ca = dir.join("ca/ca.crt");
     let profile = Profile { cluster, ca, token, nodes: profile_nodes(&rows)?, player: None };
     profile.save(&dir.join("client.toml")).map_err(|error| Failure::cannot("save the client's profile", error))?;
@@ -201,7 +244,8 @@ pub fn create_node_dir(
     keys.players
         .save(&folder.join(node::PLAYERS_KEY))
         .map_err(|error| Failure::cannot("save the players' key", error))?;
-    let token = keys.tokens.issue(&Token { cluster, subject: Subject::Gateway(id), issued: now(), expires: None });
+    let token =
+        keys.tokens.issue(&Token { cluster, subject: Subject::Gateway(id), issued: now(), expires: None, birth: None });
     token.save(&folder.join(node::GATEWAY_TOKEN)).map_err(|error| Failure::cannot("save a gateway's token", error))?;
     write(&home.join("node.toml"), &file.render())
 }
@@ -211,14 +255,20 @@ pub fn default_voters(nodes: usize) -> usize {
     if nodes < 3 { 1 } else { 3 }
 }
 
-pub fn run(args: &InitArgs) -> Result<(), Failure> {
-    let addresses = args.nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
+/// Parses the values of `--node`.
+pub fn parse_node_addresses(nodes: &[String]) -> Result<Vec<NodeAddress>, Failure> {
+    let addresses = nodes.iter().map(|text| parse_node_address(text)).collect::<Result<Vec<_>, _>>()?;
     // HTTP addresses may collide, because they can be overridden at start-up.
     let mut taken = BTreeSet::new();
     if let Some(address) = addresses.iter().find(|address| !taken.insert(address.quic.to_string())) {
         return Err(Failure::usage(format!("--node: two nodes have the address {}", address.quic))
             .hint("nodes on the same machine need ports of their own"));
     }
+    Ok(addresses)
+}
+
+pub fn run(args: &InitArgs) -> Result<(), Failure> {
+    let addresses = parse_node_addresses(&args.nodes)?;
     let world = read_world(args.world.as_deref())?;
     let voters = args.voters.unwrap_or_else(|| default_voters(addresses.len()));
     let plan = Plan { addresses, voters, shards: args.shards, world, regions: None };

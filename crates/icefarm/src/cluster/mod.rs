@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `init`, `add_node`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
+//! | `inheritance` | the keys that a restored cluster takes over from the old one |
 //! | `node` | `icefarm node`: one node in the foreground |
 //! | `up`, `supervisor`, `processes`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
 //! | `wan` | `icefarm wan`: the emulated network between regions |
@@ -12,7 +13,8 @@
 mod add_node;
 mod bots;
 pub mod files;
-mod init;
+pub mod inheritance;
+pub mod init;
 pub mod node;
 mod ports;
 mod processes;

@@ -3,14 +3,19 @@
 use super::init::now;
 use crate::args::Globals;
 use crate::output::{Failure, stdout};
+use crate::runtime;
 use auth::{Subject, Token, TokenKey};
-use client::Profile;
+use client::{Client, Options, Profile};
 use serde_json::json;
 use std::path::PathBuf;
-use world::{Millis, PlayerName};
+use std::time::Duration;
+use world::{Birth, Millis, PlayerName};
 
 /// The longest lifetime of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
 const MAX_DAYS: i64 = 1_000_000;
+
+/// Tokens can be issued while the cluster is down, so it gets only this long to answer.
+const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// `icefarm cluster token`.
 #[derive(Clone, Debug, clap::Args)]
@@ -20,6 +25,9 @@ pub struct TokenArgs {
     /// It may change everything, like the profile of the cluster's founder: keep it as safe
     #[arg(long, conflicts_with = "player")]
     pub operator: bool,
+    /// It may also copy the world, for `icefarm admin backup create`
+    #[arg(long, conflicts_with_all = ["player", "operator"])]
+    pub backup: bool,
     /// Days until it expires [default: never]
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..=MAX_DAYS))]
     pub days: Option<u32>,
@@ -40,10 +48,12 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
         subject: match args.player {
             Some(player) => Subject::Player(player),
             None if args.operator => Subject::LocalOperator,
+            None if args.backup => Subject::Archiver,
             None => Subject::Observer,
         },
         issued,
         expires: lasts.map(|lasts| Millis(issued.0 + lasts)),
+        birth: args.player.and_then(|player| birth_of(&profile, player)),
     });
     let text = token.to_hex();
     if globals.json {
@@ -52,4 +62,13 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
     } else {
         stdout::text(&format!("{text}\n"))
     }
+}
+
+/// The birth number of the player's account, if the cluster answers. Without it, the token does not outlast a restore.
+fn birth_of(profile: &Profile, player: PlayerName) -> Option<Birth> {
+    let look_up = async {
+        let client = Client::connect(profile.clone(), Options::default()).await.ok()?;
+        client.account(player).await.ok()??.birth
+    };
+    runtime::block_on(async { Ok(tokio::time::timeout(LOOKUP_TIMEOUT, look_up).await) }).ok()?.ok()?
 }

@@ -169,23 +169,27 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
     };
     let each = u32::try_from(names.len()).unwrap_or(u32::MAX);
     let nodes = args.nodes.unwrap_or(if regions.is_some() { each } else { 3 });
-    if nodes == 0 {
-        return Err(Failure::usage("--nodes 0: a cluster has at least one node"));
-    }
-    let count = nodes as usize;
-    let quic = ports::free_udp_ports(count)?;
-    let http = ports::http_addrs(args.http.unwrap_or(DEFAULT_HTTP), count)?;
-    // Neighbours in this order share shards, and so they are in different regions.
-    let addresses = quic.into_iter().zip(http).zip(names.iter().cycle());
-    let address = |((quic, http), region): ((SocketAddr, SocketAddr), &String)| NodeAddress {
-        quic: quic.into(),
-        http: http.into(),
-        region: region.clone(),
-    };
-    let addresses = addresses.map(address).collect();
+    let (count, addresses) = (nodes as usize, local_addresses(nodes, args.http, &names)?);
     let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
     let plan = Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions };
     let founded = init::create(&args.data, &plan)?;
     stdout::text(&format!("founded a cluster of {nodes} nodes in {}\n", args.data.display()))?;
     Ok(founded)
+}
+
+/// Addresses on this machine for a new cluster, whose nodes take turns in `regions`.
+pub fn local_addresses(nodes: u32, http: Option<SocketAddr>, regions: &[String]) -> Result<Vec<NodeAddress>, Failure> {
+    if nodes == 0 {
+        return Err(Failure::usage("--nodes 0: a cluster has at least one node"));
+    }
+    let quic = ports::free_udp_ports(nodes as usize)?;
+    let http = ports::http_addrs(http.unwrap_or(DEFAULT_HTTP), nodes as usize)?;
+    // Neighbours in this order share shards, and so they are in different regions.
+    let addresses = quic.into_iter().zip(http).zip(regions.iter().cycle());
+    let address = |((quic, http), region): ((SocketAddr, SocketAddr), &String)| NodeAddress {
+        quic: quic.into(),
+        http: http.into(),
+        region: region.clone(),
+    };
+    Ok(addresses.map(address).collect())
 }

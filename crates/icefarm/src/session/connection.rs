@@ -19,6 +19,7 @@ const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 /// A connection to the cluster, with the options and the player of this invocation.
 pub struct Session<'a> {
     pub client: Client,
+    pub cluster: ClusterId,
     pub globals: &'a Globals,
     /// From `--as`, or else the profile.
     pub player: Option<PlayerName>,
@@ -52,7 +53,7 @@ pub fn with_session(
         };
         let client =
             connected.map_err(|error| errors::not_connected(&error, &globals.cluster.display().to_string()))?;
-        let session = Session { client, globals, player };
+        let session = Session { client, cluster, globals, player };
         if let Some(path) = &globals.session {
             load_session(&session.client, path, cluster).await?;
         }

@@ -1,0 +1,82 @@
+//! `icefarm admin backup list`, `verify` and `prune`. They need no cluster.
+
+use super::present::{self, audit_json, audit_text, moment, point_json};
+use super::scratch;
+use super::target::Target;
+use crate::args::Globals;
+use crate::cluster::init::now;
+use crate::output::{Failure, text};
+use archive::{Catalog, Generation, Point, Pruned};
+use serde_json::{Value, json};
+use std::path::Path;
+use std::time::Duration;
+use world::Millis;
+
+pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
+    let (store, failed) = (target.open()?, |error| present::failure(target, &error));
+    let catalog = Catalog::read(&store).await.map_err(failed)?;
+    let age_ms = catalog.last_point().map(|point| now().0.saturating_sub(point.began.0));
+    let json = json!({
+        "outcome": "ok",
+        "cluster": catalog.source.cluster.to_string(),
+        "age_ms": age_ms,
+        "generations": catalog.generations.iter().map(generation_json).collect::<Vec<_>>(),
+    });
+    let time = |point: &Option<Point>| point.as_ref().map_or_else(|| "-".to_owned(), |point| moment(point.ended));
+    let row = |it: &Generation| {
+        vec![
+            time(&it.first),
+            time(&it.last),
+            text::bytes(it.base_bytes),
+            text::bytes(it.uploaded_bytes),
+            text::bytes(it.log_bytes),
+        ]
+    };
+    let heading = ["first point", "last point", "base", "uploaded", "log"].map(str::to_owned).to_vec();
+    let table = text::table(&std::iter::once(heading).chain(catalog.generations.iter().map(row)).collect::<Vec<_>>());
+    let age = age_ms.map_or_else(
+        || "it has no complete restore point".to_owned(),
+        |ms| format!("its last restore point is {} old", text::duration(ms)),
+    );
+    let partial = catalog.last_round().filter(|point| !point.silent.is_empty());
+    let partial = partial.map(|point| format!("\nthe points after that, until {}, are partial\n", moment(point.ended)));
+    let text =
+        format!("{target} holds cluster {}; {age}\n\n{table}{}", catalog.source.cluster, partial.unwrap_or_default());
+    present::result(globals, &json, &text)?;
+    catalog.check_end(&store).await.map_err(failed)
+}
+
+fn generation_json(generation: &Generation) -> Value {
+    let [first, last, partial] =
+        [&generation.first, &generation.last, &generation.partial].map(|point| point.as_ref().map(point_json));
+    let Generation { base_bytes, uploaded_bytes, log_bytes, .. } = generation;
+    json!({ "first": first, "last": last, "partial": partial, "base_bytes": base_bytes, "uploaded_bytes": uploaded_bytes, "log_bytes": log_bytes })
+}
+
+pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir: Option<&Path>) -> Result<(), Failure> {
+    let (store, failed) = (target.open()?, |error| present::failure(target, &error));
+    let catalog = Catalog::read(&store).await.map_err(failed)?;
+    let (point, mut world) = (catalog.find(&store, at).await.map_err(failed)?, scratch::world(dir)?);
+    archive::restore(&store, &point, &mut world).await.map_err(failed)?;
+    let audit = archive::audit(&mut world).map_err(failed)?;
+    let text = format!("the point {} restores: {}; owners and acorns add up", moment(point.ended), audit_text(&audit));
+    present::step(
+        globals,
+        &json!({ "outcome": "audited", "point": point_json(&point), "world": audit_json(&audit) }),
+        &text,
+    );
+    let files = archive::check_files(&store, &catalog).await.map_err(failed)?;
+    let json =
+        json!({ "outcome": "verified", "files": files, "point": point_json(&point), "world": audit_json(&audit) });
+    present::result(globals, &json, &format!("{target} is intact: {} checked\n", text::count(files, "file")))
+}
+
+pub async fn prune(globals: &Globals, target: &Target, keep: Duration) -> Result<(), Failure> {
+    let cutoff = Millis(now().0.saturating_sub(u64::try_from(keep.as_millis()).unwrap_or(u64::MAX)));
+    let pruned = archive::prune(&target.open()?, cutoff).await;
+    let Pruned { generations, files, earliest } = pruned.map_err(|error| present::failure(target, &error))?;
+    let earliest = earliest.map(moment);
+    let json = json!({ "outcome": "pruned", "generations": generations, "files": files, "earliest": earliest });
+    let reach = earliest.map(|earliest| format!("; the earliest restore point is {earliest}")).unwrap_or_default();
+    present::result(globals, &json, &format!("deleted {}{reach}\n", text::count(files as u64, "file")))
+}

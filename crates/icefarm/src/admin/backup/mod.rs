@@ -1,0 +1,88 @@
+//! `icefarm admin backup`, `restore` and `recover`. The crate `archive` does the work; these modules give it a store, a cluster and a
+//! scratch file, and present the results.
+//!
+//! | module | contents |
+//! |---|---|
+//! | `target` | an archive's location, as a directory or an S3 bucket |
+//! | `present` | times, steps and errors, as text or JSON |
+//! | `cluster_nodes`, `scratch` | the cluster through the SDK; a world in a temporary file |
+//! | `create` | `backup create` |
+//! | `inspect` | `backup list`, `verify` and `prune` |
+//! | `restore`, `recover` | the verbs of these names |
+
+mod cluster_nodes;
+mod create;
+mod inspect;
+mod present;
+pub mod recover;
+pub mod restore;
+mod scratch;
+mod target;
+
+pub use recover::RecoverArgs;
+pub use restore::RestoreArgs;
+
+use crate::args::{Globals, parse_time};
+use crate::output::Failure;
+use crate::runtime::block_on;
+use clap::Subcommand;
+use present::parse_moment;
+use std::path::PathBuf;
+use std::time::Duration;
+use target::Target;
+use world::Millis;
+
+/// The subcommands of `admin backup`.
+#[derive(Clone, Debug, Subcommand)]
+pub enum BackupVerb {
+    /// Add a restore point to an archive, while players go on; only what has changed is uploaded
+    #[command(after_help = "\
+Examples:
+  icefarm admin backup create /mnt/backups/farm
+  icefarm admin backup create s3://backups/farm --follow
+
+S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.")]
+    Create {
+        /// A directory, or s3://BUCKET/PREFIX
+        target: Target,
+        /// Go on, and add a restore point every second
+        #[arg(long)]
+        follow: bool,
+    },
+    /// Show the times that an archive can be restored to
+    List {
+        /// A directory, or s3://BUCKET/PREFIX
+        target: Target,
+    },
+    /// Check every file of an archive, restore its last point into a scratch file, and audit owners and acorns
+    Verify {
+        /// A directory, or s3://BUCKET/PREFIX
+        target: Target,
+        /// Restore the last point before this time instead, for example 2026-12-24T18:00:00Z
+        #[arg(long, value_name = "TIME", value_parser = parse_moment)]
+        at: Option<Millis>,
+        /// Where to put the scratch file, which is as large as the world [default: the temporary directory]
+        #[arg(long, value_name = "DIR")]
+        scratch: Option<PathBuf>,
+    },
+    /// Delete what no recent restore point needs; the last point always stays
+    #[command(after_help = "Example:\n  icefarm admin backup prune s3://backups/farm --keep 7d")]
+    Prune {
+        /// A directory, or s3://BUCKET/PREFIX
+        target: Target,
+        /// How far back the archive must still reach, for example 7d or 12h
+        #[arg(long, value_name = "TIME", value_parser = parse_time)]
+        keep: Duration,
+    },
+}
+
+pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {
+    match verb {
+        BackupVerb::Create { target, follow } => create::run(globals, target, *follow),
+        BackupVerb::List { target } => block_on(inspect::list(globals, target)),
+        BackupVerb::Verify { target, at, scratch } => {
+            block_on(inspect::verify(globals, target, *at, scratch.as_deref()))
+        }
+        BackupVerb::Prune { target, keep } => block_on(inspect::prune(globals, target, *keep)),
+    }
+}

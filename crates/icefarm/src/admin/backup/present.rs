@@ -1,0 +1,118 @@
+//! Presents times, steps, audits and errors of the backup verbs, as text or as JSON.
+
+use super::target::Target;
+use crate::args::Globals;
+use crate::output::{Exit, Failure, stdout, text};
+use archive::{Audit, Error, Point};
+use chrono::{DateTime, SecondsFormat};
+use serde_json::{Value, json};
+use world::Millis;
+
+/// Seconds since 1970 stay below this until the year 5138. A larger number is probably in milliseconds.
+const MAX_UNIX_SECONDS: u64 = 100_000_000_000;
+
+/// Parses RFC 3339, or seconds since 1970. A time without a zone is refused, since a wrong guess would restore another hour.
+pub fn parse_moment(text: &str) -> Result<Millis, String> {
+    let text = text.trim();
+    let seconds = text.trim_start_matches('@').parse::<u64>().ok().filter(|seconds| *seconds < MAX_UNIX_SECONDS);
+    let written = || u64::try_from(DateTime::parse_from_rfc3339(text).ok()?.timestamp_millis()).ok();
+    let expected =
+        "write a time with its zone, such as 2026-12-24T18:00:00Z or 2026-12-24T19:00:00+01:00, or seconds since 1970";
+    seconds.map(|seconds| seconds * 1_000).or_else(written).map(Millis).ok_or_else(|| expected.to_owned())
+}
+
+/// The time in a form that [`parse_moment`] reads.
+pub fn moment(time: Millis) -> String {
+    let time = DateTime::from_timestamp_millis(time.0.cast_signed()).unwrap_or_default();
+    time.to_rfc3339_opts(SecondsFormat::Millis, true)
+}
+
+pub fn point_json(point: &Point) -> Value {
+    let silent: Vec<u32> = point.silent.iter().map(|shard| shard.0).collect();
+    json!({ "time": moment(point.ended), "began_ms": point.began.0, "ended_ms": point.ended.0, "record": point.record, "silent": silent })
+}
+
+pub fn audit_json(audit: &Audit) -> Value {
+    json!({ "shards": audit.shards, "fields": audit.fields, "players": audit.players, "acorns": audit.totals.wallets.0 })
+}
+
+pub fn audit_text(audit: &Audit) -> String {
+    let (fields, players) = (text::count(audit.fields, "owned field"), text::count(audit.players as u64, "player"));
+    format!("{fields}, {players} and {} in their wallets", text::count(audit.totals.wallets.0, "acorn"))
+}
+
+/// Prints a step on stderr, or as a line of JSON. The work goes on even if nobody reads it.
+pub fn step(globals: &Globals, json: &Value, text: &str) {
+    if globals.json {
+        let _ = stdout::json(json);
+    } else {
+        stdout::note(text);
+    }
+}
+
+pub fn result(globals: &Globals, json: &Value, text: &str) -> Result<(), Failure> {
+    if globals.json { stdout::json(json) } else { stdout::text(text) }
+}
+
+/// Explains an error of an operation on the archive at `target`.
+pub fn failure(target: &Target, error: &Error) -> Failure {
+    let message = format!("{target}: {error}");
+    match error {
+        Error::Damaged { intact_until: Some(until), .. } => Failure::machine(message)
+            .hint(format!("the last point that does not need this file is --at {}", moment(*until))),
+        Error::Damaged { .. } => {
+            Failure::machine(message).hint("earlier points may be intact: see `icefarm admin backup list`")
+        }
+        Error::Store(_) | Error::Overwrites => Failure::machine(message),
+        Error::LaterFormat { .. } => Failure::machine(message).hint("use the version that wrote the archive"),
+        Error::Empty => Failure::usage(message).hint("`icefarm admin backup create` makes one"),
+        Error::NoPoint { earliest: Some(earliest) } => {
+            Failure::usage(message).hint(format!("its earliest is {}", moment(*earliest)))
+        }
+        Error::NoPoint { earliest: None } => Failure::usage(message).hint("no backup into it was completed"),
+        Error::OtherWorld => {
+            Failure::usage(message).hint("each cluster needs a target of its own, and so does a restored one")
+        }
+        Error::Fenced => Failure::machine(message).hint("stop that one first, or name another target"),
+        Error::NotAllowed(_)
+        | Error::BelowLevel
+        | Error::Unavailable(_)
+        | Error::Refused(_)
+        | Error::Pages(_)
+        | Error::Inconsistent(_) => cluster_failure(error),
+    }
+}
+
+/// Explains an error that is not the archive's.
+pub fn cluster_failure(error: &Error) -> Failure {
+    match error {
+        Error::NotAllowed(_) => Failure::new(Exit::NotAllowed, error.to_string()),
+        Error::BelowLevel => Failure::usage(error).hint("upgrade every node, and run `icefarm admin upgrade finalize`"),
+        Error::Unavailable(_) => {
+            Failure::new(Exit::Unavailable, error.to_string()).hint("`icefarm admin status` shows what is down")
+        }
+        Error::Refused(_) | Error::OtherWorld => Failure::usage(error),
+        Error::Pages(error) if error.is_full() => {
+            Failure::machine("the disk is full").hint("free some space, and run this again")
+        }
+        _ => Failure::machine(error),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_moment_needs_a_zone_and_reads_back_as_printed() {
+        let christmas = Millis(1_798_135_200_000);
+        for text in
+            ["2026-12-24T18:00:00Z", "2026-12-24 19:00:00+01:00", "1798135200", " @1798135200 ", &moment(christmas)]
+        {
+            assert_eq!(parse_moment(text), Ok(christmas), "{text}");
+        }
+        for text in ["2026-12-24T18:00:00", "2026-12-24", "1798135200000", "1969-12-31T00:00:00Z", "yesterday", ""] {
+            assert!(parse_moment(text).is_err(), "{text}");
+        }
+    }
+}

@@ -1,0 +1,177 @@
+//! `icefarm admin restore`: creates the folder of a new cluster from an archive.
+//!
+//! The nodes' data is written first, and their keys and configurations last. So an interrupted restore leaves nothing that can start.
+
+use super::present::{self, audit_json, audit_text, moment, parse_moment, point_json};
+use super::scratch::{self, random};
+use super::target::Target;
+use crate::args::Globals;
+use crate::cluster::files::NodeAddress;
+use crate::cluster::inheritance::Inheritance;
+use crate::cluster::init::{self, Plan, WorldText};
+use crate::cluster::up::local_addresses;
+use crate::output::{Failure, stdout, text};
+use crate::runtime::block_on;
+use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source};
+use paxos::{Incarnation, NodeId};
+use placement::{ClusterId, Founding};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use storage::{DataDir, DataError, StoreOptions};
+use world::{FeatureLevel, Millis, World};
+
+/// `icefarm admin restore`.
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "\
+Examples:
+  icefarm admin restore /mnt/backups/farm --data restored --keys icefarm-data && icefarm up --data restored
+  icefarm admin restore s3://backups/farm --data restored --keys farm --at 2026-12-24T18:00:00Z \\
+      --node 10.0.0.1:4400,8080 --node 10.0.0.2:4400,8080 --node 10.0.0.3:4400,8080")]
+pub struct RestoreArgs {
+    /// The archive: a directory, or s3://BUCKET/PREFIX
+    pub target: Target,
+    /// Where to put the new cluster's files (must not exist, or be empty)
+    #[arg(long, value_name = "NEW")]
+    pub data: PathBuf,
+    /// Number of nodes on this machine, for `icefarm up` [default: 3]
+    #[arg(long, value_parser = clap::value_parser!(u32).range(..=1_000))]
+    pub nodes: Option<u32>,
+    /// A node's address, as for `icefarm cluster init`; once for each node
+    #[arg(long = "node", value_name = "HOST:PORT,HTTP-PORT[,REGION]", conflicts_with = "nodes")]
+    pub addresses: Vec<String>,
+    /// Voters in each shard, an odd number [default: 3, or 1 with fewer than 3 nodes]
+    #[arg(long)]
+    pub voters: Option<usize>,
+    /// Restore the last point before this time, for example 2026-12-24T18:00:00Z [default: the last point]
+    #[arg(long, value_name = "TIME", value_parser = parse_moment)]
+    pub at: Option<Millis>,
+    /// The old cluster's folder, or one of its nodes', so that players keep their tokens and recovery codes
+    #[arg(long, value_name = "DIR")]
+    pub keys: Option<PathBuf>,
+    /// Restore the last point even if some shards did not answer; what other shards had from them since is settled as in `recover`
+    #[arg(long, conflicts_with = "at")]
+    pub partial: bool,
+}
+
+pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
+    let addresses = match &args.addresses[..] {
+        [] => local_addresses(args.nodes.unwrap_or(3), None, &["local".to_owned()])?,
+        named => init::parse_node_addresses(named)?,
+    };
+    init::check_empty(&args.data)?;
+    let existed = args.data.exists();
+    fs::create_dir_all(&args.data).map_err(|error| Failure::io("create", &args.data, &error))?;
+    let (point, audit, cluster) =
+        block_on(restore(globals, args, addresses)).inspect_err(|_| remove_all(&args.data, existed))?;
+    if args.keys.is_none() {
+        stdout::note(
+            "without --keys, the players' tokens and recovery codes are void: `icefarm cluster token NAME` issues new ones",
+        );
+    }
+    let data = text::quoted(&args.data.display().to_string());
+    let start = if args.addresses.is_empty() {
+        format!("Start it with: icefarm up --data {data}")
+    } else {
+        format!(
+            "Copy each node's folder and {data}/world.toml to its machine, and start it there: icefarm node --config n1/node.toml"
+        )
+    };
+    let text =
+        format!("restored the point {} as cluster {cluster}: {}\n{start}\n", moment(point.ended), audit_text(&audit));
+    let json = json!({ "outcome": "restored", "cluster": cluster.to_string(), "point": point_json(&point), "world": audit_json(&audit) });
+    present::result(globals, &json, &text)
+}
+
+async fn restore(
+    globals: &Globals,
+    args: &RestoreArgs,
+    addresses: Vec<NodeAddress>,
+) -> Result<(Point, Audit, ClusterId), Failure> {
+    let (store, failed) = (args.target.open()?, |error| present::failure(&args.target, &error));
+    let catalog = Catalog::read(&store).await.map_err(failed)?;
+    let inheritance = args.keys.as_deref().map(|keys| Inheritance::read(keys, catalog.source.cluster)).transpose()?;
+    let voters = args.voters.unwrap_or_else(|| init::default_voters(addresses.len()));
+    let mut plan = Plan {
+        addresses,
+        voters,
+        shards: catalog.source.founding_shards,
+        world: init::read_world(None)?,
+        regions: None,
+    };
+    plan.founding().map().map_err(Failure::usage)?;
+    let point = match catalog.last_round().filter(|_| args.partial) {
+        Some(point) => catalog.check_end(&store).await.map(|()| point.clone()),
+        None => catalog.find(&store, args.at).await,
+    };
+    let (point, mut world) = (point.map_err(failed)?, scratch::world(Some(&args.data))?);
+    let replaying = format!("replaying the archive up to {}", moment(point.ended));
+    present::step(globals, &json!({ "outcome": "replaying", "point": point_json(&point) }), &replaying);
+    archive::restore(&store, &point, &mut world).await.map_err(failed)?;
+    if !point.silent.is_empty() {
+        let settled = archive::recovery::settle_partial(&mut world, &point.silent).map_err(failed)?;
+        let (players, difference) = (settled.players.len(), settled.difference);
+        let text =
+            format!("settled the affairs of {}, and booked {difference} acorns", text::count(players as u64, "player"));
+        present::step(globals, &json!({ "outcome": "settled", "players": players, "difference": difference }), &text);
+    }
+    let audit = archive::audit(&mut world).map_err(failed)?;
+    plan.world = world_file(&world, catalog.source).map_err(failed)?;
+    init::check(&plan)?;
+    let (founding, cluster) = (plan.founding(), init::new_cluster_id()?);
+    let disks = founding
+        .nodes
+        .iter()
+        .map(|node| Ok((*node, Incarnation(random()?))))
+        .collect::<Result<BTreeMap<_, _>, Failure>>()?;
+    let mut new = NewCluster::new(world, &founding, &disks, init::now()).map_err(failed)?;
+    for &node in disks.keys() {
+        present::step(
+            globals,
+            &json!({ "outcome": "writing", "node": node.to_string() }),
+            &format!("writing the data of {node}"),
+        );
+        write_data(&args.data.join(format!("{node}/data")), (cluster, node), (&founding, &disks), &mut new)?;
+    }
+    init::write_files(&args.data, &plan, cluster, inheritance)?;
+    Ok((point, audit, cluster))
+}
+
+/// The world file with the rules and the policy that were in force.
+fn world_file(world: &Replay, source: Source) -> Result<WorldText, Error> {
+    let rules = world.rules().cloned().ok_or_else(|| Error::Inconsistent("it has no rules".to_owned()))?;
+    let policies = world.policies().map(ToString::to_string).unwrap_or_default();
+    let world = World { name: rules.name.clone(), seed: source.seed, rules };
+    Ok(WorldText { file: "the archived world".to_owned(), text: format!("{world}\n{policies}"), world })
+}
+
+fn write_data(
+    path: &Path,
+    (cluster, node): (ClusterId, NodeId),
+    (founding, disks): (&Founding, &BTreeMap<NodeId, Incarnation>),
+    new: &mut NewCluster,
+) -> Result<(), Failure> {
+    let prepare = || {
+        let mut data = DataDir::open(path, cluster, node, disks[&node])?;
+        let stores = data.open_stores(StoreOptions::default())?;
+        data.raise_level(FeatureLevel::THIRD)?;
+        data.store_founding(founding)?;
+        disks.iter().try_for_each(|(other, disk)| data.meet(*other, *disk))?;
+        Ok::<_, DataError>((data, stores))
+    };
+    let (data, mut stores) = prepare().map_err(Failure::machine)?;
+    new.write_to(node, &mut stores.pages).map_err(|error| present::cluster_failure(&error))?;
+    drop(stores);
+    data.close_prepared().map_err(Failure::machine)
+}
+
+/// Removes what a failed restore has written into `dir`, which was empty. The restore's own error is the one worth reporting.
+fn remove_all(dir: &Path, keeps_dir: bool) {
+    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
+        let _ = fs::remove_dir_all(entry.path()).or_else(|_| fs::remove_file(entry.path()));
+    }
+    if !keeps_dir {
+        let _ = fs::remove_dir(dir);
+    }
+}

@@ -1,0 +1,49 @@
+//! The keys that a restored cluster takes over, so that players keep their tokens and recovery codes. An archive never holds them.
+
+use super::files::node_dirs;
+use crate::output::Failure;
+use auth::TokenKey;
+use node::config::{FormerRow, read_text};
+use node::{NodeFile, PLAYERS_KEY};
+use placement::ClusterId;
+use std::path::{Path, PathBuf};
+
+/// The players' key of an earlier cluster, and the clusters whose credentials it verifies.
+#[derive(Debug)]
+pub struct Inheritance {
+    pub players: TokenKey,
+    pub former: Vec<FormerRow>,
+}
+
+impl Inheritance {
+    /// Reads the keys of `cluster` from its folder, its `ca`, a node's folder or a node's `keys`.
+    pub fn read(dir: &Path, cluster: ClusterId) -> Result<Self, Failure> {
+        let of_nodes = |dir: PathBuf| {
+            node_dirs(&dir).unwrap_or_default().into_iter().map(move |node| dir.join(format!("{node}/keys")))
+        };
+        let above = dir.join("ca.key").exists().then(|| dir.join(".."));
+        let mut candidates = [dir.to_owned(), dir.join("keys")]
+            .into_iter()
+            .chain(of_nodes(dir.to_owned()))
+            .chain(above.into_iter().flat_map(of_nodes));
+        let keys = candidates.find(|keys| keys.join(PLAYERS_KEY).exists()).ok_or_else(|| {
+            Failure::usage(format!("--keys {}: there is no {PLAYERS_KEY} in it", dir.display()))
+                .hint("name the old cluster's folder, or the folder of one of its nodes")
+        })?;
+        let players = TokenKey::load(&keys.join(PLAYERS_KEY)).map_err(Failure::usage)?;
+        let config = read_text(&keys.join("../node.toml")).ok().and_then(|text| toml::from_str::<NodeFile>(&text).ok());
+        let cluster = cluster.to_string();
+        let Some(NodeFile { cluster: of_keys, token_key, mut former, .. }) = config else {
+            return Ok(Self { players, former: vec![FormerRow { cluster, token_key: None }] });
+        };
+        former.push(FormerRow { cluster: of_keys.clone(), token_key: Some(token_key) });
+        if former.iter().all(|row| row.cluster != cluster) {
+            let other = format!(
+                "--keys {}: these are the keys of cluster {of_keys}, but the archive is of {cluster}",
+                dir.display()
+            );
+            return Err(Failure::usage(other).hint("name the folder of the cluster that was backed up"));
+        }
+        Ok(Self { players, former })
+    }
+}
