@@ -39,6 +39,12 @@ impl Answer {
         value
     }
 
+    /// The JSON object on the last line of stdout.
+    pub fn last_json(&self) -> Value {
+        let last = self.stdout.lines().next_back().unwrap_or_default();
+        serde_json::from_str(last).unwrap_or_else(|error| panic!("{error} in {self:#?}"))
+    }
+
     /// Asserts that stderr mentions each of `words`.
     #[must_use]
     pub fn mentions(self, words: &[&str]) -> Self {
@@ -55,12 +61,13 @@ pub struct Cli {
     program: PathBuf,
     profile: PathBuf,
     folder: PathBuf,
+    environment: Vec<(&'static str, String)>,
 }
 
 impl Cli {
     /// For the cluster with this client profile; the program runs in `folder`.
     pub fn new(profile: &Path, folder: &Path) -> Self {
-        Self { program: icefarm(), profile: profile.to_owned(), folder: folder.to_owned() }
+        Self { program: icefarm(), profile: profile.to_owned(), folder: folder.to_owned(), environment: Vec::new() }
     }
 
     /// The same, with the program of another version.
@@ -69,10 +76,21 @@ impl Cli {
         Self { program: program.to_owned(), ..self }
     }
 
+    /// The same, with these environment variables.
+    #[must_use]
+    pub fn with_environment(self, environment: Vec<(&'static str, String)>) -> Self {
+        Self { environment, ..self }
+    }
+
+    /// Starts the program with `words`, split at blanks.
+    pub fn spawn(&self, words: &str) -> Program {
+        Program::start(&format!("icefarm {words}"), self.command().args(words.split_whitespace()))
+    }
+
     /// The program, not started yet. It learns about the cluster only from `ICEFARM_CLUSTER`.
     pub fn command(&self) -> Command {
         let mut command = Command::new(&self.program);
-        command.current_dir(&self.folder).env("ICEFARM_CLUSTER", &self.profile);
+        command.current_dir(&self.folder).env("ICEFARM_CLUSTER", &self.profile).envs(self.environment.clone());
         for name in ["ICEFARM_LOG", "RUST_LOG", "CLICOLOR_FORCE", "FORCE_COLOR"] {
             command.env_remove(name);
         }

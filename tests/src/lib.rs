@@ -12,6 +12,7 @@
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
 //! | `network` | a private network whose links can be cut |
+//! | `s3_server` | an object store for backups |
 //! | `small_disk` | a small file system that can be filled up |
 
 mod admission;
@@ -24,6 +25,7 @@ mod network;
 mod operator;
 pub mod program;
 pub mod raw_client;
+mod s3_server;
 mod small_disk;
 pub mod viewer;
 pub mod workload;
@@ -34,6 +36,7 @@ pub use harness::{Signal, Size, TempDir};
 pub use network::Network;
 pub use operator::Operator;
 pub use program::Program;
+pub use s3_server::S3Server;
 pub use small_disk::SmallDisk;
 
 use paxos::NodeId;

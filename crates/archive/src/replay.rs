@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::{self, Display};
 use storage::{MemoryPages, Pages};
 use wire::peer::SnapshotPart;
-use world::{Bucket, ChunkId, Land, PageKey};
+use world::{Bucket, ChunkId, FieldId, FieldView, Land, PageKey};
 
 /// Pages are committed in transactions of about this size.
 const COMMIT_BYTES: usize = 16 << 20;
@@ -87,6 +87,17 @@ impl Replay {
     /// The shards that were merged.
     pub fn ended(&self) -> &MergedShards {
         &self.ended
+    }
+
+    /// A field, with its shard and that shard's slot.
+    pub fn field(&mut self, field: FieldId) -> Result<(ShardId, Slot, FieldView), Error> {
+        let holds =
+            |state: &State| state.genesis().is_some_and(|it| state.holds(Bucket::of_chunk(it.seed, field.chunk())));
+        let holder = self.shards().find(|(.., state)| holds(state));
+        let (shard, slot, _) = holder.ok_or_else(|| Error::Inconsistent(format!("no shard has the field {field}")))?;
+        self.load_chunk(shard, field.chunk())?;
+        let game = self.get_mut(shard)?.state.game().ok_or_else(|| inconsistent(shard, "it has no land"))?;
+        Ok((shard, slot, game.land().field(field)))
     }
 
     pub(crate) fn get(&self, shard: ShardId) -> Option<&Restored> {

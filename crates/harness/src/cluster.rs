@@ -52,6 +52,11 @@ impl Cluster {
         program.clone_into(&mut self.program);
     }
 
+    /// Sets the number of nodes, after the cluster's files were replaced.
+    pub fn set_nodes(&mut self, nodes: u32) {
+        self.size.nodes = nodes;
+    }
+
     /// All nodes, whether they run or not.
     pub fn nodes(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.size.nodes).map(NodeId)

@@ -8,6 +8,8 @@
 //! | `driver` | delivers events to nodes and carries out their turns |
 //! | `effects` | the effects of a node's turn |
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
+//! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
+//! | `disaster` | the loss of a majority, and the recovery from it |
 //! | `injection` | applies faults and admin requests |
 //! | `lifecycle` | boots, crashes, pauses and disk faults |
 //! | `rollbacks` | disks restored from an older copy |
@@ -18,9 +20,11 @@
 //! | `health_check` | compares health reports with what clients experience |
 //! | `recovery` | the final phase: repair and liveness check |
 
+mod backups;
 mod clients;
 mod config_edits;
 mod connections;
+mod disaster;
 mod driver;
 mod effects;
 mod health_check;
@@ -30,6 +34,7 @@ mod operator;
 mod operator_errors;
 mod recovery;
 mod rollbacks;
+mod tool_calls;
 mod upgrades;
 mod watchers;
 
@@ -47,9 +52,12 @@ use crate::player::Player;
 use crate::random::Random;
 use crate::stats::Stats;
 use crate::test_world::FieldPool;
+use crate::tools::{CallResult, Tools};
 use crate::trace::Trace;
+use backups::Backups;
 use bytes::Bytes;
 use connections::Connections;
+use disaster::Salvage;
 use health_check::HealthCheck;
 use operator::Operator;
 use operator_errors::Unmounted;
@@ -59,6 +67,7 @@ use placement::{ShardId, ShardMap};
 use recovery::Recovery;
 use shard::ConnId;
 use std::collections::BTreeMap;
+use std::rc::Rc;
 use watchers::Watch;
 use wire::peer::Frame;
 use wire::{Answer, Request, Welcome};
@@ -91,6 +100,10 @@ pub enum Event {
     Act(PlayerNo),
     /// A client's timer fires.
     Wake(PlayerNo),
+    /// A tool's request reaches a node.
+    Call(NodeId, u64, Box<Request>),
+    /// A tool's call is answered, or times out.
+    CallEnded(u64, Box<CallResult>),
     /// A fault is injected or repaired.
     Fault(Box<Fault>),
     /// The operator's next round of repairs is due.
@@ -141,6 +154,9 @@ pub struct Cluster {
     players: Vec<Player>,
     watches: Vec<Option<Watch>>,
     recovery: Recovery,
+    tools: Tools,
+    backups: Rc<Backups>,
+    salvage: Salvage,
 
     oracle: Oracle,
     stats: Stats,
@@ -173,6 +189,7 @@ impl Cluster {
             .collect();
         let pools = FieldPool::of(&map);
         let hot = (0..plan.hot_fields).filter_map(|nth| pools[nth % pools.len()].field(nth / pools.len())).collect();
+        let tools = Tools::new(plan.node_ids().collect());
         let mut cluster = Self {
             now: Time::ZERO,
             queue: EventQueue::default(),
@@ -187,6 +204,9 @@ impl Cluster {
             watches: vec![None; players.len()],
             players,
             recovery: Recovery::new(pools.len()),
+            backups: Rc::new(Backups::new(tools.environment(), plan.seed)),
+            tools,
+            salvage: Salvage::default(),
             oracle: Oracle::new(map.clone()),
             stats: Stats::default(),
             elections: BTreeMap::new(),
@@ -211,13 +231,16 @@ impl Cluster {
         for (at, fault) in std::mem::take(&mut cluster.plan.script) {
             cluster.queue.schedule(at, Event::Fault(Box::new(fault)));
         }
+        if let Some(backups) = cluster.plan.backups {
+            cluster.start_backups(backups);
+        }
         cluster
     }
 
     /// Runs until the cluster has recovered or a property is violated, then checks the final state.
     pub fn run_to_end(&mut self) {
         while !self.recovery.is_complete() && self.oracle.violation().is_none() && self.step() {}
-        if self.oracle.violation().is_none() {
+        if self.oracle.violation().is_none() && !self.recovery.is_abandoned() {
             self.check_final_state();
         }
     }
@@ -344,7 +367,7 @@ impl Cluster {
     pub fn into_results(self) -> (Stats, Vec<String>) {
         let OracleStats { reconfigurations, raised_logs, whole_trades, receipts, reads } = self.oracle.stats();
         let stats = Stats { reconfigurations, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
-        (stats, self.trace.into_lines())
+        (stats.plus(&self.backups.stats.borrow()), self.trace.into_lines())
     }
 
     /// Processes the next event. Returns false if there is none.
@@ -368,6 +391,7 @@ impl Cluster {
             | Event::Tick(node, _)
             | Event::LogDone(node, _)
             | Event::PageDone(node, _)
+            | Event::Call(node, ..)
             | Event::Requests(_, node, ..) => self.handle_machine_event(node, event),
             Event::Connect(player, node) => self.connect(player, node),
             Event::Welcome(player, node, conn, welcome) => self.welcome(player, node, conn, &welcome),
@@ -375,8 +399,11 @@ impl Cluster {
             Event::Answers(player, node, conn, answers) => self.receive_answers(player, node, conn, answers),
             Event::Act(player) => self.act(player),
             Event::Wake(player) => self.wake(player),
+            Event::CallEnded(call, result) => self.complete_call(call, *result),
             Event::Fault(fault) => self.inject(&fault),
             Event::Operate if self.unmounted.is_some() => self.queue.schedule(self.now.plus(100 * MS), Event::Operate),
+            // The operator's repairs rely on the oracle's replay.
+            Event::Operate if self.oracle.is_history_lost() => {}
             Event::Operate => self.operate(),
             Event::SampleHealth => self.sample_health(),
             Event::CheckRecovery => self.check_recovery(),

@@ -65,6 +65,8 @@ pub enum Fault {
     DrainAll,
     /// The current faults stay in effect and no new ones occur, while health reports are checked.
     Freeze,
+    /// These nodes are lost for good. The final phase begins when the cluster is recovered without them.
+    Lose(Vec<NodeId>),
     /// All faults are repaired, and the final phase begins.
     RepairAll,
 }
@@ -102,6 +104,7 @@ impl fmt::Display for Fault {
             Self::Intrude(node, _) => write!(f, "an intruder connects, possibly as {node}"),
             Self::DrainAll => f.write_str("operators drain every node at once"),
             Self::Freeze => f.write_str("the faults are frozen"),
+            Self::Lose(nodes) => write!(f, "{nodes:?} are lost for good"),
             Self::RepairAll => f.write_str("all faults are repaired"),
         }
     }

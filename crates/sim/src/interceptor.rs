@@ -4,7 +4,7 @@ use crate::clock::Micros;
 use crate::oracle::PlayerNo;
 use paxos::NodeId;
 use wire::peer::Frame;
-use wire::{Answer, Request};
+use wire::{Answer, Request, RequestBody};
 
 /// How a message is delivered.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -29,6 +29,7 @@ pub struct Interceptor {
     frames: Option<Hook<NodeId, NodeId, Frame>>,
     requests: Option<Hook<PlayerNo, NodeId, [Request]>>,
     answers: Option<Hook<NodeId, PlayerNo, [Answer]>>,
+    calls: Option<Hook<(), NodeId, RequestBody>>,
 }
 
 impl Interceptor {
@@ -47,6 +48,11 @@ impl Interceptor {
         self.answers = Some(Box::new(hook));
     }
 
+    /// Sets the hook for the tools' requests.
+    pub fn calls(&mut self, mut hook: impl FnMut(NodeId, &RequestBody) -> Delivery + 'static) {
+        self.calls = Some(Box::new(move |(), node, body| hook(node, body)));
+    }
+
     /// Removes all hooks.
     pub fn clear(&mut self) {
         *self = Self::default();
@@ -60,6 +66,10 @@ impl Interceptor {
         self.requests.as_mut().map_or(Delivery::Normal, |hook| hook(player, node, requests))
     }
 
+    pub(crate) fn on_call(&mut self, node: NodeId, body: &RequestBody) -> Delivery {
+        self.calls.as_mut().map_or(Delivery::Normal, |hook| hook((), node, body))
+    }
+
     pub(crate) fn on_answers(&mut self, node: NodeId, player: PlayerNo, answers: &[Answer]) -> Delivery {
         self.answers.as_mut().map_or(Delivery::Normal, |hook| hook(node, player, answers))
     }
@@ -67,6 +77,6 @@ impl Interceptor {
 
 impl std::fmt::Debug for Interceptor {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("Meddler")
+        f.write_str("Interceptor")
     }
 }

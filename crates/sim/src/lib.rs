@@ -14,6 +14,7 @@
 //! | [`plan`], [`fault`] | a run's parameters and fault script |
 //! | [`cluster`] | the event loop, which connects all parts |
 //! | [`machine`], [`disk`], [`network`], [`clock`] | a node's simulated environment |
+//! | [`tools`], [`object_store`] | the environment of backups and recoveries |
 //! | [`releases`] | releases of different feature levels side by side |
 //! | [`player`], [`test_world`] | a client with its workload, and the world it plays in |
 //! | [`oracle`] | checks the safety properties |
@@ -34,6 +35,7 @@ pub mod fault;
 pub mod interceptor;
 pub mod machine;
 pub mod network;
+pub mod object_store;
 pub mod oracle;
 pub mod plan;
 pub mod player;
@@ -43,4 +45,5 @@ pub mod run;
 pub mod sabotage;
 pub mod stats;
 pub mod test_world;
+pub mod tools;
 pub mod trace;

@@ -8,6 +8,7 @@
 //! | `views` | views and watches against the log |
 //! | `trades`, `offers` | trades are atomic, and goods are as offered |
 //! | `balances` | each player's acorns |
+//! | `restore_points` | restored worlds against the log and the acknowledgements |
 //! | `final_state` | convergence and conservation at the end of a run |
 
 mod answers;
@@ -16,6 +17,7 @@ mod final_state;
 mod histories;
 mod offers;
 mod replay;
+mod restore_points;
 mod trades;
 mod views;
 
@@ -38,7 +40,7 @@ use views::ObservedView;
 pub use views::ViewKind;
 use wire::{ClientId, RequestNo};
 use world::land::Totals;
-use world::{Bucket, FeatureLevel, FieldId, Millis, Outcome};
+use world::{Bucket, FeatureLevel, FieldId, Millis, Outcome, PlayerName};
 
 /// A violated property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -64,6 +66,19 @@ struct Fingerprint {
     level: FeatureLevel,
     checksum: Option<u64>,
 }
+
+impl Fingerprint {
+    /// `None` before the shard's genesis.
+    fn of(state: &State) -> Option<Self> {
+        let (land, checksum) = (state.game()?.land(), state.checksum());
+        let (totals, owned) = (land.totals(), land.owned_fields());
+        Some(Self { log_time: state.log_time(), totals, owned, level: state.level(), checksum })
+    }
+}
+
+/// The properties that are checked against the chosen log or the clients' answers, some of which a recovery may undo.
+const HISTORICAL: [&str; 7] =
+    ["exactly once", "linearizability", "one owner", "receipts", "sessions", "views", "watches"];
 
 /// The start of a client's operation.
 #[derive(Clone, Debug)]
@@ -137,6 +152,8 @@ pub struct Oracle {
     trades: TradeLog,
     offers: OfferLog,
     balances: Balances,
+    /// After the loss of a majority: the owners that some survivor had applied.
+    survived: Option<Vec<(FieldId, PlayerName)>>,
     stats: OracleStats,
     violation: Option<Violation>,
 }
@@ -166,6 +183,7 @@ impl Oracle {
             unchecked_views: Vec::new(),
             harvests: Harvests::default(),
             balances: Balances::default(),
+            survived: None,
             trades: TradeLog::default(),
             offers: OfferLog::default(),
             stats: OracleStats::default(),
@@ -186,9 +204,24 @@ impl Oracle {
 
     /// Reports that `property` does not hold.
     pub fn report(&mut self, at: Time, property: &'static str, what: impl fmt::Display) {
-        if self.violation.is_none() {
+        if self.violation.is_none() && !(self.is_history_lost() && HISTORICAL.contains(&property)) {
             self.violation = Some(Violation { property, at, what: what.to_string() });
         }
+    }
+
+    /// Records the loss of a majority. From now on the logs are not replayed, and the final state must keep the owners that `survived`.
+    pub fn on_history_lost(&mut self, survived: Vec<(FieldId, PlayerName)>) {
+        self.survived = Some(survived);
+    }
+
+    /// Replaces the shard map, after the loss of a majority.
+    pub fn adopt_map(&mut self, map: ShardMap) {
+        self.map = map;
+    }
+
+    /// Whether a majority was lost.
+    pub fn is_history_lost(&self) -> bool {
+        self.survived.is_some()
     }
 
     /// The current shard map, according to the chosen logs.

@@ -3,11 +3,13 @@
 use crate::clock::{Clock, MS, Micros, SECOND, Time};
 use crate::disk::DiskSpeed;
 use crate::fault::{self, Fault};
-use crate::network::NetworkFaults;
+use crate::network::{NetworkFaults, Partition};
+use crate::object_store::StoreFaults;
 use crate::random::Random;
 use crate::releases::Releases;
 use crate::sabotage::Sabotage;
 use crate::test_world::SEED;
+use archive::Schedule;
 use client_proto::Options;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
@@ -81,6 +83,10 @@ pub struct Plan {
     pub encode: bool,
     /// Which releases the machines run.
     pub releases: Releases,
+    /// The backups that run from the start.
+    pub backups: Option<BackupPlan>,
+    /// The node beside which the operator's tools run.
+    pub tools_at: NodeId,
     /// The faults, in order of time.
     pub script: Vec<(Time, Fault)>,
     /// The earliest end of the run.
@@ -102,6 +108,40 @@ pub struct Tuning {
     pub leases: bool,
 }
 
+/// How the cluster is backed up.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct BackupPlan {
+    /// The archivers' schedule.
+    pub schedule: Schedule,
+    /// The object store's faults until [`Fault::RepairAll`].
+    pub store_faults: StoreFaults,
+    /// An archiver is killed after a random time below this.
+    pub max_lifetime: Option<Micros>,
+    /// Whether single backups compete with the archiver that follows.
+    pub has_rival: bool,
+    /// Whether the archive is pruned.
+    pub prunes: bool,
+}
+
+impl BackupPlan {
+    fn draw(random: &mut Random) -> Self {
+        let round_interval = Duration::from_millis(*random.pick(&[250, 1_000]));
+        let base_interval = Duration::from_secs(*random.pick(&[2, 6, 1_000]));
+        let (delay, failures) = (*random.pick(&[1, 5, 150]) * MS, *random.pick(&[0, 10_000, 100_000]));
+        Self {
+            schedule: Schedule { round_interval, base_interval, ..Schedule::default() },
+            store_faults: StoreFaults { delay, failures },
+            max_lifetime: *random.pick(&[None, None, Some(3 * SECOND), Some(12 * SECOND)]),
+            has_rival: random.chance(250_000),
+            prunes: random.chance(500_000),
+        }
+    }
+}
+
+/// One seed in this many has backups.
+const BACKUPS_EVERY: u64 = 3;
+/// One seed in this many loses a majority of its nodes.
+const DISASTER_EVERY: u64 = 13;
 /// One seed in this many has a large cluster.
 const LARGE_EVERY: u64 = 1_000;
 /// No clock drifts by more than this.
@@ -190,7 +230,28 @@ impl Plan {
         plan.act_until = Time(24 * SECOND);
         plan.min_commands = 200;
         plan.min_duration = Time(30 * SECOND);
-        plan
+        if !large && seed.is_multiple_of(BACKUPS_EVERY) {
+            plan.backups = Some(BackupPlan::draw(&mut random));
+            plan.tools_at = *random.pick(&all);
+            // Most clusters of mixed releases would stay below the level that backups need.
+            plan.releases = if random.chance(800_000) { Releases::Newest } else { plan.releases };
+        }
+        if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 { plan.with_disaster(&mut random) } else { plan }
+    }
+
+    /// Replaces the faults: most nodes are cut off from the others while busy players go on, and are then lost.
+    fn with_disaster(mut self, random: &mut Random) -> Self {
+        let mut lost: Vec<NodeId> = self.node_ids().collect();
+        for _ in 0..random.between(1, (u64::from(self.nodes) - 1) / 2) {
+            lost.remove(random.index(lost.len()));
+        }
+        let cut_at = Time(8 * SECOND + random.duration(8 * SECOND));
+        let longest_cut = *random.pick(&[20 * MS, 300 * MS, 4 * SECOND]);
+        let lost_at = cut_at.plus(random.duration(longest_cut));
+        self.script = vec![(cut_at, Fault::Partition(Partition::Sides(lost.clone()))), (lost_at, Fault::Lose(lost))];
+        let (act_every, network_faults) = (self.act_every / 3, NetworkFaults::default());
+        let (releases, deciding) = (Releases::Newest, QuorumPolicy::Majority);
+        Self { act_every, network_faults, releases, deciding, act_until: lost_at.plus(10 * SECOND), ..self }
     }
 
     /// The ids of all nodes.
@@ -254,6 +315,8 @@ impl Plan {
             always_readd: false,
             encode: false,
             releases: Releases::OnHold,
+            backups: None,
+            tools_at: NodeId(1),
             script: Vec::new(),
             min_duration: Time::ZERO,
             recovery_timeout: 15 * SECOND,

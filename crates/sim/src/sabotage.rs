@@ -51,6 +51,8 @@ pub enum Sabotage {
     LostMarks,
     /// Health reports always claim a writable disk, and that the first shard is served.
     FalseHealth,
+    /// Messages between shards lose their causes in transit.
+    ForgottenCauses,
 }
 
 impl Sabotage {
@@ -94,6 +96,12 @@ impl Sabotage {
                         versions.clear();
                     }
                 }
+                (
+                    Self::ForgottenCauses,
+                    PeerMessage::Pay { causes, .. }
+                    | PeerMessage::Paid { causes, .. }
+                    | PeerMessage::Errand { causes, .. },
+                ) => causes.clear(),
                 (Self::HiddenRollbacks, PeerMessage::KnownBoots { peer_boots, .. }) => {
                     *peer_boots = PeerBoots::default();
                 }

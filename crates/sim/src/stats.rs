@@ -226,6 +226,25 @@ counters! {
     purchases = "bought as seen",
     /// Purchases refused because the field had changed.
     outdated_purchases = "outdated purchases",
+    /// Complete restore points that were restored and checked.
+    restore_points = "restore points",
+    /// Rounds in which some shard did not answer.
+    partial_points = "partial points",
+    bases = "bases",
+    /// Logs that were truncated before they were archived.
+    archive_gaps = "gaps in archives",
+    /// Steps of a backup that failed.
+    archiver_retries = "backup retries",
+    killed_archivers = "archivers killed",
+    fenced_archivers = "archivers fenced",
+    pruned = "generations pruned",
+    /// Recoveries without a majority.
+    recoveries = "recoveries",
+    recovered_shards = "shards recovered",
+    /// Slots that a recovery kept although no survivor knew them to be chosen.
+    adopted = "slots adopted",
+    /// Players that a recovery has reported as concerned.
+    settled_players = "players concerned",
     /// Client connections that broke.
     broken = "connections broken",
 }

@@ -2,7 +2,7 @@
 //! programs as game teams write them: with clients generated from that document, and with the SDKs.
 
 use crate::{
-    Failure, setup,
+    Failure, python, setup,
     workspace::{Workspace, create_folder, once, succeed},
 };
 use std::{fs, path::PathBuf, process::Command};
@@ -12,26 +12,13 @@ const PROGRAMS: &str = "tests/programs";
 
 /// Runs the checks against clusters of this build. `extended` adds a Rust program outside the workspace, which compiles the SDK again.
 pub fn check(workspace: &Workspace, extended: bool) -> Result<(), Failure> {
-    let python = python(workspace)?;
+    let python = python::install(workspace, "python")?;
     let typescript = typescript(workspace)?;
     succeed(
         Command::new(workspace.tested_program("examples/openapi_conformance")).arg(python.join("bin/schemathesis")),
     )?;
     let mut programs = Command::new(workspace.tested_program("examples/programs"));
     succeed(programs.args([python, typescript]).args(extended.then_some("--extended")))
-}
-
-/// Installs the Python tools in a virtual environment of their own; returns its path.
-fn python(workspace: &Workspace) -> Result<PathBuf, Failure> {
-    setup::python()?;
-    let wanted = workspace.root.join(PROGRAMS).join("python/requirements.txt");
-    let tools = workspace.target.join("python");
-    once(&tools, &wanted, |folder| {
-        succeed(Command::new("python3").args(["-m", "venv", "--clear"]).arg(folder))?;
-        let pip = ["-m", "pip", "install", "--quiet", "--requirement"];
-        succeed(Command::new(folder.join("bin/python")).args(pip).arg(&wanted))
-    })?;
-    Ok(tools)
 }
 
 /// Installs the tools for `TypeScript`, and the SDK as it would be published.

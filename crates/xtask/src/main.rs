@@ -3,6 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`setup`] | installs what must be on the machine before anything is built |
+//! | [`python`] | installs the Python programs that tests use |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
 //! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `bench` |
 //! | [`check`] | the inner loop: lints and tests for what has changed |
@@ -29,6 +30,7 @@ mod generate;
 mod lint;
 mod mutants;
 mod page;
+mod python;
 mod releases;
 mod run;
 mod setup;

@@ -6,7 +6,7 @@
 use crate::{
     Failure, api, background,
     executables::{self, TestExecutable},
-    generate, lint, page, releases, run, setup, tidy,
+    generate, lint, page, python, releases, run, setup, tidy,
     workspace::{Workspace, succeed},
 };
 use std::{
@@ -221,6 +221,7 @@ fn unit(run: &mut Run) -> Result<(), Failure> {
 
 /// A cluster waits most of the time, so there are more clusters than cores. The limit is for the disk, which all of them sync.
 fn clusters(run: &mut Run) -> Result<(), Failure> {
+    python::install(&run.workspace, "s3")?;
     run.test(true, (2 * cores()).min(8))
 }
 

@@ -10,6 +10,7 @@
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
 //! | `partitions`, `regions` | links that are cut, and emulated distances |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
+//! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
 //! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
 //! | `operator_errors` | operators' mistakes |
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
@@ -19,6 +20,7 @@
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
+mod backups;
 mod cli_contract;
 mod cli_market;
 mod damaged_disks;
@@ -30,6 +32,7 @@ mod identity;
 mod invalid_frames;
 mod lab;
 mod load;
+mod lost_majority;
 mod node_failures;
 mod one_node;
 mod operator_errors;

@@ -1,5 +1,6 @@
 //! The simulator's driver for `host`: delivers frames, requests and disk completions to a node, and carries out its turns.
 
+use super::tool_calls::TOOLS;
 use super::{Cluster, Event, Packet};
 use crate::clock::{Micros, SECOND};
 use crate::coverage::{self, Role};
@@ -44,6 +45,11 @@ impl Cluster {
                     host.handle_request(now, conn, request);
                 }
             }
+            Event::Call(_, of, _) if of != generation => return,
+            Event::Call(_, _, request) => {
+                self.trace.note(self.now, || format!("op -> {node}   {}", trace::request(&request)));
+                host.handle_request(now, TOOLS, *request);
+            }
             Event::Tick(_, of) => {
                 if of != generation || !machine.tick(self.now) {
                     return;
@@ -77,6 +83,7 @@ impl Cluster {
             | Event::Answers(..)
             | Event::Act(_)
             | Event::Wake(_)
+            | Event::CallEnded(..)
             | Event::Fault(_)
             | Event::Operate
             | Event::CheckRecovery
@@ -259,7 +266,9 @@ impl Cluster {
             self.digest.mix(applied.0 << 16 | u64::from(shard.0));
             self.stats.slots += self.oracle.on_applied(self.now, &self.machines, at, shard, before, applied);
         }
-        if self.oracle.map().version() != self.map.version() {
+        if self.oracle.is_history_lost() {
+            self.adopt_controllers_map();
+        } else if self.oracle.map().version() != self.map.version() {
             self.map = self.oracle.map().clone();
         }
         for (shard, ballot) in elected {

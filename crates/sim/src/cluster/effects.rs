@@ -1,5 +1,6 @@
 //! Carries out the effects of a simulated node's turn, as the real driver does.
 
+use super::tool_calls::TOOLS;
 use super::{Cluster, Event};
 use crate::network::index;
 use crate::sabotage::Sabotage;
@@ -124,7 +125,7 @@ impl Cluster {
                     }
                 }
             }
-            self.send_answers(node, conn, answers);
+            if conn == TOOLS { self.answer_calls(node, answers) } else { self.send_answers(node, conn, answers) }
         }
     }
 }

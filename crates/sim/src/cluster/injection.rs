@@ -53,6 +53,7 @@ impl Cluster {
             Fault::Mount => self.mount(),
             Fault::Intrude(node, roll) => self.intrude(*node, *roll),
             Fault::DrainAll => self.drain_all(),
+            Fault::Lose(nodes) => self.lose(nodes),
             Fault::Freeze => self.freeze_faults(),
             Fault::RepairAll => self.repair_all(),
         }

@@ -7,7 +7,7 @@ use crate::network::index;
 use crate::oracle::Lands;
 use crate::player::{Operation, Player};
 use crate::test_world;
-use paxos::NodeId;
+use paxos::{Configuration, NodeId};
 use placement::ShardId;
 use std::collections::BTreeSet;
 use world::land::{PageKey, Readiness};
@@ -24,6 +24,8 @@ pub(super) struct Recovery {
     /// One probe for each founding shard.
     probes: Vec<LivenessProbe>,
     complete: bool,
+    /// Whether a lost shard has no copy, so that the world cannot go on.
+    abandoned: bool,
 }
 
 /// Claims of fresh fields, repeated until one succeeds and shows that the shard is live.
@@ -37,12 +39,21 @@ struct LivenessProbe {
 impl Recovery {
     /// The state before the repair.
     pub fn new(shards: usize) -> Self {
-        Self { repaired_at: None, probes: vec![LivenessProbe::default(); shards], complete: false }
+        Self { repaired_at: None, probes: vec![LivenessProbe::default(); shards], complete: false, abandoned: false }
     }
 
     /// Whether the cluster has recovered.
     pub fn is_complete(&self) -> bool {
         self.complete
+    }
+
+    /// Ends the run without a final check.
+    pub fn abandon(&mut self) {
+        (self.complete, self.abandoned) = (true, true);
+    }
+
+    pub fn is_abandoned(&self) -> bool {
+        self.abandoned
     }
 
     /// Records that the probe of this shard has succeeded.
@@ -62,6 +73,7 @@ impl Cluster {
         self.network.heal();
         self.network.clear_faults();
         self.repair_disks();
+        self.backups.repair();
         for (machine, clock) in self.machines.iter_mut().zip(&self.plan.clocks) {
             machine.set_wall_clock(clock.wall_ahead_ms);
         }
@@ -137,8 +149,8 @@ impl Cluster {
         }
         for info in self.map.shards() {
             let target = self.oracle.applied(info.shard);
-            let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
-            for node in self.plan.node_ids() {
+            let Some(configuration) = self.configuration(info.shard) else { continue };
+            for node in self.plan.node_ids().filter(|node| !self.is_lost(*node)) {
                 let replica = self.machines[index(node)].replica(info.shard);
                 if !configuration.contains(node) {
                     match replica {
@@ -177,10 +189,22 @@ impl Cluster {
         if let Some(player) = self.players.iter().position(Player::is_waiting) {
             return Some(format!("client {player} still waits for {:?}", self.players[player].first_pending()));
         }
+        if self.recovery.repaired_at.is_some_and(|since| self.is_backup_overdue(since)) {
+            return Some(format!("the last restore point is of {:?}", self.backed_up_at()));
+        }
         self.machines.iter().find_map(|machine| {
             let shard = machine.host()?.retrying_shard()?;
             Some(format!("{} still retransmits messages of the idle shard {shard}", machine.id()))
         })
+    }
+
+    /// The latest configuration of `shard`.
+    fn configuration(&self, shard: ShardId) -> Option<Configuration> {
+        if !self.oracle.is_history_lost() {
+            return self.oracle.configuration(shard);
+        }
+        let known = self.member_machines().filter_map(|machine| Some(self.paxos(machine.id(), shard)?.configuration()));
+        known.max_by_key(|configuration| configuration.number).cloned()
     }
 
     /// The version of the rules that the directory has, if an operator has changed them.
@@ -193,8 +217,8 @@ impl Cluster {
         let chunks = self.oracle.touched_chunks();
         let mut lands = Lands::new();
         for info in self.map.shards() {
-            let Some(configuration) = self.oracle.configuration(info.shard) else { continue };
-            for node in configuration.members() {
+            let Some(configuration) = self.configuration(info.shard) else { continue };
+            for node in configuration.members().filter(|node| !self.is_lost(*node)) {
                 match self.land(info.shard, node, &chunks) {
                     Ok(land) => lands.entry(info.shard).or_default().push((node, land)),
                     Err(what) => return self.oracle.report(self.now, "storage", what),
@@ -205,7 +229,7 @@ impl Cluster {
     }
 
     /// The land of a replica, with these chunks in memory.
-    fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
+    pub(super) fn land(&self, shard: ShardId, node: NodeId, chunks: &BTreeSet<ChunkId>) -> Result<Land, String> {
         let machine = &self.machines[index(node)];
         let replica = machine.replica(shard);
         let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));

@@ -9,7 +9,7 @@ use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::ClientId;
 use world::land::audit;
-use world::{ChunkId, FieldId, FieldView, Land};
+use world::{ChunkId, FieldId, FieldView, Land, PlayerName};
 
 /// The maximum yield of one harvest in the test world.
 const BEST_HARVEST: u128 = 32;
@@ -20,7 +20,24 @@ pub type Lands = BTreeMap<ShardId, Vec<(NodeId, Land)>>;
 impl Oracle {
     /// The chunks in which players have done anything.
     pub fn touched_chunks(&self) -> BTreeSet<ChunkId> {
-        self.histories.fields().map(FieldId::chunk).collect()
+        self.touched_fields().map(FieldId::chunk).collect()
+    }
+
+    /// The fields with which players have done anything.
+    pub fn touched_fields(&self) -> impl Iterator<Item = FieldId> {
+        self.histories.fields()
+    }
+
+    /// Checks what still holds after a recovery: acorns add up with the booked difference, and nothing that a survivor had is lost.
+    fn check_recovered(&mut self, time: Time, lands: &[&Land], survived: &[(FieldId, PlayerName)]) {
+        if let Err(imbalance) = audit(lands) {
+            self.report(time, "conservation", imbalance);
+        }
+        let is_kept =
+            |(field, owner): &&(FieldId, PlayerName)| lands.iter().any(|land| land.field(*field).owner == Some(*owner));
+        if let Some((field, owner)) = survived.iter().find(|it| !is_kept(it)) {
+            self.report(time, "recovery", format!("a survivor had {owner} as the owner of {field}, which is lost"));
+        }
     }
 
     /// Compares the replicas' `lands` on `nodes` nodes with each other, with the log, and with what players were told.
@@ -33,6 +50,9 @@ impl Oracle {
     ) {
         self.compare(time, nodes, lands);
         let firsts: Vec<&Land> = lands.values().filter_map(|replicas| Some(&replicas.first()?.1)).collect();
+        if let Some(survived) = self.survived.clone() {
+            return self.check_recovered(time, &firsts, &survived);
+        }
         match audit(&firsts) {
             Err(imbalance) => self.report(time, "conservation", imbalance),
             Ok(totals) => {

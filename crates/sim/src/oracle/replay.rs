@@ -32,6 +32,11 @@ impl Oracle {
             let what = format!("{}'s applied slot of s{shard} fell from {before} to {now_applied}", machine.id());
             self.report(time, "agreement", what);
         }
+        if self.is_history_lost() {
+            self.applied.insert(shard, now_applied.max(self.applied(shard)));
+            self.compare_fingerprints(time, machine, shard);
+            return 0;
+        }
         // Slots that arrived in a snapshot were never in this disk's log.
         let before = before.max(machine.installed_through(shard).min(now_applied));
         for slot in (before.0 + 1..=now_applied.0).map(Slot) {
@@ -53,23 +58,19 @@ impl Oracle {
             }
         }
         self.check_views(time);
-        let Some(replica) = machine.replica(shard) else { return new };
-        if let Some(land) = replica.state().game().map(shard::game::Game::land) {
-            let print = Fingerprint {
-                log_time: replica.state().log_time(),
-                totals: land.totals(),
-                owned: land.owned_fields(),
-                level: replica.state().level(),
-                checksum: replica.state().checksum(),
-            };
-            let (first, seen) = *self.fingerprints.entry((shard, now_applied)).or_insert((machine.id(), print));
-            if seen != print {
-                let what =
-                    format!("at slot {now_applied} of s{shard} {first} has {seen:?}, {} {print:?}", machine.id());
-                self.report(time, "same state", what);
-            }
-        }
+        self.compare_fingerprints(time, machine, shard);
         new
+    }
+
+    /// Checks that the replica has the state that any other had at the same slot.
+    fn compare_fingerprints(&mut self, time: Time, machine: &Machine, shard: ShardId) {
+        let Some(replica) = machine.replica(shard) else { return };
+        let (slot, Some(print)) = (replica.applied(), Fingerprint::of(replica.state())) else { return };
+        let (first, seen) = *self.fingerprints.entry((shard, slot)).or_insert((machine.id(), print));
+        if seen != print {
+            let what = format!("at slot {slot} of s{shard} {first} has {seen:?}, {} {print:?}", machine.id());
+            self.report(time, "same state", what);
+        }
     }
 
     /// Applies a newly chosen slot to the oracle's copy of the shard.

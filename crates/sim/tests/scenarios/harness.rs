@@ -285,6 +285,15 @@ pub fn await_newest_level(cluster: &mut Cluster) {
     assert!(cluster.run_until(20 * SECOND, raised), "the feature level was not raised");
 }
 
+/// Waits for a restore point whose round begins after now.
+pub fn await_point(cluster: &mut Cluster) {
+    let now = cluster.now();
+    if !cluster.run_until(60 * SECOND, |cluster| cluster.backed_up_at() > Some(now)) {
+        assert_no_violation(cluster);
+        fail(cluster, "there is no new restore point");
+    }
+}
+
 pub fn restart(cluster: &mut Cluster, node: NodeId) {
     cluster.crash(node);
     cluster.start(node);

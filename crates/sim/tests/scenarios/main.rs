@@ -1,5 +1,6 @@
 //! Scripted scenarios in the simulator. Each test injects specific faults, and the oracle checks the run as it does for random seeds.
 
+mod backups;
 mod claims;
 mod clocks;
 mod config_edits;
@@ -7,6 +8,7 @@ mod conservation;
 mod crashes;
 mod delayed_messages;
 mod determinism;
+mod disasters;
 mod disks;
 mod drains;
 mod harness;

@@ -1,0 +1,112 @@
+//! Recovery without a majority. Random seeds cover the settlement of payments, errands and trades; these cover single rules.
+
+use crate::harness::*;
+use archive::recovery::{Concern, Report};
+use client_proto::{Read, Success};
+use sim::plan::BackupPlan;
+use sim::player::Operation;
+use wire::peer::PeerMessage;
+use world::land::Discrepancy;
+use world::{Command, CropId, FieldId, PlayerName};
+
+/// Recovers the cluster without `lost`, and waits until it serves.
+fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> Report {
+    cluster.lose(lost);
+    cluster.interceptor().clear();
+    cluster.run_until(60 * SECOND, |cluster| cluster.salvage_report().is_some());
+    cluster.run_to_end();
+    assert_no_violation(cluster);
+    cluster.salvage_report().expect("it has ended").clone()
+}
+
+fn owner_of(cluster: &mut Cluster, field: FieldId) -> Option<PlayerName> {
+    let op = read(cluster, 0, field, Level::Strong, None);
+    owner(result(cluster, 0, op, 20))
+}
+
+#[test]
+fn a_chosen_value_beats_the_longer_tail_of_a_deposed_leader() {
+    let mut cluster = managed_cluster_of(quiet(7, 5, 5, 1));
+    assert_eq!(leader(&cluster), Some(N1));
+    let contested = field(&cluster, 0);
+    // Only n1 accepts the claims of player 0, whose client then forgets them.
+    cluster.interceptor().frames(|from, to, _| drop_if(from == N1 || to == N1));
+    for nth in 0..6 {
+        let field = field(&cluster, nth);
+        claim(&mut cluster, 0, field);
+        cluster.run_for(20 * MS);
+    }
+    cluster.interceptor().requests(|player, node, _| drop_if((player == 0) != (node == N1)));
+    cluster.run_for(10 * SECOND);
+    // n2 accepts the new value, and never learns that it is chosen.
+    let successor = leader(&cluster).unwrap();
+    let follower = if successor == N2 { N3 } else { N2 };
+    let is_accept = |message: &paxos::Message| matches!(message, paxos::Message::Accept { .. });
+    cluster.interceptor().frames(move |from, to, frame| {
+        drop_if(from == N1 || to == N1 || to == follower && !paxos_of(frame).any(is_accept))
+    });
+    must_claim(&mut cluster, 1, contested);
+
+    let lost: Vec<NodeId> = [N2, N3, N4, N5].into_iter().filter(|node| *node != follower).collect();
+    let report = recover(&mut cluster, &lost);
+    assert!(report.recovered[0].adopted > 0, "{report:?}");
+    assert_eq!(owner_of(&mut cluster, contested), Some(name(&cluster, 1)));
+}
+
+#[test]
+fn the_archive_supplies_what_only_the_lost_nodes_had() {
+    let mut cluster = managed_cluster(7, 3, 2);
+    cluster.interceptor().frames(|from, to, _| drop_if(from == N3 || to == N3));
+    cluster.start_backups(BackupPlan::default());
+    let archived = claim_nth(&mut cluster, 0, 0);
+    await_point(&mut cluster);
+    let lost = claim_nth(&mut cluster, 0, 1);
+
+    let report = recover(&mut cluster, &[N1, N2]);
+    assert!(report.recovered[0].is_from_archive, "{report:?}");
+    assert_eq!([archived, lost].map(|field| owner_of(&mut cluster, field)), [Some(name(&cluster, 0)), None]);
+}
+
+#[test]
+fn a_payment_whose_harvest_is_lost_is_reported_and_its_number_is_not_used_again() {
+    let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 5, 3, 8) });
+    let (player, wallet) = (name(&cluster, 0), wallet_of(&cluster, 0));
+    // Two nodes that are a majority of the field's shard, and not of the wallet's.
+    let outside =
+        |shard| voters(&cluster, shard).into_iter().filter(|node| !voters(&cluster, wallet).contains(node)).collect();
+    let shards = cluster.map().shards().iter().map(|info| (info.shard, outside(info.shard)));
+    let (shard, lost): (_, Vec<NodeId>) = shards.max_by_key(|(_, outside): &(_, Vec<_>)| outside.len()).unwrap();
+    let field = field_of(&cluster, shard, 0);
+    must_do(&mut cluster, 0, Operation::Command(Command::Register));
+    must_claim(&mut cluster, 0, field);
+    must_do(&mut cluster, 0, Operation::Command(Command::Plant { field, crop: CropId(0) }));
+    cluster.run_for(SECOND);
+    let survivor = voters(&cluster, shard).into_iter().find(|node| !lost.contains(node)).unwrap();
+    let is_of_shard =
+        move |message: &PeerMessage| matches!(message, PeerMessage::Paxos { shard: of, .. } if *of == shard);
+    while cluster.leader(shard) != Some(lost[0]) {
+        cluster.transfer(shard, lost[0]);
+        cluster.run_for(200 * MS);
+    }
+    cluster.interceptor().frames(move |_, to, frame| drop_if(to == survivor && frame.messages.iter().any(is_of_shard)));
+    must_do(&mut cluster, 0, Operation::Command(Command::Harvest { field }));
+    cluster.run_for(500 * MS);
+    let harvest = acorns(&mut cluster) - 100;
+
+    let report = recover(&mut cluster, &lost);
+    assert!(report.recovered.iter().any(|loss| loss.shard == shard && loss.has_lost_changes), "{report:?}");
+    assert!(report.players[&player].contains(&Concern::Settled(Discrepancy::PaymentWithoutOrigin)));
+    assert_eq!(report.difference, i128::from(harvest));
+    must_do(&mut cluster, 0, Operation::Command(Command::Harvest { field }));
+    cluster.run_for(SECOND);
+    assert_eq!(acorns(&mut cluster), 100 + 2 * harvest, "the second payment was taken for a duplicate");
+}
+
+/// The acorns in the wallet of player 0.
+fn acorns(cluster: &mut Cluster) -> u64 {
+    let read = Operation::Read(Read::Player(name(cluster, 0)), Level::Strong, None);
+    match must_do(cluster, 0, read) {
+        Success::Player { player: Some(player), .. } => player.acorns.0,
+        other => panic!("{other:?}"),
+    }
+}
