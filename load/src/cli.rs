@@ -65,6 +65,8 @@ pub enum Verb {
     BenchFailover(FailoverArgs),
     /// How soon a full world serves again after a clean stop, and after every node was killed
     BenchRestart(RestartArgs),
+    /// What a continuous backup costs, and the time and memory of a backup and a restore
+    BenchBackup(BackupArgs),
     /// Move a large replica to another node under load
     BenchRebuild(RebuildArgs),
     /// Exchange all nodes under load: three join, and the first three leave
@@ -355,6 +357,18 @@ pub struct RestartArgs {
     /// Fields claimed before
     #[arg(long, default_value_t = 1_000_000)]
     pub fields: u64,
+}
+
+#[derive(Debug, Args)]
+pub struct BackupArgs {
+    #[command(flatten)]
+    pub common: Common,
+    /// Fields in the world that is restored
+    #[arg(long, default_value_t = 1_000_000)]
+    pub fields: u64,
+    /// Pairs of runs with and without an archiver
+    #[arg(long, default_value_t = 5)]
+    pub rounds: u32,
 }
 
 #[derive(Debug, Args)]

@@ -257,7 +257,7 @@ impl<'a> Archiver<'a> {
             generation.has_gap = true;
             report(Progress::Gap(shard));
         }
-        let merged = cut.survey.nodes.values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
+        let merged = cut.survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
         generation.merged = merged.filter(|shard| generation.skeleton.ended().has(*shard)).collect();
         let point = chain.mark_point(began, nodes.now(), cut.silent);
         chain.push(Body::Log(runs));

@@ -4,7 +4,7 @@
 //! own slot, so the fetched ones cover every bucket once, and their logs lead to every later shard.
 
 use crate::error::Error;
-use crate::nodes::{self, Nodes, SLOW, retry};
+use crate::nodes::{self, Nodes, SLOW, retry, unexpected};
 use crate::replay::inconsistent;
 use paxos::{NodeId, Slot};
 use placement::ShardId;
@@ -13,13 +13,13 @@ use shard::state::State;
 use std::time::Duration;
 use wire::backup::ReplicaSurvey;
 use wire::peer::SnapshotPart;
-use wire::{BackupAnswer, BackupAsk};
+use wire::{AnswerBody, BackupAnswer, BackupAsk, Refusal, RequestBody};
 use world::{Bucket, FeatureLevel};
 
 /// The shard with the first bucket.
 pub(crate) const FIRST_SHARD: ShardId = ShardId(1);
 /// How long a node may take to write a checkpoint, or to finish its other transfers.
-const FIRST_PART_PATIENCE: Duration = Duration::from_secs(5);
+const PART_PATIENCE: Duration = Duration::from_secs(5);
 
 /// Reads one replica's checkpoint in parts.
 pub(crate) struct CheckpointReader {
@@ -41,13 +41,21 @@ impl CheckpointReader {
             return Ok(None);
         }
         let Self { node, shard, at_least, .. } = *self;
-        let request = BackupAsk::Part { shard, resume: self.resume.clone(), at_least };
-        let patience = if self.resume.is_none() { FIRST_PART_PATIENCE } else { Duration::ZERO };
-        let attempt = async || match nodes::read(nodes, node, request.clone(), SLOW).await? {
-            BackupAnswer::Part(Some(part)) => Ok(part),
-            _ => Err(Error::Unavailable(format!("{node}: it cannot send its checkpoint of shard {shard}"))),
+        let request = RequestBody::Backup(Box::new(BackupAsk::Part { shard, resume: self.resume.clone(), at_least }));
+        // Only a node that asks for it is waited for. After any other failure, another replica is the better choice.
+        let attempt = async || match nodes::ask(nodes, node, request.clone(), SLOW).await {
+            Ok(answer @ AnswerBody::Refused(Refusal::Behind { .. } | Refusal::Overloaded { .. })) => {
+                Err(unexpected(node, &answer))
+            }
+            answer => Ok(answer),
         };
-        let part = retry(nodes, patience, attempt).await?;
+        let answer = match retry(nodes, PART_PATIENCE, attempt).await?? {
+            AnswerBody::Backup(answer) => *answer,
+            other => return Err(unexpected(node, &other)),
+        };
+        let BackupAnswer::Part(Some(part)) = answer else {
+            return Err(Error::Unavailable(format!("{node}: it no longer has its checkpoint of shard {shard}")));
+        };
         self.resume = part.pages.last().map(|(key, _)| (part.slot, key.clone()));
         self.is_done = part.last;
         Ok(Some(part))

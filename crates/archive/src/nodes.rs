@@ -77,6 +77,7 @@ pub(crate) fn unexpected(node: NodeId, answer: &AnswerBody) -> Error {
     Error::Unavailable(match answer {
         AnswerBody::Refused(Refusal::DiskFull) => format!("{node}: its disk is full"),
         AnswerBody::Refused(Refusal::Behind { .. }) => format!("{node}: it has not finished a checkpoint"),
+        AnswerBody::Refused(Refusal::Overloaded { .. }) => format!("{node}: it is busy"),
         AnswerBody::Refused(Refusal::Invalid { reason }) => format!("{node}: {reason}"),
         AnswerBody::Refused(refusal) => format!("{node} refuses: {refusal:?}"),
         _ => format!("{node}: its answer does not fit the request"),

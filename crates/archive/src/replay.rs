@@ -213,6 +213,19 @@ impl Replay {
         Ok(self.pages.set_memberships(&[(child, Membership::Left(0))])?)
     }
 
+    /// Merges `right` into `left`, without a log item.
+    pub(crate) fn merge(&mut self, left: ShardId, right: ShardId) -> Result<(), Error> {
+        let slot = self.get_mut(left)?.slot;
+        self.absorb(left, slot, right)
+    }
+
+    /// Records that `child`, which began within the range of `shard`, was merged.
+    pub(crate) fn end(&mut self, shard: ShardId, child: ShardId) -> Result<(), Error> {
+        self.ended.add(child);
+        self.get_mut(shard)?.state.note_ended(child);
+        Ok(())
+    }
+
     fn absorb(&mut self, shard: ShardId, slot: Slot, source: ShardId) -> Result<(), Error> {
         self.commit()?;
         let Restored { slot: last, mut state } =

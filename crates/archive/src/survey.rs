@@ -18,9 +18,9 @@ const SHARDS_PER_HOLD: usize = 8_192;
 /// The answers of all nodes.
 #[derive(Debug, Default)]
 pub(crate) struct ClusterSurvey {
-    pub nodes: BTreeMap<NodeId, Survey>,
+    nodes: BTreeMap<NodeId, Survey>,
     /// The other nodes, each with the reason why its answer is missing or does not count.
-    pub silent: BTreeMap<NodeId, Error>,
+    silent: BTreeMap<NodeId, Error>,
     /// Each shard's replicas that have applied anything, the most advanced first.
     replicas: BTreeMap<ShardId, Vec<(NodeId, ReplicaSurvey)>>,
     /// Each shard's logs, including those of merged replicas: the node, the first slot and the last chosen one.
@@ -36,7 +36,7 @@ impl ClusterSurvey {
             match answer {
                 Ok(BackupAnswer::Survey(survey)) if world.is_none() || survey.world == world => all.add(node, survey),
                 Ok(_) => {
-                    _ = all.silent.insert(node, Error::Unavailable(format!("{node}: it does not hold this world")))
+                    all.silent.insert(node, Error::Unavailable(format!("{node}: it does not hold this world")));
                 }
                 Err(error @ Error::NotAllowed(_)) => return Err(error),
                 Err(error) => _ = all.silent.insert(node, error),
@@ -60,6 +60,11 @@ impl ClusterSurvey {
             self.logs.entry(shard).or_default().push((node, first, last));
         }
         self.nodes.insert(node, survey);
+    }
+
+    /// The nodes that have answered.
+    pub fn nodes(&self) -> &BTreeMap<NodeId, Survey> {
+        &self.nodes
     }
 
     /// The world that the cluster serves.

@@ -263,10 +263,8 @@ impl Snapshots {
     /// Begins to read a requested part. Returns `false` if the request is refused.
     pub fn serve(&mut self, now: Mono, read: PartRead) -> bool {
         let (key, slot) = ((read.shard, read.to.into()), read.slot);
-        let busy =
-            self.served.values().filter(|served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT).count();
         // A transfer cannot resume from another sender, whose checkpoint of the same slot may have different pages.
-        if !self.served.contains_key(&key) && (slot.is_some() || busy >= MAX_SERVED) {
+        if !self.served.contains_key(&key) && (slot.is_some() || self.serves_most(now)) {
             return false;
         }
         self.served.insert(key, Served { last: now, slot, done: false });
@@ -275,6 +273,16 @@ impl Snapshots {
             self.effects.push(Effect::ReadPart(read));
         }
         true
+    }
+
+    /// Whether `read` cannot be served now, but may be later.
+    pub fn is_busy(&self, now: Mono, read: &PartRead) -> bool {
+        self.reading >= MAX_READS || !self.served.contains_key(&(read.shard, read.to.into())) && self.serves_most(now)
+    }
+
+    fn serves_most(&self, now: Mono) -> bool {
+        let is_active = |served: &&Served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT;
+        self.served.values().filter(is_active).count() >= MAX_SERVED
     }
 
     /// A [`PartRead`] has finished, and has found this part.

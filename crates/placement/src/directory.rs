@@ -260,7 +260,8 @@ impl<R: Edition> Directory<R> {
                 Ok(None)
             }
             Order::AtRevision(revision, order) => self.apply_at(now, revision, *order),
-            Order::Expel(nodes) => {
+            Order::Expel(nodes, ended) => {
+                self.ended.extend(ended.shards());
                 self.expel(&nodes);
                 Ok(None)
             }

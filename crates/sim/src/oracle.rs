@@ -211,7 +211,7 @@ impl Oracle {
 
     /// Records the loss of a majority. From now on the logs are not replayed, and the final state must keep the owners that `survived`.
     pub fn on_history_lost(&mut self, survived: Vec<(FieldId, PlayerName)>) {
-        self.survived = Some(survived);
+        (self.survived, self.acknowledged) = (Some(survived), Acknowledged::default());
     }
 
     /// Replaces the shard map, after the loss of a majority.

@@ -6,7 +6,7 @@ use crate::codec::{self, CodecError};
 use crate::peer::SnapshotPart;
 use bytes::Bytes;
 use paxos::{Accepted, Configuration, Incarnation, NodeId, Slot, Value};
-use placement::{ShardId, WorldId};
+use placement::{MergedShards, ShardId, WorldId};
 use serde::{Deserialize, Serialize};
 use world::{Bucket, FeatureLevel, WorldSeed};
 
@@ -37,7 +37,7 @@ pub enum BackupAsk {
         /// The request is refused until the checkpoint includes this slot.
         at_least: Slot,
     },
-    /// Asks for the configuration of each replica.
+    /// Asks for the configuration of each replica, and for the splits and merges that the node knows of.
     Members,
     /// Reads values that the replica has accepted and does not know to be chosen. The answer is empty after the last one.
     Accepted {
@@ -70,10 +70,17 @@ pub enum BackupAnswer {
     Survey(Survey),
     /// Chosen values.
     Log(Vec<Value>),
-    /// The part; `None` if the node does not hold that checkpoint, or is sending too many.
+    /// The part; `None` if the node does not hold that checkpoint.
     Part(Option<SnapshotPart>),
-    /// The configurations.
-    Members(Vec<ShardMembers>),
+    /// The configurations, and the node's shard map.
+    Members {
+        /// The members of each shard that the node has a replica of.
+        replicas: Vec<ShardMembers>,
+        /// The child shards in the map.
+        children: Vec<ShardId>,
+        /// The merged shards.
+        ended: MergedShards,
+    },
     /// Accepted values, by slot.
     Accepted(Vec<Accepted>),
 }
@@ -150,8 +157,8 @@ pub enum RecoveryAsk {
     /// Replaces a replica's state with a checkpoint, which is sent in parts. A part is larger than a request may be, and so comes in
     /// fragments.
     Install(Fragment),
-    /// Removes these nodes from the directory. Only the leader of the directory's shard can do this.
-    Expel(Vec<NodeId>),
+    /// Removes these nodes from the directory, and records these shards as merged. Only the leader of the directory's shard can do this.
+    Expel(Vec<NodeId>, MergedShards),
 }
 
 /// A piece of an encoded [`SnapshotPart`].

@@ -10,6 +10,7 @@
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
+//! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `soak`, `memory` | whether disk and memory level off, and where |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
@@ -17,6 +18,7 @@
 //! | `open_loop` | (claims at a fixed rate, as background load) |
 //! | `stats`, `claims_report` | (medians and ratios; the report of `claims`) |
 
+pub mod backup;
 pub mod claims;
 mod claims_report;
 pub mod failover;

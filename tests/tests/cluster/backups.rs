@@ -41,7 +41,7 @@ fn restore(cluster: &mut Cluster, cli: &Cli, words: &str, nodes: u32) -> Value {
 }
 
 fn post(cluster: &Cluster, path: &str, token: Option<&Value>, body: &Value) -> http::Reply {
-    let bearer = token.map(|token| format!("Bearer {}", token.as_str().unwrap()));
+    let bearer = token.map(|token| format!("Bearer {}", token.as_str().expect("a token")));
     let headers: Vec<_> = bearer.iter().map(|bearer| ("Authorization", bearer.as_str())).collect();
     must(http::ask(&cluster.http(N1), &format!("POST {path}"), &headers, Some(&body.to_string())))
 }

@@ -1,12 +1,12 @@
 //! Finds the shards that have lost their quorum, and refuses a recovery that would be unsafe or is impossible.
 
-use super::Recovery;
+use super::{Archived, Recovery};
 use crate::error::Error;
 use crate::layout::Source;
 use crate::nodes::{self, SLOW};
 use crate::survey::ClusterSurvey;
 use paxos::{Configuration, NodeId};
-use placement::ShardId;
+use placement::{MergedShards, ShardId};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::backup::ShardMembers;
 use wire::{BackupAnswer, BackupAsk};
@@ -18,27 +18,34 @@ pub(super) struct Assessment {
     pub survey: ClusterSurvey,
     /// The latest configuration that a survivor knows of each shard.
     pub configurations: BTreeMap<ShardId, Configuration>,
+    /// The child shards, and the merged ones, in the survivors' shard maps.
+    pub heard_of: BTreeSet<ShardId>,
+    pub merged: MergedShards,
     /// The shards that can go on without the lost nodes.
     healthy: BTreeSet<ShardId>,
 }
 
 impl Assessment {
-    pub async fn take(recovery: &Recovery<'_>) -> Result<Self, Error> {
+    pub async fn take(recovery: &Recovery<'_>, archived: Option<&Archived>) -> Result<Self, Error> {
         let survey = ClusterSurvey::take(recovery.nodes, None).await?;
         let source = survey.source(recovery.cluster)?;
         check_nodes(&survey, &recovery.lost)?;
-        match &recovery.archived {
+        match archived {
             Some((archived, _)) if *archived != source => return Err(Error::OtherWorld),
             Some(_) => {}
             None => check_coverage(&survey)?,
         }
         let mut latest = BTreeMap::<ShardId, ShardMembers>::new();
-        for &node in survey.nodes.keys() {
-            let BackupAnswer::Members(shards) = nodes::read(recovery.nodes, node, BackupAsk::Members, SLOW).await?
+        let (mut heard_of, mut merged) = (BTreeSet::new(), MergedShards::default());
+        for &node in survey.nodes().keys() {
+            let BackupAnswer::Members { replicas, children, ended } =
+                nodes::read(recovery.nodes, node, BackupAsk::Members, SLOW).await?
             else {
                 continue;
             };
-            for members in shards {
+            heard_of.extend(children);
+            merged.extend(ended.shards());
+            for members in replicas {
                 let known = latest.entry(members.shard).or_insert_with(|| members.clone());
                 if members.configuration.number > known.configuration.number {
                     *known = members;
@@ -52,7 +59,7 @@ impl Assessment {
             healthy.extend(is_healthy(&survey, members)?.then_some(members.shard));
         }
         let configurations = latest.into_iter().map(|(shard, members)| (shard, members.configuration)).collect();
-        Ok(Self { source, survey, configurations, healthy })
+        Ok(Self { source, survey, configurations, heard_of, merged, healthy })
     }
 
     pub fn is_healthy(&self, shard: ShardId) -> bool {
@@ -63,10 +70,10 @@ impl Assessment {
 /// Every node must be either lost and silent, or answer.
 fn check_nodes(survey: &ClusterSurvey, lost: &BTreeSet<NodeId>) -> Result<(), Error> {
     let refuse = |reason: String| Err(Error::Refused(reason));
-    let peers = || survey.nodes.iter().flat_map(|(node, of)| of.peers.iter().map(move |peer| (*node, *peer)));
-    let was_removed = |node: &NodeId| survey.nodes.values().any(|of| of.removed.contains(node));
+    let peers = || survey.nodes().iter().flat_map(|(node, of)| of.peers.iter().map(move |peer| (*node, *peer)));
+    let was_removed = |node: &NodeId| survey.nodes().values().any(|of| of.removed.contains(node));
     for node in lost {
-        if survey.nodes.contains_key(node) {
+        if survey.nodes().contains_key(node) {
             return refuse(format!("{node} is not lost: it answers"));
         }
         if let Some((by, _)) = peers().find(|(_, peer)| *peer == (*node, true)) {
@@ -76,7 +83,8 @@ fn check_nodes(survey: &ClusterSurvey, lost: &BTreeSet<NodeId>) -> Result<(), Er
             return refuse(format!("the cluster has no node {node}"));
         }
     }
-    let is_unaccounted = |peer: &NodeId| !lost.contains(peer) && !survey.nodes.contains_key(peer) && !was_removed(peer);
+    let is_unaccounted =
+        |peer: &NodeId| !lost.contains(peer) && !survey.nodes().contains_key(peer) && !was_removed(peer);
     match peers().map(|(_, (peer, _))| peer).find(is_unaccounted) {
         Some(node) => refuse(format!("{node} does not answer, and may have newer data: start it, or name it as lost")),
         None => Ok(()),
@@ -104,7 +112,7 @@ fn is_healthy(
 ) -> Result<bool, Error> {
     let has_disk = |node: NodeId, disk| configuration.incarnations.get(&node).is_none_or(|named| *named == disk);
     let votes =
-        |node| survey.nodes.get(&node).is_some_and(|of| has_disk(node, of.incarnation)) && !stale.contains(&node);
+        |node| survey.nodes().get(&node).is_some_and(|of| has_disk(node, of.incarnation)) && !stale.contains(&node);
     let quorum = &configuration.quorum;
     let (can_accept, can_elect) = (quorum.accept_quorum_where(votes), quorum.prepare_quorum_where(votes));
     let leader = survey.replicas(*shard).iter().find(|(_, replica)| replica.leads);

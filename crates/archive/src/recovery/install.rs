@@ -10,7 +10,7 @@ use crate::nodes::{self, Nodes, SLOW, retry, unexpected};
 use crate::replay::{Replay, inconsistent};
 use crate::survey::ClusterSurvey;
 use paxos::{Configuration, NodeId, QuorumSystem, Slot};
-use placement::{ShardId, WorldId};
+use placement::{MergedShards, ShardId, WorldId};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::backup::Fragment;
@@ -18,7 +18,7 @@ use wire::{AnswerBody, RecoveryAsk, RequestBody, codec};
 
 /// More changes of members than a lost history can have had. Ballots begin with the configuration's number, and so jump too.
 const SKIPPED_CONFIGURATIONS: u64 = 1 << 16;
-const PATIENCE: Duration = Duration::from_secs(60);
+const PATIENCE: Duration = Duration::from_mins(1);
 
 async fn order(nodes: &dyn Nodes, node: NodeId, request: RecoveryAsk) -> Result<(), Error> {
     match nodes::ask(nodes, node, RequestBody::Recovery(Box::new(request)), SLOW).await? {
@@ -29,7 +29,7 @@ async fn order(nodes: &dyn Nodes, node: NodeId, request: RecoveryAsk) -> Result<
 
 /// Has every survivor refuse the lost nodes, and waits until no lease of theirs can rest on a survivor.
 pub(super) async fn fence(nodes: &dyn Nodes, assessment: &Assessment, lost: &BTreeSet<NodeId>) -> Result<(), Error> {
-    let survivors = &assessment.survey.nodes;
+    let survivors = assessment.survey.nodes();
     for &node in survivors.keys() {
         retry(nodes, PATIENCE, async || order(nodes, node, RecoveryAsk::Fence(lost.iter().copied().collect())).await)
             .await?;
@@ -50,7 +50,7 @@ pub(super) async fn install_all(
 ) -> Result<(), Error> {
     let mut installs = Vec::new();
     for (nth, ShardLoss { shard, survivors, acted_on, .. }) in report.recovered.iter().enumerate().rev() {
-        let all = &assessment.survey.nodes;
+        let all = assessment.survey.nodes();
         let voters = if survivors.is_empty() {
             all.keys().copied().skip(nth % all.len()).take(1).collect()
         } else {
@@ -102,13 +102,18 @@ async fn install(
     Ok(())
 }
 
-/// Removes the lost nodes from the directory, once its shard has a leader.
-pub(super) async fn expel(nodes: &dyn Nodes, world: WorldId, lost: &BTreeSet<NodeId>) -> Result<(), Error> {
+/// Removes the lost nodes from the directory and records the `ended` shards there, once its shard has a leader.
+pub(super) async fn expel(
+    nodes: &dyn Nodes,
+    world: WorldId,
+    lost: &BTreeSet<NodeId>,
+    ended: &MergedShards,
+) -> Result<(), Error> {
     let attempt = async || {
         let survey = ClusterSurvey::take(nodes, Some(world)).await?;
         let leader = survey.replicas(FIRST_SHARD).iter().find(|(_, replica)| replica.leads);
         let (leader, _) = leader.ok_or_else(|| Error::Unavailable("the directory's shard has no leader".to_owned()))?;
-        order(nodes, *leader, RecoveryAsk::Expel(lost.iter().copied().collect())).await
+        order(nodes, *leader, RecoveryAsk::Expel(lost.iter().copied().collect(), ended.clone())).await
     };
     retry(nodes, PATIENCE, attempt).await
 }

@@ -13,10 +13,12 @@
 //! | `assessment` | which shards have lost their quorum, and whether a recovery is safe |
 //! | `salvage` | loading the world from the survivors and the archive |
 //! | `settlement` | reconciling the shards, and the report on what may be lost |
+//! | `lost_ranges` | splits and merges that are lost, although survivors know of them |
 //! | `install` | fencing, installing and expelling |
 
 mod assessment;
 mod install;
+mod lost_ranges;
 mod salvage;
 mod settlement;
 
@@ -44,6 +46,9 @@ pub enum Step {
     Expelled,
 }
 
+/// The world of an archive, as of its last round.
+pub type Archived = (Source, Replay);
+
 /// The recovery of one cluster.
 pub struct Recovery<'a> {
     /// The cluster's nodes.
@@ -52,35 +57,45 @@ pub struct Recovery<'a> {
     pub cluster: ClusterId,
     /// The nodes that are lost for good.
     pub lost: BTreeSet<NodeId>,
-    /// The world of an archive, as of its last round.
-    pub archived: Option<(Source, Replay)>,
     /// A random number, which identifies the hold on the survivors' logs.
     pub id: u64,
 }
 
 impl Recovery<'_> {
     /// Reports what a recovery would do, and changes nothing. `scratch` is empty.
-    pub async fn plan(&mut self, mut scratch: Replay) -> Result<Report, Error> {
-        let assessment = Assessment::take(self).await?;
-        self.prepare(&assessment, &mut scratch).await
+    pub async fn plan(&self, archived: Option<&mut Archived>, mut scratch: Replay) -> Result<Report, Error> {
+        let assessment = Assessment::take(self, archived.as_deref()).await?;
+        self.prepare(&assessment, archived, &mut scratch).await
     }
 
     /// Recovers the cluster. `scratch` is empty.
-    pub async fn run(&mut self, mut scratch: Replay, progress: &dyn Fn(Step)) -> Result<Report, Error> {
-        install::fence(self.nodes, &Assessment::take(self).await?, &self.lost).await?;
+    pub async fn run(
+        &self,
+        archived: Option<&mut Archived>,
+        mut scratch: Replay,
+        progress: &dyn Fn(Step),
+    ) -> Result<Report, Error> {
+        install::fence(self.nodes, &Assessment::take(self, archived.as_deref()).await?, &self.lost).await?;
         progress(Step::Fenced);
-        let assessment = Assessment::take(self).await?;
-        let report = self.prepare(&assessment, &mut scratch).await?;
+        let assessment = Assessment::take(self, archived.as_deref()).await?;
+        let report = self.prepare(&assessment, archived, &mut scratch).await?;
         progress(Step::Reconciled);
         install::install_all(self.nodes, &assessment, &mut scratch, &report, progress).await?;
-        install::expel(self.nodes, assessment.source.world, &self.lost).await?;
+        install::expel(self.nodes, assessment.source.world, &self.lost, scratch.ended()).await?;
         progress(Step::Expelled);
         Ok(report)
     }
 
-    async fn prepare(&mut self, assessment: &Assessment, world: &mut Replay) -> Result<Report, Error> {
-        let archived = self.archived.as_mut().map(|(_, archived)| archived);
+    async fn prepare(
+        &self,
+        assessment: &Assessment,
+        archived: Option<&mut Archived>,
+        world: &mut Replay,
+    ) -> Result<Report, Error> {
+        let archived = archived.map(|(_, archived)| archived);
         let salvaged = salvage::load((self.nodes, self.id), assessment, archived, world).await?;
-        settlement::settle(world, assessment, salvaged)
+        let mut report = settlement::settle(world, assessment, &salvaged)?;
+        lost_ranges::conform(world, assessment, &mut report)?;
+        Ok(report)
     }
 }

@@ -120,8 +120,8 @@ impl Loader<'_> {
                 .is_some_and(|first| state.holds(first) && shard.begins() != Some(first) && !state.ended().has(*child))
         };
         let Some(first) = survey.shards().filter(is_inside).filter_map(ShardId::begins).min() else { return Ok(()) };
-        let members =
-            QuorumSystem::majority(survey.nodes.keys().copied().take(1)).map_err(|error| inconsistent(shard, error))?;
+        let members = QuorumSystem::majority(survey.nodes().keys().copied().take(1))
+            .map_err(|error| inconsistent(shard, error))?;
         self.world.truncate(shard, first, Configuration::first(members))
     }
 
@@ -180,7 +180,7 @@ impl Loader<'_> {
     /// For each slot after `chosen`, the value of the highest ballot that a survivor has accepted.
     async fn accepted(&self, shard: ShardId, chosen: Slot) -> Result<BTreeMap<Slot, Accepted>, Error> {
         let mut highest = BTreeMap::<Slot, Accepted>::new();
-        for &node in self.assessment.survey.nodes.keys() {
+        for &node in self.assessment.survey.nodes().keys() {
             let mut after = chosen;
             while let BackupAnswer::Accepted(values) =
                 nodes::read(self.nodes, node, BackupAsk::Accepted { shard, after }, SLOW).await?

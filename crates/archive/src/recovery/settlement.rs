@@ -60,7 +60,7 @@ pub enum Concern {
 pub(super) fn settle(
     world: &mut Replay,
     assessment: &Assessment,
-    salvaged: BTreeMap<ShardId, Salvaged>,
+    salvaged: &BTreeMap<ShardId, Salvaged>,
 ) -> Result<Report, Error> {
     let recovered: BTreeSet<ShardId> = salvaged.keys().copied().collect();
     let mut report = reconcile_shards(world, &recovered)?;

@@ -46,7 +46,7 @@ pub struct TapEvent {
 /// The gateway's end of the channel.
 #[derive(Debug)]
 pub struct Tap {
-    pub(crate) tap_requests: mpsc::Sender<TapRequest>,
+    pub(crate) requests: mpsc::Sender<TapRequest>,
     pub(crate) events: mpsc::Receiver<TapEvent>,
     pub(crate) recoveries: watch::Receiver<u32>,
     pub(crate) account_checks: mpsc::Receiver<AccountCheck>,
@@ -69,7 +69,7 @@ pub fn tap() -> (Tap, NodeTap) {
     let (recoveries_tx, recoveries) = watch::channel(0);
     let (account_checks_tx, account_checks) = mpsc::channel(MAX_QUEUED_REQUESTS);
     (
-        Tap { tap_requests: tap_requests_tx, events, recoveries, account_checks },
+        Tap { requests: tap_requests_tx, events, recoveries, account_checks },
         NodeTap {
             tap_requests,
             events: events_tx,

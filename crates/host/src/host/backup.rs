@@ -45,11 +45,12 @@ impl Host {
                         self.disk.request_checkpoints([shard]);
                         AnswerBody::Refused(Refusal::Behind { applied })
                     }
+                    Some(_) if self.snapshots.is_busy(now, &read) => AnswerBody::Refused(BUSY),
                     Some(_) if self.snapshots.serve(now, read) => return None,
                     Some(_) | None => BackupAnswer::Part(None).into(),
                 }
             }
-            BackupAsk::Members => BackupAnswer::Members(self.shard_members()).into(),
+            BackupAsk::Members => self.shard_members().into(),
             BackupAsk::Accepted { shard, after } => BackupAnswer::Accepted(self.accepted(shard, after)).into(),
         })
     }
@@ -62,7 +63,7 @@ impl Host {
             match ask {
                 RecoveryAsk::Fence(nodes) => self.fence(now, &nodes).map(|()| true),
                 RecoveryAsk::Install(fragment) => self.install(now, origin, &fragment),
-                RecoveryAsk::Expel(nodes) => self.expel(origin, nodes).map(|()| false),
+                RecoveryAsk::Expel(nodes, ended) => self.expel(origin, Order::Expel(nodes, ended)).map(|()| false),
             }
         };
         is_done
@@ -102,12 +103,14 @@ impl Host {
         self.replicas.get(shard).map(|replica| (replica.paxos().first(), replica.paxos().chosen())).or_else(merged)
     }
 
-    fn shard_members(&self) -> Vec<ShardMembers> {
+    fn shard_members(&self) -> BackupAnswer {
         let members = |(shard, replica): (ShardId, &Replica)| {
             let configuration = replica.paxos().configuration().clone();
             ShardMembers { shard, stale: self.cluster.stale_members(&configuration), configuration }
         };
-        self.replicas.iter().map(members).collect()
+        let (map, replicas) = (self.routing.map(), self.replicas.iter().map(members).collect());
+        let children = map.shards().iter().map(|info| info.shard).filter(|shard| shard.begins().is_some()).collect();
+        BackupAnswer::Members { replicas, children, ended: map.ended().clone() }
     }
 
     fn accepted(&self, shard: ShardId, after: Slot) -> Vec<Accepted> {
@@ -151,11 +154,11 @@ impl Host {
         Err(BUSY)
     }
 
-    fn expel(&mut self, origin: Origin, nodes: Vec<NodeId>) -> Result<(), Refusal> {
+    fn expel(&mut self, origin: Origin, order: Order) -> Result<(), Refusal> {
         let leads =
             led_directory(&self.routing, &self.replicas).is_some_and(|state| state.level() >= FeatureLevel::THIRD);
         let replica = self.replicas.touch_if(self.routing.directory_shard(), |_| leads);
-        replica.ok_or(Refusal::NotLeader { leader: None })?.handle_order(Some(origin), Order::Expel(nodes));
+        replica.ok_or(Refusal::NotLeader { leader: None })?.handle_order(Some(origin), order);
         Ok(())
     }
 }

@@ -72,7 +72,7 @@ impl Host {
         match (read.to, found) {
             (Reader::Peer(node), Some(part)) => self.snapshots.send_part(node, part),
             (Reader::Peer(node), None) => {
-                self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot })
+                self.outbox.send(node, PeerMessage::NoPart { shard: read.shard, slot: read.slot });
             }
             (Reader::Client(origin), found) => self.clients.answer(origin, BackupAnswer::Part(found).into()),
         }

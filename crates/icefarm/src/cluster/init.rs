@@ -161,13 +161,9 @@ pub fn write_files(
     ca.save(&ca_dir).map_err(|error| Failure::cannot("save the cluster's authority", error))?;
     let key = TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?;
     key.save(&ca_dir.join("token.key")).map_err(|error| Failure::cannot("save the tokens' key", error))?;
-    let Inheritance { players, former } = match inheritance {
-        Some(inheritance) => inheritance,
-        None => {
-            let players = TokenKey::create().map_err(|error| Failure::cannot("make the players' key", error))?;
-            Inheritance { players, former: Vec::new() }
-        }
-    };
+    let fresh = || TokenKey::create().map(|players| Inheritance { players, former: Vec::new() });
+    let Inheritance { players, former } =
+        inheritance.map_or_else(fresh, Ok).map_err(|error| Failure::cannot("make the players' key", error))?;
     write(&dir.join("world.toml"), &plan.world.text)?;
     if let Some(regions) = &plan.regions {
         wan::create(dir, regions, &plan.addresses)?;

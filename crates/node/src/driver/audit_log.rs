@@ -21,7 +21,7 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
         Order::Policy(policy) => info!(policy = ?policy.to_string(), "policy applied"),
         Order::PolicyFiles(policy) => info!(policy = ?policy.to_string(), "the files of all nodes agree on a policy"),
         Order::Identify(world, _) => info!(%world, "the world has an id"),
-        Order::Expel(nodes) => info!(?nodes, "lost nodes removed by a recovery"),
+        Order::Expel(nodes, _) => info!(?nodes, "lost nodes removed by a recovery"),
         Order::Moves(moves) => {
             for asked in moves.iter().filter(|next| next.reason == Reason::Asked) {
                 info!(shard = %asked.shard, from = %asked.from, to = %asked.to, "an operator moves a replica");

@@ -4,6 +4,7 @@ use super::{JobId, JobOutcome, Location, Move, Task};
 use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
 use crate::homes::HomeSource;
 use crate::map::ShardId;
+use crate::merged_shards::MergedShards;
 use paxos::NodeId;
 use primitives::{FeatureLevel, Millis};
 use serde::{Deserialize, Serialize};
@@ -47,7 +48,7 @@ pub enum Order<R> {
     /// An operator's order that was validated against this [revision](super::Directory::revision). At any other it is refused.
     AtRevision(u64, Box<Self>),
     /// Removes nodes that are lost for good, without draining them. It ends a recovery.
-    Expel(Vec<NodeId>),
+    Expel(Vec<NodeId>, MergedShards),
 }
 
 impl<R> Order<R> {
@@ -69,7 +70,7 @@ impl<R> Order<R> {
             | Self::Policy(_)
             | Self::PolicyFiles(_)
             | Self::AtRevision(..)
-            | Self::Expel(_) => FeatureLevel::THIRD,
+            | Self::Expel(..) => FeatureLevel::THIRD,
         }
     }
 }

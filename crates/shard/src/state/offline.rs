@@ -3,6 +3,7 @@
 use super::State;
 use crate::game::{CommandEnded, Game};
 use paxos::{Configuration, Slot};
+use placement::ShardId;
 use wire::Directory;
 
 impl State {
@@ -30,6 +31,11 @@ impl State {
     /// Lets a frozen shard take commands again. Its left neighbour must not have merged it in.
     pub fn thaw(&mut self) {
         self.history.frozen = None;
+    }
+
+    /// Records that `child`, which began within this shard's range, was merged.
+    pub fn note_ended(&mut self, child: ShardId) {
+        self.history.ended.add(child);
     }
 
     /// Begins a new history in `configuration`, whose first checkpoint is at `slot`.

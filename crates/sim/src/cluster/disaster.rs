@@ -7,8 +7,8 @@ use crate::fault::Fault;
 use crate::network::index;
 use crate::random::Random;
 use crate::tools::Environment;
-use archive::recovery::{Recovery, Report};
-use archive::{Catalog, Error, MemoryStore, Replay, Source};
+use archive::recovery::{Archived, Recovery, Report};
+use archive::{Catalog, Error, MemoryStore};
 use futures_util::future::{Either, FutureExt, select};
 use paxos::NodeId;
 use std::cell::RefCell;
@@ -56,11 +56,11 @@ impl RecoveryTool {
     }
 
     async fn attempt(&self, id: u64) -> Result<Report, Error> {
-        let (nodes, lost, archived) = (&*self.environment, self.lost.clone(), self.load_archive().await?);
-        Recovery { nodes, cluster: CLUSTER, lost, archived, id }.run(scratch(self.memory_bytes), &|_| ()).await
+        let (nodes, lost, mut archived) = (&*self.environment, self.lost.clone(), self.load_archive().await?);
+        Recovery { nodes, cluster: CLUSTER, lost, id }.run(archived.as_mut(), scratch(self.memory_bytes), &|_| ()).await
     }
 
-    async fn load_archive(&self) -> Result<Option<(Source, Replay)>, Error> {
+    async fn load_archive(&self) -> Result<Option<Archived>, Error> {
         let Ok(catalog) = Catalog::read(&self.archive).await else { return Ok(None) };
         let Some(point) = catalog.last_round() else { return Ok(None) };
         let mut world = scratch(self.memory_bytes);

@@ -85,7 +85,7 @@ impl Followed {
             panic!("no offer");
         };
         self.during_round(late, |it| {
-            _ = must_do(&mut it.cluster, 1, Operation::Trade(TradeAction::Accept(trade.offer.id, a, b)))
+            must_do(&mut it.cluster, 1, Operation::Trade(TradeAction::Accept(trade.offer.id, a, b)));
         });
     }
 }
@@ -113,7 +113,7 @@ fn verify(files: &MemoryStore) -> Result<Replay, Error> {
         archive::restore(files, &catalog.find(files, None).await?, &mut world).await?;
         archive::check_files(files, &catalog).await.map(|_| world)
     };
-    verify.now_or_never().unwrap()
+    verify.now_or_never().expect("files in memory are ready")
 }
 
 #[test]

@@ -43,7 +43,7 @@ Examples:
 
 S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDPOINT_URL.")]
     Create {
-        /// A directory, or s3://BUCKET/PREFIX
+        /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
         /// Go on, and add a restore point every second
         #[arg(long)]
@@ -51,12 +51,12 @@ S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDP
     },
     /// Show the times that an archive can be restored to
     List {
-        /// A directory, or s3://BUCKET/PREFIX
+        /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
     },
     /// Check every file of an archive, restore its last point into a scratch file, and audit owners and acorns
     Verify {
-        /// A directory, or s3://BUCKET/PREFIX
+        /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
         /// Restore the last point before this time instead, for example 2026-12-24T18:00:00Z
         #[arg(long, value_name = "TIME", value_parser = parse_moment)]
@@ -68,7 +68,7 @@ S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDP
     /// Delete what no recent restore point needs; the last point always stays
     #[command(after_help = "Example:\n  icefarm admin backup prune s3://backups/farm --keep 7d")]
     Prune {
-        /// A directory, or s3://BUCKET/PREFIX
+        /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
         /// How far back the archive must still reach, for example 7d or 12h
         #[arg(long, value_name = "TIME", value_parser = parse_time)]

@@ -8,8 +8,8 @@ use crate::args::Globals;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use crate::session::with_session;
-use archive::recovery::{Concern, Recovery, Report, ShardLoss, Step};
-use archive::{Catalog, Error, Point, Replay, Source};
+use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
+use archive::{Catalog, Error, Point};
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::fmt::Write as _;
@@ -52,14 +52,14 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
             .hint("add --dry-run, or --yes"));
     }
     let loaded = args.archive.as_ref().map(|target| block_on(load_archive(target, args))).transpose()?;
-    let (archived, last_point) = loaded.unzip();
+    let (mut archived, last_point) = loaded.unzip();
     with_session(globals, false, async |session| {
         let (nodes, lost) = (ClusterNodes::connect(&session.client).await, args.lost.iter().copied().collect());
-        let mut recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, archived, id: random()? };
+        let recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, id: random()? };
         let (scratch, failed) = (|| scratch::world(args.scratch.as_deref()), |error| cluster_failure(&error));
         let last_point = last_point.flatten();
         if !args.yes {
-            let report = recovery.plan(scratch()?).await.map_err(failed)?;
+            let report = recovery.plan(archived.as_mut(), scratch()?).await.map_err(failed)?;
             let text = format!("{}\n{}", report_text(&report), choices(args, last_point.as_ref()));
             present::result(globals, &report_json("planned", &report, last_point.as_ref()), &text)?;
             if args.dry_run {
@@ -67,7 +67,8 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
             }
             confirm().await?;
         }
-        let report = recovery.run(scratch()?, &|step| print_step(globals, step)).await.map_err(failed)?;
+        let report =
+            recovery.run(archived.as_mut(), scratch()?, &|step| print_step(globals, step)).await.map_err(failed)?;
         let summary = if args.yes { report_text(&report) + "\n" } else { String::new() };
         let text = format!(
             "{summary}recovered: the cluster goes on without {}\nAdd nodes with `icefarm cluster add-node`: the shards then regain their voters.\n",
@@ -78,7 +79,7 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 }
 
 /// The archive's world as of its last round, and its last complete point.
-async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<((Source, Replay), Option<Point>), Failure> {
+async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&store).await.map_err(failed)?;
     let last = catalog.last_round().ok_or(Error::NoPoint { earliest: None }).map_err(failed)?;

@@ -30,7 +30,7 @@ Examples:
   icefarm admin restore s3://backups/farm --data restored --keys farm --at 2026-12-24T18:00:00Z \\
       --node 10.0.0.1:4400,8080 --node 10.0.0.2:4400,8080 --node 10.0.0.3:4400,8080")]
 pub struct RestoreArgs {
-    /// The archive: a directory, or s3://BUCKET/PREFIX
+    /// The archive: a directory, or `s3://BUCKET/PREFIX`
     pub target: Target,
     /// Where to put the new cluster's files (must not exist, or be empty)
     #[arg(long, value_name = "NEW")]

@@ -1,0 +1,29 @@
+//! Makes the recovered shards agree with the splits and merges that the survivors have heard of, but that are lost.
+//!
+//! A shard map only learns, and never takes a split or a merge back. So a lost merge is repeated, and the child of a lost split counts as
+//! merged again.
+
+use super::assessment::Assessment;
+use super::settlement::Report;
+use crate::error::Error;
+use crate::replay::Replay;
+use placement::{MergedShards, ShardId};
+
+pub(super) fn conform(world: &mut Replay, assessment: &Assessment, report: &mut Report) -> Result<(), Error> {
+    let absent = assessment.heard_of.iter().copied().filter(|shard| world.get(*shard).is_none());
+    let ended: MergedShards = absent.chain(assessment.merged.shards()).collect();
+    let recovered: Vec<ShardId> = report.recovered.iter().map(|loss| loss.shard).collect();
+    for pair in world.ranges().windows(2).rev() {
+        let (left, right) = (pair[0].0, pair[1].0);
+        if ended.has(right) && recovered.contains(&left) && recovered.contains(&right) {
+            world.merge(left, right)?;
+            report.recovered.retain(|loss| loss.shard != right);
+        }
+    }
+    for (shard, (first, last)) in world.ranges().into_iter().filter(|(shard, _)| recovered.contains(shard)) {
+        for child in ended.within(first..=last).filter(|child| child.begins() != Some(first)) {
+            world.end(shard, child)?;
+        }
+    }
+    Ok(())
+}
