@@ -62,7 +62,7 @@ fn recover(cluster: &Cluster, registered: &Value) -> u16 {
 }
 
 fn world_of(cluster: &Cluster) -> Value {
-    Viewer::welcomed(&cluster.http(N1), "page", None).1["cluster"].take()
+    Viewer::welcomed(&cluster.http(N1), "a-page-that-is-open", None).1["cluster"].take()
 }
 
 fn claim_many(cluster: &Cluster) -> History {

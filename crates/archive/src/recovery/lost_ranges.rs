@@ -5,13 +5,17 @@
 
 use super::assessment::Assessment;
 use super::settlement::Report;
+use crate::checkpoints::FIRST_SHARD;
 use crate::error::Error;
 use crate::replay::Replay;
 use placement::{MergedShards, ShardId};
 
 pub(super) fn conform(world: &mut Replay, assessment: &Assessment, report: &mut Report) -> Result<(), Error> {
     let absent = assessment.heard_of.iter().copied().filter(|shard| world.get(*shard).is_none());
-    let ended: MergedShards = absent.chain(assessment.merged.shards()).collect();
+    let mut ended: MergedShards = absent.chain(assessment.merged.shards()).collect();
+    // The directory may have recorded a merge in a slot that no survivor has applied.
+    let roster = world.get(FIRST_SHARD).and_then(|it| it.state.directory().roster_after(0));
+    ended.extend(roster.iter().flat_map(|roster| roster.ended.shards()));
     let recovered: Vec<ShardId> = report.recovered.iter().map(|loss| loss.shard).collect();
     for pair in world.ranges().windows(2).rev() {
         let (left, right) = (pair[0].0, pair[1].0);
