@@ -1,7 +1,7 @@
 /** A cluster of real nodes for a test: founded from scratch, then stopped and deleted at the end. */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -27,14 +27,13 @@ export class Cluster {
 
   /** Starts a cluster of three nodes; `more` are arguments for `icefarm up`. */
   static async start(...more: readonly string[]): Promise<Cluster> {
-    const data = mkdtempSync(join(tmpdir(), "icefarm-page-"));
-    const up = spawn(
-      PROGRAM,
-      ["up", "--data", join(data, "world"), "--http", "127.0.0.1:0", "--shards", "16", ...more],
-      {
-        stdio: ["ignore", "pipe", "inherit"],
-      },
-    );
+    return Cluster.#run(mkdtempSync(join(tmpdir(), "icefarm-page-")), ["--http", "127.0.0.1:0", ...more]);
+  }
+
+  static async #run(data: string, more: readonly string[]): Promise<Cluster> {
+    const up = spawn(PROGRAM, ["up", "--data", join(data, "world"), "--shards", "16", ...more], {
+      stdio: ["ignore", "pipe", "inherit"],
+    });
     const http: string[] = [];
     try {
       for await (const line of createInterface({ input: up.stdout })) {
@@ -108,10 +107,27 @@ export class Cluster {
     return ((await response.json()) as { token: string }).token;
   }
 
+  /** Runs `icefarm admin` with these words, in the folder that holds the cluster's. */
+  admin(words: string): void {
+    const options = { cwd: this.#data, stdio: "pipe" } as const;
+    execFileSync(PROGRAM, ["admin", ...words.split(" "), "--cluster", "world/client.toml"], options);
+  }
+
+  /** Replaces this cluster with one node that is restored from `archive`, at the address of n1. */
+  async restore(archive: string): Promise<Cluster> {
+    await this.#end();
+    renameSync(join(this.#data, "world"), join(this.#data, "old"));
+    this.admin(`restore ${archive} --data world --keys old --nodes 1`);
+    return Cluster.#run(this.#data, ["--http", new URL(this.at(1)).host]);
+  }
+
   async stop(): Promise<void> {
-    const ended = new Promise((settle) => this.#up.once("exit", settle));
-    this.#up.kill("SIGTERM");
-    await ended;
+    await this.#end();
     rmSync(this.#data, { recursive: true, force: true });
+  }
+
+  async #end(): Promise<void> {
+    const ended = new Promise((settle) => this.#up.once("exit", settle));
+    if (this.#up.kill("SIGTERM")) await ended;
   }
 }

@@ -52,7 +52,7 @@ fn register(cluster: &Cluster, name: &str) -> Value {
 
 /// The status of a claim with the token of this registration.
 fn claim(cluster: &Cluster, registered: &Value, x: u32) -> u16 {
-    post(cluster, &format!("/v1/fields/{x},8190/claim"), Some(&registered["token"]), &json!({})).status
+    post(cluster, &format!("/v1/fields/{x}/8190/claim"), Some(&registered["token"]), &json!({})).status
 }
 
 /// The status of a sign-in with the recovery code of this registration.
@@ -91,11 +91,11 @@ fn a_world_is_restored_to_a_time_and_only_its_own_players_get_back_in() {
     assert_eq!((&restored["point"]["time"], &restored["world"]["fields"]), (&json!(time), &json!(640)));
     history.assert_equal_at(&cluster.operator(), cluster.nodes());
     assert_ne!(world_of(&cluster), world, "a page would keep what it holds");
-    assert_eq!((claim(&cluster, &early, 30_980), recover(&cluster, &early)), (200, 200));
+    assert_eq!((claim(&cluster, &early, 30_980), recover(&cluster, &early)), (200, 201));
 
-    assert_eq!((claim(&cluster, &alice, 30_982), recover(&cluster, &alice)), (401, 401));
+    assert_eq!((claim(&cluster, &alice, 30_982), recover(&cluster, &alice)), (401, 403));
     let bob = register(&cluster, "late");
-    assert_eq!((claim(&cluster, &alice, 30_982), recover(&cluster, &alice)), (401, 401));
+    assert_eq!((claim(&cluster, &alice, 30_982), recover(&cluster, &alice)), (401, 403));
     assert_eq!(claim(&cluster, &bob, 30_982), 200);
 
     assert_eq!(cli.json("field 30981,8190 --session session", 0)["field"]["owner"], Value::Null);
