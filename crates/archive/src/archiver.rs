@@ -85,6 +85,8 @@ pub struct Archiver<'a> {
     generation: Option<Generation>,
     /// How many bases this archiver has begun.
     bases: u64,
+    /// A base that is not needed for the next point waits until then.
+    next_base: Duration,
     /// When the last round began, and when the last one began that has stored a complete point.
     round_began: Duration,
     point_began: Option<Duration>,
@@ -120,6 +122,7 @@ impl<'a> Archiver<'a> {
             chain,
             generation: None,
             bases: 0,
+            next_base: round_began,
             round_began,
             point_began: None,
         })
@@ -165,8 +168,14 @@ impl<'a> Archiver<'a> {
     }
 
     async fn follow_step(&mut self) -> Result<(), Error> {
-        if self.needs_base() {
+        let began = self.nodes.elapsed();
+        let has_gap = self.generation.as_ref().is_some_and(|generation| generation.has_gap);
+        if has_gap || self.needs_base() && began >= self.next_base {
             let taken = self.take_base().await;
+            // While restore points go on, failed attempts take at most a tenth of the time.
+            if taken.is_err() && self.generation.is_some() {
+                self.next_base = began + self.nodes.elapsed().saturating_sub(began) * 10;
+            }
             self.tolerate(taken)?;
         }
         self.follow_once(false).await

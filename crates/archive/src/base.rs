@@ -18,6 +18,7 @@ use std::time::Duration;
 use wire::BackupAsk;
 use wire::backup::ReplicaSurvey;
 use wire::peer::SnapshotPart;
+use world::Bucket;
 
 /// How long one shard is retried. It may have been merged, and then the base must start over.
 const SHARD_PATIENCE: Duration = Duration::from_secs(3);
@@ -37,12 +38,33 @@ pub(crate) async fn upload(
     previous: u64,
     first_pack: PackId,
 ) -> Result<UploadedBase, Error> {
-    let mut previous: BTreeMap<ShardId, Vec<Layer>> = match chain::read_base(store, previous).await {
+    let survey = ClusterSurvey::take(nodes, Some(source.world)).await?;
+    if let Some(Bucket(bucket)) = survey.first_uncovered() {
+        return Err(Error::Unavailable(format!(
+            "no replica of the shard with bucket {bucket} answers{}",
+            survey.reasons()
+        )));
+    }
+    let previous = match chain::read_base(store, previous).await {
         Err(error) if error.is_damage() => BTreeMap::new(),
         read => read?.into_iter().map(|base| (base.shard, base.layers)).collect(),
     };
     let mut packs = Packs { reader: PackReader::new(store), writer: PackWriter::new(store, first_pack) };
-    let mut survey = Some(ClusterSurvey::take(nodes, Some(source.world)).await?);
+    let uploaded = upload_shards((nodes, source), survey, previous, &mut packs).await;
+    if uploaded.is_err() {
+        // Pruning leaves packs that are newer than the last base, so repeated failures would fill the store.
+        packs.writer.discard().await;
+    }
+    uploaded
+}
+
+async fn upload_shards(
+    (nodes, source): (&dyn Nodes, Source),
+    survey: ClusterSurvey,
+    mut previous: BTreeMap<ShardId, Vec<Layer>>,
+    packs: &mut Packs<'_>,
+) -> Result<UploadedBase, Error> {
+    let mut survey = Some(survey);
     tell_all(nodes, BackupAsk::Checkpoint).await;
     let (mut shards, mut skeleton, mut next) = (Vec::new(), Replay::skeleton(), Some(FIRST_SHARD));
     while let Some(shard) = next {
@@ -52,7 +74,7 @@ pub(crate) async fn upload(
                 Some(known) => known,
                 None => ClusterSurvey::take(nodes, Some(source.world)).await?,
             };
-            let uploaded = from_any_replica(nodes, (&known, shard), &mut layers, &mut packs).await?;
+            let uploaded = from_any_replica(nodes, (&known, shard), &mut layers, packs).await?;
             survey = Some(known);
             Ok(uploaded)
         };
@@ -62,7 +84,13 @@ pub(crate) async fn upload(
         skeleton.open(shard)?;
         shards.push(base);
     }
-    Ok(UploadedBase { shards, uploaded_bytes: packs.writer.finish().await?, skeleton })
+    let uploaded_bytes = packs.writer.finish().await?;
+    // Such a base would never get a restore point, and must not replace a generation that does.
+    let now = ClusterSurvey::take(nodes, Some(source.world)).await?;
+    if let Some(ShardBase { shard, .. }) = shards.iter().find(|base| now.is_truncated(base.shard, base.slot)) {
+        return Err(Error::Unavailable(format!("the log of shard {shard} was truncated while the base was uploaded")));
+    }
+    Ok(UploadedBase { shards, uploaded_bytes, skeleton })
 }
 
 async fn from_any_replica(

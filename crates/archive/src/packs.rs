@@ -14,6 +14,7 @@ const CACHED_PACKS: usize = 10;
 
 pub(crate) struct PackWriter<'a> {
     store: &'a dyn Store,
+    first: PackId,
     id: PackId,
     buffer: Vec<u8>,
     uploaded: u64,
@@ -21,7 +22,7 @@ pub(crate) struct PackWriter<'a> {
 
 impl<'a> PackWriter<'a> {
     pub fn new(store: &'a dyn Store, first: PackId) -> Self {
-        Self { store, id: first, buffer: Vec::new(), uploaded: 0 }
+        Self { store, first, id: first, buffer: Vec::new(), uploaded: 0 }
     }
 
     /// Adds a block. It is durable after [`PackWriter::finish`].
@@ -36,11 +37,20 @@ impl<'a> PackWriter<'a> {
     }
 
     /// Uploads the rest. Returns the size of all blocks.
-    pub async fn finish(mut self) -> Result<u64, Error> {
+    pub async fn finish(&mut self) -> Result<u64, Error> {
         if !self.buffer.is_empty() {
             self.upload().await?;
         }
         Ok(self.uploaded)
+    }
+
+    /// Deletes the packs. Any that stays is pruned after a later base.
+    pub async fn discard(self) {
+        for number in self.first.number..=self.id.number {
+            if self.store.delete(&PackId { number, ..self.first }.path()).await.is_err() {
+                return;
+            }
+        }
     }
 
     async fn upload(&mut self) -> Result<(), Error> {

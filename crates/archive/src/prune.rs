@@ -7,7 +7,7 @@ use crate::catalog::{Catalog, Generation};
 use crate::chain::{self, numbered};
 use crate::envelope::Sealed;
 use crate::error::Error;
-use crate::layout::{FOLDER_SIZE, PACKS, PRUNED, PackId, RECORDS, ShardBase};
+use crate::layout::{FOLDER_SIZE, PACKS, PRUNED, PackId, RECORDS, ShardBase, record_path};
 use crate::store::Store;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
@@ -32,21 +32,30 @@ pub async fn prune(store: &dyn Store, cutoff: Millis) -> Result<Pruned, Error> {
     let reaches_back = |generation: &Generation| generation.first.as_ref().is_some_and(|point| point.ended <= cutoff);
     let (dropped, kept) = catalog.generations.split_at(catalog.generations.iter().rposition(reaches_back).unwrap_or(0));
     let bases: Vec<u64> = kept.iter().map(|generation| *generation.records.start()).collect();
+    let stored: BTreeSet<PackId> = store.list(PACKS).await?.iter().filter_map(|name| PackId::from_name(name)).collect();
     let mut needed = BTreeSet::new();
-    for base in &bases {
-        needed.extend(chain::read_base(store, *base).await?.iter().flat_map(ShardBase::blocks).map(|block| block.pack));
+    for &base in &bases {
+        let packs: Vec<PackId> =
+            chain::read_base(store, base).await?.iter().flat_map(ShardBase::blocks).map(|block| block.pack).collect();
+        let has_last_point = catalog.last_point().is_some_and(|point| point.base == base);
+        // An earlier generation may then be the only one that can be restored.
+        if let Some(missing) = packs.iter().find(|pack| has_last_point && !stored.contains(pack)) {
+            return Err(Error::damaged(&missing.path(), "is missing"));
+        }
+        needed.extend(packs);
     }
     let (first, newest) = (bases.first().copied().unwrap_or(1), bases.last().copied().unwrap_or(0));
     if first > *catalog.records.start() {
+        if !kept.first().is_some_and(reaches_back) {
+            // The catalog ends at a long run of damage, and the generations before it may be recent.
+            return Err(Error::damaged(&record_path(first - 1), "and the records before it are unreadable"));
+        }
         Sealed::new(format!("{PRUNED}/{first:012}"), &[]).write(store).await?;
     }
     let mut files = delete_records(store, first).await?;
     // A base that is being uploaded was begun after the newest one.
     let is_garbage = |pack: &PackId| pack.start <= newest && !needed.contains(pack);
-    let packs = store.list(PACKS).await?;
-    files +=
-        delete(store, packs.iter().filter_map(|name| PackId::from_name(name)).filter(is_garbage).map(PackId::path))
-            .await?;
+    files += delete(store, stored.into_iter().filter(is_garbage).map(PackId::path)).await?;
     let markers = numbered(store, PRUNED).await?.into_iter().filter(|(number, _)| *number < first);
     delete(store, markers.map(|(_, path)| path)).await?;
     let earliest = kept.iter().find_map(|generation| Some(generation.first.as_ref()?.ended));

@@ -7,10 +7,10 @@ use futures_util::future::join_all;
 use paxos::{NodeId, Slot, Value};
 use placement::{ClusterId, ShardId, WorldId};
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use wire::backup::{ReplicaSurvey, Retention, Survey};
 use wire::{BackupAnswer, BackupAsk, RequestBody};
-use world::FeatureLevel;
+use world::{Bucket, FeatureLevel};
 
 /// The most shards in one request, which keeps it below the frame limit.
 const SHARDS_PER_HOLD: usize = 8_192;
@@ -91,6 +91,16 @@ impl ClusterSurvey {
     /// The shards that have a replica.
     pub fn shards(&self) -> impl Iterator<Item = ShardId> {
         self.replicas.keys().copied()
+    }
+
+    /// The first bucket that no replica holds.
+    pub fn first_uncovered(&self) -> Option<Bucket> {
+        let ranges: BTreeSet<(Bucket, Bucket)> =
+            self.replicas.values().flatten().map(|(_, replica)| replica.buckets).collect();
+        let reach = |next: u32, (first, last): (Bucket, Bucket)| {
+            if u32::from(first.0) <= next { next.max(u32::from(last.0) + 1) } else { next }
+        };
+        u16::try_from(ranges.into_iter().fold(0, reach)).ok().map(Bucket)
     }
 
     pub fn replicas(&self, shard: ShardId) -> &[(NodeId, ReplicaSurvey)] {

@@ -47,7 +47,7 @@ mod state;
 pub use access::tokens::{GATEWAY_TOKEN, PLAYERS_KEY};
 pub use config::{CertificateFiles, ReloadableSettings, Settings, Timeouts};
 pub use error::{BindError, StartError};
-pub use live::{NodeTap, Tap, TapRequest, tap};
+pub use live::{NodeTap, Tap, TapRequest, Unconfirmed, tap};
 pub use meters::Meters;
 pub use protocol::messages;
 pub use routes::api::document;

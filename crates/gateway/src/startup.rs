@@ -8,8 +8,10 @@ use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
+use crate::live::Unconfirmed;
 use crate::live::{AccountCheck, Hub, Tap};
 use crate::meters::Meters;
+use crate::protocol::problem::Problem;
 use crate::routes::operator_auth::AdminListener;
 use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
@@ -190,10 +192,14 @@ async fn run(
 
 /// Checks the accounts of the players who connect to the node itself.
 async fn check_accounts(app: Arc<AppState>, mut checks: mpsc::Receiver<AccountCheck>) {
+    let unconfirmed = |problem: Problem| {
+        let kind = if problem.status().is_server_error() { Unconfirmed::Unavailable } else { Unconfirmed::Lost };
+        kind(problem.details().sentence())
+    };
     let check = |AccountCheck { account, done }| {
         let app = app.clone();
         // The connection may have closed meanwhile.
-        async move { _ = done.send(app.accounts.check(account).await.map_err(|problem| problem.details().sentence())) }
+        async move { _ = done.send(app.accounts.check(account).await.map_err(unconfirmed)) }
     };
     futures_util::stream::poll_fn(|cx| checks.poll_recv(cx))
         .for_each_concurrent(CONCURRENT_ACCOUNT_CHECKS, check)

@@ -3,6 +3,7 @@
 use crate::clock::micros;
 use auth::{Subject, TokenKeys};
 use bytes::Bytes;
+use gateway::Unconfirmed;
 use host::Mono;
 use paxos::NodeId;
 use shard::ConnId;
@@ -126,13 +127,15 @@ impl ClientSessions {
     }
 
     /// Completes the authentication of `conn` with the result of its account's check.
-    pub fn admit(&mut self, conn: ConnId, checked: Result<Session, String>) -> Received {
+    pub fn admit(&mut self, conn: ConnId, checked: Result<Session, Unconfirmed>) -> Received {
         match (self.sessions.get_mut(&conn), checked) {
             (Some(session @ None), Ok(authenticated)) => {
                 *session = Some(authenticated);
                 Received::Greet
             }
-            (_, Err(reason)) => goodbye(reason),
+            (_, Err(Unconfirmed::Lost(reason))) => goodbye(reason),
+            // After a goodbye the client would not try again.
+            (_, Err(Unconfirmed::Unavailable(reason))) => Received::Close(reason),
             (_, Ok(_)) => Received::Close("this connection is closed, or has greeted twice".into()),
         }
     }

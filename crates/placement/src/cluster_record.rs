@@ -53,7 +53,8 @@ pub struct ClusterRecord {
     pub keys: BTreeMap<NodeId, KeyId>,
     /// The policy in force.
     pub policy: ClusterPolicy,
-    /// How often the cluster was recovered without a majority. Each time, acknowledged changes may have been lost.
+    /// Counts the beginnings and the ends of recoveries without a majority, each of which may have lost acknowledged changes. It is odd on
+    /// a node that has been fenced for a recovery which has not ended.
     pub recoveries: u32,
 }
 

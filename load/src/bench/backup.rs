@@ -29,7 +29,7 @@ struct Following {
 
 #[derive(Debug, Serialize)]
 struct Step {
-    step: &'static str,
+    name: &'static str,
     seconds: f64,
     /// For `claim`, the resident memory of the largest node.
     peak_mb: f64,
@@ -46,8 +46,8 @@ pub async fn bench(args: &BackupArgs) -> Result<(), Failure> {
     say!("with --follow: {claims_per_s:.0} claims a second, {ratio:.2} of the rate without");
     say!("  the last restore point was at most {oldest_point_s:.1} s old");
     say!("{} fields", args.fields);
-    for Step { step, seconds, peak_mb } in steps {
-        say!("  {step:<8} {seconds:6.1} s {peak_mb:6.0} MB");
+    for Step { name, seconds, peak_mb } in steps {
+        say!("  {name:<8} {seconds:6.1} s {peak_mb:6.0} MB");
     }
     Ok(())
 }
@@ -91,7 +91,7 @@ async fn back_up_and_restore(args: &BackupArgs) -> Result<Vec<Step>, Failure> {
     eprintln!("claiming {} fields", args.fields);
     claim_fresh_land(&client, &mut land, &Claimants::new(PLAYERS), PER_CHUNK, IN_FLIGHT, until).await?;
     let (seconds, peak_mb) = (begun.elapsed().as_secs_f64(), Resources::of(&client).await?.largest_mb());
-    let mut steps = vec![Step { step: "claim", seconds, peak_mb }];
+    let mut steps = vec![Step { name: "claim", seconds, peak_mb }];
     for step in ["backup", "again"] {
         steps.push(measure(step, admin(&cluster, folder.path(), "backup create archive")?).await?);
     }
@@ -119,5 +119,5 @@ async fn measure(step: &'static str, mut command: Command) -> Result<Step, Failu
     if !process.wait(TIMEOUT)?.success() {
         return Err(format!("{step} has failed: {}", process.stderr()).into());
     }
-    Ok(Step { step, seconds: begun.elapsed().as_secs_f64(), peak_mb: figure(peak) / 1e6 })
+    Ok(Step { name: step, seconds: begun.elapsed().as_secs_f64(), peak_mb: figure(peak) / 1e6 })
 }

@@ -61,7 +61,8 @@ fn recover(cluster: &Cluster, registered: &Value) -> u16 {
     post(cluster, "/v1/players", None, &body).status
 }
 
-fn world_of(cluster: &Cluster) -> Value {
+/// What a page compares to notice another world.
+pub fn world_of(cluster: &Cluster) -> Value {
     Viewer::welcomed(&cluster.http(N1), "a-page-that-is-open", None).1["cluster"].take()
 }
 

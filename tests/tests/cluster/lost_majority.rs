@@ -1,6 +1,6 @@
 //! `admin recover`: the cluster goes on with one of three nodes.
 
-use crate::backups::await_point;
+use crate::backups::{await_point, world_of};
 use cluster_tests::workload::{Plan, Workload};
 use cluster_tests::{Cluster, LONG, N1, N2, N3, Program, SMALL, Signal, until};
 use serde_json::json;
@@ -30,11 +30,14 @@ fn one_survivor_and_the_archive_keep_the_world_and_the_lost_nodes_stay_out() {
     assert_eq!((planned["shards"].as_array().unwrap().len(), &planned["shards"][0]["from_archive"]), (8, &json!(true)));
     cli.json("claim 30980,8190 --as scrat --timeout 2s", 4);
 
+    let world = world_of(&cluster);
     let recovered = cli.words("admin recover --lost n2 n3 --archive archive --yes --json").expect(0).last_json();
     assert_eq!((&recovered["outcome"], &recovered["difference"]), (&json!("recovered"), &json!(0)));
     cluster.wait_ready(&[N1], LONG);
     history.assert_equal_at(&cluster.operator(), [N1].into_iter());
     cli.json("claim 30980,8190 --as scrat", 0);
+
+    assert_ne!(world_of(&cluster), world, "a page would keep what it holds");
 
     cluster.kill(N1);
     cluster.run_nodes(&[N1]);

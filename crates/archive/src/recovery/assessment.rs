@@ -93,17 +93,9 @@ fn check_nodes(survey: &ClusterSurvey, lost: &BTreeSet<NodeId>) -> Result<(), Er
 
 /// Fencing cannot be undone, so it must not happen if some land has no copy.
 fn check_coverage(survey: &ClusterSurvey) -> Result<(), Error> {
-    let replicas = survey.shards().flat_map(|shard| survey.replicas(shard));
-    let ranges: BTreeSet<(Bucket, Bucket)> = replicas.map(|(_, replica)| replica.buckets).collect();
-    let reach = |next: u32, (first, last): (Bucket, Bucket)| {
-        if u32::from(first.0) <= next { next.max(u32::from(last.0) + 1) } else { next }
-    };
-    match ranges.into_iter().fold(0, reach) {
-        Bucket::COUNT => Ok(()),
-        bucket => Err(Error::Refused(format!(
-            "no survivor has the shard with bucket {bucket}: name an archive with --archive"
-        ))),
-    }
+    let refusal =
+        |Bucket(bucket)| format!("no survivor has the shard with bucket {bucket}: name an archive with --archive");
+    survey.first_uncovered().map_or(Ok(()), |bucket| Err(Error::Refused(refusal(bucket))))
 }
 
 fn is_healthy(

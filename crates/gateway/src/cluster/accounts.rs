@@ -25,7 +25,7 @@ impl Accounts {
         Self { link, recoveries, confirmed: Mutex::default() }
     }
 
-    /// How often the cluster was recovered without a majority.
+    /// A number that grows when a recovery without a majority begins or ends.
     pub fn recoveries(&self) -> &watch::Receiver<u32> {
         &self.recoveries
     }
@@ -39,7 +39,7 @@ impl Accounts {
         let client = self.link.try_client().ok_or_else(Problem::starting)?;
         if client.account(player).await? != Some(account) {
             let lost = format!(
-                "the account of {player} was lost when the world was restored: `POST /v1/players` makes a new one"
+                "since the world was restored, this token opens no account of {player}: sign in with a recovery code, or register"
             );
             return Err(Problem::new(Kind::BadToken, lost));
         }

@@ -31,7 +31,16 @@ pub enum TapRequest {
 #[derive(Debug)]
 pub struct AccountCheck {
     pub(crate) account: (PlayerName, Account),
-    pub(crate) done: oneshot::Sender<Result<(), String>>,
+    pub(crate) done: oneshot::Sender<Result<(), Unconfirmed>>,
+}
+
+/// Why an account was not confirmed.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Unconfirmed {
+    /// The player has no such account.
+    Lost(String),
+    /// The account cannot be read now.
+    Unavailable(String),
 }
 
 /// The changes of one turn.
@@ -103,12 +112,17 @@ impl NodeTap {
     }
 
     /// Checks that a player has this account. The error is for the player.
-    pub fn check_account(&self, account: (PlayerName, Account)) -> impl Future<Output = Result<(), String>> + use<> {
+    pub fn check_account(
+        &self,
+        account: (PlayerName, Account),
+    ) -> impl Future<Output = Result<(), Unconfirmed>> + use<> {
         let (done, checked) = oneshot::channel();
         // If the queue is full, the dropped request ends the wait.
         let _ = self.account_checks.try_send(AccountCheck { account, done });
         async {
-            checked.await.unwrap_or_else(|_| Err("this node cannot check accounts just now: try again".to_owned()))
+            checked
+                .await
+                .unwrap_or_else(|_| Err(Unconfirmed::Unavailable("too many accounts are being checked".to_owned())))
         }
     }
 

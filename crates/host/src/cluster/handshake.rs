@@ -80,6 +80,7 @@ impl Cluster {
         }
         // A recovery fences nodes before the directory knows of it.
         roster.removed.extend(&self.roster.removed);
+        roster.record.recoveries = roster.record.recoveries.max(self.roster.record.recoveries);
         roster.nodes.retain(|node, _| !self.roster.removed.contains(node));
         // This node may never be founded if its disk was wiped, but the sender of a roster is.
         for &node in roster.nodes.keys().filter(|node| !roster.removed.contains(node)) {
@@ -98,6 +99,8 @@ impl Cluster {
 
     /// Treats `nodes` as removed from now on, without the directory, which may have lost its quorum.
     pub fn fence(&mut self, nodes: &[NodeId]) {
+        self.is_roster_new |= self.roster.record.recoveries.is_multiple_of(2);
+        self.roster.record.recoveries |= 1;
         for node in nodes {
             self.remove_peer(*node);
             self.roster.nodes.remove(node);

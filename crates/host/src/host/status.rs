@@ -287,7 +287,7 @@ impl Host {
             || self.is_founded() && self.cluster_level() == FeatureLevel::FIRST
     }
 
-    /// How often the cluster was recovered without a majority.
+    /// A number that grows when a recovery without a majority begins or ends; 0 if there was none.
     pub fn recoveries(&self) -> u32 {
         self.cluster.roster().record.recoveries
     }

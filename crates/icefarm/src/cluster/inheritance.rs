@@ -31,11 +31,16 @@ impl Inheritance {
                 .hint("name the old cluster's folder, or the folder of one of its nodes")
         })?;
         let players = TokenKey::load(&keys.join(PLAYERS_KEY)).map_err(Failure::usage)?;
-        let config = read_text(&keys.join("../node.toml")).ok().and_then(|text| toml::from_str::<NodeFile>(&text).ok());
-        let cluster = cluster.to_string();
-        let Some(NodeFile { cluster: of_keys, token_key, mut former, .. }) = config else {
-            return Ok(Self { players, former: vec![FormerRow { cluster, token_key: None }] });
-        };
+        let (cluster, config) = (cluster.to_string(), keys.join("../node.toml"));
+        if !config.exists() {
+            let unchecked = "there is no node.toml beside these keys, so they cannot be checked against the archive";
+            return Err(
+                Failure::usage(format!("--keys {}: {unchecked}", dir.display())).hint("name a node's whole folder")
+            );
+        }
+        let NodeFile { cluster: of_keys, token_key, mut former, .. } =
+            toml::from_str(&read_text(&config).map_err(Failure::usage)?)
+                .map_err(|error| Failure::usage(format!("{}: {error}", config.display())))?;
         former.push(FormerRow { cluster: of_keys.clone(), token_key: Some(token_key) });
         if former.iter().all(|row| row.cluster != cluster) {
             let other = format!(

@@ -7,9 +7,10 @@ use crate::runtime;
 use auth::{Subject, Token, TokenKey};
 use client::{Client, Options, Profile};
 use serde_json::json;
+use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Duration;
-use world::{Birth, Millis, PlayerName};
+use world::{Account, Millis, PlayerName};
 
 /// The longest lifetime of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
 const MAX_DAYS: i64 = 1_000_000;
@@ -43,6 +44,12 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
     })?;
     let issued = now();
     let lasts = args.days.map(|days| u64::from(days) * 86_400_000);
+    let account = args.player.and_then(|player| account_of(&profile, player));
+    if let Some(player) = args.player.filter(|_| account.is_none() && std::io::stderr().is_terminal()) {
+        stdout::note(format!(
+            "no account of {player} was found: the token is for whoever has the name, and a restore voids it"
+        ));
+    }
     let token = key.issue(&Token {
         cluster: profile.cluster,
         subject: match args.player {
@@ -53,7 +60,7 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
         },
         issued,
         expires: lasts.map(|lasts| Millis(issued.0 + lasts)),
-        birth: args.player.and_then(|player| birth_of(&profile, player)),
+        birth: account.and_then(|account| account.birth),
     });
     let text = token.to_hex();
     if globals.json {
@@ -64,11 +71,11 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
     }
 }
 
-/// The birth number of the player's account, if the cluster answers. Without it, the token does not outlast a restore.
-fn birth_of(profile: &Profile, player: PlayerName) -> Option<Birth> {
+/// The player's account, if there is one and the cluster answers.
+fn account_of(profile: &Profile, player: PlayerName) -> Option<Account> {
     let look_up = async {
         let client = Client::connect(profile.clone(), Options::default()).await.ok()?;
-        client.account(player).await.ok()??.birth
+        client.account(player).await.ok()?
     };
     runtime::block_on(async { Ok(tokio::time::timeout(LOOKUP_TIMEOUT, look_up).await) }).ok()?.ok()?
 }

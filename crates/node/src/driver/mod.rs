@@ -71,7 +71,7 @@ pub struct Node {
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// The players whose accounts the gateway is checking. Its queue bounds their number.
-    account_checks: JoinSet<(ConnId, Result<Session, String>)>,
+    account_checks: JoinSet<(ConnId, Result<Session, gateway::Unconfirmed>)>,
     /// The gateway, until it is started.
     gateway: Option<embedded_gateway::PendingGateway>,
     /// The channel to the gateway: subscriptions come in, changes go out.

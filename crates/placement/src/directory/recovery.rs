@@ -24,14 +24,11 @@ impl<R: Edition> Directory<R> {
     }
 
     pub(super) fn expel(&mut self, nodes: &[NodeId]) {
-        if nodes.iter().all(|node| self.removed.contains(node)) {
-            return;
-        }
         for node in nodes {
             self.remove(*node);
         }
         self.moves.retain(|_, begun| !nodes.contains(&begun.from) && !nodes.contains(&begun.to));
         self.cancel_jobs(|task| task.node().is_some_and(|node| nodes.contains(&node)), "the node was declared lost");
-        self.third.record.recoveries += 1;
+        self.third.record.recoveries = (self.third.record.recoveries | 1) + 1;
     }
 }

@@ -14,7 +14,7 @@ use std::rc::Rc;
 use std::time::Duration;
 use storage::MemoryPages;
 use wire::{BackupAsk, Query, RequestBody};
-use world::{Acorns, Command, CropId, FieldId, Outcome};
+use world::{Acorns, Command, CropId, FieldId, Millis, Outcome};
 
 /// A cluster that is followed, with two players who each own a field outside both wallets' shards.
 struct Followed {
@@ -231,4 +231,37 @@ fn a_flipped_bit_or_a_missing_file_is_named() {
             assert!(matches!(&error, Error::Damaged { path: named, .. } if named == path), "{path}: {error}");
         }
     }
+}
+
+#[test]
+fn pruning_keeps_earlier_generations_while_the_last_one_lacks_a_pack() {
+    let schedule = Schedule { base_interval: Duration::from_secs(2), ..Schedule::default() };
+    let mut followed = Followed::new(Sabotage::None, BackupPlan { schedule, ..BackupPlan::default() });
+    followed.harvest_during_round(ShardId(1));
+    let files = followed.cluster.archive().clone();
+    let newest = files.files.borrow().keys().rfind(|path| path.starts_with("pages/")).unwrap().clone();
+    let pack = files.files.borrow_mut().remove(&newest).unwrap();
+    let prune = || archive::prune(&files, Millis(u64::MAX)).now_or_never().unwrap();
+    assert!(matches!(prune(), Err(Error::Damaged { path, .. }) if path == newest));
+
+    files.files.borrow_mut().insert(newest, pack);
+    assert!(prune().unwrap().generations > 0);
+    verify(&files).unwrap();
+}
+
+#[test]
+fn no_base_is_begun_while_a_shard_has_no_replica() {
+    let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 1, 4));
+    cluster.crash(N3);
+    cluster.interceptor().calls(|_, body| {
+        assert!(
+            !matches!(body, RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Checkpoint | BackupAsk::Part { .. }))
+        );
+        Delivery::Normal
+    });
+    cluster.start_backups(BackupPlan::default());
+    cluster.run_for(10 * SECOND);
+    cluster.interceptor().clear();
+    cluster.start(N3);
+    await_point(&mut cluster);
 }

@@ -13,12 +13,12 @@ use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use client::{Client, Error, Given, Registered};
+use client::{Applied, Client, Error, Given, Registered};
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
 use wire::RequestNo;
-use world::{Command, PlayerName};
+use world::{Account, Command, PlayerName};
 
 /// What a query to all shards adds to a request's cost in the rate limit.
 const FAN_OUT_COST: u32 = 4;
@@ -85,7 +85,7 @@ pub async fn enter(
     }
     match register(&client, name, key.as_deref()).await {
         Ok(entered) if entered.new || existing.is_some() => {
-            let account = (name, client.account(name).await?.ok_or_else(Problem::unexpected_answer)?);
+            let account = (name, account_of(&client, name).await?);
             let (token, code) = (app.auth.issue(account).to_hex(), app.auth.recovery_code(account));
             Ok(no_store(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
         }
@@ -94,6 +94,15 @@ pub async fn enter(
         }
         Err(error) => Ok(refused(error, |error| json::Refusal::of(error, &client.rules()))),
     }
+}
+
+/// The account that a registration has made or found. A failure must not claim that the registration had no effect.
+async fn account_of(client: &Client, name: PlayerName) -> Result<Account, Problem> {
+    let mut found = client.account(name).await;
+    if let Err(Error::Unavailable { applied, .. }) = &mut found {
+        *applied = Applied::Unknown;
+    }
+    found?.ok_or_else(Problem::unexpected_answer)
 }
 
 /// The existing player named in `body`, if the request proves the right to act as that player.

@@ -67,7 +67,7 @@ impl ProgressLog<'_> {
             }
             Progress::Gap(shard) => (
                 json!({ "outcome": "gap", "shard": shard.0 }),
-                format!("the log of shard {shard} was truncated before it was archived, so a new base is needed"),
+                format!("the log of shard {shard} no longer continues the archived one, so a new base is needed"),
             ),
             Progress::Retry(error) => {
                 (json!({ "outcome": "retrying", "message": error.to_string() }), format!("{error}; retrying"))

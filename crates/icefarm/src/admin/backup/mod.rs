@@ -6,12 +6,14 @@
 //! | `target` | an archive's location, as a directory or an S3 bucket |
 //! | `present` | times, steps and errors, as text or JSON |
 //! | `cluster_nodes`, `scratch` | the cluster through the SDK; a world in a temporary file |
+//! | `destination` | the directory that a restore fills |
 //! | `create` | `backup create` |
 //! | `inspect` | `backup list`, `verify` and `prune` |
 //! | `restore`, `recover` | the verbs of these names |
 
 mod cluster_nodes;
 mod create;
+mod destination;
 mod inspect;
 mod present;
 pub mod recover;
@@ -71,9 +73,15 @@ S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDP
         /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
         /// How far back the archive must still reach, for example 7d or 12h
-        #[arg(long, value_name = "TIME", value_parser = parse_time)]
+        #[arg(long, value_name = "TIME", value_parser = parse_keep)]
         keep: Duration,
     },
+}
+
+/// Other times may be bare seconds, but `--keep 7` probably means days.
+fn parse_keep(text: &str) -> Result<Duration, &'static str> {
+    let has_unit = text.trim().ends_with(char::is_alphabetic);
+    parse_time(text).ok().filter(|_| has_unit).ok_or("write a time with its unit, such as 7d or 12h")
 }
 
 pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {

@@ -60,9 +60,9 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
     match error {
         Error::Damaged { intact_until: Some(until), .. } => Failure::machine(message)
             .hint(format!("the last point that does not need this file is --at {}", moment(*until))),
-        Error::Damaged { .. } => {
-            Failure::machine(message).hint("earlier points may be intact: see `icefarm admin backup list`")
-        }
+        Error::Damaged { .. } => Failure::machine(message).hint(
+            "earlier points may be intact: try `verify --at` with the times that `icefarm admin backup list` shows",
+        ),
         Error::Store(_) | Error::Overwrites => Failure::machine(message),
         Error::LaterFormat { .. } => Failure::machine(message).hint("use the version that wrote the archive"),
         Error::Empty => Failure::usage(message).hint("`icefarm admin backup create` makes one"),

@@ -1,7 +1,7 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
 use super::cluster_nodes::ClusterNodes;
-use super::present::{self, cluster_failure, moment, point_json};
+use super::present::{self, cluster_failure, moment, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
 use crate::args::Globals;
@@ -9,12 +9,13 @@ use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use crate::session::with_session;
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
-use archive::{Catalog, Error, Point};
+use archive::{Catalog, Point};
 use paxos::NodeId;
 use serde_json::{Value, json};
 use std::fmt::Write as _;
 use std::io::IsTerminal;
 use std::path::PathBuf;
+use world::Millis;
 use world::land::Discrepancy;
 
 /// The text lists at most this many shards and players. The JSON has all.
@@ -35,6 +36,9 @@ pub struct RecoverArgs {
     /// An archive of this cluster, for what no survivor has
     #[arg(long, value_name = "TARGET")]
     pub archive: Option<Target>,
+    /// Use the archive only up to this time, because a later file is damaged
+    #[arg(long, value_name = "TIME", value_parser = parse_moment, requires = "archive")]
+    pub at: Option<Millis>,
     /// Only say what may be lost, and who is concerned
     #[arg(long)]
     pub dry_run: bool,
@@ -58,8 +62,9 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
         let recovery = Recovery { nodes: &nodes, cluster: session.cluster, lost, id: random()? };
         let (scratch, failed) = (|| scratch::world(args.scratch.as_deref()), |error| cluster_failure(&error));
         let last_point = last_point.flatten();
+        // Fencing cannot be undone, so even with --yes the plan must first show that the recovery is possible.
+        let report = recovery.plan(archived.as_mut(), scratch()?).await.map_err(failed)?;
         if !args.yes {
-            let report = recovery.plan(archived.as_mut(), scratch()?).await.map_err(failed)?;
             let text = format!("{}\n{}", report_text(&report), choices(args, last_point.as_ref()));
             present::result(globals, &report_json("planned", &report, last_point.as_ref()), &text)?;
             if args.dry_run {
@@ -82,9 +87,13 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&store).await.map_err(failed)?;
-    let last = catalog.last_round().ok_or(Error::NoPoint { earliest: None }).map_err(failed)?;
+    let last = match catalog.last_round().filter(|_| args.at.is_none()) {
+        Some(point) => catalog.check_end(&store).await.map(|()| point.clone()),
+        None => catalog.find(&store, args.at).await,
+    };
+    let last = last.map_err(failed)?;
     let mut world = scratch::world(args.scratch.as_deref())?;
-    archive::restore(&store, last, &mut world).await.map_err(failed)?;
+    archive::restore(&store, &last, &mut world).await.map_err(failed)?;
     Ok(((catalog.source, world), catalog.last_point().cloned()))
 }
 
@@ -162,7 +171,7 @@ fn report_text(report: &Report) -> String {
         return "Every shard still has a quorum, so nothing is lost.\n".to_owned();
     }
     let mut text = format!(
-        "{} of {} have lost their quorum. Changes that only the lost nodes had are lost, even if they were acknowledged.\n\n{}",
+        "{} of {} lost their quorum. Changes that only the lost nodes had are lost, even if they were acknowledged.\n\n{}",
         report.recovered.len(),
         text::count(report.shards as u64, "shard"),
         shard_table(&report.recovered)

@@ -2,6 +2,7 @@
 //!
 //! The nodes' data is written first, and their keys and configurations last. So an interrupted restore leaves nothing that can start.
 
+use super::destination::Destination;
 use super::present::{self, audit_json, audit_text, moment, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
@@ -17,7 +18,6 @@ use paxos::{Incarnation, NodeId};
 use placement::{ClusterId, Founding};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::fs;
 use std::path::{Path, PathBuf};
 use storage::{DataDir, DataError, StoreOptions};
 use world::{FeatureLevel, Millis, World};
@@ -60,11 +60,9 @@ pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
         [] => local_addresses(args.nodes.unwrap_or(3), None, &["local".to_owned()])?,
         named => init::parse_node_addresses(named)?,
     };
-    init::check_empty(&args.data)?;
-    let existed = args.data.exists();
-    fs::create_dir_all(&args.data).map_err(|error| Failure::io("create", &args.data, &error))?;
-    let (point, audit, cluster) =
-        block_on(restore(globals, args, addresses)).inspect_err(|_| remove_all(&args.data, existed))?;
+    let destination = Destination::claim(&args.data)?;
+    let (point, audit, cluster) = block_on(restore(globals, args, addresses))?;
+    destination.keep()?;
     if args.keys.is_none() {
         stdout::note(
             "without --keys, the players' tokens and recovery codes are void: `icefarm cluster token NAME` issues new ones",
@@ -106,6 +104,12 @@ async fn restore(
         None => catalog.find(&store, args.at).await,
     };
     let (point, mut world) = (point.map_err(failed)?, scratch::world(Some(&args.data))?);
+    if let Some(later) = catalog.last_round().filter(|later| args.at.is_none() && later.record > point.record) {
+        stdout::note(format!(
+            "the later points, until {}, are partial: --partial restores the last",
+            moment(later.ended)
+        ));
+    }
     let replaying = format!("replaying the archive up to {}", moment(point.ended));
     present::step(globals, &json!({ "outcome": "replaying", "point": point_json(&point) }), &replaying);
     archive::restore(&store, &point, &mut world).await.map_err(failed)?;
@@ -164,14 +168,4 @@ fn write_data(
     new.write_to(node, &mut stores.pages).map_err(|error| present::cluster_failure(&error))?;
     drop(stores);
     data.close_prepared().map_err(Failure::machine)
-}
-
-/// Removes what a failed restore has written into `dir`, which was empty. The restore's own error is the one worth reporting.
-fn remove_all(dir: &Path, keeps_dir: bool) {
-    for entry in fs::read_dir(dir).into_iter().flatten().flatten() {
-        let _ = fs::remove_dir_all(entry.path()).or_else(|_| fs::remove_file(entry.path()));
-    }
-    if !keeps_dir {
-        let _ = fs::remove_dir(dir);
-    }
 }

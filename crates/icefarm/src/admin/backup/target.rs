@@ -31,7 +31,8 @@ impl FromStr for Target {
     fn from_str(text: &str) -> Result<Self, String> {
         let expected = || "write a directory, or s3://BUCKET/PREFIX".to_owned();
         let Some((scheme, rest)) = text.split_once("://") else {
-            return if text.is_empty() { Err(expected()) } else { Ok(Self::Directory(text.into())) };
+            let is_mistyped = text.is_empty() || text.to_ascii_lowercase().starts_with("s3:");
+            return if is_mistyped { Err(expected()) } else { Ok(Self::Directory(text.into())) };
         };
         let (bucket, prefix) = rest.split_once('/').unwrap_or((rest, ""));
         let is_bucket =
@@ -55,8 +56,11 @@ impl fmt::Display for Target {
 impl Target {
     /// Opens the store, and creates its directory if there is none.
     pub fn create(&self) -> Result<OpenStore, Failure> {
-        if let Self::Directory(path) = self {
-            std::fs::create_dir_all(path).map_err(|error| Failure::io("create", path, &error))?;
+        // A missing parent may be a disk that is not mounted.
+        if let Self::Directory(path) = self
+            && !path.exists()
+        {
+            std::fs::create_dir(path).map_err(|error| Failure::io("create", path, &error))?;
         }
         self.open()
     }
@@ -65,7 +69,8 @@ impl Target {
         let unusable = |error: object_store::Error| Failure::usage(format!("{self}: {}", causes(&error)));
         Ok(OpenStore(match self {
             Self::Directory(path) if !path.is_dir() => {
-                return Err(Failure::usage(format!("{self}: there is no such directory")));
+                let what = if path.exists() { "this is not a directory" } else { "there is no such directory" };
+                return Err(Failure::usage(format!("{self}: {what}")));
             }
             Self::Directory(path) => Box::new(
                 LocalFileSystem::new_with_prefix(path).map_err(unusable)?.with_fsync(true).with_automatic_cleanup(true),
@@ -95,11 +100,27 @@ impl Target {
                 "set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT for an instance's role",
             ));
         }
-        let is_plain = [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key));
-        let is_plain = is_plain.is_some_and(|endpoint| endpoint.starts_with("http://"));
+        let endpoint = [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key));
+        // The library panics on what it cannot put into a request.
+        if let Some(endpoint) = endpoint.as_ref().filter(|endpoint| !is_web_address(endpoint)) {
+            return Err(Failure::usage(format!("AWS_ENDPOINT_URL is '{endpoint}'"))
+                .hint("write it as https://HOST or http://HOST:PORT"));
+        }
+        let is_garbled = |key: &Key| {
+            builder.get_config_value(key).is_some_and(|value| !value.chars().all(|sign| sign.is_ascii_graphic()))
+        };
+        if let Some(key) = [Key::AccessKeyId, Key::Token, Key::Region].into_iter().find(is_garbled) {
+            return Err(Failure::usage(format!("{} has a blank or a special character", key.as_ref().to_uppercase())));
+        }
+        let is_plain = endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"));
         let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
         Ok(builder.with_allow_http(is_plain).with_retry(retry))
     }
+}
+
+fn is_web_address(text: &str) -> bool {
+    let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || ":/.-_[]%".contains(sign));
+    is_plain && url::Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https") && text.contains("://"))
 }
 
 /// The store at a [`Target`].
@@ -138,7 +159,8 @@ impl Store for OpenStore {
 
     fn list<'a>(&'a self, folder: &'a str) -> LocalBoxFuture<'a, Result<Vec<String>, StoreError>> {
         let list = async move {
-            let found = self.0.list_with_delimiter(Some(&folder.into())).await.map_err(failed("list", folder))?;
+            let found =
+                self.0.list_with_delimiter(Some(&folder.into())).await.map_err(failed("list the folder", folder))?;
             let paths = found.common_prefixes.iter().chain(found.objects.iter().map(|object| &object.location));
             Ok(paths.filter_map(Path::filename).map(str::to_owned).collect())
         };
@@ -171,8 +193,20 @@ mod tests {
         assert_eq!("my backups".parse(), Ok(Target::Directory("my backups".into())));
         assert_eq!(shown("s3://farm/a/b/").as_deref(), Some("s3://farm/a/b"));
         assert_eq!(shown("S3://farm").as_deref(), Some("s3://farm/"));
-        for wrong in ["", "s3://", "s3:///a", "gs://farm/a", "s3://farm/../a", "s3://a@b/c"] {
+        for wrong in ["", "s3:/farm", "s3://", "s3:///a", "gs://farm/a", "s3://farm/../a", "s3://a@b/c"] {
             assert_eq!(shown(wrong), None, "{wrong}");
+        }
+    }
+
+    #[test]
+    fn an_endpoint_needs_a_scheme_and_a_host() {
+        assert!(
+            ["http://127.0.0.1:9000", "https://s3.example.org/", "http://[::1]:9000"].into_iter().all(is_web_address)
+        );
+        for wrong in
+            ["127.0.0.1:9000", "localhost:9000", "http:store", "http://", "http://a b", "http://a:99999", "ftp://a"]
+        {
+            assert!(!is_web_address(wrong), "{wrong}");
         }
     }
 }

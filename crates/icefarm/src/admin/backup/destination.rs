@@ -1,0 +1,92 @@
+//! The directory that a restore fills. A locked marker file tells a running restore from an interrupted one, and both from a cluster.
+
+use crate::cluster::init;
+use crate::output::Failure;
+use std::fs::{self, File, TryLockError};
+use std::io;
+use std::path::{Path, PathBuf};
+
+const MARKER: &str = "RESTORING";
+
+/// A directory that belongs to this restore. Its content is removed on drop, unless it is kept.
+#[derive(Debug)]
+pub struct Destination {
+    dir: PathBuf,
+    existed: bool,
+    /// Holds the lock.
+    marker: Option<File>,
+}
+
+impl Destination {
+    /// Takes a directory that is absent, empty, or left by an interrupted restore.
+    pub fn claim(dir: &Path) -> Result<Self, Failure> {
+        let (path, existed) = (dir.join(MARKER), dir.exists());
+        // Once the world file is there, nodes may have been started.
+        if !path.exists() || dir.join("world.toml").exists() {
+            init::check_empty(dir)?;
+        }
+        fs::create_dir_all(dir).map_err(|error| Failure::io("create", dir, &error))?;
+        let marker = File::create(&path).map_err(|error| Failure::io("create", &path, &error))?;
+        marker.try_lock().map_err(|error| match error {
+            TryLockError::WouldBlock => Failure::machine(format!("another restore is writing to {}", dir.display())),
+            TryLockError::Error(error) => Failure::io("lock", &path, &error),
+        })?;
+        let destination = Self { dir: dir.to_owned(), existed, marker: Some(marker) };
+        destination.clear().map_err(|error| Failure::io("empty", dir, &error))?;
+        Ok(destination)
+    }
+
+    /// Declares the cluster's files complete.
+    pub fn keep(mut self) -> Result<(), Failure> {
+        let (_locked, path) = (self.marker.take(), self.dir.join(MARKER));
+        // If the marker came back after a power failure, another restore would delete a cluster that has served.
+        let removed = fs::remove_file(&path).and_then(|()| File::open(&self.dir)?.sync_all());
+        removed.map_err(|error| Failure::io("remove", &path, &error))
+    }
+
+    fn clear(&self) -> io::Result<()> {
+        for entry in fs::read_dir(&self.dir)? {
+            match entry? {
+                entry if entry.file_name() == MARKER => {}
+                entry if entry.file_type()?.is_dir() => fs::remove_dir_all(entry.path())?,
+                entry => fs::remove_file(entry.path())?,
+            }
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Destination {
+    fn drop(&mut self) {
+        // The restore's own error is the one worth reporting.
+        let is_empty =
+            self.marker.is_some() && self.clear().and_then(|()| fs::remove_file(self.dir.join(MARKER))).is_ok();
+        if is_empty && !self.existed {
+            let _ = fs::remove_dir(&self.dir);
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_interrupted_restore_is_replaced() {
+        let dir = std::env::temp_dir().join(format!("icefarm-destination-{}", std::process::id()));
+        let file = dir.join("file");
+        let mut running = Destination::claim(&dir).unwrap();
+        fs::write(&file, "").unwrap();
+        assert!(Destination::claim(&dir).is_err() && file.exists());
+        // A killed process loses its lock, and removes nothing.
+        running.marker = None;
+        drop(running);
+
+        let again = Destination::claim(&dir).unwrap();
+        assert!(!file.exists());
+        fs::write(&file, "").unwrap();
+        again.keep().unwrap();
+        assert!(Destination::claim(&dir).is_err() && file.exists());
+        fs::remove_dir_all(dir).unwrap();
+    }
+}
