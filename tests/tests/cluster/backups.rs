@@ -79,7 +79,8 @@ fn a_world_is_restored_to_a_time_and_only_its_own_players_get_back_in() {
     let (early, history) = (register(&cluster, "early"), workload.finish());
     let time = await_point(&archiver);
     let alice = register(&cluster, "late");
-    assert_eq!(claim(&cluster, &alice, 30_980), 200);
+    let claimed = post(&cluster, "/v1/fields/30980/8190/claim", Some(&alice["token"]), &json!({}));
+    let session = claimed.header("icefarm-session").unwrap();
     cli.json("claim 30981,8190 --as sid --session session", 0);
     await_point(&archiver);
     let _ = cli.words("admin backup create archive").expect(6).mentions(&["another archiver"]);
@@ -99,7 +100,10 @@ fn a_world_is_restored_to_a_time_and_only_its_own_players_get_back_in() {
     assert_eq!((claim(&cluster, &alice, 30_982), recover(&cluster, &alice)), (401, 403));
     assert_eq!(claim(&cluster, &bob, 30_982), 200);
 
-    assert_eq!(cli.json("field 30981,8190 --session session", 0)["field"]["owner"], Value::Null);
+    let _ = cli.words("field 30981,8190 --session session").expect(2).mentions(&["another cluster"]);
+    let old_session = [("Icefarm-Session", session.as_str())];
+    let read = must(http::ask(&cluster.http(N1), "GET /v1/fields/30980/8190?read=session", &old_session, None));
+    assert_eq!(read.expect(200)["field"]["owner"], "early");
     assert_ne!(cli.words("admin status --cluster old/client.toml --timeout 2s").status, Some(0));
     let _ = cli.words("admin backup create archive").expect(2).mentions(&["another world"]);
     cluster.end();

@@ -44,6 +44,9 @@ fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_th
         ("pause 99", 3),
         ("resume 99", 3),
         ("replica add 1 n1", 0),
+        ("backup create archive", 0),
+        ("restore archive --data restored", 0),
+        ("recover --lost n1 --dry-run", 2),
     ];
     for (verb, status) in verbs {
         let _ = cli.words(&format!("admin {verb}")).expect(status);
