@@ -3,7 +3,7 @@
 //! Invariant: the rows cover every bucket exactly once, and each has a voter.
 
 use paxos::{NodeId, Slot};
-use placement::{Level, MergedShards, ReadLevels, ShardId, ShardInfo, ShardMap};
+use placement::{Level, MergedShards, RECOVERY_CONFIGURATION_STEP, ReadLevels, ShardId, ShardInfo, ShardMap};
 use std::collections::BTreeMap;
 use world::Bucket;
 
@@ -60,6 +60,8 @@ pub(crate) struct Routes {
     /// makes it fast to find a row, which every read and command does more than once.
     runs: Vec<usize>,
     ended: MergedShards,
+    /// How many recoveries the configuration numbers have revealed.
+    recoveries: u64,
     /// The latest default read levels that a node has announced, with their version. They override those in a map, which
     /// may come from a node that is behind.
     read_levels: Option<(u64, ReadLevels)>,
@@ -129,7 +131,14 @@ impl Routes {
                 None => rows.insert(at, child.clone()),
             }
         }
-        let mut routes = Self { version, runs: runs(&rows), rows, ended: old.ended.clone(), read_levels: None };
+        let mut routes = Self {
+            version,
+            runs: runs(&rows),
+            rows,
+            ended: old.ended.clone(),
+            recoveries: old.recoveries,
+            read_levels: None,
+        };
         if let Some((version, levels)) = old.read_levels.clone() {
             routes.set_read_levels(version, levels);
         }
@@ -150,6 +159,21 @@ impl Routes {
     pub fn is_newer(&self, map: &ShardMap) -> bool {
         let later = |(info, row): (&ShardInfo, &Row)| info.shard == row.shard && info.configuration > row.configuration;
         map.version() > self.version || map.shards().iter().zip(&self.rows).any(later)
+    }
+
+    /// Forgets all splits and merges if `configuration` reveals a recovery, which may have lost some. Returns whether it has forgotten any
+    /// child shard.
+    pub fn notice_recovery(&mut self, configuration: u64) -> bool {
+        let (recoveries, before) = (configuration / RECOVERY_CONFIGURATION_STEP, self.rows.len());
+        if recoveries <= self.recoveries {
+            return false;
+        }
+        (self.recoveries, self.version, self.ended) = (recoveries, 0, MergedShards::default());
+        self.rows.retain(|row| row.shard.begins().is_none());
+        if self.rows.len() < before {
+            self.runs = runs(&self.rows);
+        }
+        self.rows.len() < before
     }
 
     /// Records that these shards were merged. Returns whether any row was removed.

@@ -43,7 +43,7 @@ pub use directory::{Directory, JobId, Location, Order, OrderError, Roster};
 pub use founding::{Founding, FoundingMismatch};
 pub use homes::Homes;
 pub use layout::Layout;
-pub use map::{ShardId, ShardInfo, ShardMap};
+pub use map::{RECOVERY_CONFIGURATION_STEP, ShardId, ShardInfo, ShardMap};
 pub use membership::Membership;
 pub use merged_shards::MergedShards;
 pub use partition::Partitioner;

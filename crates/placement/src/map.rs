@@ -103,6 +103,10 @@ pub struct ShardMap {
     ended: MergedShards,
 }
 
+/// A recovery without a majority raises its shards' configuration numbers this far above any other. That exceeds the changes of members in
+/// a lost history, and tells clients that splits and merges may have been lost.
+pub const RECOVERY_CONFIGURATION_STEP: u64 = 1 << 16;
+
 /// The version increment for a split or merge. It outweighs membership changes, so the map that knows more splits and merges is the newer
 /// one.
 const SPLIT_OR_MERGE_STEP: u64 = 1 << 32;

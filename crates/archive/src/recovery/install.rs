@@ -10,14 +10,12 @@ use crate::nodes::{self, Nodes, SLOW, retry, unexpected};
 use crate::replay::{Replay, inconsistent};
 use crate::survey::ClusterSurvey;
 use paxos::{Configuration, NodeId, QuorumSystem, Slot};
-use placement::{MergedShards, ShardId, WorldId};
+use placement::{MergedShards, RECOVERY_CONFIGURATION_STEP, ShardId, WorldId};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use wire::backup::Fragment;
 use wire::{AnswerBody, RecoveryAsk, RequestBody, codec};
 
-/// More changes of members than a lost history can have had. Ballots begin with the configuration's number, and so jump too.
-const SKIPPED_CONFIGURATIONS: u64 = 1 << 16;
 const PATIENCE: Duration = Duration::from_mins(1);
 
 async fn order(nodes: &dyn Nodes, node: NodeId, request: RecoveryAsk) -> Result<(), Error> {
@@ -49,6 +47,10 @@ pub(super) async fn install_all(
     progress: &dyn Fn(Step),
 ) -> Result<(), Error> {
     let mut installs = Vec::new();
+    // Ballots begin with the configuration's number, and so jump too.
+    let known =
+        world.shards().filter_map(|(.., state)| state.configuration()).chain(assessment.configurations.values());
+    let number = known.map(|configuration| configuration.number).max().unwrap_or(0) + RECOVERY_CONFIGURATION_STEP;
     for (nth, ShardLoss { shard, survivors, acted_on, .. }) in report.recovered.iter().enumerate().rev() {
         let all = assessment.survey.nodes();
         let voters = if survivors.is_empty() {
@@ -57,8 +59,6 @@ pub(super) async fn install_all(
             survivors.clone()
         };
         let recovered = world.get_mut(*shard)?;
-        let known = recovered.state.configuration().into_iter().chain(assessment.configurations.get(shard));
-        let number = known.map(|configuration| configuration.number).max().unwrap_or(0) + SKIPPED_CONFIGURATIONS;
         let quorum = QuorumSystem::majority(voters.iter().copied()).map_err(|error| inconsistent(*shard, error))?;
         let incarnations = voters.iter().filter_map(|node| Some((*node, all.get(node)?.incarnation))).collect();
         let last = recovered.slot.max(acted_on.unwrap_or_default()).max(assessment.survey.chosen(*shard));
@@ -69,11 +69,11 @@ pub(super) async fn install_all(
         if *shard == FIRST_SHARD {
             recovered.state.directory_mut().skip_versions();
         }
-        installs.push((*shard, voters[0], number));
+        installs.push((*shard, voters[0]));
     }
     world.checkpoint()?;
-    for (shard, node, configuration) in installs {
-        retry(nodes, PATIENCE, async || install(nodes, world, (shard, configuration), node).await).await?;
+    for (shard, node) in installs {
+        retry(nodes, PATIENCE, async || install(nodes, world, (shard, number), node).await).await?;
         progress(Step::Installed(shard, node));
     }
     Ok(())

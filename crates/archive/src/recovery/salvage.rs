@@ -107,8 +107,20 @@ impl Loader<'_> {
                 self.drop_split_off(shard)?;
             }
             next = self.world.get(shard).and_then(|it| right_neighbour(&it.state, source.founding_shards));
+            if !is_healthy {
+                next = next.map(|named| self.latest_generation(shard, named)).transpose()?;
+            }
         }
         Ok(from_archive)
+    }
+
+    /// The right neighbour of `shard`. This copy of `shard` has `named` one, which may since have been merged and split off again.
+    fn latest_generation(&mut self, shard: ShardId, named: ShardId) -> Result<ShardId, Error> {
+        let Some(first) = named.begins() else { return Ok(named) };
+        let surviving = self.assessment.survey.shards().filter(|other| other.begins() == Some(first));
+        let Some(latest) = surviving.max().filter(|latest| *latest > named) else { return Ok(named) };
+        self.world.end(shard, ShardId::split_off(first, latest.generation() - 1))?;
+        Ok(latest)
     }
 
     /// Drops the buckets of a child that survives, if this copy of `shard` is older than the split.

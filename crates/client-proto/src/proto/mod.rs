@@ -101,7 +101,8 @@ impl ClientProto {
         if let Some(expected) = self.seed.filter(|seed| *seed != welcome.seed) {
             return Err(WelcomeError::OtherWorld { node, expected, got: welcome.seed });
         }
-        let ranges_changed = self.routes.end(&welcome.ended);
+        let highest = welcome.map.shards().iter().map(|info| info.configuration).max();
+        let ranges_changed = self.routes.notice_recovery(highest.unwrap_or(0)) | self.routes.end(&welcome.ended);
         let is_newer = self.seed.is_none() || welcome.layout.is_none() && self.routes.is_newer(&welcome.map);
         if is_newer {
             let derived = welcome.layout.as_ref().map(Layout::map).transpose()?;

@@ -83,7 +83,8 @@ impl ClientProto {
 
     /// Handles a lookup's answer, or an update that a node pushed.
     pub(super) fn located(&mut self, ShardLocation { row, nodes, removed, standbys, rules, ended }: ShardLocation) {
-        let mut ranges_changed = !ended.is_empty() && self.routes.end(&ended);
+        let mut ranges_changed = row.as_ref().is_some_and(|row| self.routes.notice_recovery(row.configuration));
+        ranges_changed |= !ended.is_empty() && self.routes.end(&ended);
         if let Some(row) = &row {
             ranges_changed |= self.routes.learn(row, standbys);
         }

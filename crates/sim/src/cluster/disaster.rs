@@ -4,6 +4,7 @@ use super::backups::{CLUSTER, scratch};
 use super::{Cluster, Event};
 use crate::clock::{MS, Micros, SECOND};
 use crate::fault::Fault;
+use crate::machine::Machine;
 use crate::network::index;
 use crate::random::Random;
 use crate::tools::Environment;
@@ -15,7 +16,7 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::pin::pin;
 use std::rc::Rc;
-use world::{FieldId, PlayerName};
+use world::{Bucket, FieldId, PlayerName};
 
 /// An operator who is refused tries this often, a second apart: the survivors take time to miss the lost nodes.
 const MAX_ATTEMPTS: u32 = 12;
@@ -138,13 +139,15 @@ impl Cluster {
                 self.salvage.report = Some(report);
                 self.queue.schedule(self.now, Event::Fault(Box::new(Fault::RepairAll)));
             }
-            // With at least one survivor among the voters of every shard, a recovery must be possible.
-            Some(Err(Error::Refused(_))) if self.may_have_lost_a_shard() => self.recovery.abandon(),
+            Some(Err(Error::Refused(_))) if !self.is_all_land_held() => self.recovery.abandon(),
             Some(Err(error)) => self.oracle.report(self.now, "recovery", error),
         }
     }
 
-    fn may_have_lost_a_shard(&self) -> bool {
-        self.machines.len() - self.member_machines().count() >= self.plan.voters
+    /// Whether every bucket is in some survivor's replica, so that a recovery must be possible.
+    fn is_all_land_held(&self) -> bool {
+        let replicas = self.member_machines().filter_map(Machine::host).flat_map(host::Host::replicas);
+        let ranges: Vec<_> = replicas.filter_map(|(_, replica)| Some(replica.state().genesis()?.buckets)).collect();
+        (0..=u16::MAX).map(Bucket).all(|bucket| ranges.iter().any(|(first, last)| (*first..=*last).contains(&bucket)))
     }
 }

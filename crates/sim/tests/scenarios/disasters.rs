@@ -5,6 +5,7 @@ use archive::recovery::{Concern, Report};
 use client_proto::{Read, Success};
 use sim::plan::BackupPlan;
 use sim::player::Operation;
+use sim::run::run;
 use wire::peer::PeerMessage;
 use world::land::Discrepancy;
 use world::{Command, CropId, FieldId, PlayerName};
@@ -108,5 +109,14 @@ fn acorns(cluster: &mut Cluster) -> u64 {
     match must_do(cluster, 0, read) {
         Success::Player { player: Some(player), .. } => player.acorns.0,
         other => panic!("{other:?}"),
+    }
+}
+
+#[test]
+fn splits_and_merges_that_are_lost_in_part_leave_a_world_that_serves() {
+    // A lost merge that a survivor, the directory, or only a client knows of; a child that is newer than its parent's copy.
+    for seed in [3_769, 4_224, 66_002_377, 66_004_561, 66_004_782] {
+        let report = run(Plan::of_seed(seed).with_splits(), false);
+        assert_eq!(report.failure, None, "seed {seed}");
     }
 }
