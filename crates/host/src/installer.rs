@@ -21,6 +21,8 @@ pub(crate) const BUSY: Refusal = Refusal::Overloaded { retry_after_ms: 50 };
 pub(crate) struct Installer {
     /// The shard of the last fragment, and when it arrived.
     last: Option<(ShardId, Mono)>,
+    /// Whether that fragment ended the checkpoint.
+    is_complete: bool,
     /// The fragments of the current part.
     buffer: Vec<u8>,
     /// The shard whose part is being stored, and the request that waits for that.
@@ -29,7 +31,9 @@ pub(crate) struct Installer {
 
 impl Installer {
     pub fn is_installing(&self, now: Mono, shard: ShardId) -> bool {
-        self.last.is_some_and(|(last, at)| last == shard && (self.storing.is_some() || now.since(at) < IDLE_TIMEOUT))
+        self.last.is_some_and(|(last, at)| {
+            last == shard && (self.storing.is_some() || !self.is_complete && now.since(at) < IDLE_TIMEOUT)
+        })
     }
 
     /// Takes a fragment for `replica`. Returns whether it can be acknowledged at once.
@@ -48,7 +52,7 @@ impl Installer {
         if offset > 0 && !continues || offset + fragment.bytes.len() > codec::MAX_PEER_FRAME {
             return Err(out_of_order(shard));
         }
-        self.last = Some((shard, now));
+        (self.last, self.is_complete) = (Some((shard, now)), false);
         // A retry repeats a fragment.
         self.buffer.truncate(offset);
         self.buffer.extend_from_slice(&fragment.bytes);
@@ -57,6 +61,7 @@ impl Installer {
         }
         let part = Fragment::decode_part(&self.buffer).ok().filter(|part| part.shard == shard);
         let part = part.ok_or_else(|| out_of_order(shard))?;
+        self.is_complete = part.last;
         if part.slot <= replica.applied() {
             return Ok(true);
         }

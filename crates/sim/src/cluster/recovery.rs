@@ -149,7 +149,9 @@ impl Cluster {
         }
         for info in self.map.shards() {
             let target = self.oracle.applied(info.shard);
-            let Some(configuration) = self.configuration(info.shard) else { continue };
+            let Some(configuration) = self.configuration(info.shard) else {
+                return Some(format!("shard {} has no replica", info.shard));
+            };
             for node in self.plan.node_ids().filter(|node| !self.is_lost(*node)) {
                 let replica = self.machines[index(node)].replica(info.shard);
                 if !configuration.contains(node) {

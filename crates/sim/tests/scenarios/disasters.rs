@@ -114,8 +114,9 @@ fn acorns(cluster: &mut Cluster) -> u64 {
 
 #[test]
 fn splits_and_merges_that_are_lost_in_part_leave_a_world_that_serves() {
-    // A lost merge that a survivor, the directory, or only a client knows of; a child that is newer than its parent's copy.
-    for seed in [3_769, 4_224, 66_002_377, 66_004_561, 66_004_782] {
+    // A lost merge that a survivor, the directory, or only a client knows of; a child that is newer than its parent's copy; a
+    // replica that needs a peer's snapshot soon after it was installed.
+    for seed in [3_769, 4_224, 66_002_377, 66_004_561, 66_004_782, 66_033_681] {
         let report = run(Plan::of_seed(seed).with_splits(), false);
         assert_eq!(report.failure, None, "seed {seed}");
     }
