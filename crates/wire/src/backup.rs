@@ -76,6 +76,8 @@ pub enum BackupAnswer {
     Members {
         /// The members of each shard that the node has a replica of.
         replicas: Vec<ShardMembers>,
+        /// The shards that the node has left, each with the configuration in which it was no member.
+        left: Vec<(ShardId, u64)>,
         /// The child shards in the map.
         children: Vec<ShardId>,
         /// The merged shards.

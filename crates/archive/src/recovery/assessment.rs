@@ -37,12 +37,14 @@ impl Assessment {
         }
         let mut latest = BTreeMap::<ShardId, ShardMembers>::new();
         let (mut heard_of, mut merged) = (BTreeSet::new(), MergedShards::default());
+        let mut departures = Vec::new();
         for &node in survey.nodes().keys() {
-            let BackupAnswer::Members { replicas, children, ended } =
+            let BackupAnswer::Members { replicas, left, children, ended } =
                 nodes::read(recovery.nodes, node, BackupAsk::Members, SLOW).await?
             else {
                 continue;
             };
+            departures.extend(left.into_iter().map(|(shard, number)| (shard, number, node)));
             heard_of.extend(children);
             merged.extend(ended.shards());
             for members in replicas {
@@ -52,6 +54,12 @@ impl Assessment {
                 } else if members.configuration.number == known.configuration.number {
                     known.stale.extend(members.stale);
                 }
+            }
+        }
+        // The latest configuration may be known only to a node that it has removed.
+        for (shard, number, node) in departures {
+            if let Some(members) = latest.get_mut(&shard).filter(|members| members.configuration.number < number) {
+                members.stale.push(node);
             }
         }
         let mut healthy = BTreeSet::new();

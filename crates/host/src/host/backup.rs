@@ -110,7 +110,8 @@ impl Host {
         };
         let (map, replicas) = (self.routing.map(), self.replicas.iter().map(members).collect());
         let children = map.shards().iter().map(|info| info.shard).filter(|shard| shard.begins().is_some()).collect();
-        BackupAnswer::Members { replicas, children, ended: map.ended().clone() }
+        let left = self.membership.left().filter(|(shard, _)| self.replicas.get(*shard).is_none()).collect();
+        BackupAnswer::Members { replicas, left, children, ended: map.ended().clone() }
     }
 
     fn accepted(&self, shard: ShardId, after: Slot) -> Vec<Accepted> {

@@ -89,6 +89,8 @@ impl Host {
     /// A whole snapshot is durably in place, with this state; `None` if the store refused it as too old.
     pub fn handle_installed(&mut self, shard: ShardId, restored: Option<Restored>) {
         if let Some((origin, answer)) = self.installer.handle_stored(shard, restored.is_some(), &mut self.replicas) {
+            // The shard has had no quorum for long, and now has one. Its next step starts a new timer.
+            self.leadership.cancel_election(shard);
             self.clients.answer(origin, answer);
         }
         self.snapshots.handle_installed(shard, restored, &mut self.replicas);

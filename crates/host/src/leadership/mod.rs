@@ -118,6 +118,11 @@ impl Leadership {
         self.watermarks.republish(shard);
     }
 
+    /// Stops the election timer of `shard`, and so forgets its back-off.
+    pub fn cancel_election(&mut self, shard: ShardId) {
+        self.timers.cancel(shard);
+    }
+
     /// This node has a new replica, whose watermark it has ignored so far.
     pub fn note_new_replica(&mut self) {
         self.freshness.request_all();

@@ -80,6 +80,10 @@ impl Membership {
         &self.first_rules
     }
 
+    pub fn left(&self) -> impl Iterator<Item = (ShardId, u64)> {
+        self.transitions.left()
+    }
+
     pub fn placed_by_hand(&self) -> Millis {
         self.placed_by_hand
     }

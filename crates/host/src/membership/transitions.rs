@@ -105,6 +105,11 @@ impl Transitions {
         self.leaving.remove(&shard);
     }
 
+    /// The shards that the node has left, each with the configuration in which it was no member.
+    pub fn left(&self) -> impl Iterator<Item = (ShardId, u64)> {
+        self.left.iter().map(|(shard, number)| (*shard, *number))
+    }
+
     /// Records that the node is no member in configuration `number`, so that stale messages up to that number do not make it join.
     pub fn exclude(&mut self, shard: ShardId, number: u64) {
         let left = self.left.entry(shard).or_default();

@@ -114,10 +114,19 @@ fn acorns(cluster: &mut Cluster) -> u64 {
 
 #[test]
 fn splits_and_merges_that_are_lost_in_part_leave_a_world_that_serves() {
-    // A lost merge that a survivor, the directory, or only a client knows of; a child that is newer than its parent's copy; a
-    // replica that needs a peer's snapshot soon after it was installed.
-    for seed in [3_769, 4_224, 66_002_377, 66_004_561, 66_004_782, 66_033_681] {
+    let seeds = [
+        (3_769, "a survivor knows of a lost merge"),
+        (4_224, "only the directory does"),
+        (66_004_561, "only a client does"),
+        (66_004_782, "only a client knows of a lost split"),
+        (66_002_377, "a child is newer than its parent's copy"),
+        (66_033_681, "a replica needs a peer's snapshot soon after it was installed"),
+        (66_052_362, "an election timer has backed off"),
+        (66_060_474, "an offer's addressee has seen later errands"),
+        (66_069_483, "a survivor has left a shard that another still lists it in"),
+    ];
+    for (seed, case) in seeds {
         let report = run(Plan::of_seed(seed).with_splits(), false);
-        assert_eq!(report.failure, None, "seed {seed}");
+        assert_eq!(report.failure, None, "seed {seed}: {case}");
     }
 }

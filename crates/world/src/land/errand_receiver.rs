@@ -47,6 +47,11 @@ impl ErrandHistory {
         number < self.floor
     }
 
+    /// The sender has concluded all errands below this number.
+    pub fn floor(&self) -> u64 {
+        self.floor
+    }
+
     /// Whether the latest errand was rejected.
     pub fn has_just_refused(&self) -> bool {
         self.reports.last().is_some_and(|(_, outcome, _)| matches!(outcome, Outcome::Rejected(_)))

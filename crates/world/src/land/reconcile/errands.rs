@@ -51,10 +51,22 @@ impl Reconciler<'_, '_> {
 
     /// Concludes each pending errand of a recovered land that has run, and then those that follow from it.
     pub(super) fn conclude_errands(&mut self) {
+        let mut floors = BTreeMap::<PlayerName, u64>::new();
+        for ((_, player), history) in self.lands().flat_map(|land| &land.histories) {
+            let floor = floors.entry(*player).or_default();
+            *floor = history.floor().max(*floor);
+        }
         loop {
             let recovered = self.parts.iter().filter(|part| part.is_recovered);
             let pending = recovered.flat_map(|part| part.land.errands_after(None));
-            let reports: Vec<(Report, bool)> = pending.filter_map(|errand| self.report_of(&errand)).collect();
+            // An offer is delivered under a number below its appraisals', which its addressee may already count as ended.
+            let is_outdated = |errand: &Errand| {
+                matches!(errand.chore, Chore::Appraise(..)) && floors.get(&errand.id.player) > Some(&errand.id.number)
+            };
+            let report = |errand| {
+                self.report_of(&errand).or_else(|| is_outdated(&errand).then(|| (invented_report(&errand), true)))
+            };
+            let reports: Vec<(Report, bool)> = pending.filter_map(report).collect();
             if reports.is_empty() {
                 return;
             }
