@@ -144,9 +144,10 @@ impl Cluster {
         }
     }
 
-    /// Whether every bucket is in some survivor's replica, so that a recovery must be possible.
+    /// Whether every bucket is in some survivor's replica, so that a recovery must be possible. A leftover of a merged shard does not count.
     fn is_all_land_held(&self) -> bool {
-        let replicas = self.member_machines().filter_map(Machine::host).flat_map(host::Host::replicas);
+        let hosts = self.member_machines().filter_map(Machine::host);
+        let replicas = hosts.flat_map(|host| host.replicas().filter(|(shard, _)| !host.map().ended().has(*shard)));
         let ranges: Vec<_> = replicas.filter_map(|(_, replica)| Some(replica.state().genesis()?.buckets)).collect();
         (0..=u16::MAX).map(Bucket).all(|bucket| ranges.iter().any(|(first, last)| (*first..=*last).contains(&bucket)))
     }
