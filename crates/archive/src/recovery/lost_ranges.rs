@@ -11,7 +11,9 @@ use crate::replay::Replay;
 use placement::{MergedShards, ShardId};
 
 pub(super) fn conform(world: &mut Replay, assessment: &Assessment, report: &mut Report) -> Result<(), Error> {
-    let absent = assessment.heard_of.iter().copied().filter(|shard| world.get(*shard).is_none());
+    // An archiver would wait for ever for a shard that only a cause names.
+    let in_causes = world.shards().flat_map(|(.., state)| state.causes().iter()).map(|(shard, _)| shard);
+    let absent = assessment.heard_of.iter().copied().chain(in_causes).filter(|shard| world.get(*shard).is_none());
     let mut ended: MergedShards = absent.chain(assessment.merged.shards()).collect();
     // The directory may have recorded a merge in a slot that no survivor has applied.
     let roster = world.get(FIRST_SHARD).and_then(|it| it.state.directory().roster_after(0));

@@ -119,6 +119,7 @@ fn splits_and_merges_that_are_lost_in_part_leave_a_world_that_serves() {
         (4_224, "only the directory does"),
         (66_004_561, "only a client does"),
         (66_004_782, "only a client knows of a lost split"),
+        (68_005_833, "only a cause does"),
         (66_002_377, "a child is newer than its parent's copy"),
         (66_033_681, "a replica needs a peer's snapshot soon after it was installed"),
         (66_052_362, "an election timer has backed off"),
