@@ -23,7 +23,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct ClientSessions {
     keys: TokenKeys,
-    /// How often the cluster was recovered without a majority.
+    /// The recovery counter, which grows when a recovery without a majority begins or ends.
     recoveries: u32,
     sessions: HashMap<ConnId, Option<Session>>,
     /// Frames that could not be decoded.
@@ -140,7 +140,7 @@ impl ClientSessions {
         }
     }
 
-    /// Sets how often the cluster was recovered. Returns the players' connections if that has changed: their accounts may be lost.
+    /// Sets the recovery counter. Returns the players' connections if that has changed: their accounts may be lost.
     pub fn set_recoveries(&mut self, count: u32) -> Vec<ConnId> {
         let has_changed = std::mem::replace(&mut self.recoveries, count) != count;
         let is_player =

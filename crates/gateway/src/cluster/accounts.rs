@@ -10,7 +10,7 @@ use world::{Account, PlayerName};
 /// The cache is emptied at this size.
 const MAX_CONFIRMED: usize = 65_536;
 
-/// An account that was found, and the number of recoveries at that time. It stays until the next recovery.
+/// An account that was found, and the recovery counter at that time. The entry is valid until the counter changes.
 type Confirmed = (PlayerName, Option<u64>, u32);
 
 #[derive(Debug)]

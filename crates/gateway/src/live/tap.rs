@@ -106,7 +106,7 @@ impl NodeTap {
         while self.tap_requests.try_recv().is_ok() {}
     }
 
-    /// Reports how often the cluster was recovered without a majority.
+    /// Reports the recovery counter, which grows when a recovery without a majority begins or ends.
     pub fn set_recoveries(&self, count: u32) {
         self.recoveries.send_if_modified(|known| std::mem::replace(known, count) != count);
     }

@@ -116,8 +116,10 @@ async fn restore(
     if !point.silent.is_empty() {
         let settled = archive::recovery::settle_partial(&mut world, &point.silent).map_err(failed)?;
         let (players, difference) = (settled.players.len(), settled.difference);
-        let text =
-            format!("settled the affairs of {}, and booked {difference} acorns", text::count(players as u64, "player"));
+        let text = format!(
+            "reconciled the payments and trades of {}, and booked {difference} acorns",
+            text::count(players as u64, "player")
+        );
         present::step(globals, &json!({ "outcome": "settled", "players": players, "difference": difference }), &text);
     }
     let audit = archive::audit(&mut world).map_err(failed)?;
