@@ -3,6 +3,7 @@
  * bot needs nothing else.
  */
 
+import { type CheerCount, CheerCounts, CheerPoll, MAX_CHEER_FIELDS } from "./cheers.ts";
 import type { AnyFrame, FieldState, FreshFrame, Receipt } from "./codec.ts";
 import { type Answer, Commands, type Place } from "./commands.ts";
 import { Connection, type ConnectionOptions, type Status } from "./connection.ts";
@@ -18,26 +19,29 @@ import {
   onGrid,
   type Rect,
 } from "./grid.ts";
-import { Api, ApiError } from "./http.ts";
+import { Api, ApiError, type Feature } from "./http.ts";
 import { Land } from "./land.ts";
 import {
+  type Cheered,
+  type CheersAnswer,
   type Deed,
+  type FieldAnswer,
   type FromGateway,
   type Look,
   MAX_BLOCKS,
   MAX_EACH,
   MAX_SEEN,
+  type Outcome,
   type Player,
   type ProblemDetails,
   type Rules,
   type Welcome,
 } from "./messages.ts";
 import { predict } from "./predict.ts";
+import { REQUEST_IDS, Requests } from "./requests.ts";
 import { stateOf } from "./rules.ts";
+import { type Ranked, type ReadLevel, type ReadOptions, ranked, readKeys } from "./sla.ts";
 import { TerrainMap } from "./terrain.ts";
-
-/** The consistency level of a view. */
-export type ReadLevel = "session" | "eventual" | "strong" | `bounded:${number}`;
 
 /** A field as it should be shown. */
 export interface Shown {
@@ -71,6 +75,8 @@ interface Events {
   welcome: Welcome;
   /** Land has changed: the fields at these offsets in the block, or the whole block. */
   land: { readonly block: BlockAt; readonly offsets: readonly number[] | undefined };
+  /** The known cheer counts of these fields have changed. */
+  cheers: readonly CheerCount[];
   settled: Settled;
   wallet: Player;
   /** An operator has changed the rules. */
@@ -84,7 +90,7 @@ interface Events {
 /** How soon the wallet is read after something happened, and how often otherwise; in milliseconds. */
 const WALLET_SOON_MS = 150;
 const WALLET_OFTEN_MS = 5_000;
-/** The ids of views start here; those of commands are lower. */
+/** The ids of views start here; those of commands are lower, and those of other requests higher. */
 const LOOK_IDS = 0x8000_0000;
 /** How long to wait before repeating a view that was refused for the moment, unless the gateway says when; in milliseconds. */
 const LOOK_AGAIN_MS = 1_000;
@@ -92,6 +98,7 @@ const MAX_U64 = 2n ** 64n - 1n;
 /** The longest time that a glimpse takes before the view continues, in milliseconds. */
 const GLIMPSE_MS = 2_000;
 
+const NO_PLAYER = "nobody plays yet: start with a token, and wait for `welcomed()`";
 const CLOSED: ProblemDetails = { type: "urn:icefarm:problem:closed", title: "The game was closed", status: 0 };
 const REPLACED: ProblemDetails = {
   type: "urn:icefarm:problem:replaced",
@@ -104,6 +111,15 @@ export class Game extends Emitter<Events> {
   readonly land: Land;
   readonly #connection: Connection;
   readonly #commands: Commands;
+  readonly #requests = new Requests(
+    (message) => this.#connection.send(message),
+    (feature) => this.status.state === "open" && !this.supports(feature),
+  );
+  readonly #cheers = new CheerCounts((counts) => this.emit("cheers", counts));
+  readonly #cheerPoll = new CheerPoll((rect) => this.readCheers(rect));
+  #followsCheers = false;
+  /** The fields in view, if the view is of level 0. Unlike `#view`, it also follows moves within the same blocks. */
+  #fieldsInView: Rect | undefined;
   readonly #pending = new Map<number, FieldState[]>();
   readonly #seen = new Map<number, bigint>();
   #welcome: Welcome | undefined;
@@ -178,6 +194,7 @@ export class Game extends Emitter<Events> {
     clearTimeout(this.#lookAgain);
     this.#connection.close();
     this.#commands.abandon(CLOSED);
+    this.#requests.abandon(CLOSED);
   }
 
   /** Reconnects at once if the connection is waiting to; if it is open, pings the gateway. */
@@ -217,6 +234,11 @@ export class Game extends Emitter<Events> {
     return this.#commands.underWay;
   }
 
+  /** Whether the gateway that last welcomed the client has a feature. */
+  supports(feature: Feature): boolean {
+    return this.#welcome?.features?.includes(feature) ?? false;
+  }
+
   /** The cluster's clock, in Unix milliseconds. */
   now(): number {
     return Date.now() + this.#aheadMs;
@@ -236,6 +258,8 @@ export class Game extends Emitter<Events> {
       queueMicrotask(() => this.emit("problem", tooLarge(count)));
       return;
     }
+    this.#fieldsInView = level === 0 ? rect : undefined;
+    this.#pollCheers();
     const blocks = blocksIn(level, rect);
     const first = blocks[0];
     const last = blocks.at(-1);
@@ -313,21 +337,83 @@ export class Game extends Emitter<Events> {
     return Promise.all(settled);
   }
 
-  /** Who gives a command, and by which rules. Throws if the command cannot be sent at all. */
-  #giver(places: readonly Place[], deed: Deed): Giver {
-    const { player, rules, status } = this;
-    // Nobody would ever answer the command.
+  /** Reads one field at a level or under an SLA. Rejects with an `ApiError` if there is no answer, or none that meets the SLA. */
+  async readField(x: number, y: number, options: ReadOptions = {}): Promise<Ranked<FieldAnswer>> {
+    this.#check([{ x, y }]);
+    const keys = readKeys(options);
+    const result = await this.#requests.ask<Outcome>(
+      { type: "field", x, y, ...keys },
+      "sla" in keys ? "slas" : undefined,
+    );
+    if (result.outcome !== "ok") throw new ApiError(problemOf(result));
+    this.#saw(result.receipt);
+    this.#learnCheers([[x, y, result.field.cheers ?? 0]]);
+    return ranked(result, [result.receipt]);
+  }
+
+  /** Cheers a field. A repeat changes nothing, so the cheer is sent again after a reconnect, and may be repeated if this rejects. */
+  async cheer(x: number, y: number): Promise<Cheered> {
+    this.#check([{ x, y }]);
+    if (this.player === undefined) throw new Error(NO_PLAYER);
+    const cheered = await this.#requests.ask<Cheered>({ type: "cheer", x, y }, "cheers");
+    const { shard, slot } = cheered.receipt;
+    if (shard !== undefined && slot !== undefined) this.#saw({ shard, slot });
+    this.#learnCheers([[x, y, cheered.field.cheers]]);
+    return cheered;
+  }
+
+  /** How many players are known to have cheered a field: the highest count seen, and so a lower bound. */
+  cheers(x: number, y: number): number {
+    return this.#cheers.at(x, y);
+  }
+
+  /** Reads the cheers of a rectangle of at most `MAX_CHEER_FIELDS` fields once. */
+  async readCheers({ x, y, w, h }: Rect): Promise<CheersAnswer> {
+    this.#check([{ x, y }]);
+    if (!onGrid(w - 1, h - 1) || w * h > MAX_CHEER_FIELDS)
+      throw new RangeError(`${w} × ${h} fields: 1 to ${MAX_CHEER_FIELDS}`);
+    const answer = await this.#requests.ask<CheersAnswer>({ type: "cheers", x, y, w, h }, "cheers");
+    this.#learnCheers(answer.cheers);
+    return answer;
+  }
+
+  /**
+   * Starts or stops reading the cheers in view every three seconds; the event `cheers` reports changes. Nothing is read while the view is
+   * above level 0 or the gateway lacks the feature. Of a view with more than `MAX_CHEER_FIELDS` fields, the middle is read.
+   */
+  followCheers(follow = true): void {
+    this.#followsCheers = follow;
+    this.#pollCheers();
+  }
+
+  #pollCheers(): void {
+    const polls = this.#followsCheers && this.status.state === "open" && this.supports("cheers");
+    this.#cheerPoll.follow(polls ? this.#fieldsInView : undefined);
+  }
+
+  #learnCheers(counts: readonly CheerCount[]): void {
+    this.#cheers.learn(counts, this.#cheerPoll.rect);
+  }
+
+  /** Throws if nobody would ever answer a request for these fields. */
+  #check(places: readonly Place[]): void {
+    const { status } = this;
     if (this.#welcome && status.state === "closed") throw new ApiError(CLOSED);
     if (status.state === "refused") throw new ApiError(status.problem);
     for (const { x, y } of places) if (!onGrid(x, y)) throw new RangeError(`there is no field ${x}, ${y}`);
+  }
+
+  /** Who gives a command, and by which rules. Throws if the command cannot be sent at all. */
+  #giver(places: readonly Place[], deed: Deed): Giver {
+    const { player, rules } = this;
+    this.#check(places);
     const price = deed.do === "offer" ? deed.price : deed.do === "buy" ? deed.at_most : null;
     if (price !== null && (price < 0n || price > MAX_U64)) throw new RangeError(`${price} is no price: 0 to 2^64 - 1`);
     if (deed.do === "buy" && deed.version !== undefined) {
       if (deed.version >>> 0 !== deed.version) throw new RangeError(`${deed.version} is no version: 0 to 2^32 - 1`);
       if (places.length > 1) throw new RangeError("a version belongs to one field: give a command for each");
     }
-    if (player === undefined || rules === undefined)
-      throw new Error("nobody plays yet: start with a token, and wait for `welcomed()`");
+    if (player === undefined || rules === undefined) throw new Error(NO_PLAYER);
     return { player, rules };
   }
 
@@ -351,6 +437,7 @@ export class Game extends Emitter<Events> {
     if (done && rules) {
       this.#saw(answer.receipt);
       this.land.learn(x, y, stateOf(answer.field, rules), { ...answer.receipt, slot: BigInt(answer.receipt.slot) });
+      this.#learnCheers([[x, y, answer.field.cheers ?? 0]]);
     } else if (answer.outcome === "rejected" && "receipt" in answer && answer.receipt) this.#saw(answer.receipt);
     this.#touched(x, y);
     const settled = { x, y, deed, answer, done, together };
@@ -414,15 +501,20 @@ export class Game extends Emitter<Events> {
 
   /** Requests a view; returns whether there was an open connection to send it on. */
   #ask(level: number, { x, y, w, h }: Rect, read: ReadLevel, have: NonNullable<Look["have"]>): boolean {
-    this.#lookId = LOOK_IDS + ((this.#lookId + 1) % LOOK_IDS);
+    this.#lookId = LOOK_IDS + ((this.#lookId + 1) % (REQUEST_IDS - LOOK_IDS));
     return this.#connection.send({ type: "look", id: this.#lookId, level, x, y, w, h, read, have });
   }
 
   #welcomed(welcome: Welcome): void {
     const before = this.#welcome;
     // What one player has said must not be done by another, and not in another world.
-    if (before?.cluster !== welcome.cluster || before.player !== welcome.player) this.#commands.abandon(REPLACED);
-    if (!before || before.cluster !== welcome.cluster || before.seed !== welcome.seed) {
+    if (before?.cluster !== welcome.cluster || before.player !== welcome.player) {
+      this.#commands.abandon(REPLACED);
+      // Reads may be requested before the first welcome.
+      if (before) this.#requests.abandon(REPLACED);
+    }
+    const isOtherWorld = !before || before.cluster !== welcome.cluster || before.seed !== welcome.seed;
+    if (isOtherWorld) {
       this.land.clear();
       this.#seen.clear();
       if (before?.seed !== welcome.seed) this.#terrain = new TerrainMap(welcome.seed);
@@ -434,6 +526,9 @@ export class Game extends Emitter<Events> {
     this.#asked.clear();
     if (this.#view) this.#look(this.land.have(this.#view.blocks));
     this.#commands.again();
+    this.#requests.again();
+    this.#pollCheers();
+    if (isOtherWorld) this.#cheers.forget();
     if (this.player !== undefined) this.refreshWallet();
     // This comes last, so that new commands and views from listeners follow those from before.
     this.emit("status", this.status);
@@ -441,13 +536,17 @@ export class Game extends Emitter<Events> {
   }
 
   #became(status: Status): void {
-    if (status.state === "refused") this.#commands.abandon(status.problem);
+    if (status.state === "refused") {
+      this.#commands.abandon(status.problem);
+      this.#requests.abandon(status.problem);
+    }
+    this.#pollCheers();
     // Who hears of an open connection may ask who plays, or give a command, so the welcome is taken in first.
     if (status.state !== "open") this.emit("status", status);
   }
 
   #heard(control: FromGateway): void {
-    if (this.#commands.heard(control)) return;
+    if (this.#commands.heard(control) || this.#requests.heard(control)) return;
     if (control.type === "pong") this.#aheadMs = control.time_ms - Date.now();
     else if (control.type === "looking") this.#seeing(control.id);
     else if (control.type === "problem" && control.id !== undefined && control.id >= LOOK_IDS) this.#unseen(control);
@@ -510,6 +609,13 @@ export class Game extends Emitter<Events> {
     const block = { level: 0, bx: Math.floor(x / BLOCK), by: Math.floor(y / BLOCK) };
     this.emit("land", { block, offsets: [(y % BLOCK) * BLOCK + (x % BLOCK)] });
   }
+}
+
+/** A failed read as the problem that HTTP reports for it. */
+function problemOf({ outcome, ...details }: Outcome): ProblemDetails {
+  const title = "message" in details ? details.message : `The read failed: ${outcome}`;
+  const status = outcome === "unavailable" ? 503 : outcome === "not_allowed" ? 403 : 400;
+  return { ...details, type: `urn:icefarm:problem:${outcome.replace("_", "-")}`, title, status };
 }
 
 /** What a gateway says of a view that touches too many blocks. */

@@ -2,6 +2,8 @@
 
 import type { Rect } from "./grid.ts";
 import type {
+  Cheered,
+  CheersAnswer,
   EstateAnswer,
   EstateChunk,
   Field,
@@ -10,6 +12,7 @@ import type {
   Player,
   PlayerAnswer,
   ProblemDetails,
+  Receipt,
   Registered,
   Rejected,
   Trade,
@@ -17,6 +20,7 @@ import type {
   TradesAnswer,
 } from "./messages.ts";
 import { drawId } from "./random.ts";
+import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
 
 /** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
 const TRIES = 5;
@@ -44,6 +48,21 @@ export class ApiError extends Error {
   get kind(): string {
     return this.problem.type.replace(/^.*:/, "");
   }
+}
+
+/** What a gateway of an earlier release may lack. */
+export type Feature = "cheers" | "slas";
+
+/** The problem with a request that the gateway is too old for. */
+export function unsupported(feature: Feature): ProblemDetails {
+  const title = `The gateway does not support ${feature}: upgrade its node`;
+  return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
+}
+
+/** The fields of a rectangle that have an owner, with a receipt from each shard involved. */
+export interface ViewAnswer {
+  readonly fields: Field[];
+  readonly receipts: Receipt[];
 }
 
 /** Proves that the caller is an existing player. */
@@ -93,8 +112,12 @@ export class Api {
 
   /** A player's wallet. */
   async player(name: string): Promise<Player> {
-    const answer = await this.#ask<PlayerAnswer>(`/v1/players/${encodeURIComponent(name)}`);
-    return answer.player;
+    return (await this.readPlayer(name)).player;
+  }
+
+  /** A player's wallet at a level or under an SLA, with the receipts. */
+  readPlayer(name: string, options: ReadOptions = {}): Promise<Ranked<PlayerAnswer>> {
+    return this.#read(`/v1/players/${encodeURIComponent(name)}`, options);
   }
 
   /** The chunks in which a player has land. */
@@ -112,14 +135,32 @@ export class Api {
 
   /** A field as it is now, whoever owns it. */
   async field(x: number, y: number): Promise<Field> {
-    const answer = await this.#ask<FieldAnswer>(`/v1/fields/${x}/${y}`);
-    return answer.field;
+    return (await this.readField(x, y)).field;
+  }
+
+  /** A field at a level or under an SLA, with the receipt. */
+  readField(x: number, y: number, options: ReadOptions = {}): Promise<Ranked<FieldAnswer>> {
+    return this.#read(`/v1/fields/${x}/${y}`, options);
   }
 
   /** The fields of a rectangle that have an owner now. The rectangle has at most 65,536 fields. */
-  async view({ x, y, w, h }: Rect): Promise<Field[]> {
-    const answer = await this.#ask<{ readonly fields: Field[] }>(`/v1/view?x=${x}&y=${y}&w=${w}&h=${h}`);
-    return answer.fields;
+  async view(rect: Rect): Promise<Field[]> {
+    return (await this.readView(rect)).fields;
+  }
+
+  /** The same at a level or under an SLA, with the receipts. */
+  readView({ x, y, w, h }: Rect, options: ReadOptions = {}): Promise<Ranked<ViewAnswer>> {
+    return this.#read(`/v1/view?x=${x}&y=${y}&w=${w}&h=${h}`, options);
+  }
+
+  /** Cheers a field as the token's player. A repeat changes nothing. */
+  cheer(token: string, x: number, y: number): Promise<Cheered> {
+    return this.#command<Cheered>(`/v1/fields/${x}/${y}/cheer`, token).catch(withoutCheers);
+  }
+
+  /** The fields of a rectangle that have cheers. The rectangle has at most 65,536 fields. */
+  readCheers({ x, y, w, h }: Rect): Promise<CheersAnswer> {
+    return this.#ask<CheersAnswer>(`/v1/cheers?x=${x}&y=${y}&w=${w}&h=${h}`).catch(withoutCheers);
   }
 
   /** The trades of the token's player: those that stand, and the last ones that have ended. */
@@ -144,8 +185,17 @@ export class Api {
     return this.#command(`/v1/trades/${encodeURIComponent(trade)}/decline`, token, {});
   }
 
+  async #read<T extends { receipt: Receipt } | { receipts: Receipt[] }>(
+    path: string,
+    options: ReadOptions,
+  ): Promise<Ranked<T>> {
+    const query = String(new URLSearchParams(readKeys(options)));
+    const body = await this.#ask<T>(query ? `${path}${path.includes("?") ? "&" : "?"}${query}` : path);
+    return ranked(body, "receipt" in body ? [body.receipt] : (body.receipts ?? []));
+  }
+
   /** Gives a command, which takes effect once however often it has to be sent. */
-  async #command<T>(path: string, token: string, content: object): Promise<T> {
+  async #command<T>(path: string, token: string, content?: object): Promise<T> {
     const headers = {
       "content-type": "application/json",
       authorization: bearer(token),
@@ -197,6 +247,11 @@ export class Api {
  */
 function bearer(token: string): string {
   return `Bearer ${encodeURI(token)}`;
+}
+
+/** Explains the answer of a gateway that has no routes for cheers. */
+function withoutCheers(error: unknown): never {
+  throw error instanceof ApiError && error.kind === "no-such-path" ? new ApiError(unsupported("cheers")) : error;
 }
 
 function refusal(body: unknown, response: Response): ApiError {

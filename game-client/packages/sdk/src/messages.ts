@@ -236,7 +236,7 @@ fields: number, };
 /**
  * A field.
  */
-export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, };
+export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, cheers?: number, };
 
 /**
  * The answer to a read of one field.
@@ -309,7 +309,7 @@ number?: bigint,
 /**
  * The result, in the same form as the command line's JSON.
  */
-result: Outcome, } | { "type": "pong", 
+result: Outcome, } | { "type": "cheered", id: number, result: Cheered, } | { "type": "cheers", id: number, result: CheersAnswer, } | { "type": "pong", 
 /**
  * The `id` of the `ping`.
  */
@@ -632,7 +632,7 @@ y: number,
 /**
  * The read level; `strong` by default.
  */
-read?: string, };
+read?: string, sla?: string, };
 
 /**
  * What a rebalance would move, and the resulting load.
@@ -642,7 +642,7 @@ export type RebalancePlan = { moves: Array<ReplicaMove>, leaders: Array<Handover
 /**
  * Where an answer comes from, and how fresh it is.
  */
-export type Receipt = { shard: number, node: string, slot: number, level: string, bound_ms?: number, };
+export type Receipt = { shard: number, node: string, slot: number, level: string, bound_ms?: number, sla_rank?: number, };
 
 /**
  * `[shard, node, slot, level, bound_ms]`
@@ -843,7 +843,7 @@ export type Tiles = [1, number, number, number, boolean, number | null, Array<Ar
 /**
  * A message from the client.
  */
-export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "ping", 
+export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "cheer", id: number, x: number, y: number, } | { "type": "cheers", id: number, x: number, y: number, w: number, h: number, } | { "type": "ping", 
 /**
  * Repeated in the answer.
  */
@@ -971,7 +971,7 @@ rules: Rules,
 /**
  * How many fields an `each` may name. Gateways that know no such message leave it out.
  */
-each?: number, 
+each?: number, features?: Array<string>, 
 /**
  * Other gateways.
  */
@@ -1001,3 +1001,12 @@ moving: ReplicaMove | null,
  * Its last moves, the latest first.
  */
 past: Array<Moved>, };
+
+export type Cheered = { outcome: "cheered", field: { x: number, y: number, cheers: number }, receipt: CheerReceipt };
+export type CheerReceipt = { durability: "one disk" | "two disks" | "decided", node: string, disks: Array<string>, shard?: number, slot?: number };
+export type CheersAnswer = { outcome: "ok", cheers: Array<[number, number, number]>, receipts: Array<Receipt> };
+export type Consistency = { outcome: "ok", levels: Array<AuditedReads>, reads: Array<AuditedReads>, convergence: Array<Convergence>, false_receipts: number, alarms: Array<Alarm>, missing: Array<string> };
+export type AuditedReads = { level: string, region?: string, leader_region?: string, samples: number, answered: number, fresh: number, stale: number, undetermined: number, latency_ms: Spread | null, bound_ms: Spread | null, staleness_ms: Spread | null };
+export type Convergence = { leader_region: string, region: string, samples: number, timed_out: number, time_ms: Spread | null };
+export type Spread = { p50: number, p99: number, max: number };
+export type Alarm = { node: string, found_by: string, shard: number, slot: number, level: string, bound_ms: number, staleness_ms: number };

@@ -112,3 +112,20 @@ it("an address may be typed without http://", async () => {
     ...["http://localhost:8080", "http://[::1]:8080", "https://farm.example", ""],
   ]);
 });
+
+describe("a cheer", () => {
+  it("is repeated if its answer is lost", async () => {
+    does = [half, () => says({ outcome: "cheered" })];
+    const cheered = api.cheer("token", 5, 6);
+    await vi.runAllTimersAsync();
+    expect((await cheered).outcome).toBe("cheered");
+    const request = { url: "http://one/v1/fields/5/6/cheer", token: "Bearer token" };
+    expect(asked).toMatchObject([request, request]);
+  });
+
+  it("is unsupported on a gateway without the routes", async () => {
+    does = [() => says({ type: "urn:icefarm:problem:no-such-path", title: "", status: 404 }, 404)];
+    await expect(api.cheer("token", 5, 6)).rejects.toMatchObject({ kind: "unsupported" });
+    await expect(api.readCheers({ x: 0, y: 0, w: 1, h: 1 })).rejects.toMatchObject({ kind: "unsupported" });
+  });
+});
