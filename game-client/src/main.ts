@@ -3,12 +3,14 @@
 import { BLOCK, type Deed, drawId, Game, offsetOf, type Place, type ReadLevel } from "@icefarm/sdk";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
+import { Cheering } from "./cheering.ts";
 import { Estate } from "./estate.ts";
 import { Pulse } from "./health.ts";
 import { livingLand } from "./homing.ts";
 import { type Identity, identity, identityIn, keepIdentity, onReadLevel, readLevel } from "./keep.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { WORLD } from "./map/ground.ts";
+import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
 import { WorldMap } from "./map/map.ts";
 import type { At, Patch } from "./map/marks.ts";
@@ -59,6 +61,7 @@ let minimap: Minimap | undefined;
 const map = new WorldMap(canvas, game, sprites, () => {
   minimap?.draw();
   keepLink();
+  followCheers();
 });
 minimap = new Minimap(byId("minimap", HTMLCanvasElement), map, (at, drags) => go(at, drags));
 const estate = new Estate(game, () => {
@@ -82,8 +85,11 @@ const trades = new Trades(byId("trades", HTMLElement), game, {
   acorns: () => purse.acorns,
 });
 const pulse = new Pulse(game, () => badge?.draw());
+const cheering = new Cheering(game, toast);
 const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
   give,
+  cheer: (at) => void cheer(at),
+  cheerState: (at) => cheering.state(at),
   trade: (at, owner) => void trades.add(at, owner),
   enter: () => void enter(undefined),
   confirm: (question, yes) => askSure(dialog, question, yes),
@@ -179,8 +185,20 @@ function choose(at: At | undefined, act: boolean): void {
   if (at) trades.giveWay();
   panel.show(at);
   if (!at || !game.terrain) return;
-  const shown = game.shown(at.x, at.y);
-  spoken.textContent = described(at.x, at.y, game.terrain.at(at.x, at.y), shown, game.rules, game.player, game.now());
+  const { x, y } = at;
+  // From afar the cheers in view are not followed. If this read fails, the panel just lacks the count.
+  if (map.camera.z < HEARTS_FROM && game.supports("cheers")) game.readCheers({ x, y, w: 1, h: 1 }).catch(() => {});
+  const { terrain, rules, player } = game;
+  spoken.textContent = described(
+    x,
+    y,
+    terrain.at(x, y),
+    game.shown(x, y),
+    rules,
+    player,
+    game.now(),
+    game.cheers(x, y),
+  );
   if (act && !panel.focus()) toast(spoken.textContent ?? "", false);
 }
 
@@ -217,6 +235,20 @@ async function giveEach(places: readonly Place[], deed: Deed): Promise<void> {
   several.refresh();
 }
 
+async function cheer(at: At): Promise<void> {
+  const accepted = cheering.cheer(at);
+  panel.refresh();
+  map.marks.happened(at, (await accepted) ? "done" : "refused");
+  panel.refresh();
+}
+
+/** Polls the cheers in view only while somebody can see them. */
+function followCheers(): void {
+  game.followCheers(!document.hidden && map.camera.z >= HEARTS_FROM);
+}
+
+document.addEventListener("visibilitychange", followCheers);
+game.on("cheers", () => panel.refresh());
 game.on("settled", (settled) => {
   const at = { x: settled.x, y: settled.y };
   map.marks.pending(at, game.shown(at.x, at.y).pending);

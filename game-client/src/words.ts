@@ -90,6 +90,7 @@ export function described(
   rules: messages.Rules | undefined,
   player: string | undefined,
   nowMs: number,
+  cheers = 0,
 ): string {
   const parts = [`${x}, ${y}: ${groundNamed(terrain)}`];
   if (!claimable(terrain)) parts.push(text.unclaimable);
@@ -110,5 +111,6 @@ export function described(
     }
     if (state.price !== null) parts.push(`${text.forSale}: ${text.price(grouped(state.price))}`);
   }
+  if (cheers > 0) parts.push(`${text.cheers}: ${grouped(cheers)}`);
   return parts.join(", ") + (seen === "before" ? `. ${text.lastSeen}` : "");
 }

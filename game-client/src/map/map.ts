@@ -22,6 +22,7 @@ import { type Camera, type Screen, visible, within } from "./camera.ts";
 import { cellsSeen, type Detail, detail, STOPGAPS, sheetSide } from "./detail.ts";
 import { Easel } from "./easel.ts";
 import { Ground, WORLD } from "./ground.ts";
+import { Hearts } from "./hearts.ts";
 import { Marks } from "./marks.ts";
 import { stage } from "./paint.ts";
 import { blockOf, Mosaic, markStale, repaint, type Sheet, Sheets } from "./sheets.ts";
@@ -52,6 +53,7 @@ export class WorldMap {
   readonly #easel: Easel;
   readonly #sheets = new Sheets();
   readonly #mosaic = new Mosaic();
+  readonly #hearts = new Hearts((x, y) => this.#game.cheers(x, y));
   readonly #backdrop = new Backdrop();
   /** The terrain, which is shared with others that draw the world. */
   readonly ground: Ground;
@@ -90,6 +92,7 @@ export class WorldMap {
     });
     this.marks = new Marks(() => this.draw());
     game.on("land", ({ block, offsets }) => this.#changed(block, offsets));
+    game.on("cheers", () => this.draw());
     const drawBy = (rules: messages.Rules) => {
       this.#easel.painter.rules = rules;
       this.repaint();
@@ -225,6 +228,7 @@ export class WorldMap {
       this.#game.look(detail.level, cells, this.#read);
       this.ground.want([...outwards(blocksIn(detail.level, cells), cells), WORLD]);
       this.#drawSheets(detail, cells);
+      this.#hearts.paint(this.#context, this.#camera, this.#screen, this.#ratio);
     }
     this.marks.paint(this.#context, this.#camera, { w: width, h: height }, this.#ratio, now);
     if (this.marks.moving(now)) this.draw();

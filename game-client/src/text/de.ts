@@ -144,6 +144,13 @@ export const de: Text = {
   noEffect: "gute Gesellschaft",
   noUse: "sieht gut aus",
 
+  cheers: "Applaus",
+  cheer: "Applaudieren",
+  cheered: "Du hast applaudiert",
+  cheerDone: (field) => `${field} bekommt deinen Applaus!`,
+  cheerKept: (disks) =>
+    `Er ist auf ${disks} ${disks === 1 ? "Festplatte" : "Festplatten"} gespeichert und kommt an, sobald die Region des Feldes erreichbar ist.`,
+
   trades: "Tausch",
   offerBy: (player) => `${player} bietet dir einen Tausch an.`,
   offerTo: (player) => `Du hast ${player} einen Tausch angeboten.`,

@@ -151,6 +151,14 @@ export const en = {
   noEffect: "good company",
   noUse: "looks good",
 
+  // Cheers.
+  cheers: "Cheers",
+  cheer: "Cheer",
+  cheered: "You’ve cheered",
+  cheerDone: (field: string) => `${field} has your cheer!`,
+  cheerKept: (disks: number) =>
+    `It’s saved on ${disks} ${disks === 1 ? "disk" : "disks"}, and will arrive as soon as the field’s region can be reached.`,
+
   // Trades.
   trades: "Trades",
   offerBy: (player: string) => `${player} offers you a trade.`,

@@ -17,6 +17,7 @@ import {
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
+import type { CheerState } from "../cheering.ts";
 import { character, keepCharacter } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { groundNamed, grouped, named, span, text } from "../text/index.ts";
@@ -30,6 +31,8 @@ import { isPressed, pressOnce } from "./press.ts";
 /** What the panel needs from the page. */
 export interface Wishes {
   give(at: At, deed: Deed): void;
+  cheer(at: At): void;
+  cheerState(at: At): CheerState;
   /** Makes the field part of an offer to trade. */
   trade(at: At, owner: string): void;
   /** Lets a visitor who only looks around become a player. */
@@ -92,6 +95,11 @@ function section(title: string, ...children: readonly HTMLElement[]): HTMLElemen
   return details;
 }
 
+function heart(): HTMLElement {
+  // The variation selector keeps phones from drawing an emoji.
+  return h("span", { class: "heart", "aria-hidden": "true" }, "♥\ufe0e");
+}
+
 /** The panel for the chosen field. */
 export class Panel {
   readonly #root: HTMLElement;
@@ -149,8 +157,19 @@ export class Panel {
     const ripe = shown.state?.crop ? growth(shown.state, now) >= 1 : false;
     // Rebuild the panel only if something is different, so that a button that the player is about to press stays in place.
     const { player } = this.#game;
+    const cheers = [this.#game.supports("cheers"), this.#game.cheers(at.x, at.y), this.#wishes.cheerState(at)];
     const shape = JSON.stringify(
-      [at, shown, ripe, player, rules.version, this.#sprites.loaded, this.#wishes.possible(), this.#wishes.acorns()],
+      [
+        at,
+        shown,
+        ripe,
+        cheers,
+        player,
+        rules.version,
+        this.#sprites.loaded,
+        this.#wishes.possible(),
+        this.#wishes.acorns(),
+      ],
       (_, value: unknown) => (typeof value === "bigint" ? String(value) : value),
     );
     if (shape !== this.#shape && !isPressed(this.#root, () => this.refresh())) {
@@ -178,14 +197,14 @@ export class Panel {
         h("h2", {}, text.field(at.x, at.y)),
         button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
       ),
-      this.#facts(terrain, shown),
+      this.#facts(at, terrain, shown),
       this.#actions(at, terrain, shown, ripe),
     );
     keepOn(this.#root, before);
     if (!isSame) this.#root.scrollTop = 0;
   }
 
-  #facts(terrain: number, { state, pending, seen }: Shown): HTMLElement {
+  #facts(at: At, terrain: number, { state, pending, seen }: Shown): HTMLElement {
     const { rules } = this.#game;
     const facts = h("dl", {});
     const fact = (name: string, ...value: readonly (Node | string)[]) =>
@@ -208,6 +227,8 @@ export class Panel {
       fact(text.built, ...buildings.map(built));
     }
     if (state && state.price !== null) fact(text.forSale, text.price(grouped(state.price)));
+    const cheers = this.#game.cheers(at.x, at.y);
+    if (cheers > 0) fact(text.cheers, heart(), grouped(cheers));
     if (pending) facts.append(h("dd", { class: "whole pending" }, text.saving));
     else if (seen === "before") facts.append(h("dd", { class: "whole aside" }, text.lastSeen));
     return facts;
@@ -254,8 +275,17 @@ export class Panel {
         actions.append(button(text.buy(grouped(state.price)), { class: "primary", "data-do": "buy", disabled }, buy));
       }
       actions.append(button(text.askFor, { "data-do": "trade" }, () => this.#wishes.trade(at, owner)));
+      if (this.#game.supports("cheers")) actions.append(this.#cheer(at));
     }
     return actions;
+  }
+
+  /** Unlike a command, a cheer is possible while the land cannot be changed: any node accepts it. */
+  #cheer(at: At): HTMLButtonElement {
+    const state = this.#wishes.cheerState(at);
+    const label = state === "sending" ? text.saving : state ? text.cheered : text.cheer;
+    const attributes = { "data-do": "cheer", disabled: state !== undefined };
+    return button(label, attributes, () => this.#wishes.cheer(at), heart(), label);
   }
 
   #deed(at: At, label: string, deed: Deed, kind = "", ...children: readonly (Node | string)[]): HTMLButtonElement {
