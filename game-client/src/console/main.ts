@@ -4,6 +4,7 @@ import type { messages } from "@icefarm/sdk";
 import { keepReadLevel, readLevel } from "../keep.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
+import { drawConsistency } from "./consistency.ts";
 import { healthOf, troubles } from "./health.ts";
 import { jobTable } from "./jobs.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
@@ -57,10 +58,13 @@ async function look(): Promise<void> {
     if (!response.ok)
       throw new Error((body as messages.ProblemDetails).detail ?? `the gateway answered ${response.status}`);
     latest = body as Cluster;
-    const [jobs, regions] = await Promise.all([
+    const [jobs, regions, audit] = await Promise.all([
       ask<messages.Jobs>("./v1/cluster/jobs"),
       ask<messages.Regions>("./v1/cluster/regions"),
+      // The audit waits for every node; the rest of the page must not fail with it.
+      ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
     ]);
+    drawConsistency(audit);
     const now: Sample = { atMs: performance.now(), nodes: latest.nodes, shards: latest.shards };
     // A button that is replaced while it is pressed would not work.
     if (!document.querySelector("button:active")) {
