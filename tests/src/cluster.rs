@@ -103,14 +103,18 @@ impl Cluster {
         must(settings.iter().try_for_each(|setting| self.inner.configure(node, None, setting)));
     }
 
-    /// Runs `icefarm up` until it is ready; returns how long that took. Found the cluster first, or its QUIC ports are not leased.
+    /// Runs `icefarm up` until it is ready; returns how long that took.
     pub fn up(&mut self) -> Duration {
         self.up_with(&[])
     }
 
     /// Like [`Cluster::up`], with more arguments.
     pub fn up_with(&mut self, arguments: &[&str]) -> Duration {
-        must(self.inner.up(arguments))
+        // Ports that `icefarm up` picks are not leased, so another test could take one before the node binds it.
+        let founds = arguments.contains(&"--fresh") || !self.data().join("cluster.toml").exists();
+        let port = must(self.ports().of(NodeId(1))).port().to_string();
+        let leased = if founds { &["--quic-port", &port][..] } else { &[] };
+        must(self.inner.up(&[arguments, leased].concat()))
     }
 
     /// The process of `icefarm up`.

@@ -10,7 +10,12 @@ const PORTS: Range<u16> = 20_000..32_768;
 /// After this many ports in use, an ephemeral one is taken.
 const MAX_TRIES: usize = 1_000;
 
-pub fn free_udp_ports(count: usize) -> Result<Vec<SocketAddr>, Failure> {
+/// QUIC addresses for `count` nodes: `first` and the ports after it, or else ports that are free now. Nothing reserves those until the
+/// nodes bind them.
+pub fn quic_addrs(first: Option<u16>, count: usize) -> Result<Vec<SocketAddr>, Failure> {
+    if let Some(port) = first {
+        return consecutive((Ipv4Addr::LOCALHOST, port).into(), count, &format!("--quic-port {port}"));
+    }
     let sockets = listen(count, |port| UdpSocket::bind((Ipv4Addr::LOCALHOST, port)));
     let addrs = sockets.and_then(|sockets| sockets.iter().map(UdpSocket::local_addr).collect());
     addrs.map_err(|error| Failure::cannot("find free UDP ports", error))
@@ -23,14 +28,13 @@ pub fn http_addrs(base: SocketAddr, count: usize) -> Result<Vec<SocketAddr>, Fai
         let addrs = listeners.and_then(|listeners| listeners.iter().map(TcpListener::local_addr).collect());
         return addrs.map_err(|error| Failure::cannot("find free TCP ports", error));
     }
-    (0..count)
-        .map(|index| {
-            let port = u16::try_from(index).ok().and_then(|index| base.port().checked_add(index));
-            port.map(|port| SocketAddr::new(base.ip(), port)).ok_or_else(|| {
-                Failure::usage(format!("--http {base}: there are fewer than {count} ports from there up"))
-            })
-        })
-        .collect()
+    consecutive(base, count, &format!("--http {base}"))
+}
+
+fn consecutive(base: SocketAddr, count: usize, option: &str) -> Result<Vec<SocketAddr>, Failure> {
+    let addr = |index| Some(SocketAddr::new(base.ip(), base.port().checked_add(u16::try_from(index).ok()?)?));
+    let addrs: Option<Vec<SocketAddr>> = (0..count).map(addr).collect();
+    addrs.ok_or_else(|| Failure::usage(format!("{option}: there are fewer than {count} ports from there up")))
 }
 
 fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<T>> {
@@ -56,6 +60,13 @@ fn listen<T>(count: usize, on: impl Fn(u16) -> io::Result<T>) -> io::Result<Vec<
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_given_quic_port_is_the_first_of_consecutive_ones() {
+        let ports: Vec<u16> = quic_addrs(Some(4_400), 3).unwrap().iter().map(SocketAddr::port).collect();
+        assert_eq!(ports, [4_400, 4_401, 4_402]);
+        assert!(quic_addrs(Some(u16::MAX), 2).is_err());
+    }
 
     #[test]
     fn ports_are_below_the_ephemeral_range_if_possible() {

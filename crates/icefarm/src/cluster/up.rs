@@ -8,6 +8,7 @@ use crate::args::parse_listen;
 use crate::output::{Failure, stdout};
 use crate::runtime;
 use clap::builder::RangedU64ValueParser;
+use node::NodeConfig;
 use paxos::NodeId;
 use std::fs::{self, File, TryLockError};
 use std::io::{Read, Write};
@@ -46,6 +47,9 @@ pub struct UpArgs {
     /// HTTP address of n1; the others use the ports after it; port 0 picks free ones [default: as before, or 127.0.0.1:8080]
     #[arg(long, value_parser = parse_listen, value_name = "ADDR")]
     pub http: Option<SocketAddr>,
+    /// QUIC port of n1 in a new cluster; the others use the ports after it [default: free ones]
+    #[arg(long, value_name = "PORT", value_parser = clap::value_parser!(u16).range(1..))]
+    pub quic_port: Option<u16>,
     /// Let N players roam and farm, so that there is something to see
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
     pub bots: usize,
@@ -146,6 +150,12 @@ fn check_same(args: &UpArgs, founded: &ClusterFile, world: &init::WorldText) -> 
     if let Some(shards) = args.shards.filter(|&shards| shards != founded.shards) {
         return differs("--shards", shards.to_string(), founded.shards.to_string());
     }
+    if let Some(port) = args.quic_port
+        && let Ok(first) = NodeConfig::load(&args.data.join("n1/node.toml"))
+        && first.quic.port() != port
+    {
+        return differs("--quic-port", port.to_string(), first.quic.port().to_string());
+    }
     if let Some(file) = &args.regions
         && !wan::is_same(&args.data, &wan::read_regions(file)?)
     {
@@ -169,7 +179,7 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
     };
     let each = u32::try_from(names.len()).unwrap_or(u32::MAX);
     let nodes = args.nodes.unwrap_or(if regions.is_some() { each } else { 3 });
-    let (count, addresses) = (nodes as usize, local_addresses(nodes, args.http, &names)?);
+    let (count, addresses) = (nodes as usize, local_addresses(nodes, (args.quic_port, args.http), &names)?);
     let voters = args.voters.unwrap_or_else(|| init::default_voters(count));
     let plan = Plan { addresses, voters, shards: args.shards.unwrap_or(64), world, regions };
     let founded = init::create(&args.data, &plan)?;
@@ -178,11 +188,11 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
 }
 
 /// Addresses on this machine for a new cluster, whose nodes take turns in `regions`.
-pub fn local_addresses(nodes: u32, http: Option<SocketAddr>, regions: &[String]) -> Result<Vec<NodeAddress>, Failure> {
+pub fn local_addresses(nodes: u32, (quic_port, http): (Option<u16>, Option<SocketAddr>), regions: &[String]) -> Result<Vec<NodeAddress>, Failure> {
     if nodes == 0 {
         return Err(Failure::usage("--nodes 0: a cluster has at least one node"));
     }
-    let quic = ports::free_udp_ports(nodes as usize)?;
+    let quic = ports::quic_addrs(quic_port, nodes as usize)?;
     let http = ports::http_addrs(http.unwrap_or(DEFAULT_HTTP), nodes as usize)?;
     // Neighbours in this order share shards, and so they are in different regions.
     let addresses = quic.into_iter().zip(http).zip(regions.iter().cycle());

@@ -3,7 +3,7 @@
 use super::{RELEASES, assert_includes, kept};
 use cluster_tests::program::{icefarm, released};
 use cluster_tests::workload::{Plan, Workload};
-use cluster_tests::{Cluster, LONG, N3, SMALL, http, program, until};
+use cluster_tests::{Cluster, LONG, N3, SMALL, http, must, program, until};
 use paxos::NodeId;
 use serde_json::Value;
 use std::collections::BTreeSet;
@@ -25,7 +25,8 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
             let who = client.display().to_string();
             let mut cluster = Cluster::prepare("release-clients", SMALL);
             cluster.set_program(server);
-            cluster.up_with(&["--world", &world]);
+            // Releases have no `--quic-port`.
+            must(harness::Cluster::up(&mut cluster, &["--world", &world]));
             let cli = cluster.cli().with(client);
             let claimed = cli.json("claim 30980,8190 --as scrat --character mammoth", 0);
             assert_eq!(claimed["outcome"], "claimed", "{who}");

@@ -57,7 +57,7 @@ pub struct RestoreArgs {
 
 pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
     let addresses = match &args.addresses[..] {
-        [] => local_addresses(args.nodes.unwrap_or(3), None, &["local".to_owned()])?,
+        [] => local_addresses(args.nodes.unwrap_or(3), (None, None), &["local".to_owned()])?,
         named => init::parse_node_addresses(named)?,
     };
     let destination = Destination::claim(&args.data)?;
