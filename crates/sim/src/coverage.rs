@@ -83,7 +83,7 @@ impl Expected {
 }
 
 /// Each kind of message, in the order of [`kind`], and when each [`Role`] is expected to receive it: `o` often, `r` rarely, `.` never.
-const KINDS: [(&str, &str); 36] = [
+const KINDS: [(&str, &str); 37] = [
     ("PreVote", "ooooorr"),
     ("PreVoted", "ooo.r.."),
     ("Prepare", "oooorrr"),
@@ -120,6 +120,7 @@ const KINDS: [(&str, &str); 36] = [
     ("Report", "roo.r.."),
     ("Introduction", "......o"),
     ("Health", "......o"),
+    ("Cheer", "......o"),
 ];
 
 /// Counters that are expected only in long campaigns.
@@ -168,6 +169,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Report { .. } => 33,
         PeerMessage::Introduction(_) | PeerMessage::Refused(_) => 34,
         PeerMessage::Health(_) => 35,
+        PeerMessage::Cheer(_) => 36,
     }
 }
 
@@ -197,6 +199,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::Roster(_)
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
+        | PeerMessage::Cheer(_)
         | PeerMessage::Health(_) => None,
     }
 }

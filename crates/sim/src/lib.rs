@@ -20,6 +20,7 @@
 //! | [`oracle`] | checks the safety properties |
 //! | [`interceptor`] | lets a scenario drop or delay individual messages |
 //! | [`sabotage`] | deliberate bugs that test the oracle |
+//! | [`sla_bench`] | the utility of an SLA beside that of fixed levels |
 //! | [`trace`], [`stats`], [`coverage`], [`digest`] | reports on a run |
 //! | [`event_queue`], [`random`] | future events, and seeded randomness |
 
@@ -43,6 +44,7 @@ pub mod random;
 pub mod releases;
 pub mod run;
 pub mod sabotage;
+pub mod sla_bench;
 pub mod stats;
 pub mod test_world;
 pub mod tools;

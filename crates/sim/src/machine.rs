@@ -18,6 +18,7 @@ use placement::{Founding, KeyId, ShardId, WorldId};
 pub use process::ReplicaChanges;
 use std::collections::BTreeMap;
 use wire::Roster;
+use world::Cheer;
 
 /// A machine. Its disk and clocks outlive its process.
 #[derive(Debug)]
@@ -85,6 +86,8 @@ struct Metadata {
     levels: LevelState,
     /// The slot of the last snapshot installed in each shard.
     installed: BTreeMap<ShardId, Slot>,
+    /// The outbox of cheers.
+    cheers: Vec<Cheer>,
 }
 
 /// A complete copy of a stopped machine's disk.

@@ -1,7 +1,9 @@
 //! The command line of `sim`, which runs simulated clusters under faults.
 
-use clap::Parser;
+use clap::{Parser, Subcommand};
 use sim::campaign::{self, Campaign};
+use sim::clock::SECOND;
+use std::io::Write;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -15,6 +17,7 @@ const DEFAULT_SEEDS: u64 = 100;
 #[derive(Debug, Parser)]
 #[command(
     version,
+    args_conflicts_with_subcommands = true,
     after_help = "\
 Examples:
   sim --seeds 1000                     a thousand clusters
@@ -24,6 +27,8 @@ Examples:
 Exit status: 0 all checks passed; 1 a check failed (the output says which, when, and how to repeat it); 2 wrong usage."
 )]
 struct Arguments {
+    #[command(subcommand)]
+    bench: Option<Bench>,
     /// How many seeds to run [default: 100; with --minutes, no limit]
     #[arg(long, value_name = "N")]
     seeds: Option<u64>,
@@ -44,6 +49,31 @@ struct Arguments {
     jobs: Option<usize>,
 }
 
+#[derive(Debug, Subcommand)]
+enum Bench {
+    /// The mean utility of an SLA beside each fixed level, in eight regions under four conditions
+    ///
+    /// Fails unless the SLA is within 5 % of the best fixed level in every condition, and ahead of all of them overall.
+    Slas {
+        /// Print one JSON object instead of the table
+        #[arg(long)]
+        json: bool,
+        /// The seed
+        #[arg(long, value_name = "S", default_value_t = 1)]
+        seed: u64,
+        /// The simulated seconds of each condition
+        #[arg(long, value_name = "N", default_value_t = 30, value_parser = clap::value_parser!(u64).range(1..=120))]
+        seconds: u64,
+    },
+}
+
+fn bench_slas(json: bool, seed: u64, seconds: u64) -> Result<bool, String> {
+    let table = sim::sla_bench::run(seed, seconds * SECOND)?;
+    let text = if json { table.to_json() } else { table.to_string() };
+    writeln!(std::io::stdout(), "{text}").map_err(|error| format!("cannot write to stdout: {error}"))?;
+    Ok(table.misses().is_empty())
+}
+
 fn parse_minutes(text: &str) -> Result<Duration, &'static str> {
     let minutes = text.parse::<f64>().ok().filter(|minutes| *minutes > 0.0);
     let time = minutes.and_then(|minutes| Duration::try_from_secs_f64(minutes * 60.0).ok());
@@ -51,7 +81,11 @@ fn parse_minutes(text: &str) -> Result<Duration, &'static str> {
 }
 
 fn main() -> ExitCode {
-    let Arguments { seeds, minutes, from, trace, reshape, jobs } = Arguments::parse();
+    let Arguments { bench, seeds, minutes, from, trace, reshape, jobs } = Arguments::parse();
+    if let Some(Bench::Slas { json, seed, seconds }) = bench {
+        let passed = bench_slas(json, seed, seconds).inspect_err(|why| eprintln!("sim: {why}"));
+        return ExitCode::from(u8::from(passed != Ok(true)));
+    }
     if !cfg!(debug_assertions) {
         eprintln!("sim: warning: this build has no debug assertions and finds fewer bugs; use `cargo xtask sim`");
     }

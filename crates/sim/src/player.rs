@@ -74,6 +74,8 @@ pub struct Player {
     client: ClientId,
     /// The client's protocol code, which is under test.
     proto: ClientProto,
+    /// The SLA that replaces the level of its eventual reads.
+    sla: Option<wire::Sla>,
     clock: Clock,
     /// The connection to each node.
     conns: Vec<Option<ConnId>>,
@@ -108,6 +110,7 @@ impl Player {
             home,
             client,
             proto: ClientProto::new(client, random.bits(), options),
+            sla: None,
             clock,
             conns: vec![None; nodes as usize],
             breaking: BTreeSet::new(),
@@ -182,10 +185,18 @@ impl Player {
         let started = match operation {
             Operation::Command(command) => self.proto.start_command(now, self.name, command),
             Operation::Purchase(purchase) => self.proto.start_purchase(now, self.name, purchase, None),
+            Operation::Read(read, Level::Eventual, None) if self.sla.is_some() => {
+                self.proto.start_sla_read(now, read, self.sla.clone()?, now)
+            }
             Operation::Read(read, level, from) => self.proto.start_read(now, read, Some(level), from),
             Operation::Trade(action) => self.proto.start_bargain(now, self.name, Box::new(action.bargain()), None),
         };
         started.ok()
+    }
+
+    /// Puts the client's eventual reads under `sla`. Every answer to those is a valid eventual one.
+    pub fn read_under(&mut self, sla: wire::Sla) {
+        self.sla = Some(sla);
     }
 
     /// Registers a started operation as pending.
@@ -213,6 +224,8 @@ impl Player {
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)
                 | RequestBody::Recovery(_)
+                | RequestBody::Cheer(_)
+                | RequestBody::Audit
                 | RequestBody::Locate(_) => {}
             }
             outgoing.entry(node).or_default().push(request);

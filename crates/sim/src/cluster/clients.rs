@@ -34,6 +34,11 @@ impl Cluster {
         ops
     }
 
+    /// Puts the eventual reads of `player` under `sla`.
+    pub fn read_under(&mut self, player: PlayerNo, sla: wire::Sla) {
+        self.players[player].read_under(sla);
+    }
+
     /// The result of an operation, once there is one.
     pub fn result(&self, player: PlayerNo, op: OpId) -> Option<&Result<Success, Failure>> {
         self.players[player].result(op)

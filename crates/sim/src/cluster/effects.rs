@@ -61,6 +61,10 @@ impl Cluster {
                         return self.kill(node);
                     }
                 }
+                Effect::StoreCheers(cheers) => {
+                    machine.store_cheers(cheers);
+                    queue.schedule(time, Event::Turn(node, generation));
+                }
                 Effect::Diverged(shard, slot, other) => {
                     self.oracle.report(
                         time,
@@ -72,6 +76,7 @@ impl Cluster {
                 // The simulator has no gateway, no clients of the first release and no audit log. A refused peer's connection stays open,
                 // which tests that the host drops its frames.
                 Effect::Publish(_)
+                | Effect::Audit(_)
                 | Effect::MapChanged
                 | Effect::OrderApplied(..)
                 | Effect::Disconnect(..)

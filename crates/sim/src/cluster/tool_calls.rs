@@ -56,7 +56,7 @@ impl Cluster {
     }
 
     pub(super) fn answer_calls(&mut self, node: NodeId, answers: Vec<Answer>) {
-        for Answer { id, body } in answers {
+        for Answer { id, body, .. } in answers {
             let delays = self.network.delays(&mut self.random, Delivery::Normal, node, self.plan.tools_at);
             if let [Some(delay), _] = delays {
                 self.queue.schedule(self.now.plus(delay), Event::CallEnded(id, Box::new(Ok(body))));

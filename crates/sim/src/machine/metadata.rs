@@ -7,7 +7,7 @@ use placement::{Founding, Membership, PeerBoots, ShardId, WorldId};
 use shard::{RestoreError, Restored, StoredCheckpoint};
 use std::collections::BTreeMap;
 use wire::Roster;
-use world::FeatureLevel;
+use world::{Cheer, FeatureLevel};
 
 impl Machine {
     /// Stores the disk incarnation of a peer.
@@ -33,6 +33,18 @@ impl Machine {
             host.handle_levels_stored(kept);
         }
         raised
+    }
+
+    /// Replaces the stored outbox, unless the disk is full. Returns whether it did.
+    pub fn store_cheers(&mut self, cheers: Vec<Cheer>) -> bool {
+        let durable = !self.disk.is_full();
+        if durable {
+            self.metadata.cheers = cheers;
+        }
+        if let Some(host) = self.host_mut() {
+            host.handle_cheers_stored(durable);
+        }
+        durable
     }
 
     /// Stores the roster. Returns whether the node was removed, and so must stop.

@@ -38,6 +38,8 @@ impl Oracle {
             | AnswerBody::Directory(_)
             | AnswerBody::Located(_)
             | AnswerBody::Backup(_)
+            | AnswerBody::Cheered(_)
+            | AnswerBody::Audit(_)
             | AnswerBody::ReadLevels(..) => return,
         };
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);

@@ -29,7 +29,8 @@ impl OfferEvent {
             | Input::Payment(_)
             | Input::PaymentAck(..)
             | Input::Report(..)
-            | Input::Abort(_) => None,
+            | Input::Abort(_)
+            | Input::Cheer(_) => None,
         }
     }
 }
@@ -55,7 +56,7 @@ impl OfferLog {
             let (outcome, changes) = match result {
                 ItemResult::Output(Output::Outcome(outcome)) => (Some(outcome), None),
                 ItemResult::Output(Output::Ran(run)) => (Some(&run.report.outcome), Some(&run.changes)),
-                ItemResult::Output(Output::Received(_) | Output::Nothing)
+                ItemResult::Output(Output::Received(_) | Output::Cheered(..) | Output::Nothing)
                 | ItemResult::Repeated(..)
                 | ItemResult::Refused(_)
                 | ItemResult::Ordered(_)

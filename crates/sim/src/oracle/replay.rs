@@ -107,7 +107,10 @@ impl Oracle {
             let ItemResult::Output(output) = result else { continue };
             match (output, item.input().and_then(Input::ticket)) {
                 // An event will carry the outcome.
-                (Output::Outcome(Outcome::UnderWay(_)) | Output::Received(_) | Output::Nothing, _)
+                (
+                    Output::Outcome(Outcome::UnderWay(_)) | Output::Received(_) | Output::Cheered(..) | Output::Nothing,
+                    _,
+                )
                 | (Output::Outcome(_), None) => {}
                 (Output::Outcome(outcome), Some(ticket)) => {
                     self.balances.decided(ticket.player, &outcome, grant);
@@ -132,7 +135,7 @@ impl Oracle {
                         outcomes.push((ended.request, ended.outcome));
                     }
                 }
-                Event::PaymentDue(_) | Event::ErrandsBegun(_) => {}
+                Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::Cheered(_) => {}
             }
         }
         let due = shadow.take_due();
