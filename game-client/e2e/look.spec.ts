@@ -1,6 +1,7 @@
 /** Looking around: links, the edges of the world, keyboard, mouse and touch, and accessibility. */
 
 import { AxeBuilder } from "@axe-core/playwright";
+import type { messages } from "@icefarm/sdk";
 import { decode } from "@msgpack/msgpack";
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster, NAMED } from "./cluster.ts";
@@ -23,6 +24,7 @@ function pixel(page: Page, x: number, y: number): Promise<number[]> {
   );
 }
 
+const LEVELS = ["strong", "bounded", "session", "eventual"];
 const VOID = [11, 26, 43, 255];
 /** The levels at which a newcomer's page looks, from the whole world to single fields. */
 const ZOOMED_IN = "7, 4, 1, 0";
@@ -215,13 +217,47 @@ for (const [what, prepare] of [
   });
 }
 
-test("the console draws nodes and shards, and has no serious barrier", async ({ page }) => {
+test("the console draws nodes, shards and consistency levels, and has no serious barrier", async ({ page }) => {
+  // The audit samples reads, so it may take several.
+  await expect(async () => {
+    for (const read of LEVELS)
+      await fetch(`${cluster.at(1)}/v1/fields/30930/8190?read=${read.replace("bounded", "bounded:500")}`);
+    const audit = (await (await fetch(`${cluster.at(1)}/v1/cluster/consistency`)).json()) as messages.Consistency;
+    expect(audit.levels.filter(({ answered }) => answered > 0)).toHaveLength(LEVELS.length);
+  }).toPass({ intervals: [20], timeout: 10_000 });
   await page.goto(`${cluster.at(1)}/console`);
   await expect(page.locator("#state")).toContainText("3 of 3 nodes up · 16 shards");
   await expect(page.locator("svg.shards rect")).toHaveCount(16);
   await page.locator("svg.shards rect").first().click();
   await expect(page.locator("#chosen")).toContainText("leader");
+  for (const level of LEVELS) {
+    await expect(page.locator("#levels tbody tr", { hasText: level }).locator(".stack .p50").first()).toBeVisible();
+  }
+  await expect(page.getByRole("alert")).toHaveCount(0);
   await barriers(page);
+});
+
+test("the console explains an empty audit, and raises an alert for a false receipt", async ({ page }) => {
+  // No sound cluster issues a false receipt, so the audit is made up.
+  let audit: messages.Consistency = {
+    outcome: "ok",
+    levels: [],
+    reads: [],
+    convergence: [],
+    false_receipts: 0,
+    alarms: [],
+    missing: [],
+  };
+  await page.route("**/v1/cluster/consistency", (route) => route.fulfill({ json: audit }));
+  await page.goto(`${cluster.at(1)}/console`);
+  await expect(page.getByText("No reads were sampled yet")).toBeVisible();
+  const alarm = { node: "n2", found_by: "n1", shard: 3, slot: 9, level: "bounded", bound_ms: 40, staleness_ms: 900 };
+  const slow = { leader_region: "<b>north</b>", region: "south", samples: 5, timed_out: 2, time_ms: null };
+  audit = { ...audit, convergence: [slow], false_receipts: 1, alarms: [alarm] };
+  await page.reload();
+  await expect(page.getByRole("alert")).toContainText("n2 stated a bound of 40 ms but was at least 900 ms behind");
+  await expect(page.locator("#convergence")).toContainText("Leader in <b>north</b>");
+  await expect(page.locator("#convergence")).toContainText("2 of 5 timed out");
 });
 
 test("on a phone everything that is needed fits", async ({ browser }) => {

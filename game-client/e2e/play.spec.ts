@@ -2,7 +2,7 @@
 
 import { expect, type Page, type Request, type Route, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, follow, owner, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, follow, owner, painted, sit } from "./seat.ts";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
@@ -13,6 +13,11 @@ test.afterAll(() => cluster.stop());
 /** Fields of open tundra, with a different one for each test. */
 const field = (nth: number) => ({ x: 30_930 + nth, y: 8_190 });
 const at = ({ x, y }: { x: number; y: number }) => `#${x},${y},40`;
+
+/** Whether the colour of a cheer's heart is painted on the field in the middle. */
+async function hasHeart(page: Page): Promise<boolean> {
+  return Buffer.from(await painted(page, 30), "base64").includes(Buffer.from([0xff, 0x8f, 0xb0, 0xff]));
+}
 
 test("what one claims the other sees within 200 ms", ALONE, async ({ context }) => {
   const one = await sit(context, cluster, 1, "scrat", at(field(0)));
@@ -161,6 +166,27 @@ test("a field is sold to a neighbour, who pays the price that was shown", async 
   await expect(owner(seller)).toContainText("zeke");
   await expect(buyer.locator("#purse")).toContainText("70 acorns");
   await expect(seller.locator("#purse")).toContainText("130 acorns");
+});
+
+test("a neighbour's field is cheered, and both see it in the panel and on the map", async ({ context }) => {
+  const place = at(field(8));
+  const [farmer, fan] = await Promise.all([
+    sit(context, cluster, 1, "roshan", place),
+    sit(context, cluster, 2, "nadia", place),
+  ]);
+  const cheer = (page: Page) => page.getByRole("button", { name: "Cheer", exact: true });
+  for (const page of [farmer, fan]) await chooseMiddle(page);
+  await farmer.getByRole("button", { name: "Claim this field" }).click();
+  await expect(cheer(fan)).toBeVisible();
+  await expect(cheer(farmer)).toHaveCount(0);
+  expect(await hasHeart(fan)).toBe(false);
+  await cheer(fan).press("Enter");
+  await expect(fan.locator("#toasts")).toContainText("has your cheer!");
+  await expect(fan.getByRole("button", { name: "You’ve cheered" })).toBeDisabled();
+  for (const page of [fan, farmer]) {
+    await expect(page.locator("#panel dt:text-is('Cheers') + dd")).toHaveText(/^\D*1$/);
+    await expect.poll(() => hasHeart(page)).toBe(true);
+  }
 });
 
 test("a field changes hands for another and some acorns, once both players agree", async ({ context }) => {
