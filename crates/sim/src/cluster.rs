@@ -8,6 +8,8 @@
 //! | `driver` | delivers events to nodes and carries out their turns |
 //! | `effects` | the effects of a node's turn |
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
+//! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
+//! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
 //! | `disaster` | the loss of a majority, and the recovery from it |
 //! | `injection` | applies faults and admin requests |
@@ -20,7 +22,9 @@
 //! | `health_check` | compares health reports with what clients experience |
 //! | `recovery` | the final phase: repair and liveness check |
 
+mod audits;
 mod backups;
+mod cheers;
 mod clients;
 mod config_edits;
 mod connections;
@@ -34,6 +38,7 @@ mod operator;
 mod operator_errors;
 mod recovery;
 mod rollbacks;
+mod sla_reads;
 mod tool_calls;
 mod upgrades;
 mod watchers;
@@ -71,7 +76,7 @@ use std::rc::Rc;
 use watchers::Watch;
 use wire::peer::Frame;
 use wire::{Answer, Request, Welcome};
-use world::FieldId;
+use world::{Cheer, FieldId};
 
 /// A scheduled event. Those addressed to one process carry its generation, and are dropped if the node has restarted since.
 #[derive(Debug)]
@@ -86,6 +91,8 @@ pub enum Event {
     LogDone(NodeId, u64),
     /// The next page job completes.
     PageDone(NodeId, u64),
+    /// The write of a node's outbox completes.
+    OutboxDone(NodeId, u64, Vec<Cheer>),
     /// A client tries to connect.
     Connect(PlayerNo, NodeId),
     /// A node's welcome reaches a client.
@@ -100,10 +107,12 @@ pub enum Event {
     Act(PlayerNo),
     /// A client's timer fires.
     Wake(PlayerNo),
-    /// A tool's request reaches a node.
-    Call(NodeId, u64, Box<Request>),
+    /// A tool's or an auditor's request reaches a node.
+    Call(NodeId, u64, ConnId, Box<Request>),
     /// A tool's call is answered, or times out.
     CallEnded(u64, Box<CallResult>),
+    /// The call of a node's auditor is answered, or times out.
+    AuditCallEnded(NodeId, u64, u64, Box<CallResult>),
     /// A fault is injected or repaired.
     Fault(Box<Fault>),
     /// The operator's next round of repairs is due.
@@ -348,6 +357,11 @@ impl Cluster {
         &self.oracle
     }
 
+    /// Lets the run go on after a violation of `property`, for a scenario that breaks it on purpose.
+    pub fn tolerate(&mut self, property: &'static str) {
+        self.oracle.tolerate(property);
+    }
+
     /// The counters so far, without the oracle's.
     pub fn stats(&self) -> &Stats {
         &self.stats
@@ -391,7 +405,9 @@ impl Cluster {
             | Event::Tick(node, _)
             | Event::LogDone(node, _)
             | Event::PageDone(node, _)
+            | Event::OutboxDone(node, ..)
             | Event::Call(node, ..)
+            | Event::AuditCallEnded(node, ..)
             | Event::Requests(_, node, ..) => self.handle_machine_event(node, event),
             Event::Connect(player, node) => self.connect(player, node),
             Event::Welcome(player, node, conn, welcome) => self.welcome(player, node, conn, &welcome),

@@ -222,6 +222,11 @@ impl Disk {
         self.page_time(now, random)
     }
 
+    /// When the replacement of a small file completes. It waits for no other job.
+    pub fn file_time(&self, now: Time, random: &mut Random) -> Time {
+        now.max(self.stalled_until).plus(self.speed.sync + random.duration(self.speed.jitter))
+    }
+
     /// Trims the log of `shard` up to `through`.
     pub fn release(&mut self, shard: ShardId, through: Slot) -> Result<(), DiskError> {
         self.log.release(shard, through);

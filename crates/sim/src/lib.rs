@@ -15,6 +15,7 @@
 //! | [`cluster`] | the event loop, which connects all parts |
 //! | [`machine`], [`disk`], [`network`], [`clock`] | a node's simulated environment |
 //! | [`tools`], [`object_store`] | the environment of backups and recoveries |
+//! | [`auditor`] | the environment of a node's consistency audit |
 //! | [`releases`] | releases of different feature levels side by side |
 //! | [`player`], [`test_world`] | a client with its workload, and the world it plays in |
 //! | [`oracle`] | checks the safety properties |
@@ -24,6 +25,7 @@
 //! | [`trace`], [`stats`], [`coverage`], [`digest`] | reports on a run |
 //! | [`event_queue`], [`random`] | future events, and seeded randomness |
 
+pub mod auditor;
 pub mod campaign;
 pub mod clock;
 pub mod cluster;

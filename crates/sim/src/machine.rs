@@ -5,6 +5,7 @@ mod disks;
 mod metadata;
 mod process;
 
+use crate::auditor::NodeAuditor;
 use crate::clock::{Clock, Micros, Time};
 use crate::cluster::Event;
 use crate::disk::DiskModel;
@@ -46,6 +47,8 @@ pub struct Machine {
     /// The longest lease grant that the node may have given with this disk.
     longest_grant: Micros,
     incarnation: Incarnation,
+    /// How often the disk was replaced or rolled back.
+    disk_losses: u64,
     /// Whether the disk is corrupt and must be replaced.
     damaged: bool,
     /// Whether the node was removed from the cluster.
@@ -61,6 +64,7 @@ pub struct Machine {
 #[derive(Debug)]
 struct Process {
     host: Host,
+    auditor: NodeAuditor,
     /// While the process is paused, the events that have arrived since.
     held: Option<Vec<Event>>,
     turn_scheduled: bool,
@@ -115,6 +119,7 @@ impl Machine {
             founding: None,
             longest_grant: Micros(0),
             incarnation: first_incarnation(id),
+            disk_losses: 0,
             damaged: false,
             retired: false,
             copy: None,

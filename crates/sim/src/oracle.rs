@@ -8,16 +8,22 @@
 //! | `views` | views and watches against the log |
 //! | `trades`, `offers` | trades are atomic, and goods are as offered |
 //! | `balances` | each player's acorns |
+//! | `cheers` | no cheer is counted twice or lost |
+//! | `slas` | the rank that a read reports |
+//! | `audits` | the auditors' verdicts and alarms |
 //! | `restore_points` | restored worlds against the log and the acknowledgements |
 //! | `final_state` | convergence and conservation at the end of a run |
 
 mod answers;
+mod audits;
 mod balances;
+mod cheers;
 mod final_state;
 mod histories;
 mod offers;
 mod replay;
 mod restore_points;
+mod slas;
 mod trades;
 mod views;
 
@@ -27,6 +33,7 @@ use crate::test_world::bucket_of;
 use balances::Balances;
 use checker::sessions::Reached;
 use checker::{Acknowledged, Agreement, At, Ownership, Sessions, Watches};
+use cheers::CheerLog;
 pub use final_state::Lands;
 use histories::{Entry, Histories};
 use offers::OfferLog;
@@ -77,8 +84,18 @@ impl Fingerprint {
 }
 
 /// The properties that are checked against the chosen log or the clients' answers, some of which a recovery may undo.
-const HISTORICAL: [&str; 7] =
-    ["exactly once", "linearizability", "one owner", "receipts", "sessions", "views", "watches"];
+const HISTORICAL: [&str; 10] = [
+    "alarm",
+    "audit",
+    "cheers read",
+    "exactly once",
+    "linearizability",
+    "one owner",
+    "receipts",
+    "sessions",
+    "views",
+    "watches",
+];
 
 /// The start of a client's operation.
 #[derive(Clone, Debug)]
@@ -152,9 +169,12 @@ pub struct Oracle {
     trades: TradeLog,
     offers: OfferLog,
     balances: Balances,
+    cheers: CheerLog,
     /// After the loss of a majority: the owners that some survivor had applied.
     survived: Option<Vec<(FieldId, PlayerName)>>,
     stats: OracleStats,
+    /// The properties that a scenario breaks on purpose.
+    tolerated: Vec<&'static str>,
     violation: Option<Violation>,
 }
 
@@ -183,10 +203,12 @@ impl Oracle {
             unchecked_views: Vec::new(),
             harvests: Harvests::default(),
             balances: Balances::default(),
+            cheers: CheerLog::default(),
             survived: None,
             trades: TradeLog::default(),
             offers: OfferLog::default(),
             stats: OracleStats::default(),
+            tolerated: Vec::new(),
             violation: None,
             map,
         }
@@ -204,9 +226,15 @@ impl Oracle {
 
     /// Reports that `property` does not hold.
     pub fn report(&mut self, at: Time, property: &'static str, what: impl fmt::Display) {
-        if self.violation.is_none() && !(self.is_history_lost() && HISTORICAL.contains(&property)) {
+        let is_excused = self.tolerated.contains(&property) || self.is_history_lost() && HISTORICAL.contains(&property);
+        if self.violation.is_none() && !is_excused {
             self.violation = Some(Violation { property, at, what: what.to_string() });
         }
+    }
+
+    /// Ignores violations of `property` from now on.
+    pub fn tolerate(&mut self, property: &'static str) {
+        self.tolerated.push(property);
     }
 
     /// Records the loss of a majority. From now on the logs are not replayed, and the final state must keep the owners that `survived`.

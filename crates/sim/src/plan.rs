@@ -53,6 +53,12 @@ pub struct Plan {
     pub clocks: Vec<Clock>,
     /// How many of the clients also watch land.
     pub watchers: usize,
+    /// Whether players also cheer, and read cheers.
+    pub cheers: bool,
+    /// Whether players also read under SLAs.
+    pub sla_reads: bool,
+    /// How often each node samples a read for its auditor; `None` turns the audit off.
+    pub audit_interval: Option<Micros>,
     /// The maximum delay between a node's input and its turn.
     pub turn_delay: Micros,
     /// The time between two probes of a peer.
@@ -219,6 +225,10 @@ impl Plan {
         plan.options.attempt_timeout = Duration::from_millis(*random.pick(&[300, 600, 1_000, 1_000]));
         plan.options.look_timeout = Duration::from_millis(*random.pick(&[20, 100, 100, 1_000]));
         plan.watchers = random.index(3);
+        // These too are derived from the seed, so that the other seeds keep their runs.
+        plan.cheers = matches!(seed % 7, 0 | 6);
+        plan.sla_reads = matches!(seed % 11, 0 | 10);
+        plan.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
         let all: Vec<NodeId> = plan.node_ids().collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
@@ -279,6 +289,12 @@ impl Plan {
         self
     }
 
+    /// Turns off cheers, SLAs and the audit, whose traffic would change the run of a seed that a test has picked without them.
+    #[must_use]
+    pub fn plain(self) -> Self {
+        Self { cheers: false, sla_reads: false, audit_interval: None, ..self }
+    }
+
     /// A cluster on a fast local network, without faults and without a random workload.
     pub fn quiet(seed: u64, nodes: u32, voters: usize, shards: u32) -> Self {
         let count = nodes as usize;
@@ -291,6 +307,9 @@ impl Plan {
             hot_fields: 1,
             act_every: Micros(0),
             watchers: 0,
+            cheers: false,
+            sla_reads: false,
+            audit_interval: None,
             act_until: Time::ZERO,
             min_commands: 0,
             regions: 1,

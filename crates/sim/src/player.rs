@@ -6,12 +6,12 @@ use crate::clock::{Clock, Micros, Time};
 use crate::network::index;
 use crate::oracle::Invocation;
 use crate::random::Random;
-use client_proto::{ClientProto, Failure, Now, OpId, Options, Read, Success, WelcomeError};
+use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
-use world::{Acorns, Bargain, Command, FieldId, Goods, PlayerName, Purchase, Trade, TradeId};
+use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Purchase, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,6 +24,12 @@ pub enum Operation {
     Read(Read, Level, Option<NodeId>),
     /// A step of a trade.
     Trade(TradeAction),
+    /// A read under the SLA with this text.
+    SlaRead(Read, &'static str),
+    /// A cheer for a field.
+    Cheer(FieldId),
+    /// A read of the cheers in an area, optionally from a given node.
+    ReadCheers(Rect, Level, Option<NodeId>),
 }
 
 /// A step of a trade that has at most one field on each side.
@@ -53,6 +59,9 @@ impl TradeAction {
     }
 }
 
+/// How an operation has ended.
+pub type OpResult = Result<Success, Failure>;
+
 /// An operation in flight.
 #[derive(Clone, Debug)]
 pub struct Pending {
@@ -74,8 +83,6 @@ pub struct Player {
     client: ClientId,
     /// The client's protocol code, which is under test.
     proto: ClientProto,
-    /// The SLA that replaces the level of its eventual reads.
-    sla: Option<wire::Sla>,
     clock: Clock,
     /// The connection to each node.
     conns: Vec<Option<ConnId>>,
@@ -86,7 +93,7 @@ pub struct Player {
     attempts: BTreeMap<u64, RequestNo>,
     wake_at: Option<Time>,
     /// The results, kept for scenarios.
-    results: BTreeMap<OpId, Result<Success, Failure>>,
+    results: BTreeMap<OpId, (Result<Success, Failure>, Details)>,
     registered: bool,
     /// The fields that the player believes it owns.
     mine: Vec<FieldId>,
@@ -110,7 +117,6 @@ impl Player {
             home,
             client,
             proto: ClientProto::new(client, random.bits(), options),
-            sla: None,
             clock,
             conns: vec![None; nodes as usize],
             breaking: BTreeSet::new(),
@@ -185,18 +191,13 @@ impl Player {
         let started = match operation {
             Operation::Command(command) => self.proto.start_command(now, self.name, command),
             Operation::Purchase(purchase) => self.proto.start_purchase(now, self.name, purchase, None),
-            Operation::Read(read, Level::Eventual, None) if self.sla.is_some() => {
-                self.proto.start_sla_read(now, read, self.sla.clone()?, now)
-            }
             Operation::Read(read, level, from) => self.proto.start_read(now, read, Some(level), from),
             Operation::Trade(action) => self.proto.start_bargain(now, self.name, Box::new(action.bargain()), None),
+            Operation::SlaRead(read, sla) => self.proto.start_sla_read(now, read, sla.parse().expect("an SLA"), now),
+            Operation::Cheer(field) => self.proto.start_cheer(now, Cheer { field, player: self.name }),
+            Operation::ReadCheers(rect, level, from) => self.proto.start_cheers(now, rect, level, from),
         };
         started.ok()
-    }
-
-    /// Puts the client's eventual reads under `sla`. Every answer to those is a valid eventual one.
-    pub fn read_under(&mut self, sla: wire::Sla) {
-        self.sla = Some(sla);
     }
 
     /// Registers a started operation as pending.
@@ -247,9 +248,9 @@ impl Player {
     }
 
     /// The next result, with its pending operation; that is `None` if the operation already had a result.
-    pub fn next_outcome(&mut self) -> Option<(OpId, Option<Pending>, Result<Success, Failure>)> {
-        let (op, result) = self.proto.poll_outcome()?;
-        Some((op, self.pending.remove(&op), result.map(Success::in_brief)))
+    pub fn next_outcome(&mut self) -> Option<(OpId, Option<Pending>, OpResult, Details)> {
+        let (op, result, details) = self.proto.poll_detailed()?;
+        Some((op, self.pending.remove(&op), result.map(Success::in_brief), details))
     }
 
     /// Whether the client has operations in flight.
@@ -263,13 +264,18 @@ impl Player {
     }
 
     /// Keeps a result for a scenario.
-    pub fn keep_result(&mut self, op: OpId, result: Result<Success, Failure>) {
-        self.results.insert(op, result);
+    pub fn keep_result(&mut self, op: OpId, result: Result<Success, Failure>, details: Details) {
+        self.results.insert(op, (result, details));
     }
 
     /// The kept result of an operation, if any.
     pub fn result(&self, op: OpId) -> Option<&Result<Success, Failure>> {
-        self.results.get(&op)
+        self.results.get(&op).map(|(result, _)| result)
+    }
+
+    /// The details of a kept result.
+    pub fn details(&self, op: OpId) -> Option<&Details> {
+        self.results.get(&op).map(|(_, details)| details)
     }
 
     /// When to schedule the client's timer; `None` if it is already scheduled early enough.

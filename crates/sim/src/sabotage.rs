@@ -5,7 +5,7 @@ use bytes::Bytes;
 use paxos::{Message, Slot};
 use placement::PeerBoots;
 use wire::peer::{Frame, PeerMessage};
-use wire::{Answer, AnswerBody, Reply, Request, RequestBody};
+use wire::{Answer, AnswerBody, CheerCounts, Reply, Request, RequestBody};
 use world::errand::Chore;
 use world::{Acorns, FieldView, Outcome, PlayerName, Rejection};
 
@@ -53,6 +53,12 @@ pub enum Sabotage {
     FalseHealth,
     /// Messages between shards lose their causes in transit.
     ForgottenCauses,
+    /// A crash empties the stored outbox of cheers.
+    ForgottenCheers,
+    /// Answers count every cheer twice.
+    DoubledCheers,
+    /// Answers lose their counts of cheers.
+    HiddenCheers,
 }
 
 impl Sabotage {
@@ -145,6 +151,8 @@ impl Sabotage {
                 let all = rows.unpack().flatten();
                 *rows = all.take(rows.len().saturating_sub(1)).collect();
             }
+            (Self::DoubledCheers, _) => answer.cheers.extend(answer.cheers.clone().iter()),
+            (Self::HiddenCheers, _) => answer.cheers = CheerCounts::NONE,
             (Self::WrongBounds, AnswerBody::Read { receipt, .. }) => receipt.bound_ms = Some(7),
             _ => {}
         }

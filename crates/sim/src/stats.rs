@@ -226,6 +226,25 @@ counters! {
     purchases = "bought as seen",
     /// Purchases refused because the field had changed.
     outdated_purchases = "outdated purchases",
+    /// Cheers whose receipt said `decided`.
+    cheers_decided = "cheers decided",
+    cheers_on_two_disks = "cheers on two disks",
+    cheers_on_one_disk = "cheers on one disk",
+    failed_cheers = "cheers failed",
+    /// Answers to reads that showed cheers.
+    cheers_read = "cheers read",
+    outbox_writes = "outboxes stored",
+    /// Reads under an SLA that met its first rank.
+    first_ranks = "SLA: first rank",
+    lower_ranks = "SLA: lower rank",
+    /// Answers that an auditor found fresh.
+    audited_fresh = "audit: fresh",
+    audited_stale = "audit: stale",
+    audited_undetermined = "audit: undetermined",
+    /// Replicas that an auditor saw converge.
+    audited_writes = "audit: converged",
+    /// Audited reads without an answer, and replicas that did not converge in time.
+    audit_timeouts = "audit: timed out",
     /// Complete restore points that were restored and checked.
     restore_points = "restore points",
     /// Rounds in which some shard did not answer.

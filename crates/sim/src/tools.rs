@@ -116,6 +116,11 @@ impl Tools {
         self.running.push(tool.boxed_local());
     }
 
+    /// How many tools have not ended.
+    pub fn running(&self) -> usize {
+        self.running.len()
+    }
+
     /// Ends a call. Returns false if it has ended before, or its caller is gone.
     pub fn complete(&mut self, call: u64, result: CallResult) -> bool {
         self.environment.waiting.borrow_mut().remove(&call).is_some_and(|caller| caller.send(result).is_ok())

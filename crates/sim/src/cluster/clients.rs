@@ -9,12 +9,12 @@ use crate::player::{Operation, Pending, TradeAction};
 use crate::test_world;
 use crate::trace;
 use checker::FieldOp;
-use client_proto::{Applied, Failure, OpId, Read, Success};
+use client_proto::{Applied, Details, Failure, OpId, Read, Success};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Query, Refusal, Request, RequestBody, Welcome};
-use world::{Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
+use world::{Cheer, Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
 
 /// The probability that a player also reads several fields at once.
 const BATCH_READ_PPM: u32 = 60_000;
@@ -32,11 +32,6 @@ impl Cluster {
         let ops = operations.into_iter().filter_map(|operation| self.enqueue_op(player, operation, None)).collect();
         self.flush(player);
         ops
-    }
-
-    /// Puts the eventual reads of `player` under `sla`.
-    pub fn read_under(&mut self, player: PlayerNo, sla: wire::Sla) {
-        self.players[player].read_under(sla);
     }
 
     /// The result of an operation, once there is one.
@@ -66,7 +61,11 @@ impl Cluster {
         let op = player.begin(self.now, operation)?;
         let invocation = self.oracle.begin(self.now, number, field_ops(player.name(), operation));
         player.wait_for(op, operation, invocation, probed_shard);
-        self.stats.commands += u64::from(!matches!(operation, Operation::Read(..)));
+        match operation {
+            Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => self.stats.commands += 1,
+            Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
+            Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {}
+        }
         self.digest.mix((number as u64) << 32 | op.slot() as u64);
         Some(op)
     }
@@ -92,6 +91,12 @@ impl Cluster {
         let player = &mut self.players[number];
         let operation = player.next_operation(&mut self.random, &self.pools, &self.hot, number, count);
         self.enqueue_op(number, operation, None);
+        if self.plan.cheers {
+            self.play_cheers(number);
+        }
+        if self.plan.sla_reads {
+            self.play_sla_read(number);
+        }
         // Flushes the watch's queries too, even if the operation could not start.
         self.flush(number);
         if self.random.chance(BATCH_READ_PPM) {
@@ -120,8 +125,8 @@ impl Cluster {
         loop {
             self.players[number].take_requests(&mut outgoing);
             let mut on_completed = false;
-            while let Some((op, pending, result)) = self.players[number].next_outcome() {
-                self.on_completed(number, op, pending, result);
+            while let Some((op, pending, result, details)) = self.players[number].next_outcome() {
+                self.on_completed(number, op, pending, result, details);
                 on_completed = true;
             }
             // A result may have triggered further requests.
@@ -141,14 +146,26 @@ impl Cluster {
         }
     }
 
-    fn on_completed(&mut self, number: PlayerNo, op: OpId, pending: Option<Pending>, result: Result<Success, Failure>) {
+    fn on_completed(
+        &mut self,
+        number: PlayerNo,
+        op: OpId,
+        pending: Option<Pending>,
+        result: Result<Success, Failure>,
+        details: Details,
+    ) {
         let time = self.now;
-        let Some(pending) = pending else {
+        let Some(mut pending) = pending else {
             return self.oracle.report(time, "clients", format!("{op:?} of client {number} has a second outcome"));
         };
         self.trace.note(time, || format!("p{number}         {:?} completed: {result:?}", pending.operation));
         self.health_check.on_completed(number, op, pending.number, result.is_ok());
+        if let Ok(success) = &result {
+            self.check_sla_read(&mut pending, success, &details);
+            self.check_cheers(number, pending.operation, success, &details);
+        }
         match &result {
+            Ok(Success::Changed) => {}
             Ok(Success::Command { outcome, receipt }) => {
                 self.oracle.on_write(time, number, &pending.invocation, outcome, &[*receipt]);
                 if matches!(outcome, Outcome::Rejected(_)) {
@@ -182,7 +199,7 @@ impl Cluster {
             self.on_watch_result(number, read, result.as_ref().ok());
         }
         if self.plan.act_every == Micros(0) {
-            self.players[number].keep_result(op, result);
+            self.players[number].keep_result(op, result, details);
         }
     }
 
@@ -200,7 +217,9 @@ impl Cluster {
     fn on_failure(&mut self, number: PlayerNo, pending: &Pending, failure: &Failure) {
         let unknown = matches!(failure, Failure::Unavailable { applied: Applied::Unknown, .. });
         match pending.operation {
-            Operation::Read(..) => {
+            // A cheer that has failed may still be counted, but need not be.
+            Operation::Cheer(_) => self.stats.failed_cheers += 1,
+            Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
                 self.stats.failed_reads += 1;
                 self.oracle.on_not_applied(&pending.invocation);
             }
@@ -247,24 +266,8 @@ impl Cluster {
     }
 
     fn on_read(&mut self, number: PlayerNo, pending: &Pending, success: &Success) {
-        let Operation::Read(_, level, _) = pending.operation else { return };
-        let receipts = match success {
-            Success::Field { receipt, .. } | Success::Wallet { receipt, .. } | Success::Trades { receipt, .. } => {
-                std::slice::from_ref(receipt)
-            }
-            Success::View { receipts, .. } | Success::Player { receipts, .. } => receipts,
-            Success::Estate { .. }
-            | Success::Census { .. }
-            | Success::Command { .. }
-            | Success::Settled { .. }
-            | Success::Changed
-            | Success::Directory(_)
-            | Success::Node(_)
-            | Success::Shards(_)
-            | Success::Upgrade(_)
-            | Success::Checksums(_)
-            | Success::Holdings(_) => &[],
-        };
+        let (Operation::Read(_, level, _) | Operation::ReadCheers(_, level, _)) = pending.operation else { return };
+        let receipts = success.receipts();
         for receipt in receipts {
             self.oracle.on_read_receipt(self.now, number, &pending.invocation, level, receipt);
         }
@@ -283,7 +286,7 @@ impl Cluster {
             self.oracle.on_view(self.now, rect, ViewKind::View, owned, receipts);
         }
         match success {
-            _ if level != Level::Strong => {}
+            _ if level != Level::Strong || matches!(pending.operation, Operation::ReadCheers(..)) => {}
             Success::Field { field, .. } => {
                 self.oracle.on_strong_read(self.now, &pending.invocation, std::slice::from_ref(field));
             }
@@ -395,6 +398,10 @@ fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)
             let given = given.map(|field| (field, FieldOp::Trade { from: player, to: trade.by }));
             gained.into_iter().chain(given).collect()
         }
-        Operation::Read(..) | Operation::Trade(_) => Vec::new(),
+        Operation::Read(..)
+        | Operation::SlaRead(..)
+        | Operation::Trade(_)
+        | Operation::Cheer(_)
+        | Operation::ReadCheers(..) => Vec::new(),
     }
 }

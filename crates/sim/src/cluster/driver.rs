@@ -1,6 +1,5 @@
 //! The simulator's driver for `host`: delivers frames, requests and disk completions to a node, and carries out its turns.
 
-use super::tool_calls::TOOLS;
 use super::{Cluster, Event, Packet};
 use crate::clock::{Micros, SECOND};
 use crate::coverage::{self, Role};
@@ -45,11 +44,17 @@ impl Cluster {
                     host.handle_request(now, conn, request);
                 }
             }
-            Event::Call(_, of, _) if of != generation => return,
-            Event::Call(_, _, request) => {
-                self.trace.note(self.now, || format!("op -> {node}   {}", trace::request(&request)));
-                host.handle_request(now, TOOLS, *request);
+            Event::Call(_, of, ..) | Event::OutboxDone(_, of, _) | Event::AuditCallEnded(_, of, ..)
+                if of != generation =>
+            {
+                return;
             }
+            Event::Call(_, _, conn, request) => {
+                self.trace.note(self.now, || format!("op -> {node}   {}", trace::request(&request)));
+                host.handle_request(now, conn, *request);
+            }
+            Event::OutboxDone(_, _, cheers) => self.store_cheers(node, cheers),
+            Event::AuditCallEnded(_, _, call, result) => return self.complete_audit_call(node, call, *result),
             Event::Tick(_, of) => {
                 if of != generation || !machine.tick(self.now) {
                     return;

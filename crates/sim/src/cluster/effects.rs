@@ -1,5 +1,6 @@
 //! Carries out the effects of a simulated node's turn, as the real driver does.
 
+use super::audits::auditor_on;
 use super::tool_calls::TOOLS;
 use super::{Cluster, Event};
 use crate::network::index;
@@ -62,9 +63,9 @@ impl Cluster {
                     }
                 }
                 Effect::StoreCheers(cheers) => {
-                    machine.store_cheers(cheers);
-                    queue.schedule(time, Event::Turn(node, generation));
+                    queue.schedule(machine.disk().file_time(time, random), Event::OutboxDone(node, generation, cheers));
                 }
+                Effect::Audit(sample) => self.audit(node, *sample),
                 Effect::Diverged(shard, slot, other) => {
                     self.oracle.report(
                         time,
@@ -76,7 +77,6 @@ impl Cluster {
                 // The simulator has no gateway, no clients of the first release and no audit log. A refused peer's connection stays open,
                 // which tests that the host drops its frames.
                 Effect::Publish(_)
-                | Effect::Audit(_)
                 | Effect::MapChanged
                 | Effect::OrderApplied(..)
                 | Effect::Disconnect(..)
@@ -130,7 +130,11 @@ impl Cluster {
                     }
                 }
             }
-            if conn == TOOLS { self.answer_calls(node, answers) } else { self.send_answers(node, conn, answers) }
+            match auditor_on(conn) {
+                Some(auditor) => self.answer_auditor(node, auditor, answers),
+                None if conn == TOOLS => self.answer_calls(node, answers),
+                None => self.send_answers(node, conn, answers),
+            }
         }
     }
 }

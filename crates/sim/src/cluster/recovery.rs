@@ -180,6 +180,9 @@ impl Cluster {
                 }
             }
         }
+        if let Some(what) = self.pending_cheers() {
+            return Some(what);
+        }
         for (shard, probe) in self.recovery.probes.iter().enumerate() {
             if !probe.passed {
                 let shard = test_world::shard(shard);
@@ -227,6 +230,7 @@ impl Cluster {
                 }
             }
         }
+        self.oracle.check_final_cheers(self.now, &lands, &self.machines);
         self.oracle.check_final_state(self.now, self.plan.nodes, &lands, |player| self.players[player].client());
     }
 

@@ -47,7 +47,7 @@ impl Cluster {
         }
         let (generation, delivery) = (machine.generation(), self.interceptor.on_call(node, &request.body));
         if let [Some(delay), _] = self.network.delays(&mut self.random, delivery, self.plan.tools_at, node) {
-            self.queue.schedule(self.now.plus(delay), Event::Call(node, generation, Box::new(request)));
+            self.queue.schedule(self.now.plus(delay), Event::Call(node, generation, TOOLS, Box::new(request)));
         }
     }
 

@@ -1,6 +1,7 @@
 //! Boots a node: reads its config file, recovers its disk, and builds its `Host`.
 
 use super::{Machine, Metadata, Process, key_of};
+use crate::auditor::NodeAuditor;
 use crate::clock::Time;
 use crate::disk::DiskError;
 use crate::plan::{Plan, Tuning};
@@ -117,15 +118,16 @@ impl Machine {
             clock_drift_ppm: plan.clock_drift_ppm,
             quarantine,
             checkpoint_bytes: plan.checkpoint_bytes,
-            audit_interval: None,
+            audit_interval: plan.audit_interval,
             random_seed: random.bits(),
             report: about(self.id, plan.regions),
             upgrade,
         };
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
         let host = Host::new(config, shards, self.now(time))?;
-        let leads = BTreeMap::new();
-        self.process = Some(Process { host, held: None, turn_scheduled: false, tick_at: Some(time), applied, leads });
+        let (auditor, leads) = (NodeAuditor::new(self.clock, plan.clock_drift_ppm), BTreeMap::new());
+        self.process =
+            Some(Process { host, auditor, held: None, turn_scheduled: false, tick_at: Some(time), applied, leads });
         Ok(())
     }
 }

@@ -8,6 +8,7 @@ use crate::releases::LevelState;
 use paxos::{Configuration, Incarnation, NodeId, Slot};
 use placement::ShardId;
 use wire::Roster;
+use world::Cheer;
 
 impl Machine {
     /// The current disk.
@@ -81,6 +82,7 @@ impl Machine {
         self.incarnation = Incarnation(self.incarnation.0 + (1 << 32));
         (self.damaged, self.longest_grant, self.founding) = (false, Micros(0), None);
         self.metadata = Metadata::default();
+        self.disk_losses += 1;
     }
 
     /// Copies the disk, if the machine is off and the disk is intact.
@@ -100,6 +102,7 @@ impl Machine {
         let Some(DiskImage { disk, metadata }) = self.copy.take() else { return false };
         self.before_rollback = Some(self.disk.restore(disk));
         self.metadata = metadata;
+        self.disk_losses += 1;
         self.metadata.boots.copied = detectable;
         true
     }
@@ -134,6 +137,16 @@ impl Machine {
     /// The node's roster, as its disk has it.
     pub fn roster(&self) -> &Roster {
         &self.metadata.roster
+    }
+
+    /// The node's outbox of cheers, as its disk has it.
+    pub fn stored_cheers(&self) -> &[Cheer] {
+        &self.metadata.cheers
+    }
+
+    /// How often the disk was replaced or rolled back, which loses its outbox.
+    pub fn disk_losses(&self) -> u64 {
+        self.disk_losses
     }
 
     /// Whether the disk was never replaced.

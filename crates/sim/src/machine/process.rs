@@ -1,6 +1,7 @@
 //! A machine's node process: pauses, turns, ticks, and what its replicas have done.
 
 use super::{Machine, Process};
+use crate::auditor::NodeAuditor;
 use crate::clock::{Micros, Time};
 use crate::cluster::Event;
 use crate::disk::{CrashLoss, DiskError};
@@ -35,6 +36,16 @@ impl Machine {
     /// The node, while it runs, even if it is paused.
     pub fn host_mut(&mut self) -> Option<&mut Host> {
         self.process.as_mut().map(|process| &mut process.host)
+    }
+
+    /// The node's auditor, while the node runs.
+    pub fn auditor(&self) -> Option<&NodeAuditor> {
+        self.process.as_ref().map(|process| &process.auditor)
+    }
+
+    /// The same, to drive it.
+    pub fn auditor_mut(&mut self) -> Option<&mut NodeAuditor> {
+        self.process.as_mut().map(|process| &mut process.auditor)
     }
 
     /// Whether the process runs and is not paused.
@@ -132,6 +143,9 @@ impl Machine {
     /// Kills the process. Unsynced writes may be lost.
     pub fn kill(&mut self, random: &mut Random, sabotage: Sabotage) -> Result<CrashLoss, DiskError> {
         self.process = None;
+        if sabotage == Sabotage::ForgottenCheers {
+            self.metadata.cheers.clear();
+        }
         self.disk.crash(random, sabotage)
     }
 }

@@ -20,7 +20,7 @@ pub type Lands = BTreeMap<ShardId, Vec<(NodeId, Land)>>;
 impl Oracle {
     /// The chunks in which players have done anything.
     pub fn touched_chunks(&self) -> BTreeSet<ChunkId> {
-        self.touched_fields().map(FieldId::chunk).collect()
+        self.touched_fields().chain(self.cheers.fields()).map(FieldId::chunk).collect()
     }
 
     /// The fields with which players have done anything.

@@ -108,7 +108,10 @@ impl Oracle {
             match (output, item.input().and_then(Input::ticket)) {
                 // An event will carry the outcome.
                 (
-                    Output::Outcome(Outcome::UnderWay(_)) | Output::Received(_) | Output::Cheered(..) | Output::Nothing,
+                    Output::Outcome(Outcome::UnderWay(_))
+                    | Output::Received(_)
+                    | Output::Cheered(_, None)
+                    | Output::Nothing,
                     _,
                 )
                 | (Output::Outcome(_), None) => {}
@@ -116,6 +119,7 @@ impl Oracle {
                     self.balances.decided(ticket.player, &outcome, grant);
                     outcomes.push(((ticket.client, ticket.number), outcome));
                 }
+                (Output::Cheered(cheer, Some(_)), _) => self.cheers.on_decided(cheer, shard, slot),
                 (Output::Ran(run), _) => self.balances.ran(&run),
             }
         }

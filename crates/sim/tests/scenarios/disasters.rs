@@ -127,7 +127,7 @@ fn splits_and_merges_that_are_lost_in_part_leave_a_world_that_serves() {
         (66_069_483, "a survivor has left a shard that another still lists it in"),
     ];
     for (seed, case) in seeds {
-        let report = run(Plan::of_seed(seed).with_splits(), false);
+        let report = run(Plan::of_seed(seed).plain().with_splits(), false);
         assert_eq!(report.failure, None, "seed {seed}: {case}");
     }
 }

@@ -1,6 +1,8 @@
 //! Scripted scenarios in the simulator. Each test injects specific faults, and the oracle checks the run as it does for random seeds.
 
+mod audits;
 mod backups;
+mod cheers;
 mod claims;
 mod clocks;
 mod config_edits;
@@ -22,6 +24,7 @@ mod reconfiguration;
 mod replica_moves;
 mod rollbacks;
 mod sabotage;
+mod slas;
 mod snapshots;
 mod splits;
 mod trades;

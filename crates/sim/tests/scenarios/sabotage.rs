@@ -17,7 +17,7 @@ fn assert_detected(properties: &[&str], seeds: u64, sabotage: Sabotage, change: 
 }
 
 fn failure(seed: u64, sabotage: Sabotage, change: &impl Fn(&mut Plan)) -> Option<String> {
-    let mut plan = Plan::of_seed(seed);
+    let mut plan = Plan::of_seed(seed).plain();
     plan.sabotage = sabotage;
     change(&mut plan);
     run(plan, false).failure
@@ -158,4 +158,28 @@ fn a_replica_that_applies_at_another_feature_level_is_detected() {
 #[test]
 fn a_trade_of_changed_goods_is_detected() {
     assert_detected(&["goods as offered"], 40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
+}
+
+fn cheer(plan: &mut Plan) {
+    (plan.cheers, plan.releases) = (true, Releases::Newest);
+}
+
+#[test]
+fn a_cheer_that_a_surviving_disk_forgets_is_detected() {
+    assert_detected(&["cheers at"], 10, Sabotage::ForgottenCheers, |plan| {
+        cheer(plan);
+        let cut = Fault::Partition(Partition::Sides(vec![NodeId(1)]));
+        let (crash, repair) = (Fault::Crash(NodeId(1)), Fault::RepairAll);
+        plan.script = vec![(Time(5 * SECOND), cut), (Time(19 * SECOND), crash), (Time(20 * SECOND), repair)];
+    });
+}
+
+#[test]
+fn a_cheer_that_is_counted_twice_is_detected() {
+    assert_detected(&["cheers at"], 3, Sabotage::DoubledCheers, cheer);
+}
+
+#[test]
+fn a_decided_cheer_missing_from_a_read_is_detected() {
+    assert_detected(&["cheers read"], 3, Sabotage::HiddenCheers, cheer);
 }
