@@ -4,7 +4,7 @@ use crate::clock::Micros;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
 use placement::{BootHistory, Founding, KeyId, PeerBoots, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
-use primitives::FeatureLevel;
+use primitives::{Cheer, FeatureLevel};
 use shard::StoredCheckpoint;
 use shard::game::RuleBook;
 use std::collections::BTreeMap;
@@ -39,6 +39,8 @@ pub struct HostConfig {
     pub boots: BootRecords,
     /// The shards that this node has left, and the configuration in which it left each.
     pub departed: BTreeMap<ShardId, u64>,
+    /// The stored outbox of cheers.
+    pub cheers: Vec<Cheer>,
     /// How the cluster was founded, as far as this node knows.
     pub founding: Founding,
     /// Whether `founding` was stored on disk, and so is final. Otherwise it comes from a file.
@@ -72,6 +74,8 @@ pub struct HostConfig {
     pub memory_bytes: usize,
     /// About how many fields reads may return in one turn. It bounds the wait of messages that arrive meanwhile, especially probes.
     pub turn_fields: usize,
+    /// At most one read per interval is sampled for the consistency audit; `None` turns the audit off.
+    pub audit_interval: Option<Micros>,
     /// The seed for random back-off.
     pub random_seed: u64,
     /// The static part of the answer to [`wire::RequestBody::Node`].

@@ -4,9 +4,10 @@ use crate::error::HostError;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Record, Slot};
 use placement::{Founding, JobId, Membership, PeerBoots, ShardId};
-use primitives::{ChunkId, FeatureLevel};
+use primitives::{Cheer, ChunkId, FeatureLevel};
 use shard::{CheckpointDelta, Origin, Replica};
 use std::collections::BTreeMap;
+use wire::audit::Sample;
 use wire::peer::{Frame, SnapshotPart};
 use wire::{Hold, News, Order, PeerRefusal, Roster};
 
@@ -62,6 +63,10 @@ pub enum Effect {
     StoreLevels(StoredLevels),
     /// Store the roster and connect to its nodes. End the node if it was removed.
     StoreRoster(Box<Roster>),
+    /// Replace the stored outbox with these cheers, then call `handle_cheers_stored`.
+    StoreCheers(Vec<Cheer>),
+    /// Pass this sample to the node's auditor, or drop it if the auditor is busy.
+    Audit(Box<Sample>),
     /// Report that this shard's state after this slot differs from that peer's.
     Diverged(ShardId, Slot, NodeId),
     /// Log an order that the directory has applied under this node's leadership, with its job.
@@ -94,6 +99,8 @@ impl Effect {
             | Self::StoreBoots(_)
             | Self::TrustDisk
             | Self::StoreLevels(_)
+            | Self::StoreCheers(_)
+            | Self::Audit(_)
             | Self::Diverged(..)
             | Self::OrderApplied(..)
             | Self::Proposed(_) => Phase::Background,

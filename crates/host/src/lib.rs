@@ -27,12 +27,14 @@
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
 //! | `clients` | admission, refusals, answers and the gateway's subscription |
+//! | `cheers` | the durable outbox of cheers |
 //! | `membership` | replicas that join, leave, split and merge |
 //! | `controller` | the jobs and moves in the directory, while this node leads the directory's shard |
 //! | `host` | owns the parts, and dispatches to them |
 
 #![cfg_attr(not(test), warn(clippy::wildcard_enum_match_arm))]
 
+mod cheers;
 mod clients;
 mod clock;
 mod cluster;

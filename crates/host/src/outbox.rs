@@ -67,7 +67,9 @@ impl Class {
             | PeerMessage::Booted(_)
             | PeerMessage::KnownBoots { .. }
             | PeerMessage::Origin { .. } => Self::Liveness,
-            PeerMessage::Pull { .. } | PeerMessage::Checksums(_) | PeerMessage::Health(_) => Self::ReadOnly,
+            PeerMessage::Pull { .. } | PeerMessage::Checksums(_) | PeerMessage::Health(_) | PeerMessage::Cheer(_) => {
+                Self::ReadOnly
+            }
             PeerMessage::Paxos { .. }
             | PeerMessage::Members { .. }
             | PeerMessage::MembersHeard { .. }
@@ -133,6 +135,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Report { .. }
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
+        | PeerMessage::Cheer(_)
         | PeerMessage::Health(_) => 0,
     }
 }

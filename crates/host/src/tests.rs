@@ -28,6 +28,8 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
     let nodes: Vec<NodeId> = (1..=nodes).map(NodeId).collect();
     HostConfig {
         me,
+        cheers: Vec::new(),
+        audit_interval: None,
         boot: 1,
         incarnation: Incarnation(u64::from(me.0) * 100),
         first_incarnations: nodes.iter().map(|node| (*node, Incarnation(u64::from(node.0) * 100))).collect(),

@@ -141,7 +141,7 @@ impl Scene {
                     level: Level::Strong,
                     bound_ms: Some(0),
                 };
-                Prepared::Answer(Box::new(Answer { id: 1 << 20, body: AnswerBody::Applied { outcome, receipt } }))
+                Prepared::Answer(Box::new(Answer::new(1 << 20, AnswerBody::Applied { outcome, receipt })))
             }
             Path::Pack | Path::Unpack => {
                 let mut land = Land::new(world.seed, world.rules);

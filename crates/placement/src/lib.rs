@@ -10,6 +10,7 @@
 //! | [`homes`] | leader placement by latency |
 //! | [`layout`] | a compact form of the shard map |
 //! | [`read_level`] | the consistency levels of reads |
+//! | [`sla`] | consistency SLAs: ranked levels with latencies and utilities |
 //! | [`map`] | shard ids and the shard map: bucket ranges and voters |
 //! | [`membership`] | whether a node belongs to a shard |
 //! | [`partition`] | how chunks spread over shards: hash, range, round robin |
@@ -35,6 +36,7 @@ pub mod policy;
 pub mod quorum_policy;
 pub mod read_level;
 pub mod region;
+pub mod sla;
 
 pub use boot_history::{Boot, BootHistory, PeerBoots};
 pub use cluster_id::{ClusterId, ClusterIdError};
@@ -51,3 +53,4 @@ pub use policy::{HomePolicy, Policies, Policy, PolicyBook, PolicyError, ReadLeve
 pub use quorum_policy::{FaultTolerance, QuorumPolicy};
 pub use read_level::{Level, NotALevel};
 pub use region::{RegionName, Regions};
+pub use sla::{NotAnSla, Rank, Sla};

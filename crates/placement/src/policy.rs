@@ -15,6 +15,7 @@ use crate::map::ShardId;
 use crate::quorum_policy::QuorumPolicy;
 use crate::read_level::Level;
 use crate::region::RegionName;
+use crate::sla::Sla;
 use primitives::Bucket;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -33,12 +34,14 @@ pub struct PolicyBook {
 }
 
 /// One `[[reads]]` entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadEntry {
     /// The first and the last shard; `None` means all.
     pub shards: Option<(u32, u32)>,
-    /// The default read level.
+    /// The default read level. With an SLA, it is for the reads and the clients to which SLAs do not apply.
     pub level: Level,
+    /// The default SLA.
+    pub sla: Option<Sla>,
 }
 
 /// One `[[policies]]` entry. A key that is `None` keeps the value of an earlier entry. See [`Policy`] for the keys.
@@ -115,21 +118,29 @@ impl Policies {
     }
 }
 
-/// The default read level of every bucket.
+/// The default read level and SLA of every bucket.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadLevels {
     /// The number of shards at founding.
     shards: u32,
-    /// The level from each of these founding shards on, ascending.
-    runs: Vec<(ShardId, Option<Level>)>,
+    /// The level and the SLA from each of these founding shards on, ascending.
+    runs: Vec<(ShardId, Option<Level>, Option<Sla>)>,
 }
 
 impl ReadLevels {
     /// The default read level of `bucket`, if the policy sets one.
     pub fn of(&self, bucket: Bucket) -> Option<Level> {
+        self.run(bucket)?.1
+    }
+
+    /// The default SLA of `bucket`, if the policy sets one.
+    pub fn sla_of(&self, bucket: Bucket) -> Option<&Sla> {
+        self.run(bucket)?.2.as_ref()
+    }
+
+    fn run(&self, bucket: Bucket) -> Option<&(ShardId, Option<Level>, Option<Sla>)> {
         let shard = founding_shard(bucket, self.shards);
-        let after = self.runs.partition_point(|(first, _)| *first <= shard);
-        after.checked_sub(1).and_then(|at| self.runs[at].1)
+        self.runs.get(self.runs.partition_point(|(first, ..)| *first <= shard).checked_sub(1)?)
     }
 }
 
@@ -152,13 +163,14 @@ impl PolicyBook {
 
     /// The default read levels, in a world that was founded with this many shards.
     pub fn read_levels(&self, shards: u32) -> ReadLevels {
-        let mut runs: Vec<(ShardId, Option<Level>)> = covered(None, shards).map(|shard| (shard, None)).collect();
+        let mut runs: Vec<_> = covered(None, shards).map(|shard| (shard, None, None)).collect();
         for entry in &self.reads {
             for shard in covered(entry.shards, shards) {
-                runs[shard.0 as usize - 1].1 = Some(entry.level);
+                runs[shard.0 as usize - 1] = (shard, Some(entry.level), entry.sla.as_ref());
             }
         }
-        runs.dedup_by_key(|(_, level)| *level);
+        runs.dedup_by_key(|(_, level, sla)| (*level, *sla));
+        let runs = runs.into_iter().map(|(first, level, sla)| (first, level, sla.cloned())).collect();
         ReadLevels { shards, runs }
     }
 }

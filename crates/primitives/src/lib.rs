@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`birth`] | the birth numbers of accounts |
 //! | [`bucket`] | the hash space that shards divide |
+//! | [`cheer`] | cheers for fields |
 //! | [`edition`] | successive editions of a configuration |
 //! | [`feature`] | feature levels |
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
@@ -14,6 +15,7 @@
 
 pub mod birth;
 pub mod bucket;
+pub mod cheer;
 pub mod edition;
 pub mod feature;
 pub mod grid;
@@ -24,6 +26,7 @@ pub mod time;
 
 pub use birth::{Account, Birth};
 pub use bucket::Bucket;
+pub use cheer::Cheer;
 pub use edition::{Difference, Edition};
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};

@@ -1,7 +1,7 @@
 //! What the host knows when it steps a replica: the time, the lease, proofs of freshness, and cluster-wide settings.
 
 use crate::clock::Mono;
-use crate::game::RuleBook;
+use crate::game::{OutboxCheers, RuleBook};
 use paxos::Slot;
 use primitives::FeatureLevel;
 
@@ -17,12 +17,14 @@ pub struct StepContext<'a> {
     pub cluster: FeatureLevel,
     /// The latest rules that an operator has applied, if this node knows of any.
     pub rules: Option<&'a RuleBook>,
+    /// The cheers in the node's outbox, unless it is empty.
+    pub cheers: Option<OutboxCheers<'a>>,
 }
 
 impl StepContext<'_> {
     /// A context without a lease or a proof.
     pub fn at(now: Mono) -> Self {
-        Self { now, lease: None, proven: &|_| None, cluster: FeatureLevel::FIRST, rules: None }
+        Self { now, lease: None, proven: &|_| None, cluster: FeatureLevel::FIRST, rules: None, cheers: None }
     }
 
     /// The end of the lease, if it is valid now.

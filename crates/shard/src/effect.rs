@@ -3,9 +3,10 @@
 use crate::clock::Mono;
 use paxos::{Message, NodeId, Record, Slot, Token};
 use placement::{JobId, ShardId};
-use primitives::ChunkId;
+use primitives::{Cheer, ChunkId};
 use std::collections::VecDeque;
-use wire::{Answer, AnswerBody, Order, Refusal};
+use wire::cheers::CheerDecision;
+use wire::{Answer, AnswerBody, CheerCounts, Order, Refusal};
 
 /// The replica of a shard on a node.
 pub type ReplicaAddress = (NodeId, ShardId);
@@ -90,6 +91,8 @@ pub enum Effect {
         /// The job that the order started or referred to.
         job: Option<JobId>,
     },
+    /// Tell this node, whose outbox has the cheer, that the cheer is decided.
+    CheerDecided(NodeId, Cheer, CheerDecision),
     /// Read a chunk's page, for [`crate::Replica::handle_chunk`].
     LoadChunk {
         /// The chunk.
@@ -111,12 +114,12 @@ impl Effects {
     }
 
     pub fn answer(&mut self, origin: Origin, body: AnswerBody) {
-        self.answer_until(origin, body, None);
+        self.answer_fields(origin, body, CheerCounts::NONE, None);
     }
 
-    /// Answers a client with a result that is valid only before `until`.
-    pub fn answer_until(&mut self, origin: Origin, body: AnswerBody, until: Option<Mono>) {
-        self.push(Effect::Answer { conn: origin.conn, answer: Answer { id: origin.id, body }, until });
+    /// Answers a client with a result whose fields have these `cheers`, and that is valid only before `until`.
+    pub fn answer_fields(&mut self, origin: Origin, body: AnswerBody, cheers: CheerCounts, until: Option<Mono>) {
+        self.push(Effect::Answer { conn: origin.conn, answer: Answer { id: origin.id, body, cheers }, until });
     }
 
     pub fn refuse(&mut self, origin: Origin, refusal: Refusal) {

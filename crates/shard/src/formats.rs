@@ -19,7 +19,8 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 8] = [
+const EXTENDED: [(&str, usize); 10] = [
+    ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
     ("PeerMessage::Errand", 3),
@@ -28,6 +29,7 @@ const EXTENDED: [(&str, usize); 8] = [
     ("Report", 3),
     ("RequestBody::Read", 4),
     ("Roster", 5),
+    ("Surveyed", 9),
 ];
 
 /// What each feature level added.
@@ -77,6 +79,7 @@ fn lines() -> BTreeSet<String> {
         placement::directory::Duty, placement::directory::Reason, placement::directory::JobOutcome,
         placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
         wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
+        wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
     }

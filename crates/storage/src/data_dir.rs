@@ -10,11 +10,13 @@
 //! | `UPGRADE` | which program made the directory, and whether the cluster stays at its feature level; text with a checksum |
 //! | `FOUNDING` | how the cluster began: shards, voters, nodes; text with a checksum |
 //! | `ROSTER` | the roster: members and their addresses; text with a checksum |
+//! | `CHEERS` | the outbox of cheers; text with a checksum |
 //! | `STARTS` | the boot history, which detects a rolled-back disk; text with a checksum |
 //! | `log/` | the log's segments |
 //! | `pages.redb` | the checkpoints |
 
 mod boots;
+mod cheers;
 mod error;
 mod founding;
 mod inspection;
@@ -35,7 +37,7 @@ use boots::Boots;
 use paxos::{NodeId, Recovered};
 use peers::Peers;
 use placement::{Boot, BootHistory, ClusterId, Founding, Membership, PeerBoots, Roster, ShardId};
-use primitives::FeatureLevel;
+use primitives::{Cheer, FeatureLevel};
 use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::io::{self, Read};
@@ -317,6 +319,16 @@ impl DataDir {
         text_file::write(&self.path.join("ROSTER"), &roster)?;
         self.roster = roster;
         Ok(())
+    }
+
+    /// Reads the outbox of cheers. It is kept when a rolled-back disk is emptied, because a repeated cheer does no harm.
+    pub fn cheers(&self) -> Result<Vec<Cheer>, DataError> {
+        Ok(text_file::read(&self.path.join("CHEERS"))?.unwrap_or_default())
+    }
+
+    /// Replaces the outbox of cheers. If that fails, the old one stays.
+    pub fn store_cheers(&mut self, cheers: &Vec<Cheer>) -> Result<(), DataError> {
+        text_file::write(&self.path.join("CHEERS"), cheers)
     }
 
     /// The node's upgrade state.

@@ -11,7 +11,9 @@ pub use handshake::{Greeting, Hello, Welcome};
 pub use query::{MAX_FIELDS, Query, Reply};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
+use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
+use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
 use crate::{
     BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
@@ -21,10 +23,14 @@ use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
-use world::{Bargain, Bucket, Command, FeatureLevel, Millis, Outcome, PlayerName, Purchase};
+use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, Outcome, PlayerName, Purchase};
 
 /// The version of this protocol, which is also part of the ALPN name.
 pub const VERSION: u32 = 1;
+
+/// Requests with an id from here on serve no player: they are the auditor's or a tool's. A node neither samples them nor counts them as
+/// demand.
+pub const FIRST_INTERNAL_ID: u64 = u64::MAX - u32::MAX as u64;
 
 /// Identifies one SDK instance, not a player: 128 random bits.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
@@ -184,6 +190,10 @@ pub enum RequestBody {
     Backup(Box<BackupAsk>),
     /// Takes a step of a recovery without a majority.
     Recovery(Box<RecoveryAsk>),
+    /// Cheers a field. Any node accepts it.
+    Cheer(Cheer),
+    /// Asks what the node's auditor has found.
+    Audit,
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -225,6 +235,8 @@ impl RequestBody {
             | Self::Directory(_)
             | Self::Backup(_)
             | Self::Recovery(_)
+            | Self::Cheer(_)
+            | Self::Audit
             | Self::Locate(_) => None,
         }
     }
@@ -237,9 +249,18 @@ pub struct Answer {
     pub id: u64,
     /// The result.
     pub body: AnswerBody,
+    /// The cheers of the fields in the result. They travel beside it, because the fields' own format is released. From feature level 3
+    /// on.
+    #[serde(default, skip_serializing_if = "CheerCounts::is_empty")]
+    pub cheers: CheerCounts,
 }
 
 impl Answer {
+    /// An answer without cheers.
+    pub fn new(id: u64, body: AnswerBody) -> Self {
+        Self { id, body, cheers: CheerCounts::NONE }
+    }
+
     /// Decodes a frame to a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
         codec::decode("list of answers", bytes)
@@ -292,6 +313,10 @@ pub enum AnswerBody {
     ReadLevels(u64, Box<ReadLevels>),
     /// Answers [`RequestBody::Backup`].
     Backup(Box<BackupAnswer>),
+    /// Answers [`RequestBody::Cheer`].
+    Cheered(Cheered),
+    /// Answers [`RequestBody::Audit`].
+    Audit(Box<AuditReport>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

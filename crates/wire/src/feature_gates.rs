@@ -31,6 +31,7 @@ impl PeerMessage {
             | Self::Pay { .. }
             | Self::Paid { .. } => FeatureLevel::FIRST,
             Self::Roster(roster) if !roster.record.is_empty() => FeatureLevel::THIRD,
+            Self::StatusReport(report) if report.cheers.is_some() => FeatureLevel::THIRD,
             Self::Version(_)
             | Self::Booted(_)
             | Self::KnownBoots { .. }
@@ -40,7 +41,7 @@ impl PeerMessage {
             | Self::StatusReport(_)
             | Self::Roster(_)
             | Self::Change { .. } => FeatureLevel::LEVELLED,
-            Self::Introduction(_) | Self::Refused(_) | Self::Health(_) => FeatureLevel::THIRD,
+            Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) => FeatureLevel::THIRD,
         }
     }
 }
@@ -83,7 +84,7 @@ impl RequestBody {
             Self::Read { query, .. } => query.since(),
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
-            Self::Backup(_) | Self::Recovery(_) => FeatureLevel::THIRD,
+            Self::Backup(_) | Self::Recovery(_) | Self::Cheer(_) | Self::Audit => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_)
             | Self::Checksums
@@ -107,7 +108,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Account(_) => FeatureLevel::THIRD,
+            Self::Account(_) | Self::Cheers(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
         }
     }
@@ -138,12 +139,12 @@ impl AnswerBody {
                 | Reply::Estate(_)
                 | Reply::Census(_)
                 | Reply::Changes(_) => FeatureLevel::FIRST,
-                Reply::Account(_) => FeatureLevel::THIRD,
+                Reply::Account(_) | Reply::Cheers => FeatureLevel::THIRD,
                 Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
             },
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
-            Self::ReadLevels(..) | Self::Backup(_) => FeatureLevel::THIRD,
+            Self::ReadLevels(..) | Self::Backup(_) | Self::Cheered(_) | Self::Audit(_) => FeatureLevel::THIRD,
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
                 FeatureLevel::LEVELLED

@@ -4,6 +4,8 @@
 //! |---|---|
 //! | [`client`] | the client protocol |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`] | operators' requests and reports |
+//! | [`audit`] | samples and reports of the consistency audit |
+//! | [`cheers`] | cheers between clients, outboxes and shards |
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
 //! | [`receipt`], [`session`], [`holdings`], [`shard_location`] | parts of answers |
 //! | [`peer`], [`peer_handshake`], [`causes`] | the protocol between nodes |
@@ -15,9 +17,11 @@
 //! because there are millions of them. The greeting has named fields, so that two versions that differ can still tell
 //! each other so. Every size is checked before anything is decoded.
 
+pub mod audit;
 pub mod backup;
 pub mod causes;
 pub mod checksums;
+pub mod cheers;
 pub mod client;
 pub mod codec;
 pub mod directory;
@@ -36,6 +40,7 @@ pub mod upgrade;
 pub use backup::{BackupAnswer, BackupAsk, RecoveryAsk};
 pub use causes::Causes;
 pub use checksums::{Checksum, ReplicaChecksums};
+pub use cheers::{CheerCounts, Cheered, Durability};
 pub use client::{
     Answer, AnswerBody, Change, ClientId, Envelope, Greeting, Hello, NodeFigures, NodeReport, Query, Refusal,
     ReplicaReport, Reply, Request, RequestBody, RequestNo, Ticket, Welcome,
@@ -48,7 +53,7 @@ pub use field_rows::{RowError, Rows};
 pub use holdings::{Holdings, LedHoldings, ShardSetDigest};
 pub use news::News;
 pub use peer_handshake::{FileDigests, Introduction, PeerRefusal};
-pub use placement::{Level, NotALevel};
+pub use placement::{Level, NotALevel, NotAnSla, Rank, Sla};
 pub use policy::{PolicyReport, PolicySource, Unmet};
 pub use receipt::Receipt;
 pub use session::{NotASession, Session};

@@ -3,6 +3,7 @@
 //! In each turn, a node sends each peer one frame, or more if one would be very large: a list of [`PeerMessage`]s of
 //! all its shards. The transport has proven the sender's identity.
 
+use crate::cheers::CheerMessage;
 use crate::codec::{self, CodecError};
 use crate::{Causes, Change, Checksum, Introduction, NodeVersion, PeerRefusal, Receipt, Roster};
 use bytes::Bytes;
@@ -216,6 +217,8 @@ pub enum PeerMessage {
     Refused(PeerRefusal),
     /// Which shards the sender serves. It is sent with every round of probes.
     Health(Box<Health>),
+    /// A cheer on its way from an outbox to its shard.
+    Cheer(Box<CheerMessage>),
 }
 
 /// A node's own assessment of whether it can commit writes.
@@ -255,6 +258,9 @@ pub struct StatusReport {
     pub demand: Vec<ShardLoad>,
     /// The staleness bound of its replicas in milliseconds, by the leader's region.
     pub ages: Vec<(String, u64)>,
+    /// How many cheers its outbox holds; omitted if none, as below feature level 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub cheers: Option<u32>,
 }
 
 /// The load on one shard from the clients near one node.

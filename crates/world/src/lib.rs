@@ -40,7 +40,7 @@ pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
-pub use primitives::{Account, Birth, bucket, grid, name, text};
+pub use primitives::{Account, Birth, Cheer, bucket, grid, name, text};
 pub use purchase::Purchase;
 pub use quantity::{Acorns, Millis};
 pub use rejection::Rejection;

@@ -41,6 +41,7 @@ impl Limit {
             RequestBody::Command { .. }
             | RequestBody::Bargain { .. }
             | RequestBody::Purchase { .. }
+            | RequestBody::Cheer(_)
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_) => Self::Waiting,
             RequestBody::Change { .. }
@@ -48,6 +49,7 @@ impl Limit {
             | RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
+            | RequestBody::Audit
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => Self::Operator,

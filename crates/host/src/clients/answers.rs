@@ -31,7 +31,7 @@ impl Answers {
     pub fn take(&mut self, now: Mono) -> Vec<(ConnId, Vec<Answer>)> {
         for (conn, at, _) in self.until.drain(..).filter(|&(_, _, until)| now >= until) {
             if let Some(answer) = self.by_conn.get_mut(&conn).and_then(|list| list.get_mut(at)) {
-                answer.body = AnswerBody::Refused(too_late(&answer.body));
+                *answer = Answer::new(answer.id, AnswerBody::Refused(too_late(&answer.body)));
             }
         }
         self.until.shrink_to(MAX_POOLED_LEN);
@@ -67,7 +67,7 @@ mod tests {
     const TWO: ConnId = ConnId(2);
 
     fn answer(id: u64) -> Answer {
-        Answer { id, body: AnswerBody::Changed }
+        Answer::new(id, AnswerBody::Changed)
     }
 
     #[test]
@@ -77,7 +77,7 @@ mod tests {
         answers.push(ONE, answer(2), Some(Mono(10)));
         answers.push(TWO, answer(3), Some(Mono(11)));
         answers.push(TWO, answer(4), Some(Mono(10)));
-        let refused = |id| Answer { id, body: AnswerBody::Refused(Refusal::LeaseExpired) };
+        let refused = |id| Answer::new(id, AnswerBody::Refused(Refusal::LeaseExpired));
         let taken = answers.take(Mono(10));
         assert_eq!(taken, [(ONE, vec![refused(2)]), (TWO, vec![answer(1), answer(3), refused(4)])]);
         assert_eq!(answers.take(Mono(0)), []);

@@ -6,6 +6,7 @@
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::BTreeMap;
+use wire::client::FIRST_INTERNAL_ID;
 use wire::peer::ShardLoad;
 use wire::{Level, Request, RequestBody, Roster};
 
@@ -27,7 +28,7 @@ impl Demand {
         if !self.is_multi_region {
             return;
         }
-        for request in requests {
+        for request in requests.iter().filter(|request| request.id < FIRST_INTERNAL_ID) {
             let (shard, needs_leader) = match request.body {
                 RequestBody::Command { shard, .. }
                 | RequestBody::Purchase { shard, .. }
@@ -40,6 +41,8 @@ impl Demand {
                 | RequestBody::Shards
                 | RequestBody::Upgrade(_)
                 | RequestBody::Checksums
+                | RequestBody::Cheer(_)
+                | RequestBody::Audit
                 | RequestBody::Holdings(_)
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)

@@ -6,12 +6,14 @@
 //! | `refusals` | why this node cannot serve a request, and where the client should try instead |
 //! | `answers` | the answers of this turn, checked for expiry when they leave |
 //! | `subscription` | the changes that the node's own gateway gets |
+//! | `sampler` | samples of live requests, for the consistency audit |
 //! | `demand` | requests per shard and region, for the controller |
 
 mod admission;
 mod answers;
 mod demand;
 mod refusals;
+pub(crate) mod sampler;
 mod subscription;
 
 pub(crate) use refusals::Router;
@@ -60,7 +62,7 @@ impl Clients {
     }
 
     pub fn answer(&mut self, Origin { conn, id }: Origin, body: AnswerBody) {
-        self.answers.push(conn, Answer { id, body }, None);
+        self.answers.push(conn, Answer::new(id, body), None);
     }
 
     /// Adds a replica's answer, which is valid `until` that time.

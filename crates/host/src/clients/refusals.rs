@@ -31,6 +31,8 @@ impl Router<'_> {
             RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
+            | RequestBody::Cheer(_)
+            | RequestBody::Audit
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)
             | RequestBody::Backup(_)

@@ -199,11 +199,11 @@ impl ClusterView<'_> {
         leaving.map(|(view, node)| change(view, Change::Remove(node))).collect()
     }
 
-    /// Ends the jobs that are done or have failed. `reported` is how many replicas a node reports.
-    pub(super) fn end_jobs(&self, reported: impl Fn(NodeId) -> u32) -> Vec<Action> {
+    /// Ends the jobs that are done or have failed. A node `holds_data` if it reports a replica, or a cheer in its outbox.
+    pub(super) fn end_jobs(&self, holds_data: impl Fn(NodeId) -> bool) -> Vec<Action> {
         let is_done = |job: &Job| {
             let gone = match job.task {
-                Task::Drain(node) | Task::Remove(node) => reported(node) == 0,
+                Task::Drain(node) | Task::Remove(node) => !holds_data(node),
                 Task::DrainLeaders(_) | Task::Replace(_) | Task::Rebalance => true,
                 Task::Split { at, .. } => return self.starting_at(at).is_some(),
                 Task::Merge(child) => return self.is_merged(child),

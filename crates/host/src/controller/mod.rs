@@ -262,7 +262,10 @@ impl Controller {
         }
         actions.extend(cluster.replace_lost());
         actions.extend(cluster.evict_standbys());
-        actions.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(0, |(_, report)| report.replicas)));
+        let holds_data = |(_, report): &(Mono, StatusReport)| report.replicas > 0 || report.cheers.is_some();
+        // A new controller cannot yet tell a node that is down from one whose first report was lost.
+        let is_new = self.first_poll.is_some_and(|since| now.since(since) <= REPORT_TTL);
+        actions.extend(cluster.end_jobs(|node| self.reports.get(&node).map_or(is_new, holds_data)));
         let homes = self.locality.choose_homes(now, &cluster);
         actions.extend((!homes.is_empty()).then(|| Action::Order(Order::Homes(homes.clone()))));
         actions.extend(self.locality.add_read_standbys(&cluster));

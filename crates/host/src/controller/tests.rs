@@ -116,6 +116,7 @@ impl World {
                     location,
                     roster: u64::MAX,
                     in_doubt: false,
+                    cheers: None,
                     by_hand: self.by_hand,
                     replicas: u32::try_from(self.shards.iter().filter(holds).count()).unwrap(),
                     leads: self.shards.iter().filter(|view| view.leader == node).cloned().collect(),

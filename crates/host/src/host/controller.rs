@@ -37,7 +37,8 @@ impl Host {
 
     pub(super) fn status_report(&mut self, now: Mono) -> StatusReport {
         let (by_hand, demand) = (self.membership.placed_by_hand(), self.clients.take_demand());
-        StatusReport { by_hand, demand, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
+        let cheers = u32::try_from(self.cheers.held()).ok().filter(|held| *held > 0);
+        StatusReport { by_hand, demand, cheers, ..status_report(now, &self.cluster, &self.replicas, &self.leadership) }
     }
 
     pub(super) fn handle_status_report(&mut self, now: Now, from: NodeId, report: StatusReport) {

@@ -31,11 +31,16 @@ impl Host {
         self.route((Destination::Replica((leader.unwrap_or(self.cluster.me()), shard)), message));
     }
 
+    /// A number by which to guess a leader among voters. Each round of retries has another, and the order is scattered, so that it cannot
+    /// fall into step with the rounds.
+    pub(super) fn guess(&self) -> usize {
+        scattered(self.schedule.rounds())
+    }
+
     /// The leader of the shard that holds `bucket`, as far as this node knows.
     fn leader_of(&self, bucket: Bucket) -> (NodeId, ShardId) {
         let info = self.routing.map().shard_of(bucket);
-        // Each retry guesses another voter. The order is scattered, so that it cannot fall into step with the rounds of retries.
-        let guess = info.voters[scattered(self.schedule.rounds()) % info.voters.len()];
+        let guess = info.voters[self.guess() % info.voters.len()];
         (self.replicas.get(info.shard).and_then(Replica::leader).unwrap_or(guess), info.shard)
     }
 }

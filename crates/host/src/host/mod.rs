@@ -9,10 +9,12 @@
 //! | `ticks` | the passing of time |
 //! | `turn` | the end of a turn, which steps the replicas and returns the effects |
 //! | `cross_shard` | messages from one shard to another |
+//! | `cheers` | cheers, from clients and from peers |
 //! | `controller` | status polls, and the controller's actions |
 //! | `status` | readiness and metrics, for the driver |
 
 mod backup;
+mod cheers;
 mod completions;
 mod controller;
 mod cross_shard;
@@ -24,7 +26,9 @@ mod turn;
 
 pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
 
+use crate::cheers::Cheers;
 use crate::clients::Clients;
+use crate::clients::sampler::Sampler;
 use crate::clock::{LogClock, Mono, Now};
 use crate::cluster::{Cluster, Service};
 use crate::config::{HostConfig, RecoveredShard};
@@ -57,6 +61,8 @@ pub struct Host {
     cluster: Cluster,
     leadership: Leadership,
     clients: Clients,
+    sampler: Sampler,
+    cheers: Cheers,
     membership: Membership,
     controller: Controller,
 }
@@ -83,6 +89,8 @@ impl Host {
             cluster: Cluster::new(now.mono, &config, &replicas),
             leadership: Leadership::new(now.mono, &config),
             controller: Controller::new(config.me, (config.founding.shards, config.founding.voters)),
+            sampler: Sampler::new(config.audit_interval),
+            cheers: Cheers::new(config.me, &config.cheers),
             routing: RoutingTable::new(config.map),
             clients: Clients::new(config.report),
             membership,

@@ -1,7 +1,7 @@
 //! Dispatches clients' requests: each is refused, answered from the node's own knowledge, or passed to a replica.
 
 use super::Host;
-use crate::clients::Router;
+use crate::clients::{Router, sampler};
 use crate::clock::{Mono, Now};
 use crate::controller::{Reply, led_directory};
 use paxos::NodeId;
@@ -9,6 +9,8 @@ use placement::{Layout, ShardId};
 use primitives::{Bucket, FeatureLevel, PlayerName};
 use shard::game::{Block, Game};
 use shard::{ConnId, Item, Origin, Replica};
+use wire::audit::Sampled;
+use wire::client::FIRST_INTERNAL_ID;
 use wire::{
     Answer, AnswerBody, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
     ShardLocation, Welcome,
@@ -37,12 +39,16 @@ impl Host {
             removed: roster.removed.iter().copied().collect(),
             layout: is_long.then(|| Layout::of(founding, map)),
             ended: map.ended().shards().collect(),
+            read_levels: self.read_levels().filter(|_| reads >= FeatureLevel::THIRD),
         }
     }
 
     /// A request from a client.
     pub fn handle_request(&mut self, now: Now, conn: ConnId, request: Request) {
         let origin = Origin { conn, id: request.id };
+        if self.sampler.wants_read(now.mono) && request.id < FIRST_INTERNAL_ID {
+            self.sample_read(now.mono, &request.body);
+        }
         let refusal = self.clients.admit(&request.body).err().or_else(|| {
             let router =
                 Router { service: self.service(now.mono), map: self.routing.map(), is_disk_full: self.is_disk_full() };
@@ -53,7 +59,16 @@ impl Host {
         }
     }
 
-    /// Returns the answer, unless a replica will give it.
+    fn sample_read(&mut self, now: Mono, body: &RequestBody) {
+        if let Some((shard, query, level)) = body.read()
+            && let Some(replica) = self.replicas.get(shard)
+            && let Some(field) = sampler::field_of(query, replica)
+        {
+            self.outbox.emit(self.sampler.sample(now, &self.cluster, (shard, replica), Sampled::Read(level), field));
+        }
+    }
+
+    /// Returns the answer, unless a replica or the outbox will give it.
     fn dispatch(&mut self, now: Now, origin: Origin, body: RequestBody) -> Option<AnswerBody> {
         match body {
             RequestBody::Command { shard, envelope } => self.replicas.touch(shard)?.handle_command(origin, envelope),
@@ -87,6 +102,11 @@ impl Host {
             }
             RequestBody::Backup(ask) => return self.handle_backup(now.mono, origin, *ask),
             RequestBody::Recovery(ask) => return self.handle_recovery(now.mono, origin, *ask),
+            RequestBody::Cheer(cheer) => {
+                return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
+            }
+            // The auditor runs outside the host. A driver that has one answers for it.
+            RequestBody::Audit => return Some(AnswerBody::Audit(Box::default())),
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {

@@ -37,6 +37,8 @@ pub struct NodeStatus {
     pub leases: usize,
     /// How many of the replicas have no vote.
     pub standbys: usize,
+    /// Undecided cheers that depend on this disk.
+    pub held_cheers: usize,
     /// Log writes in progress.
     pub writes: usize,
     /// Checkpoints in progress.
@@ -380,6 +382,7 @@ impl Host {
             degraded: self.replicas.iter().filter(|(_, replica)| is_degraded(replica)).count(),
             leases: shards.iter().filter(|shard| shard.lease > Micros::ZERO).count(),
             standbys: self.replicas.iter().filter(|(_, replica)| stands_by(replica)).count(),
+            held_cheers: self.held_cheers(),
             writes: self.disk.writes().len(),
             checkpoints: self.disk.checkpoints().len(),
             chunk_bytes: self.disk.memory().total(),

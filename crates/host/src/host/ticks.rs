@@ -17,6 +17,7 @@ impl Host {
             self.leadership.timers().next_tick(),
             self.schedule.next_tick(),
             self.snapshots.next_tick(),
+            self.cheers.next_tick(),
             self.controller.next_poll(),
             self.disk.writes().stuck_at().filter(|_| self.leads() > 0),
         ];
@@ -111,6 +112,7 @@ impl Host {
         }
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
         disk.expire_retention(now.mono, replicas);
+        self.retry_cheers(now.mono);
         self.poll_status(now);
     }
 

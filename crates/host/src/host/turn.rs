@@ -1,7 +1,8 @@
 //! Ends a turn: steps every replica that has new input, and collects the effects.
 
 use super::Host;
-use crate::clock::Now;
+use crate::cheers;
+use crate::clock::{Mono, Now};
 use crate::effect::{Effect, LogRead, Reader};
 use crate::error::HostError;
 use crate::outbox::{Class, frames};
@@ -9,6 +10,10 @@ use paxos::{Message, NodeId};
 use placement::ShardId;
 use primitives::{FeatureLevel, Millis};
 use shard::StepContext;
+use shard::game::Outcome;
+use wire::AnswerBody;
+use wire::audit::Sampled;
+use wire::cheers::CheerMessage;
 use wire::peer::{Frame, PeerMessage};
 
 /// What a stepped replica has asked for that must wait until the other parts have seen the step.
@@ -40,6 +45,7 @@ impl Host {
                 self.step(now, time, shard, &mut budget);
             }
         }
+        self.finish_cheers(now.mono);
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
         // A part of a snapshot is staged before its shard is left, so that leaving deletes it.
         self.emit_snapshot_effects();
@@ -52,7 +58,7 @@ impl Host {
     }
 
     fn step(&mut self, now: Now, time: Millis, shard: ShardId, budget: &mut usize) {
-        let Self { cluster, leadership, replicas, schedule, disk, .. } = self;
+        let Self { cluster, leadership, replicas, schedule, disk, cheers, .. } = self;
         leadership.note_step(shard);
         let Some(replica) = replicas.get_mut(shard) else { return };
         let context = StepContext {
@@ -61,6 +67,7 @@ impl Host {
             proven: &|applied| leadership.freshness().proven(shard, applied),
             cluster: cluster.upgrade().cluster(),
             rules: cluster.roster().rules.as_deref(),
+            cheers: if cheers.is_empty() { None } else { Some(&|rect| cheers.within(rect)) },
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
         replica.step(time, may_propose, &context, budget);
@@ -73,7 +80,7 @@ impl Host {
         // The replica may be gone by the time that its messages are routed.
         let (leader, messages) =
             (replica.leader(), std::iter::from_fn(|| replica.poll_shard_message()).collect::<Vec<_>>());
-        let follow_ups = self.take_replica_effects(shard);
+        let follow_ups = self.take_replica_effects(now.mono, shard);
         self.note_step(now, shard);
         if let Some(from) = follow_ups.snapshot_from.filter(|_| !self.installer.is_installing(now.mono, shard)) {
             self.snapshots.fetch(shard, from);
@@ -86,9 +93,9 @@ impl Host {
         }
     }
 
-    fn take_replica_effects(&mut self, shard: ShardId) -> FollowUps {
+    fn take_replica_effects(&mut self, now: Mono, shard: ShardId) -> FollowUps {
         let mut follow_ups = FollowUps::default();
-        let Self { replicas, disk, clients, outbox, controller, .. } = self;
+        let Self { replicas, disk, clients, outbox, controller, cluster, sampler, cheers, .. } = self;
         let Some(replica) = replicas.get_mut(shard) else { return follow_ups };
         while let Some(effect) = replica.poll_effect() {
             match effect {
@@ -97,7 +104,26 @@ impl Host {
                     let message = PeerMessage::Paxos { shard, configuration, message };
                     if after.is_some() { disk.send_when_durable(to, message) } else { outbox.send(to, message) }
                 }
-                shard::Effect::Answer { conn, answer, until } => clients.push_answer(conn, answer, until),
+                shard::Effect::Answer { conn, answer, until } => {
+                    if let AnswerBody::Applied { outcome: Outcome::Done { field, .. }, receipt } = &answer.body
+                        && sampler.wants_write(now)
+                    {
+                        outbox.emit(sampler.sample(
+                            now,
+                            cluster,
+                            (shard, replica),
+                            Sampled::Write(receipt.slot),
+                            field.field,
+                        ));
+                    }
+                    clients.push_answer(conn, answer, until);
+                }
+                shard::Effect::CheerDecided(to, cheer, decision) if to == cluster.me() => {
+                    cheers.handle_decided(now, cheer, decision);
+                }
+                shard::Effect::CheerDecided(to, cheer, decision) => {
+                    cheers::send(outbox, to, CheerMessage::Decided(cheer, decision));
+                }
                 shard::Effect::LoadChunk { chunk } => disk.load(shard, chunk),
                 shard::Effect::ReadLog { to, after, through } => {
                     outbox.emit(Effect::ReadLog(LogRead { shard, to: Reader::Peer(to), after, through }));

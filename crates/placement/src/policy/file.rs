@@ -4,9 +4,11 @@ use super::{HomePolicy, MAX_REPLICAS, PolicyBook, PolicyEntry, ReadEntry, Surviv
 use crate::cluster_record::ClusterPolicy;
 use crate::quorum_policy::QuorumPolicy;
 use crate::region::{BadRegionName, RegionName};
+use crate::sla::Sla;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use std::fmt;
+use std::str::FromStr;
 use toml::Spanned;
 
 /// What a file calls [`HomePolicy::Players`].
@@ -30,7 +32,7 @@ pub struct PolicyError {
 #[derive(Deserialize)]
 struct WorldFile {
     #[serde(default)]
-    reads: Vec<RawRead>,
+    reads: Vec<Spanned<RawRead>>,
     #[serde(default)]
     policies: Vec<RawPolicy>,
 }
@@ -41,7 +43,7 @@ struct WorldFile {
 struct PolicyFile {
     replace_after_s: Option<Spanned<u64>>,
     #[serde(default)]
-    reads: Vec<RawRead>,
+    reads: Vec<Spanned<RawRead>>,
     #[serde(default)]
     policies: Vec<RawPolicy>,
 }
@@ -50,7 +52,8 @@ struct PolicyFile {
 #[serde(deny_unknown_fields)]
 struct RawRead {
     shards: Option<Spanned<(u32, u32)>>,
-    level: Spanned<String>,
+    level: Option<Spanned<String>>,
+    sla: Option<Spanned<String>>,
 }
 
 #[derive(Deserialize)]
@@ -100,16 +103,24 @@ impl Source<'_> {
             .map_err(|error| self.error(error.span().unwrap_or_default().start, error.message().trim().to_owned()))
     }
 
-    fn book(&self, reads: &[RawRead], policies: &[RawPolicy]) -> Result<PolicyBook, PolicyError> {
+    fn book(&self, reads: &[Spanned<RawRead>], policies: &[RawPolicy]) -> Result<PolicyBook, PolicyError> {
         Ok(PolicyBook {
             reads: reads.iter().map(|raw| self.read(raw)).collect::<Result<_, _>>()?,
             policies: policies.iter().map(|raw| self.policy(raw)).collect::<Result<_, _>>()?,
         })
     }
 
-    fn read(&self, RawRead { shards, level }: &RawRead) -> Result<ReadEntry, PolicyError> {
-        let level = level.get_ref().parse().map_err(|error| self.error(level.span().start, format!("{error}")))?;
-        Ok(ReadEntry { shards: self.range(shards.as_ref())?, level })
+    fn read(&self, raw: &Spanned<RawRead>) -> Result<ReadEntry, PolicyError> {
+        let RawRead { shards, level, sla } = raw.get_ref();
+        let sla: Option<Sla> = sla.as_ref().map(|sla| self.value(sla)).transpose()?;
+        let level = level.as_ref().map(|level| self.value(level)).transpose()?;
+        let level = level.or_else(|| Some(sla.as_ref()?.ranks().first()?.level()));
+        let level = level.ok_or_else(|| self.error(raw.span().start, "missing field `level` or `sla`".to_owned()))?;
+        Ok(ReadEntry { shards: self.range(shards.as_ref())?, level, sla })
+    }
+
+    fn value<T: FromStr<Err: fmt::Display>>(&self, text: &Spanned<String>) -> Result<T, PolicyError> {
+        text.get_ref().parse().map_err(|error: T::Err| self.error(text.span().start, error.to_string()))
     }
 
     fn policy(&self, raw: &RawPolicy) -> Result<PolicyEntry, PolicyError> {
@@ -174,8 +185,9 @@ impl fmt::Display for ClusterPolicy {
 impl fmt::Display for PolicyBook {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let range = |shards: Option<(u32, u32)>| shards.map(|(first, last)| format!("[{first}, {last}]"));
-        for ReadEntry { shards, level } in &self.reads {
-            table(f, "reads", &[("shards", range(*shards)), ("level", Some(format!("\"{level}\"")))])?;
+        for ReadEntry { shards, level, sla } in &self.reads {
+            let (level, sla) = (Some(format!("\"{level}\"")), sla.as_ref().map(|sla| format!("\"{sla}\"")));
+            table(f, "reads", &[("shards", range(*shards)), ("level", level), ("sla", sla)])?;
         }
         for PolicyEntry { shards, home, failover, survive, replicas, quorum } in &self.policies {
             let keys = [

@@ -49,6 +49,7 @@ impl PolicyBook {
                 let policy = policies.of(shard);
                 [
                     reads.of(Bucket(first)).map(|level| format!("\"{level}\"")),
+                    reads.sla_of(Bucket(first)).map(|sla| format!("\"{sla}\"")),
                     Some(home_value(&policy.home)),
                     Some(failover_value(&policy.failover)),
                     Some(survive_value(policy.survive)),
@@ -60,7 +61,9 @@ impl PolicyBook {
         };
         let (before, after) = (values(self), values(next));
         let mut differences = Vec::new();
-        for (at, key) in ["read level", "home", "failover", "survive", "replicas", "quorum"].into_iter().enumerate() {
+        for (at, key) in
+            ["read level", "SLA", "home", "failover", "survive", "replicas", "quorum"].into_iter().enumerate()
+        {
             let pairs: Vec<_> = before.iter().zip(&after).map(|(before, after)| (&before[at], &after[at])).collect();
             let mut last = 0;
             for run in pairs.chunk_by(PartialEq::eq) {

@@ -146,7 +146,7 @@ impl CrossShard {
                 Input::PaymentAck(bucket, player, seq) => self.payments.note_ack_chosen((bucket, *player), seq),
                 Input::Errand(errand) => self.errands.note_chosen(errand.id),
                 Input::Report(report, _) => self.errands.note_report_chosen(report.id),
-                Input::Command(_) | Input::Bargain(..) | Input::Purchase(..) | Input::Abort(_) => {}
+                Input::Command(_) | Input::Bargain(..) | Input::Purchase(..) | Input::Abort(_) | Input::Cheer(_) => {}
             }
         }
     }
@@ -154,7 +154,7 @@ impl CrossShard {
     pub fn observe(&mut self, events: &[Event], cx: &mut Context<'_>) {
         for event in events {
             match event {
-                Event::FieldChanged(_) => {}
+                Event::FieldChanged(_) | Event::Cheered(_) => {}
                 Event::PaymentDue(channel) => self.payments.mark_due(*channel),
                 Event::ErrandsBegun(first) => self.errands.mark_due(*first),
                 Event::CommandEnded(ended) => {
@@ -170,7 +170,7 @@ impl CrossShard {
         match output {
             Output::Received(payment) => self.outbox.acknowledge(sender, payment),
             Output::Ran(run) => self.outbox.report(sender, run.report, machine.strong_receipt()),
-            Output::Outcome(_) | Output::Nothing => {}
+            Output::Outcome(_) | Output::Cheered(..) | Output::Nothing => {}
         }
     }
 

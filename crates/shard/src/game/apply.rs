@@ -3,7 +3,7 @@
 use super::{Channel, Game, Input, ShardSlot};
 use paxos::Slot;
 use placement::ShardId;
-use primitives::{Bucket, FieldId, Millis, PlayerName};
+use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, RequestNo, Ticket};
 use world::land::Payment;
 use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
@@ -17,6 +17,8 @@ pub enum Output {
     Received(Payment),
     /// The errand has run.
     Ran(Box<Run>),
+    /// The cheer is applied, and its field has this count; `None` if its chunk has no room for it.
+    Cheered(Cheer, Option<u32>),
     /// The sender needs no reply.
     Nothing,
 }
@@ -27,6 +29,8 @@ pub enum Output {
 pub enum Event {
     /// A field has changed.
     FieldChanged(FieldChange),
+    /// A field may have gained a cheer. Its version is the same, so watches do not report it.
+    Cheered(FieldId),
     /// A payment may be due from this bucket to this player.
     PaymentDue(Channel),
     /// This errand has begun, and so may later ones of the same player.
@@ -96,6 +100,10 @@ impl Game {
             Input::Errand(errand) => return land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
             Input::Report(report, at) => return concluded(land.conclude(report, mark(at)), events),
             Input::Abort(id) => return concluded(land.give_up(*id), events),
+            Input::Cheer(cheer) => {
+                events.push(Event::Cheered(cheer.field));
+                return Output::Cheered(*cheer, land.cheer(cheer));
+            }
         };
         self.push_events(player, &outcome, events);
         Output::Outcome(outcome)

@@ -13,6 +13,7 @@ impl Game {
         match output {
             Output::Outcome(Outcome::Done { field, .. }) => add_field(sum, field),
             Output::Ran(run) => run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field))),
+            Output::Cheered(_, count) => (sum ^ u64::from(count.unwrap_or(0))).wrapping_mul(MIX),
             Output::Outcome(_) | Output::Received(_) | Output::Nothing => sum,
         }
     }

@@ -2,7 +2,7 @@
 
 use paxos::Slot;
 use placement::ShardId;
-use primitives::{Bucket, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
+use primitives::{Bucket, Cheer, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
 use world::land::Payment;
 use world::trade::Odd;
@@ -30,15 +30,22 @@ pub enum Input<'a> {
     Report(&'a Report, ShardSlot),
     /// A transaction has timed out.
     Abort(&'a ErrandId),
+    /// A cheer from a node's outbox.
+    Cheer(&'a Cheer),
 }
 
 impl Input<'_> {
-    /// The ticket of a client's request; `None` for an input from a shard, which the game deduplicates itself.
+    /// The ticket of a client's request; `None` for an input from a shard or an outbox, which the game deduplicates itself.
     pub fn ticket(self) -> Option<Ticket> {
         match self {
             Self::Command(envelope) => Some(envelope.ticket()),
             Self::Bargain(ticket, _) | Self::Purchase(ticket, _) => Some(*ticket),
-            Self::Payment(_) | Self::PaymentAck(..) | Self::Errand(_) | Self::Report(..) | Self::Abort(_) => None,
+            Self::Payment(_)
+            | Self::PaymentAck(..)
+            | Self::Errand(_)
+            | Self::Report(..)
+            | Self::Abort(_)
+            | Self::Cheer(_) => None,
         }
     }
 
@@ -51,6 +58,7 @@ impl Input<'_> {
             Self::Report(report, _) => report.since(),
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
             Self::Bargain(..) | Self::Abort(_) => FeatureLevel::LEVELLED,
+            Self::Cheer(_) => FeatureLevel::THIRD,
         }
     }
 
@@ -66,6 +74,7 @@ impl Input<'_> {
             Self::PaymentAck(bucket, ..) => bucket,
             Self::Errand(errand) => errand.chore.site().bucket(seed),
             Self::Report(Report { id, .. }, _) | Self::Abort(id) => home(&id.player),
+            Self::Cheer(cheer) => Bucket::of_chunk(seed, cheer.field.chunk()),
         }
     }
 
@@ -74,6 +83,7 @@ impl Input<'_> {
         match self {
             Self::Command(envelope) => envelope.command.chunk(),
             Self::Errand(errand) => errand.chore.chunk(),
+            Self::Cheer(cheer) => Some(cheer.field.chunk()),
             Self::Bargain(..)
             | Self::Purchase(..)
             | Self::Payment(_)
@@ -89,7 +99,12 @@ impl Input<'_> {
             Self::Command(envelope) => envelope.command.field(),
             Self::Purchase(_, purchase) => Some(purchase.field),
             Self::Errand(errand) => errand.chore.command()?.field(),
-            Self::Bargain(..) | Self::Payment(_) | Self::PaymentAck(..) | Self::Report(..) | Self::Abort(_) => None,
+            Self::Bargain(..)
+            | Self::Payment(_)
+            | Self::PaymentAck(..)
+            | Self::Report(..)
+            | Self::Abort(_)
+            | Self::Cheer(_) => None,
         }
     }
 

@@ -8,18 +8,22 @@
 //! | `input` | the log items that the game applies, with their routing and feature level |
 //! | `apply` | `apply`, its outputs and its events |
 //! | `queries` | answers to queries, and the chunks that they need |
+//! | `cheers` | the counts of cheers in answers |
 //! | `pending` | the payments, errands and transactions that wait for other shards |
 //! | `pages` | checkpoint pages, eviction, split and merge |
 //! | `checksum` | the game's part of the rolling checksum |
 
 mod apply;
 mod checksum;
+mod cheers;
 mod input;
 mod pages;
 mod pending;
 mod queries;
 
 pub use apply::{CommandEnded, Event, FieldChange, Output};
+pub use cheers::OutboxCheers;
+pub(crate) use cheers::outbox_cheers;
 pub use input::{Input, ShardSlot};
 pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;

@@ -21,6 +21,7 @@ pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) ->
         | Query::Holdings(_)
         | Query::Dues(_)
         | Query::Estate(_)
+        | Query::Cheers(_)
         | Query::Census(_) => true,
     }
 }
@@ -28,7 +29,7 @@ pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) ->
 /// The number of chunks that answering `query` scans.
 pub(crate) fn scanned_chunks(query: &Query) -> usize {
     match query {
-        Query::View(rect) | Query::Changes { rect, .. } => rect.chunks().count(),
+        Query::View(rect) | Query::Cheers(rect) | Query::Changes { rect, .. } => rect.chunks().count(),
         Query::Census(block) if block.zoom() < Zoom::CHUNKS => block.chunks().count(),
         Query::Field(_)
         | Query::Fields(_)
@@ -51,7 +52,7 @@ impl Game {
             Query::Fields(fields) => {
                 self.missing(fields.chunk_by(|a, b| a.chunk() == b.chunk()).map(|run| run[0].chunk()))
             }
-            Query::View(rect) | Query::Changes { rect, .. } => match changed {
+            Query::View(rect) | Query::Cheers(rect) | Query::Changes { rect, .. } => match changed {
                 Some(fields) => self.missing(fields.iter().map(|field| field.chunk())),
                 None => self.missing(rect.chunks()),
             },
@@ -84,6 +85,7 @@ impl Game {
                 Some(fields) => fields.into_iter().map(|field| land.field(field)).collect(),
                 None => land.touched_in(*rect, holds).into_iter().collect(),
             }),
+            Query::Cheers(_) => Reply::Cheers,
             Query::Player(player) => Reply::Player(land.player(player)),
             Query::Account(player) => Reply::Account(land.account(player)),
             Query::Purse(player, dues) => Reply::Purse(land.player(player), land.lacks(player, dues)),
@@ -107,7 +109,12 @@ impl Game {
             Query::Trades(player) => may_wait && land.is_trading(player),
             // A watch reports each change when it happens, a census reads each shard at a different time, and reserved acorns have left
             // the wallet.
-            Query::Changes { .. } | Query::Census(_) | Query::Player(_) | Query::Purse(..) | Query::Account(_) => false,
+            Query::Changes { .. }
+            | Query::Census(_)
+            | Query::Player(_)
+            | Query::Purse(..)
+            | Query::Account(_)
+            | Query::Cheers(_) => false,
         }
     }
 

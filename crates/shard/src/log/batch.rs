@@ -4,7 +4,7 @@ use crate::game::{Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, R
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
-use primitives::{Bucket, FeatureLevel, Millis, PlayerName, WorldSeed};
+use primitives::{Bucket, Cheer, FeatureLevel, Millis, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
 use wire::codec::{self, CodecError};
 use wire::{Causes, Envelope, Order, Ticket};
@@ -63,6 +63,8 @@ pub enum Item {
     Purchase(Ticket, Purchase),
     /// The slots of other shards that this batch depends on, beyond those that earlier batches have recorded.
     Causes(Causes),
+    /// A cheer from a node's outbox.
+    Cheer(Cheer),
 }
 
 /// Who applies an item.
@@ -98,6 +100,7 @@ impl Item {
             Self::Errand(errand) => Kind::Game(Input::Errand(errand)),
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
+            Self::Cheer(cheer) => Kind::Game(Input::Cheer(cheer)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
             Self::Causes(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },

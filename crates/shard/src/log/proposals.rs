@@ -4,7 +4,7 @@ use super::Item;
 use crate::clock::{Micros, Mono};
 use crate::effect::{Effects, Origin, ReplicaAddress};
 use bytes::Bytes;
-use paxos::Slot;
+use paxos::{NodeId, Slot};
 use std::collections::{BTreeMap, VecDeque};
 use wire::Refusal;
 
@@ -24,13 +24,15 @@ pub(crate) enum Waiter {
     Client(Origin),
     /// The replica of another shard that sent the item.
     Shard(ReplicaAddress),
+    /// The node whose outbox has the cheer.
+    Outbox(NodeId),
     /// This node's controller, which gave the directory an order.
     Controller,
     Nobody,
 }
 
 impl Waiter {
-    /// Refuses the waiters that are clients. Shards and the controller retry on their own.
+    /// Refuses the waiters that are clients. The others retry on their own.
     pub fn refuse_all(waiters: impl IntoIterator<Item = Self>, refusal: &Refusal, effects: &mut Effects) {
         for waiter in waiters {
             if let Self::Client(origin) = waiter {

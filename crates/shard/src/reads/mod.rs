@@ -31,18 +31,18 @@ pub use subscription::SubscribedBlocks;
 use crate::clock::{Micros, Mono};
 use crate::context::StepContext;
 use crate::effect::{Effect, Effects, Origin};
-use crate::game::{self, Event};
+use crate::game::{self, Event, Game};
 use crate::refusals::{MOVED, OVERLOADED, not_leader};
 use crate::state::machine::StateMachine;
 use paxos::Slot;
 use paxos::replica::ReadTicket;
 use primitives::{Bucket, ChunkId};
 use recent_changes::RecentChanges;
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 use view_cache::ViewCache;
 use watchers::{Watcher, Watchers};
 use wire::client::MAX_FIELDS;
-use wire::{AnswerBody, Level, News, Query, Refusal, Reply};
+use wire::{AnswerBody, CheerCounts, Level, News, Query, Refusal, Reply};
 
 /// The most reads that wait for a confirmation, a proof or a chunk.
 const MAX_READS: usize = 16_384;
@@ -192,6 +192,7 @@ impl Reads {
                     self.watchers.changed(slot, change.field);
                     self.views.changed(change.field);
                 }
+                Event::Cheered(field) => self.views.changed(*field),
                 Event::PaymentDue(_) | Event::ErrandsBegun(_) | Event::CommandEnded(_) => {}
             }
         }
@@ -289,39 +290,56 @@ impl Reads {
                 effects.refuse(read.origin, not_leader(paxos));
                 continue;
             };
-            let cached = if let Query::View(rect) = read.query { self.views.get(rect) } else { None };
-            let (reply, cost) = if let Some(rows) = cached {
-                let reply = Reply::View(rows);
-                let cost = 1 + reply.fields() / CACHED_FIELDS_PER_COST;
-                (reply, cost)
-            } else {
-                let changed = if let Query::Changes { rect, seen: Some(seen), .. } = read.query {
-                    self.changes.fields_in(rect, seen)
-                } else {
-                    None
-                };
-                let missing = game.missing_for(&read.query, changed.as_ref());
-                if !missing.is_empty() {
+            match self.evaluate(&read.query, game, machine, context) {
+                Ok((reply, cheers, cost)) => {
+                    *budget = budget.saturating_sub(cost);
+                    let receipt = machine.receipt(read.level, bound);
+                    effects.answer_fields(read.origin, AnswerBody::Read { reply, receipt }, cheers, until);
+                }
+                Err(missing) => {
                     machine.load(missing, effects);
                     waiting.push_back(read);
-                    continue;
                 }
-                let holds = |chunk| machine.state().holds(Bucket::of_chunk(machine.seed(), chunk));
-                let reply = game.answer(machine.state().log_time(), &read.query, changed, holds);
-                if let (Query::View(rect), Reply::View(rows)) = (&read.query, &reply) {
-                    self.views.offer(*rect, rows);
-                }
-                let cost = game::scanned_chunks(&read.query) + reply.fields().max(1);
-                (reply, cost)
-            };
-            *budget = budget.saturating_sub(cost);
-            let receipt = machine.receipt(read.level, bound);
-            effects.answer_until(read.origin, AnswerBody::Read { reply, receipt }, until);
+            }
         }
         self.waiting = waiting;
         if wants_proof {
             effects.push(Effect::WantFresh);
         }
+    }
+
+    /// The reply to `query`, its cheers, and its cost in fields; or the chunks to load first.
+    fn evaluate(
+        &mut self,
+        query: &Query,
+        game: &Game,
+        machine: &StateMachine,
+        context: &StepContext<'_>,
+    ) -> Result<(Reply, CheerCounts, usize), BTreeSet<ChunkId>> {
+        let holds = |chunk| machine.state().holds(Bucket::of_chunk(machine.seed(), chunk));
+        let undecided = context.cheers.map(|outbox| game::outbox_cheers(query, outbox, holds)).unwrap_or_default();
+        // The cache follows the shard's state, and not the outbox.
+        let cacheable = if let (Query::View(rect), []) = (query, &undecided[..]) { Some(*rect) } else { None };
+        if let Some((rows, cheers)) = cacheable.and_then(|rect| self.views.get(rect)) {
+            let cost = 1 + rows.len() / CACHED_FIELDS_PER_COST + cheers.len();
+            return Ok((Reply::View(rows), cheers, cost));
+        }
+        let changed = if let Query::Changes { rect, seen: Some(seen), .. } = *query {
+            self.changes.fields_in(rect, seen)
+        } else {
+            None
+        };
+        let missing = game.missing_for(query, changed.as_ref());
+        if !missing.is_empty() {
+            return Err(missing);
+        }
+        let reply = game.answer(machine.state().log_time(), query, changed, holds);
+        let cheers = game.cheer_counts(query, &undecided);
+        if let (Some(rect), Reply::View(rows)) = (cacheable, &reply) {
+            self.views.offer(rect, rows, &cheers);
+        }
+        let cost = game::scanned_chunks(query) + reply.fields().max(1) + cheers.len();
+        Ok((reply, cheers, cost))
     }
 
     fn verdict(

@@ -5,7 +5,7 @@
 
 use primitives::{ChunkId, FieldId, Rect};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use wire::Rows;
+use wire::{CheerCounts, Rows};
 
 const MAX_VIEWS: usize = 64;
 const MAX_BYTES: usize = 256 << 10;
@@ -14,6 +14,8 @@ const MAX_CANDIDATES: usize = 64;
 /// The estimated bytes of an entry besides its rows, and of each chunk that indexes it.
 const ENTRY_BYTES: usize = 256;
 const INDEX_BYTES: usize = 64;
+/// The estimated bytes of a field's count of cheers.
+const COUNT_BYTES: usize = 24;
 
 #[derive(Debug, Default)]
 pub(super) struct ViewCache {
@@ -29,28 +31,29 @@ pub(super) struct ViewCache {
 #[derive(Debug)]
 struct Entry {
     rows: Rows,
+    cheers: CheerCounts,
     last_used: u64,
 }
 
 impl ViewCache {
-    pub fn get(&mut self, rect: Rect) -> Option<Rows> {
+    pub fn get(&mut self, rect: Rect) -> Option<(Rows, CheerCounts)> {
         let entry = self.entries.get_mut(&rect)?;
         self.clock += 1;
         self.by_age.remove(&entry.last_used);
         self.by_age.insert(self.clock, rect);
         entry.last_used = self.clock;
-        Some(entry.rows.clone())
+        Some((entry.rows.clone(), entry.cheers.clone()))
     }
 
     /// Offers a freshly encoded view, which is cached if it is a candidate already.
-    pub fn offer(&mut self, rect: Rect, rows: &Rows) {
+    pub fn offer(&mut self, rect: Rect, rows: &Rows, cheers: &CheerCounts) {
         let Some(index) = self.candidates.iter().position(|candidate| *candidate == rect) else {
             if self.candidates.len() == MAX_CANDIDATES {
                 self.candidates.pop_front();
             }
             return self.candidates.push_back(rect);
         };
-        let weight = weight(rect, rows);
+        let weight = weight(rect, rows, cheers);
         if weight > MAX_BYTES / 2 {
             return;
         }
@@ -62,7 +65,7 @@ impl ViewCache {
         self.clock += 1;
         self.bytes += weight;
         self.by_age.insert(self.clock, rect);
-        self.entries.insert(rect, Entry { rows: rows.clone(), last_used: self.clock });
+        self.entries.insert(rect, Entry { rows: rows.clone(), cheers: cheers.clone(), last_used: self.clock });
         for chunk in rect.chunks() {
             self.by_chunk.entry(chunk).or_default().insert(rect);
         }
@@ -92,7 +95,7 @@ impl ViewCache {
 
     fn evict(&mut self, rect: Rect) {
         let Some(entry) = self.entries.remove(&rect) else { return };
-        self.bytes -= weight(rect, &entry.rows);
+        self.bytes -= weight(rect, &entry.rows, &entry.cheers);
         self.by_age.remove(&entry.last_used);
         for chunk in rect.chunks() {
             if let Some(rects) = self.by_chunk.get_mut(&chunk) {
@@ -105,8 +108,8 @@ impl ViewCache {
     }
 }
 
-fn weight(rect: Rect, rows: &Rows) -> usize {
-    rows.bytes() + ENTRY_BYTES + rect.chunks().count() * INDEX_BYTES
+fn weight(rect: Rect, rows: &Rows, cheers: &CheerCounts) -> usize {
+    rows.bytes() + cheers.len() * COUNT_BYTES + ENTRY_BYTES + rect.chunks().count() * INDEX_BYTES
 }
 
 #[cfg(test)]
@@ -134,7 +137,10 @@ mod tests {
 
     /// Checks the indexes and the limits.
     fn check_invariants(views: &ViewCache) {
-        assert_eq!(views.bytes, views.entries.iter().map(|(rect, entry)| weight(*rect, &entry.rows)).sum::<usize>());
+        assert_eq!(
+            views.bytes,
+            views.entries.iter().map(|(rect, entry)| weight(*rect, &entry.rows, &entry.cheers)).sum::<usize>()
+        );
         assert_eq!(views.by_age.values().collect::<BTreeSet<_>>(), views.entries.keys().collect::<BTreeSet<_>>());
         let chunks: BTreeSet<(ChunkId, Rect)> =
             views.entries.keys().flat_map(|rect| rect.chunks().map(|chunk| (chunk, *rect))).collect();
@@ -152,19 +158,19 @@ mod tests {
         let (hot, beside) = (rect(0, 100), rect(100, 8));
         for view in [hot, beside] {
             assert!(views.get(view).is_none());
-            views.offer(view, &rows(3));
+            views.offer(view, &rows(3), &CheerCounts::NONE);
             assert!(views.get(view).is_none(), "asked for once");
-            views.offer(view, &rows(4));
-            assert_eq!(views.get(view), Some(rows(4)));
+            views.offer(view, &rows(4), &CheerCounts::NONE);
+            assert_eq!(views.get(view), Some((rows(4), CheerCounts::NONE)));
         }
         check_invariants(&views);
         views.changed(FieldId::new(99, 7).unwrap());
-        assert_eq!((views.get(hot), views.get(beside)), (None, Some(rows(4))));
+        assert_eq!((views.get(hot), views.get(beside)), (None, Some((rows(4), CheerCounts::NONE))));
         check_invariants(&views);
-        views.offer(hot, &rows(5));
-        assert_eq!(views.get(hot), Some(rows(5)), "it was hot before");
+        views.offer(hot, &rows(5), &CheerCounts::NONE);
+        assert_eq!(views.get(hot), Some((rows(5), CheerCounts::NONE)), "it was hot before");
         views.changed(FieldId::new(99, 8).unwrap());
-        assert_eq!(views.get(hot), Some(rows(5)), "same chunk, but outside the view");
+        assert_eq!(views.get(hot), Some((rows(5), CheerCounts::NONE)), "same chunk, but outside the view");
         views.clear();
         assert_eq!((views.get(hot), views.bytes()), (None, 0));
         check_invariants(&views);
@@ -175,8 +181,8 @@ mod tests {
         let mut views = ViewCache::default();
         let twice = |views: &mut ViewCache, x, count| {
             let view = rect(x, 8);
-            views.offer(view, &rows(count));
-            views.offer(view, &rows(count));
+            views.offer(view, &rows(count), &CheerCounts::NONE);
+            views.offer(view, &rows(count), &CheerCounts::NONE);
             view
         };
         let first = twice(&mut views, 0, 10);
@@ -194,7 +200,7 @@ mod tests {
         let too_large = twice(&mut views, 91_000, 40_000);
         assert!(views.get(too_large).is_none() && views.get(large).is_some());
         for x in 0..200 {
-            views.offer(rect(x * 9, 9), &rows(1));
+            views.offer(rect(x * 9, 9), &rows(1), &CheerCounts::NONE);
         }
         check_invariants(&views);
     }

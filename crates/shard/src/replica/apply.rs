@@ -64,6 +64,11 @@ impl Replica {
                     self.cross_shard.reply(sender, output, &self.machine);
                 }
             }
+            Waiter::Outbox(node) => {
+                if let ItemResult::Output(Output::Cheered(cheer, count)) = result {
+                    self.confirm_cheer(node, cheer, count);
+                }
+            }
             Waiter::Controller => self.effects.push(Effect::OrderFinished),
             Waiter::Nobody => {}
         }
@@ -87,7 +92,8 @@ impl Replica {
                 self.effects.refuse(origin, Refusal::CannotChange { reason: error.to_string() });
             }
             // No client sends such an item.
-            ItemResult::Output(Output::Received(_) | Output::Ran(_) | Output::Nothing) | ItemResult::Internal => {}
+            ItemResult::Output(Output::Received(_) | Output::Ran(_) | Output::Cheered(..) | Output::Nothing)
+            | ItemResult::Internal => {}
         }
     }
 

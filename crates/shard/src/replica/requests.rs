@@ -1,18 +1,22 @@
-//! Admits clients' commands and reads, and orders for the directory: each is queued, answered at once, or refused.
+//! Admits clients' commands and reads, cheers, and orders for the directory: each is queued, answered at once, or refused.
 
 use super::Replica;
 use crate::clock::Mono;
-use crate::effect::Origin;
+use crate::effect::{Effect, Origin};
 use crate::exactly_once::Verdict;
-use crate::game::{Outcome, ShardSlot};
+use crate::game::{Input, Outcome, ShardSlot};
 use crate::log::Item;
-use crate::log::proposals::Waiter;
+use crate::log::proposals::{MAX_QUEUED, Waiter};
 use crate::reads::Read;
 use crate::refusals::{MOVED, OVERLOADED, not_leader};
-use paxos::Slot;
+use paxos::{NodeId, Slot};
 use placement::ShardId;
-use primitives::Bucket;
+use primitives::{Bucket, Cheer};
+use wire::cheers::CheerDecision;
 use wire::{Level, Order, Query, Refusal};
+
+/// Cheers get only half of the queue, so that outboxes that drain after a partition do not crowd out commands.
+const MAX_QUEUED_BEFORE_CHEER: usize = MAX_QUEUED / 2;
 
 impl Replica {
     /// Takes a client's command, which must be an item with a [ticket](crate::game::Input::ticket).
@@ -57,8 +61,26 @@ impl Replica {
         if let Outcome::UnderWay(errand) = outcome {
             self.cross_shard.await_outcome(errand, origin);
         } else {
-            self.effects.answer(origin, self.machine.answer(outcome, decided_at));
+            let cheers = self.machine.game().map(|game| game.cheers_after(&outcome)).unwrap_or_default();
+            self.effects.answer_fields(origin, self.machine.answer(outcome, decided_at), cheers, None);
         }
+    }
+
+    /// Takes a cheer from the outbox of node `from`. A cheer that cannot be queued is dropped, and the outbox retries.
+    pub fn handle_cheer(&mut self, from: NodeId, cheer: Cheer) {
+        if !self.machine.owns(Input::Cheer(&cheer)) {
+            return;
+        }
+        if let count @ Some(_) = self.machine.game().and_then(|game| game.applied_cheer(&cheer)) {
+            self.confirm_cheer(from, cheer, count);
+        } else if self.proposals.queued() < MAX_QUEUED_BEFORE_CHEER {
+            self.try_queue(Item::Cheer(cheer), Waiter::Outbox(from));
+        }
+    }
+
+    pub(super) fn confirm_cheer(&mut self, to: NodeId, cheer: Cheer, count: Option<u32>) {
+        let receipt = self.machine.receipt(Level::Eventual, None);
+        self.effects.push(Effect::CheerDecided(to, cheer, CheerDecision { count, receipt }));
     }
 
     /// The slot that this replica must have applied for a session that has seen slot `after` here, and has read from the merged shards

@@ -240,6 +240,7 @@ impl State {
                 | Item::PaymentAck { .. }
                 | Item::Errand(_)
                 | Item::Report(..)
+                | Item::Cheer(_)
                 | Item::Abort(_),
                 ..,
             ) => unreachable!("`Item::input` passes it to the game"),

@@ -2,7 +2,7 @@
 
 use crate::codec::{self, CodecError};
 use paxos::NodeId;
-use placement::{Layout, ShardId, ShardMap};
+use placement::{Layout, ReadLevels, ShardId, ShardMap};
 use serde::{Deserialize, Serialize};
 use world::{FeatureLevel, Millis, RuleBook, WorldSeed};
 
@@ -79,4 +79,7 @@ pub struct Welcome {
     /// The merged shards. Other nodes may not know of them yet.
     #[serde(default)]
     pub ended: Vec<ShardId>,
+    /// The default read levels and SLAs, as in [`AnswerBody::ReadLevels`](crate::AnswerBody::ReadLevels), if the cluster has a policy.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_levels: Option<(u64, ReadLevels)>,
 }

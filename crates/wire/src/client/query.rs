@@ -46,6 +46,8 @@ pub enum Query {
     },
     /// A player's account; asked of the player's own shard.
     Account(PlayerName),
+    /// The cheers in this rectangle, without its fields.
+    Cheers(Rect),
 }
 
 /// A shard's reply to a [`Query`].
@@ -75,6 +77,8 @@ pub enum Reply {
     Changes(Rows),
     /// The account, or `None` if that player never registered.
     Account(Option<Account>),
+    /// The counts are in [`Answer::cheers`](crate::Answer::cheers).
+    Cheers,
 }
 
 impl Reply {
@@ -86,7 +90,12 @@ impl Reply {
             Self::Estate(chunks) => chunks.len(),
             Self::Census(cells) => cells.len(),
             Self::Trades(trades) => trades.len(),
-            Self::Player(_) | Self::Purse(..) | Self::Holdings(_) | Self::Dues(..) | Self::Account(_) => 0,
+            Self::Player(_)
+            | Self::Purse(..)
+            | Self::Holdings(_)
+            | Self::Dues(..)
+            | Self::Account(_)
+            | Self::Cheers => 0,
         }
     }
 }
@@ -100,6 +109,7 @@ impl Query {
             | Self::Holdings(_)
             | Self::Dues(_)
             | Self::Estate(_)
+            | Self::Cheers(_)
             | Self::Census(_) => true,
             Self::Field(_)
             | Self::Fields(_)
@@ -124,6 +134,7 @@ impl Query {
             | Self::View(_)
             | Self::Estate(_)
             | Self::Census(_)
+            | Self::Cheers(_)
             | Self::Changes { .. } => false,
         }
     }

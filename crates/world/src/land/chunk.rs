@@ -4,6 +4,7 @@
 //! with count 0 is free to be used again; no name has two rows in use.
 
 use super::{
+    cheers::CheerSet,
     page::{Page, PageFault, PlotPages},
     plot::{OwnerIndex, Plot},
     residency::BTREE_OVERHEAD,
@@ -18,6 +19,8 @@ use std::cell::Cell;
 pub(super) struct Chunk {
     plots: Vec<Plot>,
     owners: Vec<Owner>,
+    /// Boxed, because most chunks have none.
+    cheers: Option<Box<CheerSet>>,
     /// The reference bit for [`super::Land::evict_cold`]: whether the chunk was used since the clock hand last passed it.
     used: Cell<bool>,
     /// The size with which the chunk is counted in the cache.
@@ -125,6 +128,14 @@ impl Chunk {
         }
     }
 
+    pub(super) fn cheers(&self) -> Option<&CheerSet> {
+        self.cheers.as_deref()
+    }
+
+    pub(super) fn cheers_mut(&mut self) -> &mut CheerSet {
+        self.cheers.get_or_insert_default()
+    }
+
     /// The canonical page: it depends on the chunk's content, not on its history. `lists_owners`: see [`super::PageKey::Chunk`].
     pub(super) fn to_page(&self, lists_owners: bool, into: &mut Vec<u8>) {
         let mut owners = Vec::with_capacity(self.owners.len());
@@ -138,7 +149,7 @@ impl Chunk {
         }
         let plots = PlotPages { plots: &self.plots, rows: &rows };
         if lists_owners {
-            Page::encode_with_owners(into, &owners, &plots);
+            Page::encode_with_owners(into, &owners, &plots, self.cheers());
         } else {
             let names: Vec<PlayerName> = owners.iter().map(|(name, _)| *name).collect();
             Page::encode(into, &(names, plots));
@@ -147,10 +158,12 @@ impl Chunk {
 
     /// Decodes what [`Chunk::to_page`] wrote. Everything is checked again, since the page may come from a disk or a peer.
     pub(super) fn from_page(id: ChunkId, page: &[u8], rules: &RuleBook) -> Result<Self, PageFault> {
-        let (owners, plots) = Page::decode_chunk(page)?;
+        let (owners, plots, cheers) = Page::decode_chunk(page)?;
+        cheers.iter().try_for_each(|cheers| cheers.check(id))?;
         let mut chunk = Self {
             plots: Vec::with_capacity(plots.len()),
             owners: Vec::with_capacity(owners.len()),
+            cheers: cheers.map(Box::new),
             ..Self::default()
         };
         chunk.owners.extend(owners.iter().map(|(name, _)| Owner { name: *name, plots: 0 }));
@@ -223,6 +236,7 @@ impl Chunk {
             + self.plots.capacity() * size_of::<Plot>()
             + self.owners.capacity() * size_of::<Owner>()
             + self.plots.iter().map(Plot::heap_bytes).sum::<usize>()
+            + self.cheers().map_or(0, CheerSet::bytes)
     }
 
     fn find(&self, offset: u16) -> Result<usize, usize> {

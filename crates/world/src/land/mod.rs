@@ -17,6 +17,7 @@
 //! | `ledger` | wallets, and the outbox of payments to them |
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
 //! | `trades` | offers, and the atomic commit of trades |
+//! | `cheers` | the grow-only set of cheers |
 //! | `audit` | the conservation of acorns |
 //! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
 //! | `chunk`, `plot` | fields in memory, compactly |
@@ -28,6 +29,7 @@
 //! field is abandoned; loading and evicting chunks never changes an answer; [`Totals::check`] holds.
 
 mod audit;
+mod cheers;
 mod chunk;
 mod errand_receiver;
 mod errand_sender;

@@ -3,6 +3,7 @@
 //! A page is a format byte and a MessagePack value (structs as arrays, variants by name). Its bytes depend on its content, never on its
 //! history. Decoding checks every invariant that `apply` relies on: any bytes give a valid page or an error, never a panic.
 
+use super::cheers::CheerSet;
 use super::plot::{OwnerIndex, Plot};
 use crate::{Acorns, Bucket, BuildingId, CharacterId, ChunkId, CropId, Millis, PlayerName, RuleBook};
 use serde::{Deserialize, Serialize, Serializer, de::DeserializeOwned};
@@ -131,29 +132,41 @@ const FORMAT_PLAIN: u8 = 1;
 /// The format byte of a chunk's page that lists its owners. It is followed by the list's length (4 bytes, big-endian), the list and the
 /// fields.
 const FORMAT_WITH_OWNERS: u8 = 2;
+/// Like [`FORMAT_WITH_OWNERS`], with a pair of the fields and the cheers in place of the fields. From feature level 3 on.
+const FORMAT_WITH_CHEERS: u8 = 3;
 const OWNERS_OFFSET: usize = 5;
 
 /// Players, and how many fields each has.
 pub(super) type Owners = Vec<(PlayerName, u16)>;
-type Listed = (PlayerName, Option<u16>);
+/// A chunk's owners, each with its number of fields if the page lists that; the fields; and the cheers.
+type ChunkPage = (Vec<(PlayerName, Option<u16>)>, Vec<PlotPage>, Option<CheerSet>);
 
 pub(super) struct Page;
 
 impl Page {
     /// Appends the page of a chunk that lists its owners.
-    pub(super) fn encode_with_owners(into: &mut Vec<u8>, owners: &Owners, plots: &impl Serialize) {
-        let begin = into.len();
-        into.extend_from_slice(&[FORMAT_WITH_OWNERS, 0, 0, 0, 0]);
+    pub(super) fn encode_with_owners(
+        into: &mut Vec<u8>,
+        owners: &Owners,
+        plots: &impl Serialize,
+        cheers: Option<&CheerSet>,
+    ) {
+        let (begin, format) = (into.len(), if cheers.is_some() { FORMAT_WITH_CHEERS } else { FORMAT_WITH_OWNERS });
+        into.extend_from_slice(&[format, 0, 0, 0, 0]);
         rmp_serde::encode::write(into, owners).expect("writing to memory, of types that have a length");
         let length = u32::try_from(into.len() - begin - OWNERS_OFFSET).expect("a chunk has at most 4,096 owners");
         into[begin + 1..begin + OWNERS_OFFSET].copy_from_slice(&length.to_be_bytes());
-        rmp_serde::encode::write(into, plots).expect("writing to memory, of types that have a length");
+        let written = match cheers {
+            Some(cheers) => rmp_serde::encode::write(into, &(plots, cheers)),
+            None => rmp_serde::encode::write(into, plots),
+        };
+        written.expect("writing to memory, of types that have a length");
     }
 
     /// The prefix of a chunk's page up to the end of its owners; only the format byte if it lists none.
     fn owner_prefix(page: &[u8]) -> &[u8] {
         let length = match page {
-            [FORMAT_WITH_OWNERS, a, b, c, d, ..] => {
+            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, a, b, c, d, ..] => {
                 OWNERS_OFFSET.saturating_add(u32::from_be_bytes([*a, *b, *c, *d]) as usize)
             }
             _ => 1,
@@ -165,20 +178,24 @@ impl Page {
     pub(super) fn owners(page: &[u8]) -> Result<Option<Owners>, PageFault> {
         match Self::owner_prefix(page) {
             [FORMAT_PLAIN, ..] => Ok(None),
-            [FORMAT_WITH_OWNERS, _, _, _, _, owners @ ..] => decode_exact(owners).map(Some),
-            [FORMAT_WITH_OWNERS, ..] => Err(PageFault::Invalid("no owners")),
+            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, _, _, _, _, owners @ ..] => decode_exact(owners).map(Some),
+            [FORMAT_WITH_OWNERS | FORMAT_WITH_CHEERS, ..] => Err(PageFault::Invalid("no owners")),
             other => Err(PageFault::Form(other.first().copied())),
         }
     }
 
-    /// The fields of a chunk's page, and their owners, each with the number of fields that the page says it has, if it does.
-    pub(super) fn decode_chunk(page: &[u8]) -> Result<(Vec<Listed>, Vec<PlotPage>), PageFault> {
+    pub(super) fn decode_chunk(page: &[u8]) -> Result<ChunkPage, PageFault> {
         let Some(owners) = Self::owners(page)? else {
             let (names, plots): (Vec<PlayerName>, _) = Self::decode(page)?;
-            return Ok((names.into_iter().map(|name| (name, None)).collect(), plots));
+            return Ok((names.into_iter().map(|name| (name, None)).collect(), plots, None));
         };
-        let plots = decode_exact(&page[Self::owner_prefix(page).len()..])?;
-        Ok((owners.into_iter().map(|(name, fields)| (name, Some(fields))).collect(), plots))
+        let body = &page[Self::owner_prefix(page).len()..];
+        let (plots, cheers) = if page[0] == FORMAT_WITH_CHEERS {
+            decode_exact(body).map(|(plots, cheers)| (plots, Some(cheers)))?
+        } else {
+            (decode_exact(body)?, None)
+        };
+        Ok((owners.into_iter().map(|(name, fields)| (name, Some(fields))).collect(), plots, cheers))
     }
 
     /// Appends a page to `into`.

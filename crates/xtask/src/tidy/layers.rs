@@ -35,6 +35,7 @@ pub const LAYERS: &[Layer] = &[
     layer("shard", Pure, "primitives world paxos placement wire"),
     layer("host", Pure, "primitives world paxos placement wire shard"),
     layer("client-proto", Pure, "world paxos placement wire"),
+    layer("audit", Pure, "paxos placement wire"),
     layer("checker", Pure, "world paxos placement wire"),
     layer("paths", Pure, "world paxos placement wire"),
     layer("lab", Pure, "paxos placement"),
@@ -45,13 +46,13 @@ pub const LAYERS: &[Layer] = &[
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
     layer("icefarm-client", Io, "world paxos placement wire client"),
     layer("json", Io, "world paxos placement wire client"),
-    layer("gateway", Io, "world paxos placement wire transport auth client json"),
+    layer("gateway", Io, "world paxos placement wire audit transport auth client json"),
     layer("node", Io, "primitives world paxos placement wire shard host storage transport auth client json gateway"),
     layer("icefarm", Io, "world paxos placement wire storage archive transport auth client json node lab"),
     layer(
         "sim",
         Deterministic,
-        "primitives world paxos placement wire shard host client-proto checker storage archive",
+        "primitives world paxos placement wire shard host client-proto audit checker storage archive",
     ),
     layer("harness", Io, "paxos"),
     layer(
@@ -69,9 +70,10 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 11] = [
+const PURE_EXTERNALS: [&str; 12] = [
     "base64",
     "bytes",
+    "futures-util",
     "rand_core",
     "rand_xoshiro",
     "rmp-serde",
