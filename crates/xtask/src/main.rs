@@ -55,7 +55,8 @@ Ice Age Farmland: set up, run, test.
                                     play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, viewers, failover, slow-disk, rebuild,
-                                    growth, regions, restart, soak, idle, paths; `bench WHAT --help` says what each does
+                                    backup, growth, regions, restart, soak, idle, paths; in the simulator: slas.
+                                    `bench WHAT --help` says what each does
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes
   cargo xtask race [ARGS]           beside etcd, ZooKeeper, Redis and PostgreSQL, and consensus beside other libraries':

@@ -48,7 +48,9 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "growth" | "regions" => format!("bench-{what}"),
+        | "backup" | "growth" | "regions" => format!("bench-{what}"),
+        // It runs in virtual time, so it needs neither nodes nor a release build.
+        "slas" => return sim(arguments),
         "soak" | "idle" | "paths" => what.clone(),
         other => return Err(Failure::Usage(format!("there is no benchmark '{other}'"))),
     };
