@@ -1,6 +1,6 @@
 //! The test harness: a client with virtual time, and scripted nodes.
 
-use client_proto::{ClientProto, Failure, Given, Now, OpId, Options, Read, StartError, Success, WelcomeError};
+use client_proto::{ClientProto, Details, Failure, Given, Now, OpId, Options, Read, StartError, Success, WelcomeError};
 use paxos::{NodeId, Slot};
 use placement::{ShardId, ShardMap};
 use std::sync::LazyLock;
@@ -112,6 +112,7 @@ impl Play {
             removed: Vec::new(),
             layout: None,
             ended: Vec::new(),
+            read_levels: None,
         }
     }
 
@@ -149,6 +150,14 @@ impl Play {
 
     pub fn read(&mut self, read: Read, level: Option<Level>, from: Option<NodeId>) -> Result<OpId, StartError> {
         self.proto.start_read(self.now, read, level, from)
+    }
+
+    pub fn read_under(&mut self, read: Read, sla: &str) -> OpId {
+        self.proto.start_sla_read(self.now, read, sla.parse().unwrap(), self.now).unwrap()
+    }
+
+    pub fn cheer(&mut self, cheer: world::Cheer) -> OpId {
+        self.proto.start_cheer(self.now, cheer).unwrap()
     }
 
     /// Asks a node for a report about itself.
@@ -217,7 +226,7 @@ impl Play {
     }
 
     pub fn answer(&mut self, to: &Sent, body: AnswerBody) {
-        self.proto.handle_answers(self.now, to.0, vec![Answer { id: to.1.id, body }]);
+        self.proto.handle_answers(self.now, to.0, vec![Answer::new(to.1.id, body)]);
     }
 
     pub fn refuse(&mut self, to: &Sent, refusal: Refusal) {
@@ -253,6 +262,10 @@ impl Play {
 
     pub fn outcome(&mut self) -> Option<(OpId, Result<Success, Failure>)> {
         self.proto.poll_outcome()
+    }
+
+    pub fn detailed_outcome(&mut self) -> Option<(OpId, Result<Success, Failure>, Details)> {
+        self.proto.poll_detailed()
     }
 
     /// The failure of the only operation that has ended.

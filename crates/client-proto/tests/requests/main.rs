@@ -3,6 +3,7 @@
 
 mod batches;
 mod bounds;
+mod cheers;
 mod commands;
 mod harness;
 mod moved;
@@ -10,4 +11,5 @@ mod on_behalf;
 mod reads;
 mod routing;
 mod silence;
+mod slas;
 mod unknown;
