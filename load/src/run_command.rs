@@ -55,7 +55,7 @@ pub async fn run(args: &RunArgs) -> Result<(), Failure> {
     let servers = servers::servers(&clients[0]).await?;
     let command = command(args, seed);
     let ended = match args.find_knee {
-        Some(bound) => knee(&mut plan, &clients, &servers, args, bound, &mut signals).await,
+        Some(bound) => Box::pin(knee(&mut plan, &clients, &servers, args, bound, &mut signals)).await,
         None => once(&plan, &clients, &servers, args, &name, &mut signals).await,
     };
     for client in clients {

@@ -4,6 +4,7 @@ use super::rng::Rng;
 use super::{Action, Intent, PRICE, Player, Population, Request, Target, home};
 use crate::profile::ActionKind;
 use client::Read;
+use wire::{Level, Sla};
 use world::{BuildingId, CharacterId, Command, FieldId, Rect};
 
 /// The number of neighbours that a visitor chooses from.
@@ -119,7 +120,7 @@ impl Population {
             return self.claim(player, rng);
         }
         let bit = one_of(me.owned, rng);
-        let request = Request::Read(Read::Field(home.field(bit)), self.reads.look);
+        let request = self.read(Read::Field(home.field(bit)), self.reads.look);
         Action { kind: ActionKind::Look, request, target: Target::Own { bit } }
     }
 
@@ -181,12 +182,22 @@ impl Population {
         (player + 1 + rng.below(NEIGHBOURS)) % self.count()
     }
 
+    /// The SLA that `read` is under, if any.
+    pub fn sla_of(&self, read: Read) -> Option<&Sla> {
+        self.reads.sla.as_ref().filter(|_| matches!(read, Read::Field(_) | Read::View(_)))
+    }
+
+    /// Under an SLA the level is not known in advance, so the player expects no more than an eventual answer.
+    fn read(&self, read: Read, level: Level) -> Request {
+        Request::Read(read, if self.sla_of(read).is_some() { Level::Eventual } else { level })
+    }
+
     fn view(&mut self, kind: ActionKind, whose: u32) -> Action {
         let home = self.home(whose);
         let Player { owned, given_up, steps, .. } = self.players[whose as usize];
         let read: fn(Rect) -> Read = if kind == ActionKind::Watch { Read::Watch } else { Read::View };
         let side = if kind == ActionKind::Watch { home::SIDE } else { self.reads.view };
-        let request = Request::Read(read(home.view(side)), self.reads.visit);
+        let request = self.read(read(home.view(side)), self.reads.visit);
         Action { kind, request, target: Target::Home { whose, owned: owned & !given_up, steps } }
     }
 }

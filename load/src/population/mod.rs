@@ -198,7 +198,7 @@ impl Population {
             names: Names::new(seed, players.name_bytes),
             map: Map::new(players, seed)?,
             terrain: *terrain,
-            reads: profile.reads,
+            reads: profile.reads.clone(),
             granted: vec![0; groups.len()],
             groups,
             land: players.land,

@@ -24,7 +24,7 @@ use placement::RegionName;
 use serde::Deserialize;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use wire::Level;
+use wire::{Level, Sla};
 use world::FieldId;
 
 /// The most players that one run may have: a 32-bit index can address them, and a machine can hold them.
@@ -138,7 +138,7 @@ pub struct Contest {
 }
 
 /// The consistency levels of reads.
-#[derive(Clone, Copy, Debug, Deserialize)]
+#[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
 pub struct Reads {
     /// The level of reads of a player's own fields.
@@ -149,11 +149,14 @@ pub struct Reads {
     pub visit: Level,
     /// The side length of a view in fields: 8 for a home, 32 for 1,024 fields.
     pub view: u32,
+    /// The SLA of looks and visits, in place of their levels. Watches keep the level of `visit`.
+    #[serde(deserialize_with = "values::sla")]
+    pub sla: Option<Sla>,
 }
 
 impl Default for Reads {
     fn default() -> Self {
-        Self { look: Level::Strong, visit: Level::Eventual, view: 8 }
+        Self { look: Level::Strong, visit: Level::Eventual, view: 8, sla: None }
     }
 }
 
@@ -372,6 +375,9 @@ impl Profile {
                 return Err(format!("each of the groups needs a name of its own, and one is called '{}'", group.name));
             }
             group.check(*run)?;
+        }
+        if self.reads.sla.is_some() && groups.iter().any(|group| group.through.is_some()) {
+            return Err("reads.sla is for players who use the SDK: remove it, or the groups' `through`".to_owned());
         }
         let wants = |level: Level| self.reads.look == level || self.reads.visit == level;
         if groups.iter().any(|group| group.through.is_some())

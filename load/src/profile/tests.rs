@@ -62,6 +62,7 @@ fn a_mistake_is_named_with_its_line_and_what_is_allowed() {
         ),
         (format!("{PLAIN}[run]\nduration = \"soon\""), "'soon' is not a length of time"),
         (format!("{PLAIN}[reads]\nlook = \"sure\""), "'sure' is not a read level"),
+        (format!("{PLAIN}[reads]\nsla = 'strong@20=1'"), "rank 1 of the SLA: \"20\" is not a latency"),
         (format!("{PLAIN}[[faults]]\nat = \"2m\"\ndo = \"kill\"\nnode = \"n1\""), "when the run has ended"),
         (format!("{PLAIN}[[faults]]\nat = \"2s\"\ndo = \"explode\"\nnode = \"n1\""), "unknown variant `explode`"),
         (format!("{PLAIN}[[faults]]\nat = \"2s\"\ndo = \"kill\"\nnode = \"one\""), "one"),
@@ -72,6 +73,15 @@ fn a_mistake_is_named_with_its_line_and_what_is_allowed() {
         let refusal = refused(&wrong);
         assert!(refusal.starts_with("test.toml: ") && refusal.contains(expected), "{expected}:\n{refusal}");
     }
+}
+
+#[test]
+fn an_sla_is_refused_for_players_who_come_through_a_gateway() {
+    let text = "about = ''\nplayers = {}\nreads = { sla = 'eventual@1s=1' }
+groups = [{ name = 'pages', players = 10, through = 'websocket', arrival = { rate = 1 }, mix = { claim = 1 } }]";
+    assert!(refused(text).contains("reads.sla is for players who use the SDK"), "{}", refused(text));
+    let direct = Profile::parse("test.toml", &text.replace("through = 'websocket', ", "")).unwrap();
+    assert_eq!(direct.reads.sla, "eventual@1s=1".parse().ok());
 }
 
 const GROUPS: &str = r#"

@@ -5,7 +5,7 @@ use serde::{Deserialize, Deserializer, de::Error};
 use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
-use wire::Level;
+use wire::{Level, Sla};
 use world::FieldId;
 
 /// A length of time, written `250ms`, `5s`, `1m 30s`, `2h`.
@@ -120,6 +120,10 @@ impl FromStr for Share {
 
 pub fn level<'de, D: Deserializer<'de>>(from: D) -> Result<Level, D::Error> {
     String::deserialize(from)?.parse().map_err(D::Error::custom)
+}
+
+pub fn sla<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Sla>, D::Error> {
+    String::deserialize(from)?.parse().map(Some).map_err(D::Error::custom)
 }
 
 pub fn node<'de, D: Deserializer<'de>>(from: D) -> Result<NodeId, D::Error> {

@@ -206,6 +206,9 @@ fn counts(page: &mut String, report: &Report) -> Result<(), Failure> {
             row("bound in receipts, p99", format!("{bound:.1} ms"))?;
         }
     }
+    if let Some(sla) = &report.sla {
+        row("ranks of the SLA", escaped(&sla.describe()))?;
+    }
     for mark in &report.faults {
         row(&format!("at {:.1} s", mark.at_s), escaped(&mark.what))?;
     }

@@ -128,6 +128,9 @@ fn add(whole: &mut Report, mut part: Report, nth: f64) {
             *sum.entry(word).or_default() += count;
         }
     }
+    if let (Some(own), Some(other)) = (&mut whole.sla, &part.sla) {
+        own.add(other);
+    }
     whole.retries += part.retries;
     whole.wrong_answers += part.wrong_answers;
     whole.wrong.extend(part.wrong);

@@ -16,6 +16,7 @@ use crate::run::Plan;
 use crate::run::distribution::Distribution;
 use crate::run::results::{Results, RunOutcome, Second};
 use crate::run::servers::Server;
+use crate::run::sla_ranks::SlaRanks;
 use crate::{Failure, Missed, NoAnswer, WrongAnswer};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -69,6 +70,9 @@ pub struct Report {
     pub wrong: Vec<String>,
     /// How stale the answers to weaker reads were when the reads were sent; `null` if there were none.
     pub staleness_ms: Option<Staleness>,
+    /// Which ranks the reads have met; `null` if the profile has no SLA.
+    #[serde(default)]
+    pub sla: Option<SlaRanks>,
     /// The CPU of all servers (divided by the number of generators, if several share a run), and of this generator.
     pub cpu_s_per_1000: Cpu,
     /// Log syncs of all servers per command, of which a claim is one; `null` if there were no commands, or a server was down.
@@ -256,6 +260,7 @@ impl Report {
                 let stale_share = share(results.stale_reads, results.weak_reads);
                 staleness(&results.staleness, &results.bounds, stale_share, results.weak_reads)
             }),
+            sla: outcome.sla.clone(),
             cpu_s_per_1000: Cpu {
                 servers: outcome.servers.map(|usage| usage.cpu_s * 1e3 / done),
                 client: outcome.client_cpu_s * 1e3 / done,
@@ -466,6 +471,7 @@ mod tests {
             servers: None,
             client_cpu_s: 0.0,
             retries: 0,
+            sla: None,
             faults: Vec::new(),
             verified: 0,
             unchecked: None,

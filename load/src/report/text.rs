@@ -48,6 +48,7 @@ impl Report {
             let (reads, share) = (grouped(*reads), stale_share * 1e2);
             lines.push(format!("weaker reads: {reads}, {share:.2} % of them stale, p99 {p99:.1} ms, max {max:.1} ms"));
         }
+        lines.extend(self.sla.iter().map(|sla| format!("ranks of the SLA: {}", sla.describe())));
         let servers = self.cpu_s_per_1000.servers.map_or("?".to_owned(), |servers| format!("{servers:.4}"));
         lines.push(format!("CPU s per 1,000: servers {servers}, generator {:.4}", self.cpu_s_per_1000.client));
         let list = |map: &BTreeMap<String, u64>| {

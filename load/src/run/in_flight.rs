@@ -11,7 +11,7 @@ use crate::verify::{Histories, Invocation, Receipts};
 use checker::FieldOp;
 use client::{Applied, Completion, Failure as Unanswered, Job, Read, ReadOptions, Submitter, Success};
 use std::time::Duration;
-use wire::{Level, Receipt};
+use wire::{Level, Receipt, Sla};
 use world::{FieldId, FieldView};
 
 /// An action in flight.
@@ -43,6 +43,8 @@ pub struct InFlight {
     gateway_groups: Vec<Option<GatewayGroup>>,
     /// The jobs to submit next, for each connection.
     batches: Vec<Vec<(Job, u64)>>,
+    /// The reads to submit next under an SLA, each with its connection and its tag.
+    sla_reads: Vec<(usize, Read, Sla, u64)>,
     /// The actions in flight, indexed by tag.
     under_way: Vec<Option<Pending>>,
     free: Vec<u64>,
@@ -75,6 +77,7 @@ impl InFlight {
             histories,
             recorder: Recorder::new(groups),
             batches: submitters.iter().map(|_| Vec::new()).collect(),
+            sla_reads: Vec::new(),
             submitters,
             under_way: std::iter::repeat_with(|| None).take(room).collect(),
             free: (0..room as u64).rev().collect(),
@@ -224,9 +227,14 @@ impl InFlight {
     fn begin(&mut self, pending: Pending, job: Job) {
         let tag = self.free.pop().expect("the caller has checked that there is room");
         let player = pending.turn.player;
-        match &self.gateway_groups[self.population.group(player)] {
-            Some(group) => group.begin(player, self.population.name(player), job, tag),
-            None => self.batches[pending.connection].push((job, tag)),
+        if let Some(group) = &self.gateway_groups[self.population.group(player)] {
+            group.begin(player, self.population.name(player), job, tag);
+        } else if let Job::Ask(read, _) = job
+            && let Some(sla) = self.population.sla_of(read)
+        {
+            self.sla_reads.push((pending.connection, read, sla.clone(), tag));
+        } else {
+            self.batches[pending.connection].push((job, tag));
         }
         self.under_way[usize::try_from(tag).expect("an index")] = Some(pending);
     }
@@ -236,6 +244,9 @@ impl InFlight {
             if !batch.is_empty() {
                 submitter.submit_all(batch.drain(..)).await?;
             }
+        }
+        for (connection, read, sla, tag) in self.sla_reads.drain(..) {
+            self.submitters[connection].submit_with_sla(read, sla, tag).await?;
         }
         Ok(())
     }
@@ -341,8 +352,10 @@ impl InFlight {
             | Success::Checksums(_)
             | Success::Holdings(_) => &[],
         };
-        let Request::Read(_, level) = pending.action.request else { return Ok(()) };
+        let Request::Read(read, asked) = pending.action.request else { return Ok(()) };
         for receipt in one {
+            // An SLA leaves the level to the client, so the receipt is held to its own.
+            let level = if self.population.sla_of(read).is_some() { receipt.level } else { asked };
             let age = self.receipts.read(connection, level, receipt, pending.sent, now)?;
             // The answer to a watch waits for a change, so it is old on purpose.
             if level != Level::Strong && !pending.waits {

@@ -13,6 +13,7 @@ mod scraper;
 pub mod server_usage;
 pub mod servers;
 mod setup;
+pub mod sla_ranks;
 mod timer;
 
 use crate::common::grouped;
@@ -34,6 +35,7 @@ use results::{GroupResults, RunOutcome};
 use scraper::{BoundaryScrapes, Scraper};
 use server_usage::ProcessHistory;
 use servers::Server;
+use sla_ranks::SlaRanks;
 use std::future::Future;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
@@ -90,7 +92,7 @@ pub async fn play(
     };
     let gateways = gateways(plan, &clients[0], servers).map(Arc::new);
     let mut run = Run::new(plan, clients, population, arrivals, gateways.as_ref());
-    let mut measured = run.measure(clients, servers, &mut faults, progress, stop.as_mut()).await?;
+    let mut measured = run.measure(plan, clients, servers, &mut faults, progress, stop.as_mut()).await?;
     progress.event("waiting for the last answers");
     run.drain(plan.profile.run.timeout.0 + SECOND, &mut measured.interrupted, stop.as_mut()).await?;
     match faults.undo() {
@@ -124,6 +126,7 @@ pub async fn play(
         late_ms > MAX_LATENESS.as_secs_f64() * 1e3 && late_ms > results.all.ms(0.99) / NEGLIGIBLE_RATIO;
     Ok(RunOutcome {
         retries: measured.retries,
+        sla: measured.sla,
         results,
         verified,
         unchecked,
@@ -218,6 +221,7 @@ struct Measured {
     processes_seen: ProcessHistory,
     client_cpu_s: f64,
     retries: u64,
+    sla: Option<SlaRanks>,
     faults: Vec<(Duration, FaultKind, NodeId)>,
     interrupted: Option<Interrupted>,
     saturated: bool,
@@ -276,10 +280,8 @@ impl Run {
             });
         }
         let names = profile.groups.iter().filter(|group| !group.name.is_empty()).map(|group| &group.name);
-        let counted = names.zip(population.groups());
-        let groups =
-            counted.map(|(name, Behaviour { players, .. })| GroupResults::new(name, players.end - players.start));
-        let groups = groups.collect();
+        let sizes = population.groups().iter().map(|Behaviour { players, .. }| players.end - players.start);
+        let groups = names.zip(sizes).map(|(name, size)| GroupResults::new(name, size)).collect();
         // One more for the players who come through gateways.
         let receipts = Receipts::new(clients.len() + 1);
         let web = |(group, behaviour): (&Group, &Behaviour)| {
@@ -306,6 +308,7 @@ impl Run {
     /// Runs the warm-up and then the measured time.
     async fn measure<S: Future<Output = Interrupted>>(
         &mut self,
+        plan: &Plan,
         clients: &[Client],
         servers: &[Server],
         faults: &mut Faults,
@@ -316,6 +319,7 @@ impl Run {
         let mut scraper = Scraper::new(servers).await;
         let overloads = || clients.iter().map(Client::overloads).sum::<u64>();
         let own_cpu = || procfs::cpu_seconds(std::process::id());
+        let ranks = || SlaRanks::of(plan.profile.reads.sla.as_ref(), clients);
         let (mut metrics, mut before) = (BoundaryScrapes::default(), None);
         let mut happened = Vec::new();
         let (mut interrupted, mut behind) = (None, 0_u32);
@@ -326,7 +330,7 @@ impl Run {
             let now = self.now();
             if before.is_none() && now >= self.warm_up {
                 metrics.scrape(servers);
-                before = Some((own_cpu()?, overloads()));
+                before = Some((own_cpu()?, overloads(), ranks().await?));
             }
             if now >= next_second {
                 next_second += SECOND;
@@ -364,7 +368,7 @@ impl Run {
             self.end_second(ended, servers, &scraper, progress);
         }
         metrics.scrape(servers);
-        let (cpu, refused) = before.unwrap_or((own_cpu()?, overloads()));
+        let (cpu, refused, warm_ranks) = before.unwrap_or((own_cpu()?, overloads(), ranks().await?));
         Ok(Measured {
             began,
             time: ended.saturating_sub(self.warm_up),
@@ -372,6 +376,7 @@ impl Run {
             processes_seen: scraper.finish(),
             client_cpu_s: own_cpu()? - cpu,
             retries: overloads() - refused,
+            sla: ranks().await?.zip(warm_ranks).map(|(all, earlier)| all.since(&earlier)),
             faults: happened,
             interrupted,
             saturated: behind > 1 && f64::from(behind) > MAX_BEHIND_SHARE * ended.as_secs_f64(),

@@ -2,6 +2,7 @@
 
 use super::distribution::Distribution;
 use super::server_usage::ServerUsage;
+use super::sla_ranks::SlaRanks;
 use crate::Interrupted;
 use crate::profile::{ActionKind, FaultKind};
 use paxos::NodeId;
@@ -26,6 +27,8 @@ pub struct RunOutcome {
     pub client_cpu_s: f64,
     /// Attempts that were repeated in the measured time because the cluster was overloaded.
     pub retries: u64,
+    /// Which ranks the reads have met; `None` if the profile has no SLA.
+    pub sla: Option<SlaRanks>,
     /// The faults that were injected, and when, from the end of the warm-up.
     pub faults: Vec<(Duration, FaultKind, NodeId)>,
     /// The number of fields that were read again at the end.
