@@ -30,7 +30,7 @@ pub struct OpId {
 }
 
 impl OpId {
-    /// A small index that no other operation has until this one's outcome has been polled. It is always below
+    /// A small index that no other operation has until this one's outcome has been polled. Without SLAs it is below
     /// [`Options::max_in_flight`](crate::Options::max_in_flight), so it is a good index for finding the caller that
     /// waits for the operation.
     pub fn slot(self) -> usize {
@@ -155,7 +155,7 @@ pub enum Success {
         /// One receipt per shard, ordered by shard.
         receipts: Vec<Receipt>,
     },
-    /// The shard's members are now as requested.
+    /// The shard's members are now as requested, or a cheer is accepted.
     Changed,
     /// The directory's answer.
     Directory(Box<DirectoryAnswer>),
@@ -172,6 +172,28 @@ pub enum Success {
 }
 
 impl Success {
+    /// The receipts of all shards that took part.
+    pub fn receipts(&self) -> &[Receipt] {
+        match self {
+            Self::Command { receipt, .. }
+            | Self::Trades { receipt, .. }
+            | Self::Field { receipt, .. }
+            | Self::Wallet { receipt, .. } => std::slice::from_ref(receipt),
+            Self::Settled { receipts, .. }
+            | Self::View { receipts, .. }
+            | Self::Player { receipts, .. }
+            | Self::Estate { receipts, .. }
+            | Self::Census { receipts, .. } => receipts,
+            Self::Changed
+            | Self::Directory(_)
+            | Self::Node(_)
+            | Self::Shards(_)
+            | Self::Upgrade(_)
+            | Self::Checksums(_)
+            | Self::Holdings(_) => &[],
+        }
+    }
+
     /// Reduces a cross-shard result to the deciding shard's receipt. Trades keep all receipts.
     #[must_use]
     pub fn in_brief(self) -> Self {

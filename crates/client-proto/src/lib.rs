@@ -48,6 +48,7 @@
 //! randomised from the seed given to [`ClientProto::new`], so the same calls give the same results.
 
 mod api;
+mod details;
 mod nodes;
 mod operations;
 mod options;
@@ -59,11 +60,13 @@ mod retry_budget;
 mod retry_history;
 mod routes;
 mod scatter_gather;
+mod sla_monitor;
 mod slab;
 mod timers;
 mod window;
 
 pub use api::{Applied, Failure, Given, OpId, Read, Reason, StartError, Success};
+pub use details::{Details, SlaCounts, SlaResult};
 pub use nodes::WelcomeError;
 pub use options::Options;
 pub use packed_fields::PackedFields;

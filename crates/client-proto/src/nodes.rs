@@ -55,6 +55,7 @@ const MAX_SKEW_MS: u64 = 5_000;
 #[derive(Debug, Default)]
 struct Node {
     connected: bool,
+    connected_at: Now,
     heard: Now,
     /// How many probes it has left unanswered. An attempt that timed out while it said nothing counts as many.
     unanswered: u32,
@@ -93,7 +94,8 @@ impl Nodes {
             self.first = now;
         }
         let entry = self.known.entry(node).or_default();
-        *entry = Node { connected: true, heard: now, clock: Some((time, now)), reads, ..Node::default() };
+        *entry =
+            Node { connected: true, connected_at: now, heard: now, clock: Some((time, now)), reads, ..Node::default() };
         self.set_clock(now);
     }
 
@@ -168,6 +170,23 @@ impl Nodes {
             let took = u64::try_from(took.as_micros()).unwrap_or(u64::MAX);
             entry.latency = Some(entry.latency.map_or(took, |so_far| so_far - so_far / 8 + took / 8));
         }
+    }
+
+    /// The smoothed latency of `node`, if it is responsive and was measured.
+    pub fn latency(&self, node: NodeId) -> Option<Duration> {
+        self.known.get(&node).filter(|node| node.is_responsive())?.latency.map(Duration::from_micros)
+    }
+
+    /// `home` if it is responsive, or else the nearest connected node; `avoid` only if there is no other. The node that connected first
+    /// counts as the nearest until it is measured.
+    pub fn closest(&self, home: Option<NodeId>, avoid: Option<NodeId>) -> Option<NodeId> {
+        let connected = || self.known.iter().filter(|(_, node)| node.connected);
+        let first = connected().map(|(_, node)| node.connected_at).min()?;
+        let distance = |(id, node): &(&NodeId, &Node)| {
+            let latency = node.latency.unwrap_or(if node.connected_at == first { 0 } else { u64::MAX });
+            (node.is_silent(), Some(**id) == avoid, Some(**id) != home, latency, node.connected_at)
+        };
+        connected().min_by_key(distance).map(|(id, _)| *id)
     }
 
     /// Whether `node` is known to be far away.

@@ -3,6 +3,7 @@
 //! Invariant: every operation has one outcome, and its number leaves the window with it.
 
 use crate::api::{Failure, OpId, Success};
+use crate::details::Details;
 use crate::scatter_gather::Gather;
 use crate::slab::{Key, Slab};
 use crate::timers::{Now, TimerQueue};
@@ -18,8 +19,16 @@ struct Op {
     /// The number, if this is a command.
     number: Option<RequestNo>,
     parts: OpParts,
+    /// Allocated only if there are any.
+    details: Option<Box<Details>>,
     /// Whether the outcome is waiting to be polled.
     done: bool,
+}
+
+impl Op {
+    fn into_details(self) -> Details {
+        self.details.map(|details| *details).unwrap_or_default()
+    }
 }
 
 /// The parts that an operation consists of.
@@ -27,6 +36,8 @@ struct Op {
 pub(crate) enum OpParts {
     One(Key),
     Many(Box<Gather>),
+    /// A read under an SLA, whose legs are operations of their own.
+    Legs,
 }
 
 impl OpParts {
@@ -34,6 +45,7 @@ impl OpParts {
         match self {
             Self::One(part) => std::slice::from_ref(part),
             Self::Many(gathering) => gathering.parts(),
+            Self::Legs => &[],
         }
     }
 }
@@ -77,7 +89,7 @@ impl Operations {
     /// Adds an operation, which ends at `until` at the latest.
     #[inline]
     pub fn begin(&mut self, number: Option<RequestNo>, parts: OpParts, until: Now) -> OpId {
-        let key = self.slab.insert(Op { number, parts, done: false });
+        let key = self.slab.insert(Op { number, parts, details: None, done: false });
         let slab = &self.slab;
         self.timeouts.push(until, key, |key| is_under_way(slab, key));
         OpId { slot: key.index, generation: key.generation }
@@ -107,9 +119,19 @@ impl Operations {
     /// What has been gathered for a read of several parts; `None` if the operation has only one.
     pub fn gathering(&mut self, key: Key) -> Option<&mut Gather> {
         match &mut self.slab.get_mut(key).expect("an operation outlives its parts").parts {
-            OpParts::One(_) => None,
+            OpParts::One(_) | OpParts::Legs => None,
             OpParts::Many(gathering) => Some(gathering),
         }
+    }
+
+    /// The details of an operation's outcome so far.
+    pub fn details(&mut self, key: Key) -> &mut Details {
+        self.slab.get_mut(key).expect("an operation outlives its parts").details.get_or_insert_default()
+    }
+
+    /// Ends a read without an outcome, and returns its details.
+    pub fn discard(&mut self, key: Key) -> Details {
+        self.slab.remove(key).expect("an operation ends once").into_details()
     }
 
     /// The operations under way.
@@ -117,9 +139,10 @@ impl Operations {
         self.slab.iter().filter(|(_, op)| !op.done).map(|(key, _)| key).collect()
     }
 
-    /// Replaces an operation's parts.
+    /// Replaces an operation's parts, and forgets the details that the old ones have added.
     pub fn replace_parts(&mut self, key: Key, parts: OpParts) {
-        self.slab.get_mut(key).expect("an operation outlives its parts").parts = parts;
+        let op = self.slab.get_mut(key).expect("an operation outlives its parts");
+        (op.parts, op.details) = (parts, None);
     }
 
     /// Ends an operation.
@@ -134,18 +157,18 @@ impl Operations {
     }
 
     /// Gives out an outcome, and forgets its operation.
-    pub fn poll(&mut self) -> Option<(OpId, Outcome)> {
+    pub fn poll(&mut self) -> Option<(OpId, Outcome, Details)> {
         let (key, outcome) = self.outcomes.pop_front()?;
-        self.slab.remove(key).expect("an operation is removed when its outcome is given out");
-        Some((OpId { slot: key.index, generation: key.generation }, outcome))
+        let op = self.slab.remove(key).expect("an operation is removed when its outcome is given out");
+        Some((OpId { slot: key.index, generation: key.generation }, outcome, op.into_details()))
     }
 
     /// Gives out all outcomes, in order.
-    pub fn drain(&mut self, mut each: impl FnMut(OpId, Outcome)) {
+    pub fn drain(&mut self, mut each: impl FnMut(OpId, Outcome, Details)) {
         let slab = &mut self.slab;
         self.outcomes.drain(..).for_each(|(key, outcome)| {
-            slab.remove(key).expect("an operation is removed when its outcome is given out");
-            each(OpId { slot: key.index, generation: key.generation }, outcome);
+            let op = slab.remove(key).expect("an operation is removed when its outcome is given out");
+            each(OpId { slot: key.index, generation: key.generation }, outcome, op.into_details());
         });
     }
 

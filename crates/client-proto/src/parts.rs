@@ -10,7 +10,7 @@ use crate::timers::{Now, TimerHeap, TimerQueue};
 use paxos::NodeId;
 use std::collections::VecDeque;
 use wire::{Change, DirectoryAsk, Level, Query, RequestNo, UpgradeOrder};
-use world::{Bargain, Bucket, Command, FeatureLevel, Millis, PlayerName, Purchase};
+use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, PlayerName, Purchase};
 
 /// The label of an attempt is its number, shifted by this many bits, plus the index of its part.
 const INDEX_BITS: u32 = 24;
@@ -52,6 +52,7 @@ pub(crate) enum Body {
         query: Query,
         level: Level,
     },
+    Cheer(Cheer),
     Change(Change),
     Directory(DirectoryAsk),
     Node,
@@ -107,7 +108,9 @@ impl Part {
         match self.body {
             Body::Command { .. } | Body::Change(_) | Body::Directory(_) => true,
             Body::Read { level, .. } => wants_leader(level),
-            Body::Node | Body::Shards | Body::Upgrade(_) | Body::Checksums | Body::Holdings(_) => false,
+            Body::Cheer(_) | Body::Node | Body::Shards | Body::Upgrade(_) | Body::Checksums | Body::Holdings(_) => {
+                false
+            }
         }
     }
 
@@ -120,6 +123,8 @@ impl Part {
     pub fn applied(&self) -> Applied {
         let flying = matches!(self.progress, Progress::InFlight { .. });
         let maybe = self.is_command() && (self.retries.lost || flying || !self.retries.open.is_empty());
+        // A node forwards a cheer before it knows whether it can store it, so even a refused one may be decided.
+        let maybe = maybe || matches!(self.body, Body::Cheer(_)) && (flying || self.retries.last_failure.is_some());
         if maybe { Applied::Unknown } else { Applied::No }
     }
 
@@ -142,6 +147,7 @@ impl Body {
             | Self::Holdings(_) => FeatureLevel::LEVELLED,
             Self::Directory(ask) => ask.since(),
             Self::Read { query, .. } => query.clone().for_level(FeatureLevel::FIRST).since(),
+            Self::Cheer(_) => FeatureLevel::THIRD,
             Self::Change(change) => change.since(),
             Self::Node | Self::Shards => FeatureLevel::FIRST,
         }

@@ -155,6 +155,11 @@ impl Routes {
         }
     }
 
+    /// The latest default read levels and SLAs, if the cluster has a policy.
+    pub fn read_levels(&self) -> Option<&ReadLevels> {
+        self.read_levels.as_ref().map(|(_, levels)| levels)
+    }
+
     /// Whether `map` contains anything that is not known here.
     pub fn is_newer(&self, map: &ShardMap) -> bool {
         let later = |(info, row): (&ShardInfo, &Row)| info.shard == row.shard && info.configuration > row.configuration;

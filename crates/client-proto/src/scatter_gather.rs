@@ -24,6 +24,8 @@ pub(crate) struct Gather {
     from: Option<NodeId>,
     /// Whether trades must appear atomic, although each shard answers at a different moment.
     atomic: bool,
+    /// Whether only the cheers of the view are wanted.
+    cheers_only: bool,
     /// The previous round's result and the number of rounds, if this is a reread.
     before: Option<(PackedFields, u32)>,
     parts: Vec<Key>,
@@ -171,6 +173,7 @@ pub(crate) fn unpack_reply(query: &Query, reply: Reply) -> Option<ShardReply> {
         (Query::View(_), Reply::View(rows)) | (Query::Changes { .. }, Reply::Changes(rows)) => {
             rows.checked().ok().map(ShardReply::Fields)
         }
+        (Query::Cheers(_), Reply::Cheers) => Some(ShardReply::Fields(std::iter::empty::<FieldView>().collect())),
         (Query::Player(_), Reply::Player(player)) => Some(ShardReply::Player(player)),
         // (A node of the first release does not name payments.)
         (Query::Holdings(_) | Query::Dues(_), Reply::Holdings(here)) => Some(ShardReply::Holdings(here)),
@@ -205,13 +208,18 @@ pub(crate) fn single(unpacked: ShardReply, receipt: Receipt) -> Option<Success> 
 }
 
 impl Gather {
-    pub fn new((read, level, from): (Read, Option<Level>, Option<NodeId>), atomic: bool, parts: Vec<Key>) -> Self {
+    pub fn new(
+        (read, level, from): (Read, Option<Level>, Option<NodeId>),
+        (atomic, cheers_only): (bool, bool),
+        parts: Vec<Key>,
+    ) -> Self {
         let left = parts.len();
         Self {
             read,
             level,
             from,
             atomic,
+            cheers_only,
             before: None,
             parts,
             left,
@@ -229,6 +237,10 @@ impl Gather {
     /// The read, its level, and the only node to ask, if there is one.
     pub fn asked(&self) -> (Read, Option<Level>, Option<NodeId>) {
         (self.read, self.level, self.from)
+    }
+
+    pub fn is_cheers_only(&self) -> bool {
+        self.cheers_only
     }
 
     /// Sets the previous round's result.

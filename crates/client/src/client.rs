@@ -1,17 +1,19 @@
 //! [`Client`]: connecting, closing, and submitting operations to the driver task.
 
 mod admin;
+mod detailed;
 mod reads;
 
+pub use detailed::{Consistency, Detailed};
 pub use reads::{CensusRead, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
 
 use crate::connection::Dialer;
-use crate::driver::{Call, Driver, Operation, Shared, Waiter};
+use crate::driver::{Call, Driver, Operation, Outcome, Shared, Waiter};
 use crate::error::{ConnectError, Error};
 use crate::pipeline::{self, Completions, Submitter};
 use crate::player::Player;
 use crate::profile::{NodeEntry, Profile};
-use client_proto::{ClientProto, Success};
+use client_proto::{ClientProto, Details, Success};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, HashMap};
@@ -284,27 +286,31 @@ impl Client {
     }
 
     pub(crate) async fn ask(&self, operation: Operation) -> Result<Success, Error> {
-        let (answer, outcome) = oneshot::channel();
-        self.inner.calls.send(Call::Start(operation, Waiter::One(answer))).await.map_err(|_| Error::Closed)?;
-        outcome.await.map_err(|_| Error::Closed)?
+        self.ask_detailed(operation).await.0
+    }
+
+    pub(crate) async fn ask_detailed(&self, operation: Operation) -> Outcome {
+        outcome(self.start(operation).await).await
     }
 
     /// Asks everything at the same time.
-    pub(crate) async fn ask_each(&self, operations: impl Iterator<Item = Operation>) -> Vec<Result<Success, Error>> {
-        let mut outcomes = Vec::new();
+    pub(crate) async fn ask_each(&self, operations: impl Iterator<Item = Operation>) -> Vec<Outcome> {
+        let mut started = Vec::new();
         for operation in operations {
-            let (answer, outcome) = oneshot::channel();
-            let sent = self.inner.calls.send(Call::Start(operation, Waiter::One(answer))).await;
-            outcomes.push(sent.map(|()| outcome));
+            started.push(self.start(operation).await);
         }
-        let mut heard = Vec::with_capacity(outcomes.len());
-        for outcome in outcomes {
-            heard.push(match outcome {
-                Ok(outcome) => outcome.await.unwrap_or(Err(Error::Closed)),
-                Err(_) => Err(Error::Closed),
-            });
+        let mut outcomes = Vec::with_capacity(started.len());
+        for receiver in started {
+            outcomes.push(outcome(receiver).await);
         }
-        heard
+        outcomes
+    }
+
+    async fn start(&self, operation: Operation) -> oneshot::Receiver<Outcome> {
+        let (caller, receiver) = oneshot::channel();
+        // If the driver has ended, the dropped caller says so.
+        let _ = self.inner.calls.send(Call::Start(operation, Waiter::One(caller))).await;
+        receiver
     }
 
     /// Waits until every known node was dialled once. A client that has only just connected must not report the others as silent.
@@ -320,20 +326,15 @@ impl Client {
     async fn ask_all(&self, operation: impl Fn(NodeId) -> Operation) -> Result<Answers, Error> {
         self.try_all_nodes().await;
         let nodes = self.known_nodes();
-        let mut outcomes = Vec::with_capacity(nodes.len());
-        for entry in nodes {
-            let (answer, outcome) = oneshot::channel();
-            let ask = Call::Start(operation(entry.id), Waiter::One(answer));
-            self.inner.calls.send(ask).await.map_err(|_| Error::Closed)?;
-            outcomes.push((entry, outcome));
-        }
-        let mut answers = Vec::with_capacity(outcomes.len());
-        for (entry, outcome) in outcomes {
-            match outcome.await.map_err(|_| Error::Closed)? {
-                Err(Error::NotAllowed { reason }) => return Err(Error::NotAllowed { reason }),
-                answer => answers.push((entry, answer)),
-            }
-        }
-        Ok(answers)
+        let outcomes = self.ask_each(nodes.iter().map(|entry| operation(entry.id))).await;
+        let answer = |(entry, (result, _))| match result {
+            Err(error @ (Error::NotAllowed { .. } | Error::Closed)) => Err(error),
+            result => Ok((entry, result)),
+        };
+        nodes.into_iter().zip(outcomes).map(answer).collect()
     }
+}
+
+async fn outcome(receiver: oneshot::Receiver<Outcome>) -> Outcome {
+    receiver.await.unwrap_or_else(|_| (Err(Error::Closed), Details::default()))
 }

@@ -2,10 +2,9 @@
 
 use std::collections::BTreeMap;
 use tokio::sync::oneshot;
+use wire::client::FIRST_INTERNAL_ID;
 use wire::{Answer, AnswerBody};
 
-/// The ids of direct requests begin here, far above the protocol's.
-const FIRST_ID: u64 = u64::MAX - u32::MAX as u64;
 /// The most requests that wait for an answer.
 const MAX_WAITING: usize = 16_384;
 
@@ -36,14 +35,14 @@ impl DirectRequests {
             self.waiting.retain(|_, (_, caller)| !caller.is_closed());
         }
         self.sent = self.sent.wrapping_add(1);
-        let id = (self.waiting.len() < MAX_WAITING).then_some(FIRST_ID + u64::from(self.sent))?;
+        let id = (self.waiting.len() < MAX_WAITING).then_some(FIRST_INTERNAL_ID + u64::from(self.sent))?;
         self.waiting.insert(id, (link, caller));
         Some(id)
     }
 
     /// Removes the answers to direct requests from `answers`, and passes them to their callers.
     pub fn take_answers(&mut self, answers: &mut Vec<Answer>) {
-        for Answer { id, body } in answers.extract_if(.., |answer| answer.id >= FIRST_ID) {
+        for Answer { id, body, .. } in answers.extract_if(.., |answer| answer.id >= FIRST_INTERNAL_ID) {
             if let Some((_, caller)) = self.waiting.remove(&id) {
                 // The caller may have timed out.
                 let _ = caller.send(Ok(body));

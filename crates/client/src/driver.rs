@@ -10,7 +10,9 @@ use crate::error::{ConnectError, Error, Tried, WhyNot};
 use crate::pipeline::{Batch, Completion, PipelineQueue};
 use crate::profile::NodeEntry;
 use bytes::Bytes;
-use client_proto::{ClientProto, ClusterUpdates, Failure, Given, Now, OpId, Read, StartError, Success};
+use client_proto::{
+    ClientProto, ClusterUpdates, Details, Failure, Given, Now, OpId, Read, SlaCounts, StartError, Success,
+};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -23,8 +25,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
-use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, UpgradeOrder};
-use world::{Bargain, Bucket, Command, Millis, PlayerName, Purchase, RuleBook};
+use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
+use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, RuleBook};
 
 /// The most entries taken from a queue in one round.
 const MAX_PER_ROUND: usize = 1_024;
@@ -46,6 +48,8 @@ pub(crate) enum Call {
     Direct(NodeId, Box<RequestBody>, Caller),
     /// Asks for what has been seen and written so far.
     Session(oneshot::Sender<Session>),
+    /// Asks how many reads have met each rank of their SLAs.
+    SlaCounts(oneshot::Sender<SlaCounts>),
     /// Continues an earlier session.
     Resume(Box<Session>),
     /// Finishes what is under way, then ends the driver.
@@ -82,6 +86,18 @@ pub(crate) enum Operation {
         level: Option<Level>,
         from: Option<NodeId>,
     },
+    /// A read under an SLA. Its wait for the driver counts towards its latency.
+    SlaRead {
+        read: Read,
+        sla: Sla,
+        since: Instant,
+    },
+    Cheer(Cheer),
+    Cheers {
+        rect: Rect,
+        level: Level,
+        from: Option<NodeId>,
+    },
     Change {
         shard: ShardId,
         change: Change,
@@ -94,10 +110,13 @@ pub(crate) enum Operation {
     Holdings(NodeId, PlayerName),
 }
 
+/// The result of an operation, and its details.
+pub(crate) type Outcome = (Result<Success, Error>, Details);
+
 /// Where the outcome of an operation goes.
 #[derive(Debug)]
 pub(crate) enum Waiter {
-    One(oneshot::Sender<Result<Success, Error>>),
+    One(oneshot::Sender<Outcome>),
     PipelineQueue { queue: Arc<PipelineQueue>, tag: u64 },
 }
 
@@ -405,6 +424,7 @@ impl Driver {
                 Call::Direct(node, body, caller) => self.send_direct(node, *body, caller),
                 // If the caller has gone, it no longer needs the answer.
                 Call::Session(caller) => _ = caller.send(self.proto.session().clone()),
+                Call::SlaCounts(caller) => _ = caller.send(self.proto.sla_counts().clone()),
                 Call::Resume(session) => self.proto.resume(&session),
                 Call::Close(done) => {
                     self.calls.close();
@@ -444,6 +464,12 @@ impl Driver {
             }
             Operation::Purchase { player, purchase, given } => self.proto.start_purchase(now, player, purchase, given),
             Operation::Read { read, level, from } => self.proto.start_read(now, read, level, from),
+            Operation::SlaRead { read, ref sla, since } => {
+                let since = Now(0).plus(since.saturating_duration_since(self.begin));
+                self.proto.start_sla_read(now, read, sla.clone(), since)
+            }
+            Operation::Cheer(cheer) => self.proto.start_cheer(now, cheer),
+            Operation::Cheers { rect, level, from } => self.proto.start_cheers(now, rect, level, from),
             Operation::Change { shard, change } => self.proto.start_change(now, shard, change),
             Operation::Directory(ref ask) => self.proto.start_directory(now, ask.clone()),
             Operation::Node(node) => self.proto.start_node_report(now, node),
@@ -459,7 +485,7 @@ impl Driver {
             Err(error @ (StartError::NoSuchShard(_) | StartError::NotThere(_))) => {
                 let reason = error.to_string();
                 match waiter {
-                    Waiter::One(caller) => _ = caller.send(Err(Error::Invalid { reason })),
+                    Waiter::One(caller) => _ = caller.send((Err(Error::Invalid { reason }), Details::default())),
                     Waiter::PipelineQueue { queue, tag } => {
                         self.batch.push(queue, Completion { tag, result: Err(Failure::Invalid { reason }) });
                         self.batch.hand_over();
@@ -482,12 +508,12 @@ impl Driver {
     /// Passes each outcome to the caller or pipeline that waits for it.
     fn finish(&mut self) {
         let Self { proto, waiter, batch, .. } = self;
-        proto.drain_outcomes(|op, result| match waiter[op.slot()].take() {
+        proto.drain_outcomes(|op, result, details| match waiter[op.slot()].take() {
             Some(Waiter::PipelineQueue { queue, tag }) => {
                 batch.push(queue, Completion { tag, result: result.map(Success::in_brief) });
             }
             // If the caller has gone, it no longer needs the outcome.
-            Some(Waiter::One(caller)) => _ = caller.send(result.map_err(Error::from)),
+            Some(Waiter::One(caller)) => _ = caller.send((result.map_err(Error::from), details)),
             None => {}
         });
         batch.hand_over();

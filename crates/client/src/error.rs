@@ -2,8 +2,9 @@
 
 use client_proto::{Applied, Failure, Reason, WelcomeError};
 use paxos::NodeId;
+use std::time::Duration;
 use std::{fmt, io};
-use wire::Receipt;
+use wire::{Receipt, Sla};
 use world::{FieldId, Rejection, name::NameError};
 
 /// Why an operation failed.
@@ -73,6 +74,39 @@ pub enum PurchaseError {
     /// Any other failure, as of [`Player::buy`](crate::Player::buy).
     #[error(transparent)]
     Other(#[from] Error),
+}
+
+/// Why a read that may be under an SLA failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ReadError {
+    /// No answer met any rank.
+    #[error("no rank of the SLA {sla} was met within {} ms{}", elapsed.as_millis(), because(cause))]
+    SlaUnmet {
+        /// The SLA, which may be the shard's default.
+        sla: Sla,
+        /// When the read was given up.
+        elapsed: Duration,
+        /// Why the last attempt had no answer.
+        cause: Box<Error>,
+    },
+    /// Any other failure.
+    #[error(transparent)]
+    Other(#[from] Error),
+}
+
+fn because(cause: &Error) -> String {
+    if let Error::Unavailable { reason, .. } = cause { format!(": {reason}") } else { String::new() }
+}
+
+/// The nearest error for callers that know no SLAs.
+impl From<ReadError> for Error {
+    fn from(error: ReadError) -> Self {
+        match error {
+            ReadError::SlaUnmet { cause, .. } => *cause,
+            ReadError::Other(error) => error,
+        }
+    }
 }
 
 /// Why a client could not connect.

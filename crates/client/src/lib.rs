@@ -44,13 +44,16 @@ mod session_check;
 mod status;
 mod watch;
 
-pub use client::{CensusRead, Client, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead};
+pub use client::{
+    CensusRead, Client, Consistency, Detailed, EstateRead, FieldRead, Options, PlayerRead, ReadOptions, ViewRead,
+};
 pub use client_proto::{
-    Applied, Failure, Given, Options as RequestOptions, PackedFields, PackedFields as Shown, Read, Reason, Success,
+    Applied, Failure, Given, Options as RequestOptions, PackedFields, PackedFields as Shown, Read, Reason, SlaCounts,
+    SlaResult, Success,
 };
 #[doc(hidden)]
 pub use direct::Unanswered;
-pub use error::{ConnectError, Error, PurchaseError, Tried, WhyNot};
+pub use error::{ConnectError, Error, PurchaseError, ReadError, Tried, WhyNot};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Answered, Done, Player, Registered, Traded};
 pub use profile::{NodeEntry, Profile, ProfileError};

@@ -6,6 +6,8 @@ use client_proto::{Failure, Read, Success};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::{Notify, Semaphore, mpsc};
+use tokio::time::Instant;
+use wire::Sla;
 use world::{Command, PlayerName};
 
 use crate::client::ReadOptions;
@@ -69,12 +71,17 @@ pub(crate) fn pipeline(calls: mpsc::Sender<Call>, depth: usize) -> (Submitter, C
 impl Submitter {
     /// Submits a command. If as many submissions as the pipeline's depth have not been received back, this waits.
     pub async fn submit(&self, player: PlayerName, command: Command, tag: u64) -> Result<(), Error> {
-        self.start(Job::Do(player, command), tag).await
+        self.start(Job::Do(player, command).into_operation(), tag).await
     }
 
     /// Submits a read; waits like [`Submitter::submit`].
     pub async fn submit_read(&self, read: Read, options: ReadOptions, tag: u64) -> Result<(), Error> {
-        self.start(Job::Ask(read, options), tag).await
+        self.start(Job::Ask(read, options).into_operation(), tag).await
+    }
+
+    /// Submits a read under an SLA; waits like [`Submitter::submit`]. [`Client::sla_counts`](crate::Client::sla_counts) has the ranks.
+    pub async fn submit_with_sla(&self, read: Read, sla: Sla, tag: u64) -> Result<(), Error> {
+        self.start(Operation::SlaRead { read, sla, since: Instant::now() }, tag).await
     }
 
     /// Submits many jobs in order, each with its tag; waits like [`Submitter::submit`]. This costs less than submitting
@@ -99,8 +106,7 @@ impl Submitter {
         Ok(())
     }
 
-    async fn start(&self, job: Job, tag: u64) -> Result<(), Error> {
-        let operation = job.into_operation();
+    async fn start(&self, operation: Operation, tag: u64) -> Result<(), Error> {
         let permits = self.queue.permits.acquire().await.map_err(|_| Error::Closed)?;
         let waiter = Waiter::PipelineQueue { queue: self.queue.clone(), tag };
         self.calls.send(Call::Start(operation, waiter)).await.map_err(|_| Error::Closed)?;

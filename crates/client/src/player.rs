@@ -1,17 +1,22 @@
 //! [`Player`]: the SDK's commands on behalf of one player.
 
-use crate::client::{Client, ReadOptions};
-use crate::driver::Operation;
+use crate::client::{Client, Detailed, ReadOptions};
+use crate::driver::{self, Operation};
 use crate::error::{Error, PurchaseError};
 use client_proto::{Given, Read, Success};
+use futures_util::future::join_all;
 use std::collections::BTreeSet;
 use std::time::Duration;
-use wire::{Level, Receipt, RequestNo};
+use tokio::time::timeout;
+use wire::{Cheered, Level, Receipt, RequestNo};
 use world::command::Deed;
 use world::{
-    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, FieldId, FieldView, Goods, Outcome, PlayerName,
+    Acorns, Bargain, BuildingId, CharacterId, Cheer, Command, CropId, FieldId, FieldView, Goods, Outcome, PlayerName,
     PlayerView, Purchase, Trade, TradeId,
 };
+
+/// How long the answer to a paid command waits for its cheers. Counts are lower bounds, so it may go without them.
+const CHEERS_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A command that was done: chosen by a majority, durable and applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -138,6 +143,14 @@ impl Player {
         self.play(Command::Abandon { field }).await
     }
 
+    /// Cheers a field. The nearest node accepts the cheer even if it is cut off, and the answer says how durable the cheer is. A player's
+    /// cheer for a field counts once, so it is always safe to repeat.
+    pub async fn cheer(&self, field: FieldId) -> Result<Cheered, Error> {
+        let (result, details) = self.client.ask_detailed(Operation::Cheer(Cheer { field, player: self.name })).await;
+        result?;
+        details.cheered.map(|cheered| *cheered).ok_or_else(mismatched_answer)
+    }
+
     /// Offers another player a trade, which stands for this long.
     pub async fn offer_trade(
         &self,
@@ -227,6 +240,35 @@ impl Player {
         answered(self.client.ask(self.operation((command, numbered))).await)
     }
 
+    /// Like [`Player::answer`], with the field's cheers.
+    pub async fn answer_detailed(&self, command: Command, numbered: Option<(RequestNo, Given)>) -> Detailed<Answered> {
+        self.detailed(self.client.ask_detailed(self.operation((command, numbered))).await).await
+    }
+
+    /// Like [`Player::answer_purchase`], with the field's cheers.
+    pub async fn answer_purchase_detailed(
+        &self,
+        purchase: Purchase,
+        numbered: Option<(RequestNo, Given)>,
+    ) -> Detailed<Answered> {
+        self.detailed(
+            self.client.ask_detailed(Operation::Purchase { player: self.name, purchase, given: numbered }).await,
+        )
+        .await
+    }
+
+    /// The player's own shard answers a paid command, and it does not know the field's cheers. They are read separately.
+    async fn detailed(&self, (result, details): driver::Outcome) -> Detailed<Answered> {
+        let mut answer = Detailed::new(answered(result), details);
+        if let (Ok(done), 2..) = (&answer.result, answer.receipts.len())
+            && let Ok(Ok(read)) =
+                timeout(CHEERS_TIMEOUT, self.client.field_with(done.field.field, ReadOptions::eventual())).await
+        {
+            answer.cheers = read.cheers;
+        }
+        answer
+    }
+
     /// Like [`Player::answer`], for a purchase. [`Purchase::is_outdated`] recognises the rejection of a field that has changed.
     pub async fn answer_purchase(&self, purchase: Purchase, numbered: Option<(RequestNo, Given)>) -> Answered {
         answered(self.client.ask(Operation::Purchase { player: self.name, purchase, given: numbered }).await)
@@ -251,6 +293,21 @@ impl Player {
         &self,
         commands: impl IntoIterator<Item = (Command, Option<(RequestNo, Given)>)>,
     ) -> Vec<Answered> {
+        self.ask_each(commands).await.into_iter().map(|(result, _)| answered(result)).collect()
+    }
+
+    /// Like [`Player::answer_each`], with each field's cheers.
+    pub async fn answer_each_detailed(
+        &self,
+        commands: impl IntoIterator<Item = (Command, Option<(RequestNo, Given)>)>,
+    ) -> Vec<Detailed<Answered>> {
+        join_all(self.ask_each(commands).await.into_iter().map(|outcome| self.detailed(outcome))).await
+    }
+
+    async fn ask_each(
+        &self,
+        commands: impl IntoIterator<Item = (Command, Option<(RequestNo, Given)>)>,
+    ) -> Vec<driver::Outcome> {
         let (mut commands, numbers): (Vec<_>, Vec<_>) = commands.into_iter().unzip();
         let mut answers = Vec::with_capacity(commands.len());
         for round in self.share_out(&mut commands).await {
@@ -259,7 +316,7 @@ impl Player {
             answers.extend(round.into_iter().zip(results));
         }
         answers.sort_unstable_by_key(|(nth, _)| *nth);
-        answers.into_iter().map(|(_, answer)| answered(answer)).collect()
+        answers.into_iter().map(|(_, outcome)| outcome).collect()
     }
 
     /// Prepares concurrent commands. Returns the indices of those to send first, and of those to send after these have ended.
@@ -276,7 +333,7 @@ impl Player {
             let reads = fields.map(|field| Operation::Read { read: Read::Field(field), level, from: None });
             let seen = self.client.ask_each(reads).await;
             for (nth, seen) in purchases.into_iter().zip(seen) {
-                let price = if let Ok(Success::Field { field, .. }) = seen { field.price } else { None };
+                let price = if let Ok(Success::Field { field, .. }) = seen.0 { field.price } else { None };
                 if let (Command::Buy { at_most, .. }, Some(price)) = (&mut commands[nth], price) {
                     *at_most = price.min(*at_most);
                 } else {

@@ -5,7 +5,7 @@ pub use client::*;
 pub use paxos::{NodeId, Slot};
 pub use placement::ShardId;
 pub use tokio;
-pub use wire::{Change, Holdings, Level, Receipt, Session};
+pub use wire::{Change, CheerCounts, Cheered, Durability, Holdings, Level, NotAnSla, Rank, Receipt, Session, Sla};
 pub use world::{
     Acorns, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Millis, PlayerName, PlayerView,
     Purchase, Rect, Rejection, RuleBook, Terrain, Trade, TradeId, TradeState,

@@ -12,7 +12,7 @@ use crate::slab::Key;
 use crate::timers::Now;
 use paxos::NodeId;
 use wire::{Answer, AnswerBody, Receipt, Refusal};
-use world::{Bucket, Millis};
+use world::{Bucket, FieldId, Millis};
 
 /// The year 3000: no shard applies a command whose deadline is so far ahead.
 const FAR_FUTURE: Millis = Millis(32_503_680_000_000);
@@ -41,14 +41,16 @@ impl ClientProto {
         let Some((key, part, sent)) = self.parts.answered(answer.id, node) else { return };
         let is_current = sent.is_some();
         let learns = is_current && part.asks_leader();
+        let (op, cheers) = (part.op, answer.cheers);
         match answer.body {
             AnswerBody::Applied { outcome, receipt } if part.is_command() => {
-                let (op, target) = (part.op, part.target);
+                let target = part.target;
                 self.decided(node, target, learns, &[receipt]);
+                self.add_cheers(op, cheers.iter());
                 self.finish(op, Ok(Success::Command { outcome, receipt }));
             }
             AnswerBody::Settled { outcome, receipts } if part.is_command() => {
-                let (op, target) = (part.op, part.target);
+                let target = part.target;
                 self.decided(node, target, learns, &receipts);
                 self.finish(op, Ok(Success::Settled { outcome, receipts }));
             }
@@ -74,34 +76,35 @@ impl ClientProto {
                     }
                     _ => {}
                 }
+                self.add_cheers(op, cheers.iter());
                 self.gather(key, unpacked, receipt);
             }
+            AnswerBody::Cheered(cheered) if matches!(part.body, Body::Cheer(_)) => {
+                if let Some((shard, slot)) = cheered.durability.decided_at() {
+                    self.session.saw(shard, slot);
+                }
+                self.operations.details(op).cheered = Some(Box::new(cheered));
+                self.finish(op, Ok(Success::Changed));
+            }
             AnswerBody::Changed if matches!(part.body, Body::Change(_)) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Changed));
             }
             AnswerBody::Directory(answer) if matches!(part.body, Body::Directory(_)) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Directory(answer)));
             }
             AnswerBody::Node(report) if matches!(part.body, Body::Node) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Node(report)));
             }
             AnswerBody::Shards(reports) if matches!(part.body, Body::Shards) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Shards(reports)));
             }
             AnswerBody::Upgrade(report) if matches!(part.body, Body::Upgrade(_)) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Upgrade(report)));
             }
             AnswerBody::Checksums(reports) if matches!(part.body, Body::Checksums) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Checksums(reports)));
             }
             AnswerBody::Holdings(led) if matches!(part.body, Body::Holdings(_)) => {
-                let op = part.op;
                 self.finish(op, Ok(Success::Holdings(led)));
             }
             AnswerBody::Refused(refusal) if is_current => self.refused(key, node, refusal),
@@ -117,7 +120,15 @@ impl ClientProto {
             | AnswerBody::Holdings(_)
             | AnswerBody::Located(_)
             | AnswerBody::Backup(_)
+            | AnswerBody::Cheered(_)
+            | AnswerBody::Audit(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
+        }
+    }
+
+    pub(super) fn add_cheers(&mut self, op: Key, counts: impl Iterator<Item = (FieldId, u32)>) {
+        for count in counts.filter(|(_, count)| *count > 0) {
+            self.operations.details(op).cheers.extend([count]);
         }
     }
 
@@ -191,6 +202,9 @@ impl ClientProto {
             Refusal::Overloaded { retry_after_ms } => {
                 let at_least = retry_after_ms.min(self.options.request_timeout_ms());
                 part.retries.asked_to_wait(at_least);
+                if matches!(part.body, Body::Cheer(_)) {
+                    part.retries.avoid(node);
+                }
                 self.overloads += 1;
                 self.back_off(key, Reason::Overloaded, at_least);
             }

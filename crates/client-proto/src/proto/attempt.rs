@@ -50,15 +50,20 @@ impl ClientProto {
 
     /// When [`ClientProto::handle_timeout`] must be called next; `None` while nothing is under way.
     pub fn next_timeout(&mut self) -> Option<Now> {
-        [self.parts.next_timeout(), self.operations.next_timeout(), self.next_probe()].into_iter().flatten().min()
+        [self.parts.next_timeout(), self.operations.next_timeout(), self.slas.next_timeout(), self.next_probe()]
+            .into_iter()
+            .flatten()
+            .min()
     }
 
     /// Handles everything that is due at `now`.
     pub fn handle_timeout(&mut self, now: Now) {
         self.advance_clock(now);
         while let Some(op) = self.operations.next_timed_out(self.now) {
-            self.operation_timed_out(op);
+            let failure = self.timed_out(op);
+            self.finish(op, Err(failure));
         }
+        self.run_sla_timers();
         while let Some(attempt) = self.parts.next_hedge(self.now) {
             self.hedge_timed_out(attempt);
         }
@@ -154,7 +159,8 @@ impl ClientProto {
         }
     }
 
-    fn operation_timed_out(&mut self, op: Key) {
+    /// The failure of an operation whose time is up.
+    pub(super) fn timed_out(&mut self, op: Key) -> Failure {
         let mut applied = Applied::No;
         let mut reason = Reason::Timeout;
         let mut worst = 0;
@@ -175,7 +181,7 @@ impl ClientProto {
         }
         missing.sort_unstable();
         missing.dedup();
-        self.finish(op, Err(Failure::Unavailable { applied, reason, missing, retry_after_ms }));
+        Failure::Unavailable { applied, reason, missing, retry_after_ms }
     }
 
     /// The nodes that should have answered `part` and did not.
@@ -222,6 +228,9 @@ impl ClientProto {
         let part = self.parts.get(key).expect("the caller has seen it");
         if let Some(only) = part.only {
             return Some(only).filter(|node| self.nodes.is_connected(*node));
+        }
+        if matches!(part.body, Body::Cheer(_)) {
+            return self.nodes.closest(self.options.home, part.retries.avoid);
         }
         let Target::Bucket(bucket) = part.target else { return None };
         let row = self.routes.row(bucket);
@@ -328,6 +337,7 @@ impl ClientProto {
                 RequestBody::Read { shard, query, level, after: self.seen(shard, level), past }
             }
             (&Body::Change(change), Some(shard)) => RequestBody::Change { shard, change },
+            (&Body::Cheer(cheer), _) => RequestBody::Cheer(cheer),
             (Body::Directory(ask), _) => RequestBody::Directory(ask.clone()),
             (Body::Node, _) => RequestBody::Node,
             (Body::Shards, _) => RequestBody::Shards,

@@ -60,27 +60,29 @@ impl ClientProto {
                 let mut rows = rows.unpack();
                 for (nth, label) in labels.into_iter().enumerate() {
                     let Some(Ok(field)) = rows.next() else {
-                        self.answer(node, Answer { id: label, body: MISMATCHED_ANSWER });
+                        self.answer(node, Answer::new(label, MISMATCHED_ANSWER));
                         continue;
                     };
                     // The first part's answer already tells which node leads and how long it took, so that is not noted
                     // for the others.
+                    let cheers = [(field.field, answer.cheers.of(field.field))].into_iter();
                     if let Some(op) = self.flying(label, node, field.field).filter(|_| nth > 0) {
+                        self.add_cheers(op, cheers);
                         self.finish(op, Ok(Success::Field { field, receipt }));
                     } else {
                         let body = AnswerBody::Read { reply: Reply::Field(field), receipt };
-                        self.answer(node, Answer { id: label, body });
+                        self.answer(node, Answer { id: label, body, cheers: cheers.collect() });
                     }
                 }
             }
             AnswerBody::Refused(refusal) => {
                 for label in labels {
-                    self.answer(node, Answer { id: label, body: AnswerBody::Refused(refusal.clone()) });
+                    self.answer(node, Answer::new(label, AnswerBody::Refused(refusal.clone())));
                 }
             }
             _ => {
                 for label in labels {
-                    self.answer(node, Answer { id: label, body: MISMATCHED_ANSWER });
+                    self.answer(node, Answer::new(label, MISMATCHED_ANSWER));
                 }
             }
         }

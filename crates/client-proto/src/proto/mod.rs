@@ -8,6 +8,7 @@
 //! | `attempt` | how a part is sent: to which node, when it is sent again, and when it is given up |
 //! | `answer` | what a node's answer means |
 //! | `batching` | batched single-field reads |
+//! | `sla` | reads under an SLA |
 //! | `shard_lookup` | lookups of shards that have moved |
 //! | `probing` | probes of unresponsive nodes, and prompt retries when they recover |
 
@@ -16,8 +17,10 @@ mod attempt;
 mod batching;
 mod probing;
 mod shard_lookup;
+mod sla;
 
 use crate::api::{Failure, Given, OpId, Read, Reason, StartError, Success};
+use crate::details::Details;
 use crate::nodes::{Nodes, WelcomeError};
 use crate::operations::{OpParts, Operations};
 use crate::options::Options;
@@ -36,10 +39,11 @@ use rand_core::{Rng, SeedableRng};
 use rand_xoshiro::Xoshiro256PlusPlus;
 pub use shard_lookup::ClusterUpdates;
 use shard_lookup::Lookups;
+use sla::SlaReads;
 use std::collections::BTreeMap;
 use std::time::Duration;
-use wire::{Change, ClientId, DirectoryAsk, Level, RequestNo, Session, UpgradeOrder, Welcome};
-use world::{Bargain, Bucket, Command, Millis, PlayerName, Purchase, WorldSeed};
+use wire::{Change, ClientId, DirectoryAsk, Level, Query, RequestNo, Session, UpgradeOrder, Welcome};
+use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, WorldSeed};
 
 /// The most parts of all operations together, as a multiple of the operations allowed.
 const PARTS_PER_OP: usize = 4;
@@ -64,6 +68,7 @@ pub struct ClientProto {
     retry_budget: RetryBudget,
     probes: Probes,
     lookups: Lookups,
+    slas: SlaReads,
     /// The number of attempts refused because a queue was full.
     overloads: u64,
 }
@@ -88,6 +93,7 @@ impl ClientProto {
             batches: ReadBatches::default(),
             probes: Probes::default(),
             lookups: Lookups::default(),
+            slas: SlaReads::new(),
             overloads: 0,
         }
     }
@@ -108,6 +114,9 @@ impl ClientProto {
             let derived = welcome.layout.as_ref().map(Layout::map).transpose()?;
             self.routes = Routes::new(derived.as_ref().unwrap_or(&welcome.map), &self.routes)?;
             self.seed = Some(welcome.seed);
+        }
+        if let Some((version, levels)) = welcome.read_levels.clone() {
+            self.routes.set_read_levels(version, levels);
         }
         if ranges_changed || is_newer {
             self.rescatter();
@@ -196,8 +205,8 @@ impl ClientProto {
         Ok(self.begin_one(Some(number), Target::Bucket(bucket), None, body(number, None)))
     }
 
-    /// Starts a read. If `level` is `None`, each part uses the default level of its shard. If `from` is given, only
-    /// that node is asked, for every part.
+    /// Starts a read. If `level` is `None`, the read has its shards' default SLA, or else each part has its shard's default level. If
+    /// `from` is given, only that node is asked, for every part.
     pub fn start_read(
         &mut self,
         now: Now,
@@ -206,16 +215,45 @@ impl ClientProto {
         from: Option<NodeId>,
     ) -> Result<OpId, StartError> {
         self.advance_clock(now);
-        let seed = self.admit(scatter_gather::parts(&self.routes, read))?;
+        if let Some(sla) = (level.is_none() && from.is_none()).then(|| self.default_sla(read)).flatten() {
+            return self.start_sla_read(now, read, sla, now);
+        }
+        self.admit(scatter_gather::parts(&self.routes, read))?;
+        self.begin_read(read, level, from)
+    }
+
+    fn begin_read(&mut self, read: Read, level: Option<Level>, from: Option<NodeId>) -> Result<OpId, StartError> {
+        let seed = self.seed.ok_or(StartError::NotWelcomed)?;
         match scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait()) {
             Split::One(target, body) => Ok(self.begin_one(None, target, from, body)),
-            Split::Many(pieces) => {
-                let gathering = self.gather_from(self.operations.next_key(), (read, level, from), pieces);
-                Ok(self.begin(None, OpParts::Many(Box::new(gathering))))
-            }
+            Split::Many(pieces) => Ok(self.begin_many((read, level, from), pieces, false)),
             Split::NoSuchShard(shard) => Err(StartError::NoSuchShard(shard)),
             Split::NotThere(shard) => Err(StartError::NotThere(shard)),
         }
+    }
+
+    /// Starts a read of the cheers in `rect`. Its result is a view without fields, and its [`Details`] have the counts.
+    pub fn start_cheers(
+        &mut self,
+        now: Now,
+        rect: Rect,
+        level: Level,
+        from: Option<NodeId>,
+    ) -> Result<OpId, StartError> {
+        self.advance_clock(now);
+        let (read, level) = (Read::View(rect), Some(level));
+        let seed = self.admit(scatter_gather::parts(&self.routes, read))?;
+        let Split::Many(pieces) = scatter_gather::split(seed, &self.routes, read, level, Duration::ZERO) else {
+            unreachable!("a view has a part for each shard");
+        };
+        Ok(self.begin_many((read, level, from), pieces, true))
+    }
+
+    /// Starts a cheer, at the nearest node that answers. Repeating it has no further effect. Its [`Details`] have the receipt.
+    pub fn start_cheer(&mut self, now: Now, cheer: Cheer) -> Result<OpId, StartError> {
+        self.advance_clock(now);
+        let bucket = Bucket::of_chunk(self.admit(1)?, cheer.field.chunk());
+        Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Cheer(cheer)))
     }
 
     /// Starts a change of the members of `shard`. Repeating it has no further effect.
@@ -270,12 +308,17 @@ impl ClientProto {
 
     /// Returns an operation that has ended, and its outcome. The operation counts as under way until then.
     pub fn poll_outcome(&mut self) -> Option<(OpId, Result<Success, Failure>)> {
+        self.poll_detailed().map(|(op, result, _)| (op, result))
+    }
+
+    /// Like [`ClientProto::poll_outcome`], with the outcome's details.
+    pub fn poll_detailed(&mut self) -> Option<(OpId, Result<Success, Failure>, Details)> {
         self.operations.poll()
     }
 
-    /// Passes all outcomes to `each`, in order. This is like calling [`ClientProto::poll_outcome`] repeatedly, but
+    /// Passes all outcomes to `each`, in order. This is like calling [`ClientProto::poll_detailed`] repeatedly, but
     /// costs less if there are many.
-    pub fn drain_outcomes(&mut self, each: impl FnMut(OpId, Result<Success, Failure>)) {
+    pub fn drain_outcomes(&mut self, each: impl FnMut(OpId, Result<Success, Failure>, Details)) {
         self.operations.drain(each);
     }
 
@@ -314,7 +357,7 @@ impl ClientProto {
 
     /// How many operations are under way.
     pub fn in_flight(&self) -> usize {
-        self.operations.len()
+        self.operations.len() - self.slas.legs()
     }
 
     /// Whether there is a connection to `node`.
@@ -351,7 +394,7 @@ impl ClientProto {
 
     fn admit(&self, parts: usize) -> Result<WorldSeed, StartError> {
         let seed = self.seed.ok_or(StartError::NotWelcomed)?;
-        let (in_flight, max) = (self.operations.len(), self.options.max_in_flight);
+        let (in_flight, max) = (self.in_flight(), self.options.max_in_flight);
         let crowded = self.parts.len() > 0 && self.parts.len() + parts > max * PARTS_PER_OP;
         if in_flight >= max || crowded { Err(StartError::TooMany { in_flight, max }) } else { Ok(seed) }
     }
@@ -359,6 +402,16 @@ impl ClientProto {
     fn begin_one(&mut self, number: Option<RequestNo>, target: Target, only: Option<NodeId>, body: Body) -> OpId {
         let part = self.parts.add(Part::new(self.operations.next_key(), target, only, body));
         self.begin(number, OpParts::One(part))
+    }
+
+    fn begin_many(
+        &mut self,
+        asked: (Read, Option<Level>, Option<NodeId>),
+        pieces: Vec<(Target, Body)>,
+        cheers_only: bool,
+    ) -> OpId {
+        let gathering = self.gather_from(self.operations.next_key(), asked, pieces, cheers_only);
+        self.begin(None, OpParts::Many(Box::new(gathering)))
     }
 
     fn begin(&mut self, number: Option<RequestNo>, asked: OpParts) -> OpId {
@@ -376,13 +429,14 @@ impl ClientProto {
     /// Repeats a scatter-gather read. `before` is the previous round's result and the number of rounds, if the results must be compared.
     fn reread(&mut self, key: Key, before: Option<(PackedFields, u32)>) {
         let seed = self.seed.expect("operations start only after a welcome");
-        let Some(asked) = self.operations.gathering(key).map(|gathering| gathering.asked()) else { return };
+        let Some(gathering) = self.operations.gathering(key) else { return };
+        let (asked, cheers_only) = (gathering.asked(), gathering.is_cheers_only());
         let (read, level, _) = asked;
         let split = scatter_gather::split(seed, &self.routes, read, level, self.options.watch_wait());
         let Split::Many(pieces) = split else { return };
         self.drop_parts(key);
         let rounds = before.as_ref().map_or(0, |(_, rounds)| *rounds);
-        let gathering = self.gather_from(key, asked, pieces).after(before);
+        let gathering = self.gather_from(key, asked, pieces, cheers_only).after(before);
         if rounds >= scatter_gather::REREADS_BEFORE_BACKOFF {
             for part in gathering.parts() {
                 self.parts.get_mut(*part).expect("added just now").retries.note(Reason::BeingTraded);
@@ -396,17 +450,25 @@ impl ClientProto {
         &mut self,
         op: Key,
         asked: (Read, Option<Level>, Option<NodeId>),
-        pieces: Vec<(Target, Body)>,
+        mut pieces: Vec<(Target, Body)>,
+        cheers_only: bool,
     ) -> Gather {
+        for (_, body) in pieces.iter_mut().filter(|_| cheers_only) {
+            if let (Body::Read { query, .. }, Read::View(rect)) = (body, asked.0) {
+                *query = Query::Cheers(rect);
+            }
+        }
         let whole = scatter_gather::needs_atomic_view(asked.0, &pieces);
         let parts = pieces.into_iter().map(|(target, body)| self.parts.add(Part::new(op, target, asked.2, body)));
-        Gather::new(asked, whole, parts.collect())
+        Gather::new(asked, (whole, cheers_only), parts.collect())
     }
 
     /// Ends an operation, and forgets what is left of its parts.
     fn finish(&mut self, key: Key, result: Result<Success, Failure>) {
         self.drop_parts(key);
-        self.operations.finish(key, result);
+        if let Some(result) = self.end_leg(key, result) {
+            self.operations.finish(key, result);
+        }
     }
 
     fn drop_parts(&mut self, key: Key) {

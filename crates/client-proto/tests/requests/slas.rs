@@ -124,3 +124,35 @@ fn a_read_without_a_level_is_under_the_sla_of_its_shard() {
     assert_eq!(sla_of(None), Some((SLA.to_owned(), Some(1))));
     assert_eq!(sla_of(Some(Level::Strong)), None, "a level that is named counts");
 }
+
+/// Reads from nodes that answer strong reads after `strong_ms`, or never, and others after 1 ms. Returns the rank that was met.
+fn rank_of_read(play: &mut Play, sla: &str, strong_ms: Option<u64>) -> Option<usize> {
+    play.read_under(Read::Field(play.field_in(0)), sla);
+    let mut answers = Vec::new();
+    for ms in 0..30_000 {
+        let due = |sent| Some((ms + if level(&sent) == Level::Strong { strong_ms? } else { 1 }, sent));
+        answers.extend(play.sent().into_iter().filter_map(due));
+        play.pass(1);
+        for (_, sent) in answers.extract_if(.., |(at, _)| *at == ms + 1) {
+            serve(play, &sent);
+        }
+        if let Some(result) = ended(play) {
+            return result.rank;
+        }
+    }
+    panic!("the read did not end");
+}
+
+#[test]
+fn the_last_rank_is_tried_when_a_leader_that_is_often_late_falls_silent() {
+    let (mut play, sla) = (Play::new(1), "strong@20ms=1,eventual@2s=0.2");
+    for strong_ms in [15, 25, 25, 25, 15, 15] {
+        assert!(rank_of_read(&mut play, sla, Some(strong_ms)).is_some());
+    }
+    assert_eq!(rank_of_read(&mut play, sla, None), Some(2));
+}
+
+#[test]
+fn the_last_rank_is_tried_before_the_request_times_out() {
+    assert_eq!(rank_of_read(&mut Play::new(1), "strong@15s=1,eventual@20s=0.2", None), Some(2));
+}

@@ -14,9 +14,14 @@ use std::collections::BTreeMap;
 use std::sync::PoisonError;
 use std::time::Duration;
 use tokio::sync::oneshot;
+use tokio::task::JoinSet;
+use wire::audit::AuditReport;
 use wire::{
-    AnswerBody, Change, DirectoryAnswer, DirectoryAsk, ReplicaChecksums, RequestBody, UpgradeOrder, UpgradeReport,
+    AnswerBody, Change, DirectoryAnswer, DirectoryAsk, Refusal, ReplicaChecksums, RequestBody, UpgradeOrder,
+    UpgradeReport,
 };
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
 
 impl Client {
     /// Changes the members of a shard, as an operator. Returns once the change has been chosen; repeating it has no
@@ -106,6 +111,24 @@ impl Client {
             Success::Upgrade(report) => Ok(UpgradeReport { behind: behind.max(report.behind), ..*report }),
             _ => Err(mismatched_answer()),
         }
+    }
+
+    /// What each node's consistency audit has found, or why the node did not say.
+    #[doc(hidden)]
+    pub async fn audit_reports(&self) -> Result<BTreeMap<NodeId, Result<AuditReport, Unanswered>>, Error> {
+        self.try_all_nodes().await;
+        let mut asked = JoinSet::new();
+        for NodeEntry { id, .. } in self.known_nodes() {
+            let client = self.clone();
+            asked.spawn(async move { (id, client.ask_node(id, RequestBody::Audit, REPORT_TIMEOUT).await) });
+        }
+        let report = |(node, answer)| match answer {
+            Ok(AnswerBody::Audit(report)) => Ok((node, Ok(*report))),
+            Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => Err(Error::NotAllowed { reason }),
+            Ok(_) => Ok((node, Err(Unanswered::Unreachable("it is overloaded".to_owned())))),
+            Err(why) => Ok((node, Err(why))),
+        };
+        asked.join_all().await.into_iter().map(report).collect()
     }
 
     /// Sends a request to `node` once, and returns its answer as it is.

@@ -239,6 +239,7 @@ impl World {
         // These nodes behave like those of the first release.
         let reads = world::FeatureLevel::FIRST;
         Greeting::Welcome(Box::new(Welcome {
+            read_levels: None,
             node,
             seed: SEED,
             map: self.map.clone(),
@@ -262,7 +263,7 @@ impl World {
             Mood::PointsAt(_) if about_node => {}
             Mood::PointsAt(leader) => {
                 let refusal = Refusal::NotLeader { leader: Some(leader) };
-                return Some(Answer { id, body: AnswerBody::Refused(refusal) });
+                return Some(Answer::new(id, AnswerBody::Refused(refusal)));
             }
         }
         let body = match &request.body {
@@ -278,6 +279,8 @@ impl World {
             | RequestBody::Checksums
             | RequestBody::Holdings(_)
             | RequestBody::Directory(_)
+            | RequestBody::Cheer(_)
+            | RequestBody::Audit
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Locate(_)
@@ -287,7 +290,7 @@ impl World {
             }
             RequestBody::Shards => AnswerBody::Shards(self.map.shards().iter().map(replica).collect()),
         };
-        Some(Answer { id, body })
+        Some(Answer::new(id, body))
     }
 
     fn apply(&self, envelope: &Envelope) -> Outcome {
@@ -326,7 +329,7 @@ impl World {
                 if matches!(query, Query::View(_)) { Reply::View(seen) } else { Reply::Changes(seen) }
             }
             Query::Trades(_) => Reply::Trades(Vec::new()),
-            Query::Dues(_) | Query::Purse(..) | Query::Account(_) => {
+            Query::Dues(_) | Query::Purse(..) | Query::Account(_) | Query::Cheers(_) => {
                 unreachable!("nodes that do not know it are not asked")
             }
             Query::Player(name) => Reply::Player(Some(PlayerView { name: *name, acorns: Acorns(100) })),

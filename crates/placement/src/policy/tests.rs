@@ -62,7 +62,10 @@ fn mistakes_are_refused_with_file_line_and_value() {
             "[[reads]]\nshards = [0, 2]\nlevel = 'strong'\n",
             "map.toml:2: shards = [0, 2]: write the first and the last shard, from 1 to 4",
         ),
-        ("[[reads]]\nlevels = 'strong'\n", "map.toml:2: unknown field `levels`, expected `shards` or `level`"),
+        (
+            "[[reads]]\nlevels = 'strong'\n",
+            "map.toml:2: unknown field `levels`, expected one of `shards`, `level`, `sla`",
+        ),
     ] {
         assert_eq!(followed(text).unwrap_err(), expected);
     }
