@@ -62,6 +62,7 @@ fn main() {
     declarations.visit::<json::PlanAnswer>();
     declarations.visit::<json::WhyAnswer>();
     declarations.visit::<json::Regions>();
+    declarations.visit::<json::Consistency>();
     println!(
         "// Made from the gateway's Rust types by `cargo xtask generate`: change them there. docs/protocol.md says what they mean."
     );

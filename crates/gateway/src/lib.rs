@@ -26,7 +26,7 @@
 //! | `protocol` | WebSocket messages and problem details |
 //! | `server` | the HTTP server: listener, connection limits, TLS |
 //! | `access` | tokens, rate limits, player names |
-//! | `cluster` | the SDK client, idempotency, peer gateways |
+//! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `live` | streams changes of the land to viewers |
 //! | `state` | the state that all requests share |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
@@ -48,7 +48,7 @@ pub use access::tokens::{GATEWAY_TOKEN, PLAYERS_KEY};
 pub use config::{CertificateFiles, ReloadableSettings, Settings, Timeouts};
 pub use error::{BindError, StartError};
 pub use live::{NodeTap, Tap, TapRequest, Unconfirmed, tap};
-pub use meters::Meters;
+pub use meters::{AuditMeters, Meters, SlaMeters};
 pub use protocol::messages;
 pub use routes::api::document;
 pub use routes::health::{Missing, Readiness};

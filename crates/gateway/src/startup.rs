@@ -137,7 +137,8 @@ async fn run(
     })?;
     // Long polls and queries to thousands of shards get their own client, so that commands never queue behind them.
     let slow_link = link.with_own_client();
-    let Tap { requests, events, recoveries, account_checks } = tap;
+    let Tap { requests, events, recoveries, account_checks, samples, auditor } = tap;
+    tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
     let hub = Hub::spawn(settings.node, slow_link.clone(), (requests, events), recoveries.clone(), meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
     let peers = if settings.tell_nodes {

@@ -18,8 +18,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 use tokio::sync::{Mutex, Semaphore, watch};
 use wire::Level;
-use world::PlayerName;
+use world::{PlayerName, Rect};
 
+/// This many fields count as one more request in the rate limit.
+const FIELDS_PER_REQUEST: u32 = 1_024;
 const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
 
 #[derive(Debug)]
@@ -93,6 +95,11 @@ impl AppState {
     /// Charges `from` for a request that costs as much as `cost` ordinary ones.
     pub fn charge(&self, from: ClientAddr, cost: u32) -> Result<(), Problem> {
         self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
+    }
+
+    /// Charges `from` for the size of a rectangle that it reads.
+    pub fn charge_area(&self, from: ClientAddr, rect: Rect) -> Result<(), Problem> {
+        self.charge(from, rect.w() * rect.h() / FIELDS_PER_REQUEST)
     }
 
     pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {

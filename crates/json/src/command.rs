@@ -4,12 +4,14 @@
 //! its description, the WebSocket, TypeScript and the command line alike.
 
 use crate::{Field, Receipt, Refusal, schemas};
+use client::{Answered, Detailed};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 use utoipa::ToSchema;
 use utoipa::openapi::schema::{
     AdditionalProperties, KnownFormat, Object, ObjectBuilder, Schema, SchemaFormat, SchemaType, Type,
 };
+use wire::CheerCounts;
 use world::rules::NoSuchEntry;
 use world::{Acorns, CharacterId, Command, Deed, FieldId, Purchase, RuleBook, Verb};
 
@@ -228,7 +230,7 @@ pub struct Done {
 
 impl Done {
     /// Converts the SDK's result, with names from `rules`.
-    pub fn new(done: &client::Done, rules: &RuleBook) -> Self {
+    pub fn new(done: &client::Done, cheers: &CheerCounts, rules: &RuleBook) -> Self {
         let (acorns, price) = match done.deed {
             Deed::Harvested(acorns) => (Some(acorns.0), None),
             Deed::Bought(price) => (None, Some(price.0)),
@@ -236,7 +238,7 @@ impl Done {
                 (None, None)
             }
         };
-        let (field, receipt) = (Field::new(&done.field, rules), (&done.receipt).into());
+        let (field, receipt) = (Field::with_cheers(&done.field, cheers, rules), (&done.receipt).into());
         Self { outcome: done.deed.word(), field, acorns, price, receipt }
     }
 }
@@ -261,12 +263,12 @@ enum EachOutcome {
 
 impl Each {
     /// Converts the SDK's results, in order.
-    pub fn new(outcomes: &[Result<client::Done, client::Error>], rules: &RuleBook) -> Self {
-        let outcome_of = |outcome: &Result<client::Done, client::Error>| match outcome {
-            Ok(done) => EachOutcome::Done(Box::new(Done::new(done, rules))),
+    pub fn new(answers: &[Detailed<Answered>], rules: &RuleBook) -> Self {
+        let outcome_of = |answer: &Detailed<Answered>| match &answer.result {
+            Ok(done) => EachOutcome::Done(Box::new(Done::new(done, &answer.cheers, rules))),
             Err(error) => EachOutcome::Refused(Refusal::of(error, rules)),
         };
-        Self { outcome: "ok", outcomes: outcomes.iter().map(outcome_of).collect() }
+        Self { outcome: "ok", outcomes: answers.iter().map(outcome_of).collect() }
     }
 }
 

@@ -1,10 +1,11 @@
 //! Fields, views and change events.
 
 use crate::{Receipt, building_name, character_name, crop_name, schemas};
-use client::ViewRead;
+use client::{Detailed, FieldRead, ViewRead};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
+use wire::CheerCounts;
 use world::{FieldView, Rect, RuleBook};
 
 /// A field.
@@ -21,6 +22,10 @@ pub struct Field {
     #[ts(type = "number | null")]
     price: Option<u64>,
     version: u32,
+    /// At least this many players have cheered the field. A watch leaves it out.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    cheers: Option<u32>,
 }
 
 /// What grows on a field.
@@ -51,7 +56,12 @@ impl Field {
             structures: view.structures.iter().map(|id| building_name(rules, *id)).collect(),
             price: view.price.map(|price| price.0),
             version: view.version,
+            cheers: None,
         }
+    }
+
+    pub(crate) fn with_cheers(view: &FieldView, cheers: &CheerCounts, rules: &RuleBook) -> Self {
+        Self { cheers: Some(cheers.of(view.field)), ..Self::new(view, rules) }
     }
 }
 
@@ -67,8 +77,9 @@ pub struct FieldAnswer {
 
 impl FieldAnswer {
     /// Converts the SDK's result, with names from `rules`.
-    pub fn new(read: &client::FieldRead, rules: &RuleBook) -> Self {
-        Self { outcome: "ok", field: Field::new(&read.field, rules), receipt: (&read.receipt).into() }
+    pub fn new(read: &Detailed<FieldRead>, rules: &RuleBook) -> Self {
+        let receipt = Receipt::ranked(&read.receipt, read.sla_rank());
+        Self { outcome: "ok", field: Field::with_cheers(&read.field, &read.cheers, rules), receipt }
     }
 }
 
@@ -94,13 +105,22 @@ struct View {
 
 impl ViewAnswer {
     /// Converts the SDK's result for `rect`.
-    pub fn new(rect: Rect, read: &ViewRead, rules: &RuleBook) -> Self {
+    pub fn new(rect: Rect, read: &Detailed<ViewRead>, rules: &RuleBook) -> Self {
+        Self::of(rect, read, read.sla_rank(), |field| Field::with_cheers(field, &read.cheers, rules))
+    }
+
+    /// The first view of a watch, which has no cheers.
+    pub fn watched(rect: Rect, read: &ViewRead, rules: &RuleBook) -> Self {
+        Self::of(rect, read, None, |field| Field::new(field, rules))
+    }
+
+    fn of(rect: Rect, read: &ViewRead, sla_rank: Option<usize>, field: impl Fn(&FieldView) -> Field) -> Self {
         let corner = rect.corner();
         Self {
             outcome: "ok",
             view: View { x: corner.x(), y: corner.y(), w: rect.w(), h: rect.h() },
-            fields: read.fields.iter().map(|field| Field::new(field, rules)).collect(),
-            receipts: read.receipts.iter().map(Receipt::from).collect(),
+            fields: read.fields.iter().map(field).collect(),
+            receipts: read.receipts.iter().map(|receipt| Receipt::ranked(receipt, sla_rank)).collect(),
         }
     }
 }

@@ -5,8 +5,10 @@
 //!
 //! Each shape describes itself: to OpenAPI through [`ToSchema`](utoipa::ToSchema), and to `TypeScript` through [`TS`](ts_rs::TS).
 
+mod cheers;
 mod cluster;
 mod command;
+mod consistency;
 mod jobs;
 mod land;
 mod player;
@@ -19,8 +21,10 @@ mod schemas;
 mod tests;
 mod trade;
 
+pub use cheers::{Cheered, CheersAnswer};
 pub use cluster::{Cluster, Node, NodeStats, Shard};
 pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};
+pub use consistency::{Alarm, AuditedReads, Consistency, Convergence, Spread};
 pub use jobs::{Job, Jobs, PlanAnswer, WhyAnswer};
 pub use land::{Changed, Crop, Field, FieldAnswer, ViewAnswer};
 pub use player::{EstateAnswer, PlayerAnswer, Registered};

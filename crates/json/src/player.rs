@@ -1,7 +1,7 @@
 //! Players: registration, wallets and land holdings.
 
 use crate::{Receipt, schemas};
-use client::{EstateRead, PlayerRead};
+use client::{Detailed, EstateRead, PlayerRead};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -29,11 +29,11 @@ struct Player {
 
 impl PlayerAnswer {
     /// Converts the SDK's result; `None` if there is no such player.
-    pub fn new(read: &PlayerRead) -> Option<Self> {
+    pub fn new(read: &Detailed<PlayerRead>) -> Option<Self> {
         let player = read.player?;
         let (name, acorns) = (player.name.to_string(), player.acorns.0);
         let (pending, fields) = (read.holdings.pending.0, read.holdings.fields);
-        let receipts = read.receipts.iter().map(Receipt::from).collect();
+        let receipts = read.receipts.iter().map(|receipt| Receipt::ranked(receipt, read.sla_rank())).collect();
         Some(Self { outcome: "ok", player: Player { name, acorns, pending, fields }, receipts })
     }
 }

@@ -15,11 +15,28 @@ pub struct Receipt {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "number")]
     bound_ms: Option<u64>,
+    /// For a read under an SLA: the rank that the whole answer met, counted from 1.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    sla_rank: Option<usize>,
+}
+
+impl Receipt {
+    pub(crate) fn ranked(receipt: &wire::Receipt, sla_rank: Option<usize>) -> Self {
+        Self { sla_rank, ..receipt.into() }
+    }
 }
 
 impl From<&wire::Receipt> for Receipt {
     fn from(receipt: &wire::Receipt) -> Self {
         let wire::Receipt { shard, node, slot, level, bound_ms } = *receipt;
-        Self { shard: shard.0, node: node.to_string(), slot: slot.0, level: level.to_string(), bound_ms }
+        Self {
+            shard: shard.0,
+            node: node.to_string(),
+            slot: slot.0,
+            level: level.to_string(),
+            bound_ms,
+            sla_rank: None,
+        }
     }
 }

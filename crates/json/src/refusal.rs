@@ -187,6 +187,12 @@ impl Refusal {
         Self::Rejected(Box::new(Rejected::new("field_changed", Some(receipt))))
     }
 
+    /// A read met no rank of its SLA, because of `cause`.
+    pub fn sla_unmet(cause: &Error) -> Self {
+        let missing: &[NodeId] = if let Error::Unavailable { missing, .. } = cause { missing } else { &[] };
+        Self::unavailable("no", "sla_unmet", missing, 500)
+    }
+
     /// Unavailable, and certainly not applied.
     pub fn not_applied(reason: &'static str) -> Self {
         Self::unavailable("no", reason, &[], 500)

@@ -19,6 +19,16 @@ pub fn registered() -> Object {
     one_of(&["registered"])
 }
 
+/// The outcome of a cheer.
+pub fn cheered() -> Object {
+    one_of(&["cheered"])
+}
+
+/// Where a cheer is stored.
+pub fn durability() -> Object {
+    one_of(&["one disk", "two disks", "decided"])
+}
+
 /// The outcome of a trade.
 pub fn traded() -> Object {
     one_of(&["offered", "traded", "declined", "withdrawn"])

@@ -5,7 +5,7 @@ use client::{PlayerRead, ViewRead};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
 use serde::Serialize;
-use wire::Level;
+use wire::{CheerCounts, Level};
 use world::trade::Odd;
 use world::{
     Acorns, BuildingId, CharacterId, CropId, CropView, Deed, FieldView, Millis, PlayerView, Rect, Rejection, Terrain,
@@ -64,11 +64,12 @@ fn a_field_has_every_key_whether_or_not_there_is_anything_on_it() {
 fn a_deed_is_its_past_tense_with_field_and_receipt() {
     let rules = World::ice_age().rules;
     let done = client::Done { deed: Deed::Claimed, field: field(), receipt: STRONG };
-    let object = text(&Done::new(&done, &rules));
+    let object = text(&Done::new(&done, &CheerCounts::from_iter([(done.field.field, 3)]), &rules));
+    assert!(object.contains(r#""version":4,"cheers":3}"#), "{object}");
     assert!(object.starts_with(r#"{"outcome":"claimed","field":{"x":5,"#), "{object}");
     assert!(object.ends_with(&format!(r#""receipt":{RECEIPT}}}"#)), "{object}");
     let harvested = client::Done { deed: Deed::Harvested(Acorns(7)), ..done };
-    assert!(text(&Done::new(&harvested, &rules)).contains(r#""acorns":7,"#));
+    assert!(text(&Done::new(&harvested, &CheerCounts::NONE, &rules)).contains(r#""acorns":7,"#));
 }
 
 #[test]
@@ -125,10 +126,10 @@ fn a_player_has_wallet_and_what_is_on_its_way_and_an_unknown_one_is_none() {
     let holdings = wire::Holdings { fields: 3, pending: Acorns(5) };
     let read = PlayerRead { player, holdings, receipts: vec![] };
     assert_eq!(
-        text(&PlayerAnswer::new(&read).unwrap()),
+        text(&PlayerAnswer::new(&read.clone().into()).unwrap()),
         r#"{"outcome":"ok","player":{"name":"scrat","acorns":120,"pending":5,"fields":3},"receipts":[]}"#
     );
-    assert_eq!(PlayerAnswer::new(&PlayerRead { player: None, ..read }), None);
+    assert_eq!(PlayerAnswer::new(&PlayerRead { player: None, ..read }.into()), None);
 }
 
 #[test]
@@ -136,7 +137,7 @@ fn a_view_repeats_its_rectangle() {
     let rect = Rect::new("1,2".parse().unwrap(), 4, 3).unwrap();
     let read = ViewRead { fields: vec![], receipts: vec![STRONG] };
     assert_eq!(
-        text(&ViewAnswer::new(rect, &read, &World::ice_age().rules)),
+        text(&ViewAnswer::new(rect, &read.into(), &World::ice_age().rules)),
         format!(r#"{{"outcome":"ok","view":{{"x":1,"y":2,"w":4,"h":3}},"fields":[],"receipts":[{RECEIPT}]}}"#)
     );
 }

@@ -9,12 +9,12 @@ use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{HashMap, VecDeque};
 use std::time::Duration;
-use wire::client::{Hello, VERSION};
+use wire::client::{FIRST_INTERNAL_ID, Hello, VERSION};
 use wire::codec;
 use wire::{
     Answer, AnswerBody, DirectoryAsk, Envelope, Greeting, Refusal, Request, RequestBody, Ticket, UpgradeOrder, Welcome,
 };
-use world::{Account, FeatureLevel, Millis, PlayerName};
+use world::{Account, Cheer, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -179,12 +179,14 @@ impl ClientSessions {
             Some(Some(Session { subject, .. })) => match Request::decode_list(frame) {
                 Ok(requests) => {
                     let mut refused = Vec::new();
-                    let allowed = requests.into_iter().filter_map(|request| match authorize(subject, &request.body) {
-                        Ok(()) => Some(request),
-                        Err(reason) => {
-                            let body = AnswerBody::Refused(Refusal::NotAllowed { reason });
-                            refused.push(Answer { id: request.id, body });
-                            None
+                    let allowed = requests.into_iter().filter_map(|request| {
+                        match authorize(subject, &request.body).and_then(|()| authorize_id(subject, request.id)) {
+                            Ok(()) => Some(request),
+                            Err(reason) => {
+                                let body = AnswerBody::Refused(Refusal::NotAllowed { reason });
+                                refused.push(Answer::new(request.id, body));
+                                None
+                            }
                         }
                     });
                     let allowed = allowed.collect();
@@ -208,6 +210,14 @@ fn goodbye(reason: String) -> Received {
     Received::Goodbye(codec::encode_named(&Greeting::Goodbye { version: VERSION, reason: reason.clone() }), reason)
 }
 
+/// Requests with internal ids are missing from the metrics and from the audit, so a player may not use them.
+fn authorize_id(subject: &Subject, id: u64) -> Result<(), String> {
+    if matches!(subject, Subject::Player(_)) && id >= FIRST_INTERNAL_ID {
+        return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
+    }
+    Ok(())
+}
+
 /// Checks that the subject may make this request. A player may send commands only as itself, and gets no reports.
 fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
     match (subject, body) {
@@ -219,13 +229,17 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
         )
         | (
             Subject::Gateway(_),
-            RequestBody::Command { .. } | RequestBody::Bargain { .. } | RequestBody::Purchase { .. },
+            RequestBody::Command { .. }
+            | RequestBody::Bargain { .. }
+            | RequestBody::Purchase { .. }
+            | RequestBody::Cheer(_),
         )
         | (
             Subject::Gateway(_) | Subject::Observer | Subject::Archiver,
             RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
+            | RequestBody::Audit
             | RequestBody::Upgrade(UpgradeOrder::Status)
             | RequestBody::Directory(
                 DirectoryAsk::Jobs
@@ -246,6 +260,7 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
             RequestBody::Command { .. }
             | RequestBody::Bargain { .. }
             | RequestBody::Purchase { .. }
+            | RequestBody::Cheer(_)
             | RequestBody::Change { .. }
             | RequestBody::Upgrade(_)
             | RequestBody::Directory(_),
@@ -262,7 +277,8 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
             Subject::Player(name),
             RequestBody::Command { envelope: Envelope { player, .. }, .. }
             | RequestBody::Bargain { ticket: Ticket { player, .. }, .. }
-            | RequestBody::Purchase { ticket: Ticket { player, .. }, .. },
+            | RequestBody::Purchase { ticket: Ticket { player, .. }, .. }
+            | RequestBody::Cheer(Cheer { player, .. }),
         ) => {
             if player == name {
                 Ok(())
@@ -278,6 +294,7 @@ fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
             RequestBody::Node
             | RequestBody::Shards
             | RequestBody::Checksums
+            | RequestBody::Audit
             | RequestBody::Upgrade(_)
             | RequestBody::Directory(_),
         ) => Err(format!("this token is {name}'s: only an operator may ask for reports")),

@@ -110,7 +110,7 @@ impl LegacyClients {
         if self.cursors.is_empty() {
             return;
         }
-        for Answer { id, body } in answers {
+        for Answer { id, body, .. } in answers {
             if let (Some(next), AnswerBody::Read { receipt, .. }) = (self.cursors.remove(&(conn, *id)), body) {
                 receipt.slot = next.slot(receipt.slot);
             }
@@ -177,7 +177,7 @@ mod tests {
             let (_, Request { id, body }) = legacy.take_due(Mono(micros(POLL_DELAY).0))?;
             let (shard, _, level) = body.read()?;
             let receipt = Receipt { shard, node: NodeId(1), slot: applied, level, bound_ms: None };
-            let mut answers = [Answer { id, body: AnswerBody::Read { reply: Reply::Player(None), receipt } }];
+            let mut answers = [Answer::new(id, AnswerBody::Read { reply: Reply::Player(None), receipt })];
             legacy.tag_answers(CONN, &mut answers);
             let AnswerBody::Read { receipt, .. } = answers[0].body else { return None };
             assert!(receipt.slot <= applied && legacy.cursors.is_empty());

@@ -1,4 +1,4 @@
-//! The thread that writes the data directory's metadata files: peers' incarnations and boots, the roster, feature levels. Each update
+//! The thread that writes the data directory's metadata files: peers' incarnations and boots, the roster, feature levels, cheers. Each update
 //! replaces a file and syncs several times, which can take seconds, while the driver must keep sending heartbeats.
 
 use crate::founding_marker::FoundingMarker;
@@ -12,6 +12,7 @@ use std::time::Duration;
 use storage::{DataDir, DataError, Upgrade};
 use tokio::sync::mpsc;
 use wire::Roster;
+use world::Cheer;
 
 /// Metadata updates that are written together. One batch is in flight while the driver collects the next, in which a newer value replaces
 /// an older one, so nothing piles up behind a slow disk.
@@ -27,6 +28,8 @@ pub struct MetadataBatch {
     pub roster: Option<Roster>,
     /// The peers' boots.
     pub boots: Option<BTreeMap<NodeId, PeerBoots>>,
+    /// The outbox of cheers.
+    pub cheers: Option<Vec<Cheer>>,
     /// The directory is a copy, and the peers have confirmed that it is current.
     pub trusted: bool,
     /// The peers' boots and log positions at shutdown. Written on a best-effort basis.
@@ -62,6 +65,11 @@ impl MetadataBatch {
             && !unless_full(data.store_peer_boots(boots), "cannot store the peers' boots")?
         {
             self.boots = None;
+        }
+        if let Some(cheers) = &self.cheers
+            && !unless_full(data.store_cheers(cheers), "cannot store the outbox of cheers")?
+        {
+            self.cheers = None;
         }
         if self.trusted {
             data.trust()?;

@@ -2,7 +2,7 @@
 
 use super::idempotency::{all_as_requested, for_key};
 use crate::protocol::problem::{Kind, Problem};
-use client::{Answered, Client, Error, Given};
+use client::{Answered, Client, Detailed, Error, Given};
 use json::{ArgumentError, Arguments};
 use wire::RequestNo;
 use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
@@ -31,12 +31,12 @@ pub async fn submit_each(
     player: PlayerName,
     commands: Vec<Command>,
     key: Option<&str>,
-) -> Result<Vec<Answered>, Error> {
+) -> Result<Vec<Detailed<Answered>>, Error> {
     let who = client.player(player.as_str())?;
     // All commands share one client id, because a shard remembers a limited number of clients.
     let given = key.map(|key| for_key(player, key, &all_as_requested(&commands)).1);
     let numbered = |(number, command)| (command, given.map(|given| (RequestNo(number), given)));
-    Ok(who.answer_each((1..).zip(commands).map(numbered)).await)
+    Ok(who.answer_each_detailed((1..).zip(commands).map(numbered)).await)
 }
 
 /// Like [`submit`], for a purchase that is conditional on the version of the field.
@@ -45,10 +45,10 @@ pub async fn buy(
     player: PlayerName,
     purchase: Purchase,
     numbered: Option<(RequestNo, Given)>,
-) -> Answered {
+) -> Detailed<Answered> {
     match client.player(player.as_str()) {
-        Ok(player) => player.answer_purchase(purchase, numbered).await,
-        Err(error) => Answered { result: Err(error), receipts: Vec::new() },
+        Ok(player) => player.answer_purchase_detailed(purchase, numbered).await,
+        Err(error) => Answered { result: Err(error), receipts: Vec::new() }.into(),
     }
 }
 
@@ -58,10 +58,10 @@ pub async fn submit(
     player: PlayerName,
     command: Command,
     numbered: Option<(RequestNo, Given)>,
-) -> Answered {
+) -> Detailed<Answered> {
     match client.player(player.as_str()) {
-        Ok(player) => player.answer(command, numbered).await,
-        Err(error) => Answered { result: Err(error), receipts: Vec::new() },
+        Ok(player) => player.answer_detailed(command, numbered).await,
+        Err(error) => Answered { result: Err(error), receipts: Vec::new() }.into(),
     }
 }
 

@@ -1,8 +1,11 @@
 //! The bounded channels between a node's driver and its gateway: subscriptions go to the driver, and applied changes come back. The driver
 //! never waits for the gateway: it drops changes instead, and reports the loss.
 
+use crate::cluster::auditor::SharedAuditor;
+use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot, watch};
+use wire::audit::{AuditReport, Sample};
 use wire::{News, Receipt};
 use world::{Account, Block, PlayerName};
 
@@ -10,6 +13,8 @@ use world::{Account, Block, PlayerName};
 const MAX_QUEUED_REQUESTS: usize = 1_024;
 /// How many turns' changes may wait for the gateway.
 const MAX_QUEUED_TURNS: usize = 256;
+/// How many samples may wait for the auditor. The queue is short, because an old sample distorts the time to converge.
+const MAX_QUEUED_SAMPLES: usize = 16;
 
 /// A request from the gateway to its node.
 #[derive(Debug)]
@@ -59,6 +64,8 @@ pub struct Tap {
     pub(crate) events: mpsc::Receiver<TapEvent>,
     pub(crate) recoveries: watch::Receiver<u32>,
     pub(crate) account_checks: mpsc::Receiver<AccountCheck>,
+    pub(crate) samples: mpsc::Receiver<Box<Sample>>,
+    pub(crate) auditor: Arc<SharedAuditor>,
 }
 
 /// The node's end of the channel.
@@ -68,22 +75,28 @@ pub struct NodeTap {
     events: mpsc::Sender<TapEvent>,
     recoveries: watch::Sender<u32>,
     account_checks: mpsc::Sender<AccountCheck>,
+    samples: mpsc::Sender<Box<Sample>>,
+    auditor: Arc<SharedAuditor>,
     lost: bool,
 }
 
-/// Creates the channel.
-pub fn tap() -> (Tap, NodeTap) {
+/// Creates the channel, and the auditor for a cluster whose clocks drift by at most `drift_ppm`.
+pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
+    let (samples_tx, samples) = mpsc::channel(MAX_QUEUED_SAMPLES);
+    let auditor = Arc::new(SharedAuditor::new(drift_ppm));
     let (tap_requests_tx, tap_requests) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (events_tx, events) = mpsc::channel(MAX_QUEUED_TURNS);
     let (recoveries_tx, recoveries) = watch::channel(0);
     let (account_checks_tx, account_checks) = mpsc::channel(MAX_QUEUED_REQUESTS);
     (
-        Tap { requests: tap_requests_tx, events, recoveries, account_checks },
+        Tap { requests: tap_requests_tx, events, recoveries, account_checks, samples, auditor: auditor.clone() },
         NodeTap {
             tap_requests,
             events: events_tx,
             recoveries: recoveries_tx,
             account_checks: account_checks_tx,
+            samples: samples_tx,
+            auditor,
             lost: false,
         },
     )
@@ -108,7 +121,19 @@ impl NodeTap {
 
     /// Reports the recovery counter, which grows when a recovery without a majority begins or ends.
     pub fn set_recoveries(&self, count: u32) {
-        self.recoveries.send_if_modified(|known| std::mem::replace(known, count) != count);
+        if self.recoveries.send_if_modified(|known| std::mem::replace(known, count) != count) {
+            self.auditor.forget_slots();
+        }
+    }
+
+    /// Passes a sample to the auditor, or drops it if the auditor is busy.
+    pub fn audit(&self, sample: Box<Sample>) {
+        let _ = self.samples.try_send(sample);
+    }
+
+    /// What the auditor has found recently.
+    pub fn audit_report(&self) -> AuditReport {
+        self.auditor.report()
     }
 
     /// Checks that a player has this account. The error is for the player.
@@ -147,7 +172,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_loss_is_reported_before_later_changes() {
-        let (mut gateway, mut node) = tap();
+        let (mut gateway, mut node) = tap(0);
         let news = |slot| vec![News { shard: ShardId(1), slot: Slot(slot), changes: None }];
         for slot in 0..MAX_QUEUED_TURNS as u64 + 5 {
             node.publish(news(slot));

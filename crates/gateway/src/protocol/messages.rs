@@ -14,6 +14,8 @@ pub const MAX_MESSAGE: usize = 16 << 10;
 pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
+/// The additions to the protocol that this gateway supports.
+pub const FEATURES: [&str; 2] = ["cheers", "slas"];
 
 /// A message from the client.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
@@ -29,6 +31,28 @@ pub enum ToGateway {
     Each(Each),
     /// Reads one field.
     Field(ReadField),
+    /// Cheers a field.
+    Cheer {
+        /// Repeated in the answer.
+        id: u32,
+        /// Which field.
+        x: u32,
+        /// Which field.
+        y: u32,
+    },
+    /// Reads the cheers in a rectangle of at most 65,536 fields.
+    Cheers {
+        /// Repeated in the answer.
+        id: u32,
+        /// The north-west field.
+        x: u32,
+        /// The north-west field.
+        y: u32,
+        /// How many fields.
+        w: u32,
+        /// How many fields.
+        h: u32,
+    },
     /// A keep-alive.
     Ping {
         /// Repeated in the answer.
@@ -134,6 +158,10 @@ pub struct ReadField {
     #[serde(default)]
     #[ts(optional)]
     pub read: Option<String>,
+    /// An SLA in place of `read`, like `strong@20ms=1,eventual@2s=0.2`.
+    #[serde(default)]
+    #[ts(optional)]
+    pub sla: Option<String>,
 }
 
 /// A control message from the gateway.
@@ -159,6 +187,20 @@ pub enum FromGateway {
         number: Option<u64>,
         /// The result, in the same form as the command line's JSON.
         result: Outcome,
+    },
+    /// The answer to `cheer`.
+    Cheered {
+        /// The `id` of the request.
+        id: u32,
+        /// The count, and where the cheer is stored.
+        result: json::Cheered,
+    },
+    /// The answer to `cheers`.
+    Cheers {
+        /// The `id` of the request.
+        id: u32,
+        /// The counts.
+        result: json::CheersAnswer,
     },
     /// The answer to `ping`.
     Pong {
@@ -207,6 +249,9 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`. Gateways without any leave it out.
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub features: Vec<&'static str>,
     /// Other gateways.
     pub nodes: Vec<OtherNode>,
 }

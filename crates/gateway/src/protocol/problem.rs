@@ -2,7 +2,7 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::Error;
+use client::{Error, ReadError};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
@@ -32,6 +32,8 @@ pub enum Kind {
     KeyReused,
     TooManyRequests,
     Unavailable,
+    /// No answer met any rank of the read's SLA.
+    SlaUnmet,
     Starting,
     Stopping,
     NoMetrics,
@@ -61,6 +63,7 @@ impl Kind {
             Self::KeyReused => (422, "key-reused", "This key or number was used with another command"),
             Self::TooManyRequests => (429, "too-many-requests", "Too many requests"),
             Self::Unavailable => (503, "unavailable", "The cluster could not answer"),
+            Self::SlaUnmet => (503, "sla-unmet", "No rank of the SLA was met"),
             Self::Starting => (503, "starting", "This node is starting"),
             Self::Stopping => (503, "stopping", "This node is stopping"),
             Self::NoMetrics => (503, "no-figures", "The node does not tell its figures now"),
@@ -202,6 +205,17 @@ impl From<Error> for Problem {
             Error::Invalid { reason } => Self::bad_request(reason),
             Error::Rejected(rejection, _) => Self::bad_request(rejection),
             Error::Closed => Self { applied: Some("unknown"), ..Self::stopping() },
+        }
+    }
+}
+
+impl From<ReadError> for Problem {
+    fn from(error: ReadError) -> Self {
+        match &error {
+            ReadError::SlaUnmet { cause, .. } => {
+                Self { kind: Kind::SlaUnmet, detail: Some(error.to_string()), ..Error::clone(cause).into() }
+            }
+            _ => Error::from(error).into(),
         }
     }
 }

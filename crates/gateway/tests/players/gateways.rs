@@ -84,7 +84,7 @@ impl Gateways {
                 files: 64,
                 timeouts: Timeouts::default(),
             };
-            let (tap, end) = tap();
+            let (tap, end) = tap(0);
             let own = LocalNode { readiness: Arc::new(Ready), metrics: Arc::new(Ready), tap, meters: Meters::noop() };
             running.push((gateway::start(Listeners { public, admin: None }, settings, own).unwrap(), end, live_in));
         }

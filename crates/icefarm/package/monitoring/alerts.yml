@@ -112,6 +112,12 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses requests because it has too many"
           runbook: "Overload"
+      - alert: IcefarmFalseReceipt
+        expr: increase(icefarm_audit_false_receipts_total[15m]) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: "The audit on {{ $labels.instance }} has found an answer that was older than its receipt allows"
+          runbook: "A false receipt"
       - alert: IcefarmClockOff
         expr: abs(icefarm_clock_lead_seconds) > 0.5
         for: 5m

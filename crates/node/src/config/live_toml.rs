@@ -18,6 +18,8 @@ const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const DEFAULT_DRAIN: Duration = Duration::from_secs(1);
 /// An idle connection takes about 20 kB, so these take at most 160 MB until they are used.
 const DEFAULT_CONNECTIONS: usize = 8_192;
+const DEFAULT_AUDITS_PER_S: u32 = 10;
+const MAX_AUDITS_PER_S: u32 = 1_000;
 const LOG_LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
 /// The contents of `live.toml`.
@@ -27,6 +29,7 @@ struct LiveFile {
     log: Option<String>,
     http_admin: Option<SocketAddr>,
     replace_after_s: Option<u64>,
+    audit_per_s: Option<u32>,
     http: LiveHttp,
 }
 
@@ -73,6 +76,8 @@ pub struct ServingConfig {
     pub http_admin: Option<SocketAddr>,
     /// See [`ClusterPolicy::replace_after_s`].
     pub replace_after_s: u64,
+    /// At most one read per interval is sampled for the consistency audit; `None` turns the audit off.
+    pub audit_interval: Option<Duration>,
     /// See [`Http`].
     pub allow_origins: Vec<String>,
     /// See [`Http`].
@@ -102,12 +107,19 @@ impl ServingConfig {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
-        let LiveFile { log, http_admin, replace_after_s, http: live } = toml::from_str(&text)
+        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live } = toml::from_str(&text)
             .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
         bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what })?;
+        let audit_per_s = audit_per_s.unwrap_or(DEFAULT_AUDITS_PER_S);
+        if audit_per_s > MAX_AUDITS_PER_S {
+            let what = format!(
+                "audit_per_s is {audit_per_s}: at most {MAX_AUDITS_PER_S} are allowed, and 0 turns the audit off"
+            );
+            return Err(ConfigError::Invalid { path, what });
+        }
         let allow_origins = http.allow_origins.iter().map(|origin| normalize_origin(origin)).collect();
         let http = Http { allow_origins, ..http };
         let node_toml_problem = http.problem();
@@ -161,6 +173,7 @@ impl ServingConfig {
             log,
             http_admin,
             replace_after_s: replace_after_s.unwrap_or(ClusterPolicy::REPLACE_AFTER_S),
+            audit_interval: Duration::from_secs(1).checked_div(audit_per_s),
             allow_origins: http.allow_origins,
             tell_nodes: http.tell_nodes,
             sockets: http.sockets,

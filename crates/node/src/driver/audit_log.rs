@@ -56,6 +56,8 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Backup(_)
         | RequestBody::Shards
         | RequestBody::Checksums
+        | RequestBody::Audit
+        | RequestBody::Cheer(_)
         | RequestBody::Upgrade(_)
         | RequestBody::Directory(_)
         | RequestBody::Command { .. }

@@ -3,7 +3,7 @@
 use super::{Node, audit_log};
 use crate::client_sessions::{Received, greet};
 use shard::ConnId;
-use wire::{Answer, AnswerBody, Refusal, RequestBody, codec};
+use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
 use world::FeatureLevel;
 
 /// Each answer counts as at least one field.
@@ -43,6 +43,7 @@ impl Node {
                     let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
                     requests = requests.into_iter().filter_map(intercept).collect();
                 }
+                self.answer_audits(conn, &mut requests);
                 for request in requests {
                     audit_log::requested(&request.body);
                     self.host.handle_request(now, conn, request);
@@ -63,10 +64,23 @@ impl Node {
         }
     }
 
+    /// Answers and removes the requests for the audit's report, which the host does not have. A report is large, so a frame gets only one.
+    fn answer_audits(&mut self, conn: ConnId, requests: &mut Vec<Request>) {
+        let answer = |(nth, request): (usize, Request)| match nth {
+            0 => Answer::new(request.id, AnswerBody::Audit(Box::new(self.tap.audit_report()))),
+            _ => Answer::new(request.id, AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 })),
+        };
+        let audits = requests.extract_if(.., |request| matches!(request.body, RequestBody::Audit));
+        let answers: Vec<Answer> = audits.enumerate().map(answer).collect();
+        self.answer_in_frames(conn, &answers);
+    }
+
     /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         let reads = self.clients.level(conn);
-        if reads < FeatureLevel::NEWEST && answers.iter().any(|answer| answer.body.since() > reads) {
+        if reads < FeatureLevel::NEWEST
+            && answers.iter().any(|answer| answer.body.since() > reads || !answer.cheers.is_empty())
+        {
             let answers: Vec<Answer> = answers.iter().map(|answer| readable(answer, reads)).collect();
             return self.answer_in_frames(conn, &answers);
         }
@@ -75,9 +89,9 @@ impl Node {
 
     pub(super) fn answer_in_frames(&mut self, conn: ConnId, answers: &[Answer]) {
         let weight = |answer: &Answer| match &answer.body {
-            AnswerBody::Read { reply, .. } => reply.fields().max(1),
+            AnswerBody::Read { reply, .. } => (reply.fields() + answer.cheers.len()).max(1),
             // It may fill half of the largest frame.
-            AnswerBody::Backup(_) => MAX_FIELDS_PER_FRAME,
+            AnswerBody::Backup(_) | AnswerBody::Audit(_) => MAX_FIELDS_PER_FRAME,
             _ => 1,
         };
         let (mut from, mut sum) = (0, 0);
@@ -112,18 +126,18 @@ impl Node {
     }
 }
 
-/// The answer, or a refusal if a client at level `reads` cannot decode the answer.
+/// The answer without its cheers, or a refusal if a client at level `reads` cannot decode the answer.
 fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
     let since = answer.body.since();
     if since <= reads {
-        return answer.clone();
+        return Answer::new(answer.id, answer.body.clone());
     }
     if let AnswerBody::Refused(refusal) = &answer.body {
         let body = AnswerBody::Refused(refusal.plain());
         if body.since() <= reads {
-            return Answer { id: answer.id, body };
+            return Answer::new(answer.id, body);
         }
     }
     let reason = format!("your program does not read the answer: use version {} or later", since.first_version());
-    Answer { id: answer.id, body: AnswerBody::Refused(Refusal::Invalid { reason }) }
+    Answer::new(answer.id, AnswerBody::Refused(Refusal::Invalid { reason }))
 }

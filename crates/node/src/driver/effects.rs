@@ -65,6 +65,8 @@ impl Node {
                 self.metadata.pending().meetings.extend([(node, incarnation)]);
             }
             Effect::StoreBoots(boots) => self.metadata.store_boots(boots),
+            Effect::StoreCheers(cheers) => self.metadata.pending().cheers = Some(cheers),
+            Effect::Audit(sample) => self.tap.audit(sample),
             Effect::TrustDisk => {
                 tracing::info!(data = %self.data.path.display(), "this data was copied, and is the newest: no other node knows of more");
                 self.data.copied = false;

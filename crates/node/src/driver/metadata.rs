@@ -29,6 +29,8 @@ pub(super) struct MetadataWriter {
     /// The data's durable feature level, and its target.
     level: (FeatureLevel, FeatureLevel),
     boots: BootReports,
+    /// Whether the batch in flight has the outbox of cheers.
+    cheers_in_flight: bool,
 }
 
 /// Defers peers' boot reports while earlier ones are being written.
@@ -90,7 +92,7 @@ impl MetadataWriter {
 
     pub fn with_thread((thread, done): (MetadataThread, MetadataResults), level: FeatureLevel) -> Self {
         let (pending, boots) = (MetadataBatch::default(), BootReports::default());
-        Self { thread, done, in_flight: false, pending, level: (level, level), boots }
+        Self { thread, done, in_flight: false, pending, level: (level, level), boots, cheers_in_flight: false }
     }
 
     /// The next result of the thread.
@@ -119,6 +121,7 @@ impl MetadataWriter {
     pub fn flush(&mut self) {
         if !self.in_flight && self.pending != MetadataBatch::default() {
             self.in_flight = true;
+            self.cheers_in_flight = self.pending.cheers.is_some();
             self.thread.submit(std::mem::take(&mut self.pending));
         }
     }
@@ -141,8 +144,11 @@ impl MetadataWriter {
 impl Node {
     /// Resumes the work that waited for this batch.
     pub(super) fn metadata_done(&mut self, now: Now, durable: MetadataBatch) {
-        let MetadataWriter { in_flight, pending, level, boots, .. } = &mut self.metadata;
+        let MetadataWriter { in_flight, pending, level, boots, cheers_in_flight, .. } = &mut self.metadata;
         *in_flight = false;
+        if std::mem::take(cheers_in_flight) {
+            self.host.handle_cheers_stored(durable.cheers.is_some());
+        }
         for (node, incarnation) in durable.meetings {
             self.host.handle_met(node, incarnation);
         }

@@ -201,6 +201,8 @@ impl Node {
             checkpoint_bytes: config.checkpoint_bytes,
             random_seed: random_seed()?,
             report: about,
+            cheers: data.cheers()?,
+            audit_interval: config.public.audit_interval.map(micros),
             upgrade: upgrade_config(&data),
         };
         let replicas = shards.len();
@@ -213,7 +215,7 @@ impl Node {
         let (pages, page_done) = PageThread::start(pages).map_err(system("start the checkpoint thread"))?;
         let (ready, telemetry) =
             (Arc::new(NodeReadiness::starting()), Telemetry::new(peers, config.public.live.certificate.is_some()));
-        let (gateways_tap, tap) = gateway::tap();
+        let (gateways_tap, tap) = gateway::tap(config.clock_drift_ppm);
         let gateway = PendingGateway {
             listeners: Listeners { public: http, admin },
             settings: embedded_gateway::settings(&config, far, live, open_file_limit::for_connections(files)),

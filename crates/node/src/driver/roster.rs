@@ -53,7 +53,7 @@ impl Node {
     /// Sends the default read levels. Clients of earlier releases get them only in the welcome.
     pub(super) fn push_read_levels(&mut self, clients: &[ConnId]) {
         let Some((version, levels)) = self.host.read_levels() else { return };
-        let answer = [Answer { id: 0, body: AnswerBody::ReadLevels(version, Box::new(levels)) }];
+        let answer = [Answer::new(0, AnswerBody::ReadLevels(version, Box::new(levels)))];
         for &conn in clients {
             if self.clients.level(conn) >= answer[0].body.since() {
                 self.answer_in_frames(conn, &answer);
@@ -69,7 +69,7 @@ impl Node {
             let (nodes, removed, rules) = (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
             let ended = roster.ended.shards().collect();
             let located = ShardLocation { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
-            self.answer_in_frames(conn, &[Answer { id: 0, body: AnswerBody::Located(Box::new(located)) }]);
+            self.answer_in_frames(conn, &[Answer::new(0, AnswerBody::Located(Box::new(located)))]);
         }
     }
 }

@@ -35,6 +35,7 @@ impl Commands {
                 RequestBody::Command { envelope, .. } => verb_index(&envelope.command),
                 RequestBody::Purchase { purchase, .. } => verb_index(&purchase.command()),
                 RequestBody::Bargain { bargain, .. } => bargain_index(bargain),
+                RequestBody::Cheer(_) => self.verbs.len() - 1,
                 RequestBody::Read { .. }
                 | RequestBody::Gather { .. }
                 | RequestBody::Holdings(_)
@@ -42,6 +43,7 @@ impl Commands {
                 | RequestBody::Node
                 | RequestBody::Shards
                 | RequestBody::Checksums
+                | RequestBody::Audit
                 | RequestBody::Upgrade(_)
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)
@@ -86,7 +88,7 @@ fn bargain_index(bargain: &Bargain) -> usize {
 /// The names of all commands.
 fn verbs() -> impl Iterator<Item = &'static str> {
     let trades = ["offer_trade", "accept_trade", "decline_trade"];
-    std::iter::once("register").chain(Verb::ALL.iter().map(|verb| verb.word())).chain(trades)
+    std::iter::once("register").chain(Verb::ALL.iter().map(|verb| verb.word())).chain(trades).chain(["cheer"])
 }
 
 #[cfg(test)]

@@ -68,6 +68,19 @@ pub fn describe() {
         Unit::Count,
         "HTTP connections refused because there were too many"
     );
+    describe_counter!("icefarm_sla_reads_total", "Reads under an SLA through the gateway, by the rank that they met");
+    describe_counter!("icefarm_audit_reads_total", "Reads of the consistency audit, by level and result");
+    describe_histogram!(
+        "icefarm_audit_convergence_seconds",
+        Unit::Seconds,
+        "Time until a replica shows a write acknowledged here"
+    );
+    describe_counter!("icefarm_audit_convergence_timeouts_total", "Audited writes that a replica did not show in time");
+    describe_counter!(
+        "icefarm_audit_false_receipts_total",
+        "Answers older than their receipts allow: must always be 0"
+    );
+    describe_gauge!("icefarm_held_cheers", "Cheers in this node's outbox that their shards have not decided yet");
     describe_histogram!("icefarm_turn_seconds", Unit::Seconds, "Duration of a turn, without waiting");
     describe_histogram!("icefarm_log_sync_seconds", Unit::Seconds, "Duration of a sync of the log");
     describe_histogram!("icefarm_batch_items", "Commands in a batch proposed here");

@@ -24,7 +24,7 @@ pub use sampled::Disk;
 
 use commands::Commands;
 use descriptions::{REFUSALS, reason};
-use gateway::{Meters, MetricsSource, Rendering};
+use gateway::{AuditMeters, Meters, MetricsSource, Rendering, SlaMeters};
 use health::Health;
 use host::{Mono, NodeStatus};
 use metrics::{Counter, Gauge, Histogram, counter, gauge, histogram, with_local_recorder};
@@ -36,6 +36,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use storage::LogStats;
 use tokio::sync::{mpsc, oneshot};
+use wire::client::FIRST_INTERNAL_ID;
 use wire::{Answer, AnswerBody, NodeFigures, PeerRefusal, Reply, Request};
 use world::Outcome;
 
@@ -156,6 +157,15 @@ impl Telemetry {
                     requests: counter!("icefarm_gateway_requests_total"),
                     limited: counter!("icefarm_gateway_limited_total"),
                     refused: counter!("icefarm_gateway_connections_refused_total"),
+                    slas: SlaMeters::new(|rank| counter!("icefarm_sla_reads_total", "rank" => rank)),
+                    audit: AuditMeters::new(
+                        |level, result| counter!("icefarm_audit_reads_total", "level" => level, "result" => result),
+                        (
+                            histogram!("icefarm_audit_convergence_seconds"),
+                            counter!("icefarm_audit_convergence_timeouts_total"),
+                        ),
+                        counter!("icefarm_audit_false_receipts_total"),
+                    ),
                     certificate: if has_certificate {
                         gauge!("icefarm_certificate_expiry_seconds")
                     } else {
@@ -203,8 +213,11 @@ impl Telemetry {
         self.snapshot_bytes.increment(bytes);
     }
 
-    /// Counts an outgoing answer.
+    /// Counts an outgoing answer, unless it serves the audit or a tool.
     pub fn answered(&mut self, now: Mono, conn: ConnId, answer: &Answer) {
+        if answer.id >= FIRST_INTERNAL_ID {
+            return;
+        }
         self.commands.answered(now, conn, answer);
         match &answer.body {
             AnswerBody::Applied { outcome, .. } | AnswerBody::Settled { outcome, .. } => {
@@ -234,13 +247,16 @@ impl Telemetry {
             | AnswerBody::Directory(_)
             | AnswerBody::Located(_)
             | AnswerBody::Backup(_)
+            | AnswerBody::Cheered(_)
+            | AnswerBody::Audit(_)
             | AnswerBody::ReadLevels(..) => {}
         }
     }
 
     /// Counts a client's requests, and `refused` unauthorized ones.
     pub fn requested(&mut self, now: Mono, conn: ConnId, requests: &[Request], refused: usize) {
-        self.requests.increment((requests.len() + refused) as u64);
+        let authorized = requests.iter().filter(|request| request.id < FIRST_INTERNAL_ID).count();
+        self.requests.increment((authorized + refused) as u64);
         self.commands.received(now, conn, requests);
     }
 

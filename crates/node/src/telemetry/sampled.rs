@@ -27,6 +27,7 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     set("icefarm_waiting_reads", sum(|shard| shard.waiting_reads));
     set("icefarm_client_connections", clients);
     set("icefarm_leases_held", status.leases);
+    set("icefarm_held_cheers", status.held_cheers);
     set("icefarm_standbys", status.standbys);
     set("icefarm_watchers", sum(|shard| shard.watchers));
     set("icefarm_chunk_memory_bytes", status.chunk_bytes);

@@ -30,6 +30,132 @@ export type Deed =
 export type Did = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought";
 
 /**
+ * A false receipt.
+ */
+export type Alarm = { 
+/**
+ * The node that gave the receipt.
+ */
+node: string, 
+/**
+ * The node whose auditor found it.
+ */
+found_by: string, 
+/**
+ * The receipt's shard.
+ */
+shard: number, 
+/**
+ * The receipt's slot.
+ */
+slot: number, 
+/**
+ * The receipt's level.
+ */
+level: string, 
+/**
+ * The bound that the receipt stated.
+ */
+bound_ms: number, 
+/**
+ * How stale the answer was, at least.
+ */
+staleness_ms: number, };
+
+/**
+ * The audited reads of one level.
+ */
+export type AuditedReads = { 
+/**
+ * `strong`, `bounded`, `session` or `eventual`.
+ */
+level: string, 
+/**
+ * The reader's region.
+ */
+region?: string, 
+/**
+ * The region of the shard's leader.
+ */
+leader_region?: string, 
+/**
+ * How many reads were audited.
+ */
+samples: number, 
+/**
+ * How many of them were answered within a second.
+ */
+answered: number, 
+/**
+ * Answers with every write to their shard that was acknowledged before the read began.
+ */
+fresh: number, 
+/**
+ * Answers without one of these writes.
+ */
+stale: number, 
+/**
+ * Answers that overlapped a write, or that no leader could be compared with.
+ */
+undetermined: number, 
+/**
+ * How long the answers took.
+ */
+latency_ms: Spread | null, 
+/**
+ * The staleness bounds that their receipts stated.
+ */
+bound_ms: Spread | null, 
+/**
+ * How stale the stale answers were, at least.
+ */
+staleness_ms: Spread | null, };
+
+/**
+ * Where a cheer is stored.
+ */
+export type CheerReceipt = { durability: "one disk" | "two disks" | "decided", 
+/**
+ * The node that accepted the cheer.
+ */
+node: string, 
+/**
+ * The nodes that hold the cheer until its shard can be reached; none once it is decided.
+ */
+disks: Array<string>, 
+/**
+ * The shard that has decided it.
+ */
+shard?: number, 
+/**
+ * A slot of that shard that includes it.
+ */
+slot?: number, };
+
+/**
+ * The answer to a cheer.
+ */
+export type Cheered = { outcome: "cheered", field: CheeredField, receipt: CheerReceipt, };
+
+/**
+ * The field that was cheered.
+ */
+export type CheeredField = { x: number, y: number, 
+/**
+ * It has at least this many cheers, including this one.
+ */
+cheers: number, };
+
+/**
+ * The cheers in a rectangle.
+ */
+export type CheersAnswer = { outcome: "ok", 
+/**
+ * `[x, y, cheers]` for each field that has any.
+ */
+cheers: Array<[number, number, number]>, receipts: Array<Receipt>, };
+
+/**
  * A cluster's nodes and shards.
  */
 export type Cluster = { nodes: Array<Node>, shards: Array<Shard>, 
@@ -90,6 +216,60 @@ at_most?: bigint,
  * The version of the field that the buyer saw: nothing is bought at another one.
  */
 version?: number, };
+
+/**
+ * What the audit of live traffic has found in the last ten minutes.
+ */
+export type Consistency = { outcome: "ok", 
+/**
+ * The reads of each level, in all regions.
+ */
+levels: Array<AuditedReads>, 
+/**
+ * The reads of each level, by the regions of the reader and of the leader.
+ */
+reads: Array<AuditedReads>, 
+/**
+ * How long replicas take to show an acknowledged write.
+ */
+convergence: Array<Convergence>, 
+/**
+ * How many answers were older than their receipts allow, since the nodes started. It must be 0.
+ */
+false_receipts: number, 
+/**
+ * The latest of these answers.
+ */
+alarms: Array<Alarm>, 
+/**
+ * The nodes that did not report.
+ */
+missing: Array<string>, };
+
+/**
+ * How long the replicas in one region take to show writes that were acknowledged in another, or in the same.
+ */
+export type Convergence = { 
+/**
+ * The region of the shard's leader.
+ */
+leader_region: string, 
+/**
+ * The replica's region.
+ */
+region: string, 
+/**
+ * How many times a replica was asked for a write.
+ */
+samples: number, 
+/**
+ * How many times it did not show the write within three seconds.
+ */
+timed_out: number, 
+/**
+ * The times of the others.
+ */
+time_ms: Spread | null, };
 
 /**
  * What grows on a field.
@@ -236,7 +416,11 @@ fields: number, };
 /**
  * A field.
  */
-export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, cheers?: number, };
+export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, 
+/**
+ * At least this many players have cheered the field. A watch leaves it out.
+ */
+cheers?: number, };
 
 /**
  * The answer to a read of one field.
@@ -309,7 +493,23 @@ number?: bigint,
 /**
  * The result, in the same form as the command line's JSON.
  */
-result: Outcome, } | { "type": "cheered", id: number, result: Cheered, } | { "type": "cheers", id: number, result: CheersAnswer, } | { "type": "pong", 
+result: Outcome, } | { "type": "cheered", 
+/**
+ * The `id` of the request.
+ */
+id: number, 
+/**
+ * The count, and where the cheer is stored.
+ */
+result: Cheered, } | { "type": "cheers", 
+/**
+ * The `id` of the request.
+ */
+id: number, 
+/**
+ * The counts.
+ */
+result: CheersAnswer, } | { "type": "pong", 
 /**
  * The `id` of the `ping`.
  */
@@ -632,7 +832,11 @@ y: number,
 /**
  * The read level; `strong` by default.
  */
-read?: string, sla?: string, };
+read?: string, 
+/**
+ * An SLA in place of `read`, like `strong@20ms=1,eventual@2s=0.2`.
+ */
+sla?: string, };
 
 /**
  * What a rebalance would move, and the resulting load.
@@ -642,7 +846,11 @@ export type RebalancePlan = { moves: Array<ReplicaMove>, leaders: Array<Handover
 /**
  * Where an answer comes from, and how fresh it is.
  */
-export type Receipt = { shard: number, node: string, slot: number, level: string, bound_ms?: number, sla_rank?: number, };
+export type Receipt = { shard: number, node: string, slot: number, level: string, bound_ms?: number, 
+/**
+ * For a read under an SLA: the rank that the whole answer met, counted from 1.
+ */
+sla_rank?: number, };
 
 /**
  * `[shard, node, slot, level, bound_ms]`
@@ -823,6 +1031,23 @@ applied: { [node: string]: number },
 fields: number, };
 
 /**
+ * A distribution of milliseconds.
+ */
+export type Spread = { 
+/**
+ * The median.
+ */
+p50: number, 
+/**
+ * The 99th percentile.
+ */
+p99: number, 
+/**
+ * The maximum.
+ */
+max: number, };
+
+/**
  * Losses that a shard survives.
  */
 export type Survives = { 
@@ -843,7 +1068,39 @@ export type Tiles = [1, number, number, number, boolean, number | null, Array<Ar
 /**
  * A message from the client.
  */
-export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "cheer", id: number, x: number, y: number, } | { "type": "cheers", id: number, x: number, y: number, w: number, h: number, } | { "type": "ping", 
+export type ToGateway = { "type": "hello" } & Hello | { "type": "look" } & Look | { "type": "command" } & Command | { "type": "each" } & Each | { "type": "field" } & ReadField | { "type": "cheer", 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * Which field.
+ */
+x: number, 
+/**
+ * Which field.
+ */
+y: number, } | { "type": "cheers", 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * The north-west field.
+ */
+x: number, 
+/**
+ * The north-west field.
+ */
+y: number, 
+/**
+ * How many fields.
+ */
+w: number, 
+/**
+ * How many fields.
+ */
+h: number, } | { "type": "ping", 
 /**
  * Repeated in the answer.
  */
@@ -971,7 +1228,11 @@ rules: Rules,
 /**
  * How many fields an `each` may name. Gateways that know no such message leave it out.
  */
-each?: number, features?: Array<string>, 
+each?: number, 
+/**
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`. Gateways without any leave it out.
+ */
+features?: Array<string>, 
 /**
  * Other gateways.
  */
@@ -1001,12 +1262,3 @@ moving: ReplicaMove | null,
  * Its last moves, the latest first.
  */
 past: Array<Moved>, };
-
-export type Cheered = { outcome: "cheered", field: { x: number, y: number, cheers: number }, receipt: CheerReceipt };
-export type CheerReceipt = { durability: "one disk" | "two disks" | "decided", node: string, disks: Array<string>, shard?: number, slot?: number };
-export type CheersAnswer = { outcome: "ok", cheers: Array<[number, number, number]>, receipts: Array<Receipt> };
-export type Consistency = { outcome: "ok", levels: Array<AuditedReads>, reads: Array<AuditedReads>, convergence: Array<Convergence>, false_receipts: number, alarms: Array<Alarm>, missing: Array<string> };
-export type AuditedReads = { level: string, region?: string, leader_region?: string, samples: number, answered: number, fresh: number, stale: number, undetermined: number, latency_ms: Spread | null, bound_ms: Spread | null, staleness_ms: Spread | null };
-export type Convergence = { leader_region: string, region: string, samples: number, timed_out: number, time_ms: Spread | null };
-export type Spread = { p50: number, p99: number, max: number };
-export type Alarm = { node: string, found_by: string, shard: number, slot: number, level: string, bound_ms: number, staleness_ms: number };

@@ -337,3 +337,17 @@ pub async fn regions(State(app): State<Arc<AppState>>) -> Result<Response, Probl
     };
     Ok(no_store(StatusCode::OK, &json::Regions::from(&regions[..])))
 }
+
+/// What the audit of live traffic has found: how stale and how available each level is, and how fast replicas converge.
+#[utoipa::path(
+    get, path = "/v1/cluster/consistency", tag = "operators",
+    responses(
+        (status = 200, description = "The findings of the last ten minutes.", body = json::Consistency),
+        AdminReadErrors,
+        CommonErrors,
+    )
+)]
+pub async fn consistency(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
+    let reports = app.fan_out_client(None)?.audit_reports().await?;
+    Ok(no_store(StatusCode::OK, &json::Consistency::new(&reports)))
+}

@@ -11,7 +11,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use axum::routing::post;
-use client::{Answered, Given};
+use client::{Answered, Detailed, Given};
 use json::{Argument, Arguments};
 use serde::Serialize;
 use serde_json::{Map, Value};
@@ -74,13 +74,13 @@ async fn submit(
     let command = commands::parse(verb, field, &arguments, &rules)?;
     let purchase = arguments.purchase(command);
     app.charge_commands(player, 1)?;
-    let Answered { result, receipts } = if let Some(purchase) = purchase {
+    let Detailed { value: Answered { result, receipts }, cheers, .. } = if let Some(purchase) = purchase {
         commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase)?).await
     } else {
         commands::submit(&client, player, command, numbered(&app, player, key, &json::as_requested(command))?).await
     };
     let response = match result {
-        Ok(done) => no_store(StatusCode::OK, &json::Done::new(&done, &rules)),
+        Ok(done) => no_store(StatusCode::OK, &json::Done::new(&done, &cheers, &rules)),
         Err(error) => refused(error, |error| json::Refusal::of_command(error, purchase, &rules)),
     };
     Ok(session.attach(response, &receipts))
@@ -133,9 +133,9 @@ async fn submit_each(
     if let Some(key) = &key {
         app.idempotency_keys.record(player, key, &idempotency::all_as_requested(&commands))?;
     }
-    let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?.into_iter();
-    let (outcomes, receipts): (Vec<_>, Vec<_>) = answers.map(|answer| (answer.result, answer.receipts)).unzip();
-    Ok(session.attach(no_store(StatusCode::OK, &json::Each::new(&outcomes, &rules)), &receipts.concat()))
+    let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?;
+    let receipts: Vec<_> = answers.iter().flat_map(|answer| answer.receipts.iter().copied()).collect();
+    Ok(session.attach(no_store(StatusCode::OK, &json::Each::new(&answers, &rules)), &receipts))
 }
 
 /// The key of the fields in a body that names many.

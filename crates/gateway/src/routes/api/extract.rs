@@ -1,11 +1,12 @@
 //! Request extractors for paths, queries, headers and bodies. They report malformed input as problem details.
 
+use crate::cluster::reads;
 use crate::protocol::problem::{Kind, Problem};
 use axum::body::Bytes;
 use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
 use axum::http::StatusCode;
 use axum::http::request::Parts;
-use client::ReadOptions;
+use client::{Consistency, ReadOptions};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use utoipa::IntoParams;
@@ -150,7 +151,7 @@ impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
     }
 }
 
-/// The consistency level of a read.
+/// The consistency level or the SLA of a read.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
@@ -158,11 +159,14 @@ pub struct ReadParams {
     /// `strong`, `bounded:MS`, `session` or `eventual`; by default what the map sets for the shard.
     #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
     read: Option<String>,
+    /// An SLA in place of `read`: ranks of `LEVEL@LATENCY=UTILITY`, best first. The receipt's `sla_rank` says which was met.
+    #[param(example = "strong@20ms=1,bounded:500@50ms=0.7,eventual@2s=0.2")]
+    sla: Option<String>,
 }
 
 impl ReadParams {
-    pub fn level(&self) -> Result<client::ReadOptions, Problem> {
-        level(self.read.as_deref())
+    pub fn consistency(&self) -> Result<Consistency, Problem> {
+        reads::consistency(level(self.read.as_deref())?, self.sla.as_deref())
     }
 }
 

@@ -32,7 +32,8 @@ pub async fn field(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let query = client::Read::Field(field);
-    let read = session.read(&client, query, read.level()?, |options| client.field(field, options)).await?;
+    let read =
+        session.read_with(&app, &client, query, read.consistency()?, |asked| client.field_with(field, asked)).await?;
     let answer = no_store(StatusCode::OK, &json::FieldAnswer::new(&read, &client.rules()));
     Ok(session.attach(answer, &[read.receipt]))
 }

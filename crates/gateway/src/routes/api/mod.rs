@@ -5,14 +5,16 @@
 //! | `players` | registration, wallets and land holdings |
 //! | `fields`, `view` | reading one field, or a rectangle |
 //! | `commands` | two routes for each verb |
+//! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `trades` | offers between players |
 //! | `world` | the rule book and the cluster's status |
-//! | `admin` | jobs, plans, regions, and moving leaders and replicas |
+//! | `admin` | jobs, plans, regions, the consistency audit, and moving leaders and replicas |
 //! | `session` | the `Icefarm-Session` header |
 //! | `extract`, `responses` | request extractors and shared responses |
 //! | `openapi` | the OpenAPI document |
 
 mod admin;
+mod cheers;
 mod commands;
 mod extract;
 mod fields;
@@ -42,6 +44,7 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/cluster/plan", get(admin::plan))
         .route("/v1/cluster/shards/{shard}/why", get(admin::why))
         .route("/v1/cluster/regions", get(admin::regions))
+        .route("/v1/cluster/consistency", get(admin::consistency))
         .route_layer(from_fn_with_state(app.clone(), operator_auth::require));
     commands::routes(admin_reads)
         .route("/v1/players", post(players::enter))
@@ -49,6 +52,8 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/players/{name}/land", get(players::land))
         .route("/v1/fields/{x}/{y}", get(fields::field))
         .route("/v1/view", get(view::view))
+        .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))
+        .route("/v1/cheers", get(cheers::cheers))
         .route("/v1/rules", get(world::rules))
         .route("/v1/trades", get(trades::list).post(trades::offer))
         .route("/v1/trades/{trade}/accept", post(trades::accept))

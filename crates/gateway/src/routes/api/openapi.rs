@@ -1,7 +1,7 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
-use super::{admin, fields, players, trades, view, world};
+use super::{admin, cheers, fields, players, trades, view, world};
 use axum::http::header;
 use axum::response::IntoResponse;
 use std::sync::LazyLock;
@@ -34,7 +34,7 @@ use utoipa::{Modify, OpenApi};
         players::enter, players::player, players::land,
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
-        admin::place, trades::list, trades::offer, trades::accept, trades::decline,
+        admin::place, admin::consistency, cheers::cheer, cheers::cheers, trades::list, trades::offer, trades::accept, trades::decline,
     ),
     modifiers(&Tokens, &Verbs, &Sessions)
 )]
@@ -71,7 +71,8 @@ impl Modify for Sessions {
             .schema(Some(text()))
             .description(Some("What the caller has seen and written by now, for the next request, to whichever node"))
             .build();
-        let has_session = |path: &str| SESSION_PATHS.iter().any(|begin| path.starts_with(begin));
+        let has_session =
+            |path: &str| SESSION_PATHS.iter().any(|begin| path.starts_with(begin)) && !path.ends_with("/cheer");
         for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| has_session(path)) {
             for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
                 operation.parameters.get_or_insert_default().push(RefOr::T(parameter.clone()));

@@ -13,7 +13,7 @@ use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use client::{Applied, Client, Error, Given, Registered};
+use client::{Applied, Client, Consistency, Error, Given, Registered};
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
@@ -213,11 +213,13 @@ pub async fn player(
     session: ClientSession,
     QueryParams(read): QueryParams<ReadParams>,
 ) -> Result<Response, Problem> {
-    let options = read.level()?;
-    let client = app.fan_out_client(options.level)?;
+    let consistency = read.consistency()?;
+    let level = if let Consistency::Options(options) = consistency { options.level } else { None };
+    let client = app.fan_out_client(level)?;
     app.charge(peer, FAN_OUT_COST)?;
     let query = client::Read::Player(parse_name(&name)?);
-    let read = session.read(&client, query, options, |options| client.player_summary(&name, options)).await?;
+    let read =
+        session.read_with(&app, &client, query, consistency, |asked| client.player_summary_with(&name, asked)).await?;
     match json::PlayerAnswer::new(&read) {
         Some(answer) => Ok(session.attach(no_store(StatusCode::OK, &answer), &read.receipts)),
         None => Err(no_such_player(&name)),

@@ -1,12 +1,14 @@
 //! Session consistency across gateways. The `Icefarm-Session` header lists the slots that a client has read or written. A session read
 //! tries the nearest replica, and falls back to a strong read if that replica is behind.
 
+use crate::cluster::reads::{CallerRead, HasReceipts};
 use crate::protocol::problem::Problem;
+use crate::state::AppState;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderName, HeaderValue};
 use axum::response::Response;
-use client::{Client, Error, EstateRead, FieldRead, PlayerRead, ReadOptions, ViewRead};
+use client::{Client, Consistency, Detailed, ReadError, ReadOptions};
 use wire::{Level, Receipt, Session};
 
 /// The header's name, in requests and responses.
@@ -32,45 +34,37 @@ impl<S: Send + Sync> FromRequestParts<S> for ClientSession {
     }
 }
 
-/// A read result with receipts.
-pub trait HasReceipts {
-    fn receipts(&mut self) -> &mut [Receipt];
-}
-
-impl HasReceipts for FieldRead {
-    fn receipts(&mut self) -> &mut [Receipt] {
-        std::slice::from_mut(&mut self.receipt)
-    }
-}
-
-impl HasReceipts for ViewRead {
-    fn receipts(&mut self) -> &mut [Receipt] {
-        &mut self.receipts
-    }
-}
-
-impl HasReceipts for PlayerRead {
-    fn receipts(&mut self) -> &mut [Receipt] {
-        &mut self.receipts
-    }
-}
-
-impl HasReceipts for EstateRead {
-    fn receipts(&mut self) -> &mut [Receipt] {
-        &mut self.receipts
-    }
-}
-
 impl ClientSession {
+    /// Like [`ClientSession::read`], for a read that may be under its own SLA or its shard's.
+    pub async fn read_with<T: HasReceipts, F: Future<Output = Result<Detailed<T>, ReadError>>>(
+        &self,
+        app: &AppState,
+        client: &Client,
+        query: client::Read,
+        consistency: Consistency,
+        read: impl Fn(Consistency) -> F,
+    ) -> Result<Detailed<T>, ReadError> {
+        match consistency {
+            Consistency::Options(options) if options.level.is_some() => {
+                self.read(client, query, options, |options| read(options.into())).await
+            }
+            _ => {
+                CallerRead { client, meters: &app.meters.slas, session: self.0.as_ref(), query }
+                    .run(consistency, read)
+                    .await
+            }
+        }
+    }
+
     /// Runs `read` with `options`. At level `session` it tries the nearest replica, and falls back to a strong read if that replica is
     /// behind the client's session. Without the header, the gateway's own session is used, and the receipts claim only `eventual`.
-    pub async fn read<T: HasReceipts, F: Future<Output = Result<T, Error>>>(
+    pub async fn read<T: HasReceipts, E, F: Future<Output = Result<T, E>>>(
         &self,
         client: &Client,
         query: client::Read,
         options: ReadOptions,
         read: impl Fn(ReadOptions) -> F,
-    ) -> Result<T, Error> {
+    ) -> Result<T, E> {
         if options.level != Some(Level::Session) {
             return read(options).await;
         }

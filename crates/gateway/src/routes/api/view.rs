@@ -3,7 +3,8 @@
 use super::extract::{QueryParams, field, level};
 use super::responses::{CommonErrors, no_store};
 use super::session::ClientSession;
-use crate::protocol::problem::{Details, Kind, Problem};
+use crate::cluster::reads;
+use crate::protocol::problem::{Details, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
 use axum::Extension;
@@ -14,10 +15,6 @@ use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::IntoParams;
 use world::Rect;
-use world::grid::GridError;
-
-/// This many fields count as one more request in the rate limit.
-const FIELDS_PER_REQUEST: u32 = 1_024;
 
 /// The rectangle. Its numbers are parsed by hand, for better error messages.
 #[derive(Clone, Debug, Deserialize, IntoParams)]
@@ -39,6 +36,9 @@ pub struct View {
     /// `strong`, `bounded:MS`, `session` or `eventual`.
     #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
     read: Option<String>,
+    /// An SLA in place of `read`: ranks of `LEVEL@LATENCY=UTILITY`, best first. The receipt's `sla_rank` says which was met.
+    #[param(example = "strong@20ms=1,bounded:500@50ms=0.7,eventual@2s=0.2")]
+    sla: Option<String>,
 }
 
 /// The owned fields of a rectangle. All others are nobody's.
@@ -59,17 +59,21 @@ pub async fn view(
     QueryParams(params): QueryParams<View>,
 ) -> Result<Response, Problem> {
     let client = app.client()?;
-    let View { x, y, w, h, read } = params;
-    let (w, h) = (side("w", w.as_deref(), 64)?, side("h", h.as_deref(), 32)?);
-    let rect = Rect::new(field(&x, &y)?, w, h).map_err(|error| match error {
-        GridError::Size { w: 1.., h: 1.., .. } => Problem::new(Kind::TooLarge, error),
-        _ => Problem::bad_request(error),
-    })?;
-    let options = level(read.as_deref())?;
-    app.charge(peer, rect.w() * rect.h() / FIELDS_PER_REQUEST)?;
-    let read = session.read(&client, client::Read::View(rect), options, |options| client.view(rect, options)).await?;
+    let View { x, y, w, h, read, sla } = params;
+    let rect = rect(&x, &y, w.as_deref(), h.as_deref())?;
+    let consistency = reads::consistency(level(read.as_deref())?, sla.as_deref())?;
+    app.charge_area(peer, rect)?;
+    let read = session
+        .read_with(&app, &client, client::Read::View(rect), consistency, |asked| client.view_with(rect, asked))
+        .await?;
     let answer = no_store(StatusCode::OK, &json::ViewAnswer::new(rect, &read, &client.rules()));
     Ok(session.attach(answer, &read.receipts))
+}
+
+/// Parses a rectangle as it stands in a query.
+pub fn rect(x: &str, y: &str, w: Option<&str>, h: Option<&str>) -> Result<Rect, Problem> {
+    let (w, h) = (side("w", w, 64)?, side("h", h, 32)?);
+    reads::rect(field(x, y)?, w, h)
 }
 
 /// Parses a width or height.

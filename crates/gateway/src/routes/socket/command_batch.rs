@@ -3,7 +3,7 @@
 use crate::cluster::{commands, idempotency};
 use crate::protocol::messages::{FromGateway, Outcome};
 use crate::state::AppState;
-use client::{Client, Error, Given};
+use client::{Answered, Client, Detailed, Error, Given};
 use std::sync::Arc;
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
@@ -65,7 +65,7 @@ impl CommandBatch {
     ///
     /// Below feature level 3 a purchase goes without its version. Gateways of earlier releases ignore that key too, so a page can always
     /// send it.
-    async fn send(&self, number: RequestNo, command: Command) -> client::Answered {
+    async fn send(&self, number: RequestNo, command: Command) -> Detailed<Answered> {
         let numbered = Some((number, Given { client: self.client, floor: self.floor }));
         if let Some(purchase) = self.purchase {
             let bought = commands::buy(&self.sdk, self.player, purchase, numbered).await;
@@ -77,7 +77,7 @@ impl CommandBatch {
     }
 
     async fn run(self, id: u32, number: RequestNo, command: Command) {
-        let given = self.send(number, command).await;
+        let Detailed { value: given, cheers, .. } = self.send(number, command).await;
         let answered = |result| FromGateway::Answer { id, number: Some(number.0), result };
         let answer = match given.result {
             result if idempotency::answers_other_command(&command, &result) => {
@@ -90,7 +90,7 @@ impl CommandBatch {
                     answered(Outcome::Refused(json::Refusal::Invalid { message: problem.sentence() }))
                 }
             }
-            Ok(done) => answered(Outcome::Done(json::Done::new(&done, &self.rules))),
+            Ok(done) => answered(Outcome::Done(json::Done::new(&done, &cheers, &self.rules))),
             Err(error) => answered(Outcome::Refused(json::Refusal::of_command(&error, self.purchase, &self.rules))),
         };
         // If the client has disconnected, it will retry.

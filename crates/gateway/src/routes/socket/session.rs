@@ -4,18 +4,18 @@
 //! blocks, the task does not read, which applies backpressure to the client.
 
 use super::command_batch::{CommandBatch, Completion};
-use super::viewport;
+use super::{requests, viewport};
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
 use crate::live::{Mailbox, ViewError, ViewerId, message, new_rules};
 use crate::protocol::messages::{
-    Command, Each, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, Outcome, PROTOCOL, ReadField, ToGateway, Welcome,
+    Command, Each, FEATURES, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
 use crate::state::AppState;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
-use client::{Client, FieldRead, ReadOptions};
+use client::Client;
 use futures_util::SinkExt;
 use paxos::Slot;
 use placement::ShardId;
@@ -24,7 +24,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
 use tokio::time::{Instant, sleep_until, timeout, timeout_at};
-use wire::{ClientId, Level, Receipt, RequestNo};
+use wire::{ClientId, Receipt, RequestNo};
 use world::{FieldId, PlayerName};
 
 /// A connection without a hello after this long is closed.
@@ -37,6 +37,8 @@ const IDLE_TIMEOUT: Duration = Duration::from_mins(3);
 const MAX_IN_FLIGHT: usize = 512;
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
+/// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
+const CHEER_READS_PER_S: u32 = 8;
 /// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// After this many malformed messages the connection is closed.
@@ -106,6 +108,7 @@ struct Session {
     rules: u32,
     recoveries: watch::Receiver<u32>,
     mailbox: Arc<Mailbox>,
+    cheer_reads: RateLimit,
 }
 
 /// Reads `hello`, and answers with `welcome`.
@@ -152,6 +155,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
         player: player.map(|player| player.to_string()),
         rules: json::Rules::new(&rules),
         each: u32::try_from(commands::MAX_FIELDS).expect("a few hundred"),
+        features: FEATURES.to_vec(),
         nodes: app.peers.current(),
     };
     send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
@@ -163,7 +167,17 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
         seen_at_hello.saw(ShardId(*shard), Slot(*slot));
     }
     let seen_at_hello = Arc::new(seen_at_hello);
-    Ok(Session { app: app.clone(), client, player, seen, seen_at_hello, rules, recoveries, mailbox: Arc::default() })
+    Ok(Session {
+        app: app.clone(),
+        client,
+        player,
+        seen,
+        seen_at_hello,
+        rules,
+        recoveries,
+        mailbox: Arc::default(),
+        cheer_reads: RateLimit::new(CHEER_READS_PER_S),
+    })
 }
 
 impl Session {
@@ -264,7 +278,22 @@ impl Session {
             ToGateway::Look(look) => Some(self.look(&look, viewer).await),
             ToGateway::Command(command) => refused(command.id, self.command(&command, answers, in_flight)),
             ToGateway::Each(each) => refused(each.id, self.each(&each, answers, in_flight)),
-            ToGateway::Field(field) => refused(field.id, self.field(&field, answers, in_flight)),
+            ToGateway::Field(field) => {
+                let work = requests::field(self.app.clone(), self.client.clone(), self.seen_at_hello.clone(), &field);
+                refused(field.id, spawn(work, answers, in_flight))
+            }
+            ToGateway::Cheer { id, x, y } => {
+                let work = self.require_player().and_then(|(player, _)| {
+                    self.app.charge_commands(player, 1)?;
+                    requests::cheer(&self.client, player, id, (x, y))
+                });
+                refused(id, spawn(work, answers, in_flight))
+            }
+            ToGateway::Cheers { id, x, y, w, h } => {
+                let allowed = self.cheer_reads.take(1).map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
+                let work = allowed.and_then(|()| requests::cheers(self.client.clone(), id, (x, y), (w, h)));
+                refused(id, spawn(work, answers, in_flight))
+            }
         }
     }
 
@@ -301,8 +330,7 @@ impl Session {
 
     /// Submits the command for every field. All are admitted, or none.
     fn each(&self, each: &Each, answers: &mpsc::Sender<Completion>, in_flight: &mut usize) -> Result<(), Problem> {
-        let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
-        let (player, client) = self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))?;
+        let (player, client) = self.require_player()?;
         let Each { id, number, floor, .. } = *each;
         if number == 0 || floor == 0 || floor > number {
             let numbers = format!("number {number} and floor {floor}: 1 <= floor <= number");
@@ -346,37 +374,23 @@ impl Session {
         Ok(())
     }
 
-    fn field(
-        &self,
-        request: &ReadField,
-        answers: &mpsc::Sender<Completion>,
-        in_flight: &mut usize,
-    ) -> Result<(), Problem> {
-        let field = FieldId::new(request.x, request.y).map_err(Problem::bad_request)?;
-        let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
-        reserve(in_flight, 1)?;
-        let (sdk, answers, id, seen_at_hello) =
-            (self.client.clone(), answers.clone(), request.id, self.seen_at_hello.clone());
-        tokio::spawn(async move {
-            let rules = sdk.rules();
-            let mut read = sdk.field(field, options).await;
-            // The SDK's session covers only this gateway. If the replica is behind what the client saw elsewhere, read strongly.
-            if let Ok(FieldRead { receipt, .. }) = &read
-                && receipt.level == Level::Session
-                && !sdk.shows_all(&seen_at_hello, client::Read::Field(field), &[*receipt])
-            {
-                read = sdk.field(field, ReadOptions::strong()).await;
-            }
-            let seen = read.iter().map(|read| read.receipt).collect();
-            let result = match read {
-                Ok(read) => Outcome::Field(json::FieldAnswer::new(&read, &rules)),
-                Err(error) => Outcome::Refused(json::Refusal::of(&error, &rules)),
-            };
-            let answer = FromGateway::Answer { id, number: None, result };
-            let _ = answers.send(Completion { answer, seen }).await;
-        });
-        Ok(())
+    fn require_player(&self) -> Result<(PlayerName, ClientId), Problem> {
+        let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
+        self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))
     }
+}
+
+/// Runs the work for a valid request in its own task.
+fn spawn(
+    work: Result<impl Future<Output = Completion> + Send + 'static, Problem>,
+    answers: &mpsc::Sender<Completion>,
+    in_flight: &mut usize,
+) -> Result<(), Problem> {
+    let (work, answers) = (work?, answers.clone());
+    reserve(in_flight, 1)?;
+    // If the client has disconnected, it will retry.
+    tokio::spawn(async move { _ = answers.send(work.await).await });
+    Ok(())
 }
 
 /// The immediate reply to a request: a problem if it was refused, and otherwise none.

@@ -1,0 +1,79 @@
+//! The WebSocket's reads and cheers. Each function validates a message, and returns the work that answers it.
+
+use super::command_batch::Completion;
+use super::viewport;
+use crate::cluster::reads::{self, CallerRead};
+use crate::protocol::messages::{FromGateway, Outcome, ReadField};
+use crate::protocol::problem::Problem;
+use crate::state::AppState;
+use client::{Client, ReadError, ReadOptions};
+use std::sync::Arc;
+use wire::Session;
+use world::{FieldId, PlayerName};
+
+/// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
+pub fn field(
+    app: Arc<AppState>,
+    client: Client,
+    seen: Arc<Session>,
+    request: &ReadField,
+) -> Result<impl Future<Output = Completion> + use<>, Problem> {
+    let (id, field) = (request.id, FieldId::new(request.x, request.y).map_err(Problem::bad_request)?);
+    let options = viewport::level(request.read.as_deref())?.map_or_else(ReadOptions::usual, ReadOptions::at);
+    let consistency = reads::consistency(options, request.sla.as_deref())?;
+    Ok(async move {
+        let caller = CallerRead {
+            client: &client,
+            meters: &app.meters.slas,
+            session: Some(&seen),
+            query: client::Read::Field(field),
+        };
+        let read = caller.run(consistency, |asked| client.field_with(field, asked)).await;
+        let seen = read.iter().map(|read| read.receipt).collect();
+        let result = match read {
+            Ok(read) => Outcome::Field(json::FieldAnswer::new(&read, &client.rules())),
+            Err(ReadError::Other(error)) => Outcome::Refused(json::Refusal::of(&error, &client.rules())),
+            Err(unmet) => return completion(id, Err(unmet.into())),
+        };
+        Completion { answer: FromGateway::Answer { id, number: None, result }, seen }
+    })
+}
+
+/// Cheers a field.
+pub fn cheer(
+    client: &Client,
+    player: PlayerName,
+    id: u32,
+    (x, y): (u32, u32),
+) -> Result<impl Future<Output = Completion> + use<>, Problem> {
+    let (field, player) = (FieldId::new(x, y).map_err(Problem::bad_request)?, client.player(player.as_str())?);
+    Ok(async move {
+        let answer = |cheered| FromGateway::Cheered { id, result: json::Cheered::new(field, &cheered) };
+        completion(id, player.cheer(field).await.map(answer).map_err(Problem::from))
+    })
+}
+
+/// Reads the cheers in a rectangle.
+pub fn cheers(
+    client: Client,
+    id: u32,
+    (x, y): (u32, u32),
+    (w, h): (u32, u32),
+) -> Result<impl Future<Output = Completion> + use<>, Problem> {
+    let rect = reads::rect(FieldId::new(x, y).map_err(Problem::bad_request)?, w, h)?;
+    Ok(async move {
+        let read = client.cheers(rect, ReadOptions::eventual()).await.map_err(Problem::from);
+        completion(
+            id,
+            read.map(|(counts, receipts)| FromGateway::Cheers {
+                id,
+                result: json::CheersAnswer::new(&counts, &receipts),
+            }),
+        )
+    })
+}
+
+fn completion(id: u32, result: Result<FromGateway, Problem>) -> Completion {
+    let answer = result.unwrap_or_else(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() });
+    Completion { answer, seen: Vec::new() }
+}
