@@ -6,7 +6,7 @@ use placement::ShardId;
 use std::net::{Ipv4Addr, SocketAddr, ToSocketAddrs};
 use std::path::PathBuf;
 use std::time::Duration;
-use wire::Level;
+use wire::{Level, Sla};
 use world::PlayerName;
 
 /// For every verb that talks to a cluster.
@@ -38,6 +38,10 @@ pub struct Globals {
     /// otherwise strong, or eventual for view and watch; session with --session]
     #[arg(long, value_name = "LEVEL", global = true)]
     pub read: Option<Level>,
+    /// In place of --read, for field, view and player: ranks of LEVEL@LATENCY=UTILITY, best first, for example
+    /// strong@20ms=1,bounded:500@50ms=0.7,eventual@2s=0.2
+    #[arg(long, value_name = "SLA", global = true)]
+    pub sla: Option<Sla>,
     /// Keep a session in this file: later reads show at least what was seen and written before
     #[arg(long, value_name = "FILE", global = true)]
     pub session: Option<PathBuf>,

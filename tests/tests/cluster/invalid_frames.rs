@@ -119,7 +119,7 @@ fixture.assert_refuses(fixture.authenticated().await, what, &body).await;
         let mut raw = fixture.authenticated().await;
         let foreign = read_request(7, placement::ShardId(77), Query::Field(field(0)), Level::Strong);
 let answers = raw.ask(&[foreign]).await;
-        let refused = matches!(&answers[..], [Answer { id: 7, body: AnswerBody::Refused(Refusal::Moved { .. }) }]);
+        let refused = matches!(&answers[..], [Answer { id: 7, body: AnswerBody::Refused(Refusal::Moved { .. }), .. }]);
         assert!(refused, "{answers:?}");
         // A request for too many fields at once, and one for a field that another shard holds.
         let asked = |id, shard, count| read_request(id, shard, Query::Fields(vec![field(0); count]), Level::Eventual);

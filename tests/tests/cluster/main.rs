@@ -9,6 +9,7 @@
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
 //! | `partitions`, `regions` | links that are cut, and emulated distances |
+//! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
 //! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
 //! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
@@ -23,6 +24,7 @@
 mod backups;
 mod cli_contract;
 mod cli_market;
+mod consistency;
 mod damaged_disks;
 mod full_disks;
 mod gateway;

@@ -23,6 +23,7 @@ fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_th
         ("jobs", 0),
         ("why 1", 0),
         ("regions", 0),
+        ("consistency", 0),
         (&format!("rules apply {next}"), 0),
         (&format!("policy apply {next}"), 0),
         ("policy show", 0),

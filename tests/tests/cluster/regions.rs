@@ -4,7 +4,7 @@ use cluster_tests::{Cluster, LONG, Size, until};
 use serde_json::json;
 use std::fs;
 
-const REGIONS: &str = "local_rtt_ms = 0.5\n[regions.EAST]\nname = 'East'\n[regions.MID]\nname = 'Middle'\n[regions.WEST]\nname = 'West'\n\
+pub const REGIONS: &str = "local_rtt_ms = 0.5\n[regions.EAST]\nname = 'East'\n[regions.MID]\nname = 'Middle'\n[regions.WEST]\nname = 'West'\n\
                        [rtt_ms]\nEAST = { MID = 20, WEST = 50 }\nMID = { WEST = 30 }\n";
 
 #[test]

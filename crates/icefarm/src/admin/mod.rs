@@ -2,7 +2,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `status`, `shards`, `top`, `regions`, `why` | reports on nodes, shards and placement |
+//! | `status`, `shards`, `top`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
 //! | `jobs` | drain, remove, rebalance, split and merge |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
@@ -13,6 +13,7 @@
 
 mod adopt;
 mod backup;
+mod consistency;
 mod diff;
 mod jobs;
 mod node_health;
@@ -205,6 +206,8 @@ pub enum AdminVerb {
     },
     /// List the regions, what is led from there, and the milliseconds between them
     Regions,
+    /// Show what each read level costs and how stale its answers are, from an audit of live traffic
+    Consistency,
     /// Have the leader of a shard stay in a region, wherever its players are
     #[command(name = "move-home", after_help = "Example:\n  icefarm admin move-home 7 VA")]
     MoveHome {
@@ -270,6 +273,7 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Resume { job } => jobs::pause(session, job, false).await,
         AdminVerb::Why { shard } => why::run(session, shard).await,
         AdminVerb::Regions => regions::list(session).await,
+        AdminVerb::Consistency => consistency::show(session).await,
         AdminVerb::MoveHome { shard, home } => regions::move_home(session, shard, &home).await,
         AdminVerb::TransferLeader { shard, node } => replica::transfer(session, shard, node).await,
     }

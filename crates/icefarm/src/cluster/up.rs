@@ -188,7 +188,11 @@ fn create(args: &UpArgs, world: init::WorldText) -> Result<ClusterFile, Failure>
 }
 
 /// Addresses on this machine for a new cluster, whose nodes take turns in `regions`.
-pub fn local_addresses(nodes: u32, (quic_port, http): (Option<u16>, Option<SocketAddr>), regions: &[String]) -> Result<Vec<NodeAddress>, Failure> {
+pub fn local_addresses(
+    nodes: u32,
+    (quic_port, http): (Option<u16>, Option<SocketAddr>),
+    regions: &[String],
+) -> Result<Vec<NodeAddress>, Failure> {
     if nodes == 0 {
         return Err(Failure::usage("--nodes 0: a cluster has at least one node"));
     }

@@ -6,7 +6,7 @@ use crate::session::Session;
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, FromArgMatches, Subcommand, value_parser};
-use client::{Done, Error, Player, ReadOptions};
+use client::{Answered, Detailed, Done, Error, Player, ReadOptions};
 use json::{Argument, Arguments, building_name, character_name, crop_name};
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -176,20 +176,23 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
     // The first command registers a new player. Both requests run concurrently, unless the command needs the wallet.
     let commands = fields.iter().map(|field| command(*field)).collect::<Result<Vec<_>, _>>()?;
     let purchase = commands.first().and_then(|command| arguments.purchase(*command));
-    let mut outcomes = if commands.iter().any(|command| command.funds().is_some()) {
+    let needs_wallet = commands.iter().any(|command| command.funds().is_some());
+    let commands = commands.into_iter().map(|command| (command, None));
+    let mut answers = if needs_wallet {
         // If the wallet's shard is unavailable, the payment would fail too.
         register(&player).await.map_err(|error| explain(&error))?;
         match purchase {
-            Some(purchase) => vec![player.answer_purchase(purchase, None).await.result],
-            None => player.each(commands).await,
+            Some(purchase) => vec![player.answer_purchase_detailed(purchase, None).await],
+            None => player.answer_each_detailed(commands).await,
         }
     } else {
-        register_during(&player, player.each(commands)).await
+        register_during(&player, player.answer_each_detailed(commands)).await
     };
     if size.is_some() {
-        return report_each(session, &fields, &outcomes);
+        return report_each(session, &fields, &answers);
     }
-    let done = outcomes.swap_remove(0).map_err(|error| match (&error, purchase) {
+    let Detailed { value: Answered { result, .. }, cheers, .. } = answers.swap_remove(0);
+    let done = result.map_err(|error| match (&error, purchase) {
         (Error::Rejected(why, receipt), Some(purchase)) if purchase.is_outdated(why) => {
             Failure::new(Exit::Rejected, format!("{action}: the field is not at version {}", purchase.version))
                 .hint(format!("nothing was paid; see what is on it now: icefarm field {field}"))
@@ -198,7 +201,7 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
         _ => explain(&error),
     })?;
     if session.globals.json {
-        return stdout::json(&json::Done::new(&done, &session.rules()));
+        return stdout::json(&json::Done::new(&done, &cheers, &session.rules()));
     }
     stdout::text(&format!("{}\n", describe_outcome(session, name, &done)))
 }
@@ -242,12 +245,12 @@ fn fields_of(corner: FieldId, size: Option<(u32, u32)>) -> Result<Vec<FieldId>, 
 }
 
 /// Prints the results for many fields. Fails if the command succeeded on none.
-fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Result<Done, Error>]) -> Result<(), Failure> {
-    let explain = |(field, outcome): (&FieldId, &Result<Done, Error>)| {
-        outcome.as_ref().err().map(|error| session.explain(&field.to_string(), error))
+fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Detailed<Answered>]) -> Result<(), Failure> {
+    let explain = |(field, outcome): (&FieldId, &Detailed<Answered>)| {
+        outcome.result.as_ref().err().map(|error| session.explain(&field.to_string(), error))
     };
     let mut failures = fields.iter().zip(outcomes).filter_map(explain);
-    let done = outcomes.iter().filter(|outcome| outcome.is_ok()).count();
+    let done = outcomes.iter().filter(|outcome| outcome.result.is_ok()).count();
     if session.globals.json {
         stdout::json(&json::Each::new(outcomes, &session.rules()))?;
         return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };

@@ -1,5 +1,6 @@
 //! The players' subcommands.
 
+mod cheer;
 mod command;
 mod show;
 mod trade;
@@ -21,6 +22,12 @@ pub enum PlayVerb {
     /// Trade fields and acorns with other players
     #[command(subcommand)]
     Trade(TradeVerb),
+    /// Cheer a field; this works in a region that is cut off, and a player's cheer counts once
+    #[command(after_help = "Example:\n  icefarm cheer 30980,8190 --as sid")]
+    Cheer {
+        /// The field, as X,Y
+        field: FieldId,
+    },
     /// Show one field
     Field {
         /// The field, as X,Y
@@ -59,13 +66,24 @@ pub enum PlayVerb {
 
 pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
     let needs_player = match verb {
-        PlayVerb::Command(_) | PlayVerb::Trade(_) => true,
+        PlayVerb::Command(_) | PlayVerb::Trade(_) | PlayVerb::Cheer { .. } => true,
         PlayVerb::Player { name } => name.is_none(),
         PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Watch { .. } | PlayVerb::Rules => false,
     };
+    if globals.sla.is_some() {
+        if !matches!(verb, PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Player { .. }) {
+            return Err(Failure::usage("--sla only works with field, view and player").hint("leave it out"));
+        }
+        if globals.read.is_some() || globals.from.is_some() {
+            return Err(
+                Failure::usage("--sla chooses the level and the node itself").hint("leave --read and --from out")
+            );
+        }
+    }
     with_session(globals, needs_player, async |session| match verb {
         PlayVerb::Command(typed) => command::run(session, typed).await,
         PlayVerb::Trade(verb) => trade::run(session, verb).await,
+        PlayVerb::Cheer { field } => cheer::run(session, *field).await,
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,
         PlayVerb::Watch { corner, size } => watch::run(session, *corner, *size).await,

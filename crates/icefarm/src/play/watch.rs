@@ -18,7 +18,7 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     let (view, mut watch) = session.client.watch(rect, options).await.map_err(|error| explain(&error))?;
     let json = session.globals.json;
     let is_open = if json {
-        stdout::try_json(&json::ViewAnswer::new(rect, &view, &session.rules()))?
+        stdout::try_json(&json::ViewAnswer::watched(rect, &view, &session.rules()))?
     } else {
         stdout::try_text(&show::draw_map(session, rect, &view.fields))?
     };

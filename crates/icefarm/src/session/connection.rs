@@ -5,7 +5,7 @@ use crate::args::Globals;
 use crate::cluster::wan;
 use crate::output::{Exit, Failure, text};
 use crate::runtime;
-use client::{Client, Error, Far, Profile, ReadOptions};
+use client::{Client, Consistency, Error, Far, Profile, ReadError, ReadOptions};
 use placement::ClusterId;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,6 +15,8 @@ use world::{PlayerName, RuleBook};
 
 /// How long to wait for the close message to leave.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
+/// How long a read under an SLA waits for the connections to the other nodes.
+const DIAL_GRACE: Duration = Duration::from_millis(250);
 
 /// A connection to the cluster, with the options and the player of this invocation.
 pub struct Session<'a> {
@@ -142,6 +144,24 @@ impl Session<'_> {
     pub fn read_options(&self) -> ReadOptions {
         let session = self.globals.session.is_some().then_some(Level::Session);
         ReadOptions { level: self.globals.read.or(session), from: self.globals.from }
+    }
+
+    /// The SLA of `--sla`, or else [`Session::read_options`].
+    pub async fn consistency(&self) -> Consistency {
+        let Some(sla) = &self.globals.sla else { return self.read_options().into() };
+        // The SLA chooses among connected nodes by their round-trip times, and handshakes must not count as the read's latency.
+        let _ = tokio::time::timeout(DIAL_GRACE, self.client.try_all_nodes()).await;
+        sla.clone().into()
+    }
+
+    /// Like [`Session::explain`], for a read with [`Session::consistency`].
+    pub fn explain_sla_read(&self, action: &str, error: ReadError) -> Failure {
+        match &error {
+            ReadError::SlaUnmet { cause, .. } => Failure::new(Exit::Unavailable, format!("{action}: {error}"))
+                .hint("end the SLA with a weaker or slower rank, like eventual@2s=0; `icefarm admin consistency` shows what each level costs")
+                .with_refusal(json::Refusal::sla_unmet(cause)),
+            _ => self.explain_read(action, &error.into()),
+        }
     }
 
     /// Turns the error of an operation into a failure. `doing` names the operation, like `claim 5,6`.
