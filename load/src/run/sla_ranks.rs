@@ -10,22 +10,22 @@ use wire::Sla;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SlaRanks {
     /// The SLA's ranks, best first.
-    pub ranks: Vec<RankRow>,
+    ranks: Vec<RankRow>,
     /// The number of reads that met no rank.
-    pub unmet: u64,
+    unmet: u64,
     /// Their fraction of all reads under the SLA.
-    pub unmet_share: f64,
+    unmet_share: f64,
 }
 
 /// The reads that have met one rank.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct RankRow {
+struct RankRow {
     /// The rank, such as `strong@20ms=1`.
-    pub rank: String,
+    rank: String,
     /// The number of reads.
-    pub reads: u64,
+    reads: u64,
     /// Their fraction of all reads under the SLA.
-    pub share: f64,
+    share: f64,
 }
 
 impl SlaRanks {
