@@ -20,8 +20,8 @@ use world::{Bucket, ChunkId, FieldId, Millis, Rect, Terrain};
 
 const LONG: Duration = Duration::from_secs(30);
 
-const FIELD: [&str; 10] =
-    ["character", "claimable", "crop", "owner", "price", "structures", "terrain", "version", "x", "y"];
+const FIELD: [&str; 11] =
+    ["character", "cheers", "claimable", "crop", "owner", "price", "structures", "terrain", "version", "x", "y"];
 
 #[test]
 fn every_verb_of_a_player_has_its_status_and_its_object() {
@@ -35,7 +35,7 @@ fn every_verb_of_a_player_has_its_status_and_its_object() {
     assert_keys(&claimed, &["field", "outcome", "receipt"]);
     assert_field(&claimed["field"]);
     assert_receipt(&claimed["receipt"], "strong");
-    let expected = json!({"x": 30980, "y": 8190, "terrain": "snow", "claimable": true, "owner": "scrat",
+    let expected = json!({"x": 30980, "y": 8190, "terrain": "snow", "claimable": true, "cheers": 0, "owner": "scrat",
         "character": "squirrel", "crop": null, "structures": [], "price": null, "version": 1});
     assert_eq!((&claimed["outcome"], &claimed["field"]), (&json!("claimed"), &expected));
 
@@ -343,11 +343,12 @@ fn two_of_three_nodes_down_claims_are_unavailable_and_name_them() {
     let states: Vec<&Value> = nodes["nodes"].as_array().expect("a list").iter().map(|node| &node["state"]).collect();
     assert_eq!(states, ["up", "down", "down"]);
     cluster.kill(NodeId(1));
+    // Without nodes, `up` would give up while the next command waits.
+    cluster.down();
     let nobody = cli.json("claim 30981,8190 --as scrat --timeout 4s", 4);
     assert_eq!((&nobody["applied"], &nobody["missing"]), (&json!("no"), &json!(["n1", "n2", "n3"])));
 
-    cluster.nodes().for_each(|node| cluster.restart(node));
-    cluster.wait_ready(&[NodeId(1), NodeId(2), NodeId(3)], LONG);
+    cluster.up();
     assert_eq!(cli.json("field 30980,8190", 0)["field"]["owner"], "scrat");
     let refused = cli.json("field 30981,8190", 0)["field"]["owner"].clone();
     println!("the claim that was not answered: owner {refused}");

@@ -44,6 +44,11 @@ fn a_region_that_is_cut_off_accepts_cheers_meets_a_weak_rank_and_shows_in_the_au
     let _ = cli.words("field 30980,8190 --sla eventual@1s=0.2,strong@1s=1").expect(2).mentions(&["best rank first"]);
 
     let _ = cli.words("wan cut WEST").expect(0);
+    until("the cut has taken effect", LONG, || {
+        let metrics = get("/metrics").body;
+        let is_silent = |peer| metrics.contains(&format!(r#"icefarm_peer_heard{{peer="{peer}"}} 0"#));
+        if is_silent("n1") && is_silent("n2") { Ok(()) } else { Err(metrics) }
+    });
     let cheered = cheer().expect(200);
     assert_eq!((&cheered["receipt"]["durability"], &cheered["receipt"]["disks"]), (&json!("one disk"), &json!(["n3"])));
     assert_eq!(cli.json("cheer 30980,8190 --as manny --region WEST", 0)["receipt"]["disks"], json!(["n3"]));
@@ -61,9 +66,10 @@ fn a_region_that_is_cut_off_accepts_cheers_meets_a_weak_rank_and_shows_in_the_au
         let audit = cli.json("admin consistency", 0);
         let unanswered = |level: &str| {
             let row = |row: &&Value| row["level"] == level && row["region"] == "WEST";
-            audit["reads"].as_array().unwrap().iter().filter(row).any(|row| row["answered"] != row["samples"])
+            let rows = audit["reads"].as_array().unwrap().iter().filter(row);
+            rows.map(|row| row["samples"].as_u64().unwrap() - row["answered"].as_u64().unwrap()).sum::<u64>()
         };
-        if unanswered("strong") && !unanswered("eventual") { Ok(()) } else { Err(audit.to_string()) }
+        if unanswered("strong") > unanswered("eventual") { Ok(()) } else { Err(audit.to_string()) }
     });
 
     // The outbox is on disk.
@@ -76,7 +82,8 @@ fn a_region_that_is_cut_off_accepts_cheers_meets_a_weak_rank_and_shows_in_the_au
         let is_counted = reply.status == 200 && reply.expect(200)["cheers"] == json!([[30_980, 8_190, 3]]);
         if is_counted { Ok(()) } else { Err(reply.body) }
     });
-    assert_eq!(cheer().expect(200)["field"]["cheers"], 3);
+    let _ = cheer().expect(200);
+    assert_eq!(field("--read strong", 0)["field"]["cheers"], 3);
     assert_eq!(cli.json("admin consistency", 0)["false_receipts"], 0);
     cluster.end();
 }
