@@ -33,8 +33,8 @@ export class Hearts {
         if (count === 0) continue;
         // The panel has the exact count.
         const picture = this.#picture(!counted ? "" : count > 99 ? "99+" : String(count));
-        // The crop stands right of the middle, so a mark that is too wide for the corner sticks out to the left.
-        const left = (x - view.x) * scale + Math.min(0, scale * 0.4 - picture.width);
+        // A mark that stuck out of its field would seem to belong to the neighbour.
+        const left = (x - view.x) * scale;
         to.drawImage(picture, Math.round(left), Math.round((y + 1 - view.y) * scale - height));
       }
     }
