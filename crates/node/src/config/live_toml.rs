@@ -18,7 +18,8 @@ const DEFAULT_IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const DEFAULT_DRAIN: Duration = Duration::from_secs(1);
 /// An idle connection takes about 20 kB, so these take at most 160 MB until they are used.
 const DEFAULT_CONNECTIONS: usize = 8_192;
-const DEFAULT_AUDITS_PER_S: u32 = 10;
+/// A sample takes seven unbatched reads. Two a second still fill the rows of a ten-minute report.
+const DEFAULT_AUDITS_PER_S: u32 = 2;
 const MAX_AUDITS_PER_S: u32 = 1_000;
 const LOG_LEVELS: [&str; 6] = ["off", "error", "warn", "info", "debug", "trace"];
 
