@@ -1,6 +1,7 @@
 //! The command line of `icefarm-load`.
 
 use crate::bench::claims::PLAYERS;
+use crate::bench::gateway::GatewayArgs;
 use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
@@ -25,6 +26,7 @@ Examples:
   icefarm-load fill --fields 1000000                        memory of a million fields
   icefarm-load bench-slow-disk                              p99 of claims with one slow disk among three
   icefarm-load bench-reads                                  reads with and without a lease
+  icefarm-load bench-gateway --against old/icefarm          HTTP, WebSocket and SDK, as ratios to another build
   icefarm-load bench-failover --shards 4096                 a dead node's shards, each timed
   icefarm-load bench-growth --shards 4096                   three nodes join, and the first three leave
   icefarm-load soak                                         twelve million commands
@@ -59,6 +61,8 @@ pub enum Verb {
     BenchReads(ReadsArgs),
     /// Purchases and trades between players, compared with claims
     BenchTrades(TradesArgs),
+    /// Claims, farming and reads over HTTP and WebSocket beside the SDK, and compared with another build
+    BenchGateway(GatewayArgs),
     /// People who watch busy land through one node's WebSocket: memory, CPU, bytes, and how late they see changes
     BenchViewers(ViewersArgs),
     /// Kill the node that leads most, and see when each of its shards serves claims again

@@ -23,7 +23,7 @@ pub struct Cluster {
     _folder: TempDir,
 }
 
-/// The size and the world of a cluster.
+/// The size, the world and the program of a cluster.
 #[derive(Clone, Debug)]
 pub struct Shape {
     pub nodes: u32,
@@ -35,11 +35,13 @@ pub struct Shape {
     pub world_edit: Option<(&'static str, String)>,
     /// A file with regions, over which the nodes spread.
     pub regions: Option<PathBuf>,
+    /// The program that the nodes run, if it is not [`icefarm`].
+    pub program: Option<PathBuf>,
 }
 
 impl Default for Shape {
     fn default() -> Self {
-        Self { nodes: 3, voters: 3, shards: 64, world_edit: None, regions: None }
+        Self { nodes: 3, voters: 3, shards: 64, world_edit: None, regions: None, program: None }
     }
 }
 
@@ -91,6 +93,7 @@ impl Cluster {
             // Its land has owners, which would look like wrong answers.
             return Err(Usage(format!("--data: {} holds a cluster already, name another", data.display())).into());
         }
+        let program = shape.program.map_or_else(icefarm, Ok)?;
         let folder = TempDir::new("load")?;
         let mut arguments = vec!["--voters".into(), shape.voters.to_string().into()];
         if let Some((before, after)) = shape.world_edit {
@@ -103,7 +106,7 @@ impl Cluster {
         arguments.extend(shape.regions.into_iter().flat_map(|file| ["--regions".into(), file.into()]));
         let (data, size) =
             (data.unwrap_or_else(|| folder.path().join("data")), Size { nodes: shape.nodes, shards: shape.shards });
-        let mut cluster = Self { inner: harness::Cluster::new(icefarm()?, data, size)?, arguments, _folder: folder };
+        let mut cluster = Self { inner: harness::Cluster::new(program, data, size)?, arguments, _folder: folder };
         cluster.up()?;
         Ok(cluster)
     }

@@ -122,6 +122,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchSlowDisk(args) => bench::slow_disk::bench(&args).await,
         Verb::BenchReads(args) => bench::reads::bench(&args).await,
         Verb::BenchTrades(args) => bench::trades::bench(&args).await,
+        Verb::BenchGateway(args) => Box::pin(bench::gateway::bench(&args)).await,
         Verb::BenchViewers(args) => bench::viewers::bench(&args).await,
         Verb::BenchFailover(args) => bench::failover::bench(&args).await,
         Verb::BenchRestart(args) => bench::restart::bench(&args).await,

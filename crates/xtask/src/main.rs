@@ -54,8 +54,8 @@ Ice Age Farmland: set up, run, test.
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape]
                                     play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask bench WHAT [--json] [ARGS]
-                                    measured on this machine: claims, scale, reads, trades, viewers, failover, slow-disk, rebuild,
-                                    backup, growth, regions, restart, soak, idle, paths; in the simulator: slas.
+                                    measured on this machine: claims, scale, reads, trades, gateway, viewers, failover, slow-disk,
+                                    rebuild, backup, growth, regions, restart, soak, idle, paths; in the simulator: slas.
                                     `bench WHAT --help` says what each does
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes

@@ -6,6 +6,7 @@
 //! | `scale` | claims with more shards, more voters and more owned land |
 //! | `reads` | reads with and without a lease |
 //! | `trades` | purchases and trades, beside claims |
+//! | `gateway` | claims, farming and reads over HTTP and WebSocket beside the SDK; two builds in turn |
 //! | `viewers` | viewers that watch land through a gateway |
 //! | `growth` | what players notice while all nodes are exchanged |
 //! | `regions` | claims and reads from regions that are far apart |
@@ -23,6 +24,7 @@ pub mod claims;
 mod claims_report;
 pub mod failover;
 pub mod floors;
+pub mod gateway;
 pub mod growth;
 pub mod memory;
 mod open_loop;

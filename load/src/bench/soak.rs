@@ -16,7 +16,7 @@ const DEPTH: usize = 4_096;
 /// The player that owns the land.
 const PLAYER: &str = "scrat";
 /// Makes crops ripen fast enough to be ripe when the harvest comes.
-const FAST_CROPS: (&str, &str) = ("ripens_after = \"20s\"", "ripens_after = \"1s\"");
+pub const FAST_CROPS: (&str, &str) = ("ripens_after = \"20s\"", "ripens_after = \"1s\"");
 
 /// The wait after planting, until the last crop is ripe.
 const RIPENING_TIME: Duration = Duration::from_millis(1_500);

@@ -11,6 +11,7 @@ use crate::run::distribution::Distribution;
 use crate::verify::check_wallets;
 use crate::{Failure, Usage, WrongAnswer};
 use client::{Client, Error, Player, ReadOptions};
+use futures_util::future::try_join_all;
 use serde::Serialize;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -19,7 +20,7 @@ use tokio::time::sleep;
 use world::{Acorns, CharacterId, FieldId, Goods, TradeState};
 
 /// The warm-up of each run, which is not counted.
-const WARM_UP: Duration = Duration::from_millis(500);
+pub const WARM_UP: Duration = Duration::from_millis(500);
 /// What a field costs.
 const PRICE: Acorns = Acorns(1);
 /// How long an offer stands.
@@ -162,6 +163,32 @@ async fn measure(pairs: &mut Vec<Pair>, kind: Kind, land: &Land, time: Duration)
         pairs.push(pair);
     }
     Ok(Summary::new(&all, time))
+}
+
+/// Pairs of players who buy a field from each other, for other benchmarks.
+#[derive(Debug)]
+pub struct Buyers {
+    pairs: Vec<Pair>,
+    land: Land,
+}
+
+impl Buyers {
+    /// Registers this many pairs, and claims their fields.
+    pub async fn enter(client: &Client, land: FreshLand, pairs: usize) -> Result<Self, Failure> {
+        let land = Arc::new(Mutex::new(land));
+        let pairs = try_join_all((0..pairs).map(|nth| Pair::enter(client.clone(), nth, land.clone()))).await?;
+        Ok(Self { pairs, land })
+    }
+
+    /// Offers and buys for [`WARM_UP`], and then for the measured `time`.
+    pub async fn purchase(&mut self, time: Duration) -> Result<Summary, Failure> {
+        measure(&mut self.pairs, Kind::Purchase, &self.land, time).await
+    }
+
+    /// Fails if acorns were created or lost.
+    pub async fn check_wallets(&self, client: &Client) -> Result<(), Failure> {
+        conserved(client, &self.pairs).await.map(drop)
+    }
 }
 
 /// A bidder: accepts whatever it is offered, and offers to others what it owns. Returns how often it traded.

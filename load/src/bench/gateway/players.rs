@@ -1,0 +1,202 @@
+//! A closed loop of players. Each has its own token and connection, and one operation in flight.
+
+use super::http::{self, Headers};
+use super::script::{Action, CHARACTER, CROP, Script};
+use super::socket;
+use super::workload::{Length, Operation, Path};
+use crate::bench::claims::Claimants;
+use crate::common::fresh_land::FreshLand;
+use crate::run::distribution::Distribution;
+use crate::{Failure, Missed, NoAnswer};
+use client::{Client, ReadOptions};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use std::cell::RefCell;
+use std::rc::Rc;
+use std::time::{Duration, Instant};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+use world::{FieldId, PlayerName};
+
+/// The players who connect at a time: fewer than a listener's backlog.
+const CONNECT_BATCH: usize = 128;
+/// A run fails if it makes no progress for this long. The gateway's own time-out is shorter.
+const STALL_TIMEOUT: Duration = Duration::from_secs(30);
+/// A run fails if more than one in so many operations is refused.
+const OPERATIONS_PER_REFUSAL: u64 = 1_000;
+
+/// An answer: success, or why the operation was refused.
+pub type Answer = Result<(), String>;
+
+/// The names of [`CHARACTER`] and [`CROP`], which a gateway takes instead of their numbers.
+#[derive(Clone, Debug)]
+pub struct RuleNames {
+    pub character: String,
+    pub crop: String,
+}
+
+/// The players of a run.
+#[derive(Debug)]
+pub struct Players(Vec<Player>);
+
+/// The results of one phase.
+#[derive(Debug, Default)]
+pub struct Played {
+    /// The latencies of the successful operations.
+    pub latency: Distribution,
+    pub time: Duration,
+    pub refused: u64,
+    first_refusal: Option<String>,
+    begun: u64,
+}
+
+impl Players {
+    /// Registers the players, spread over all gateways, connects them, and prepares their land.
+    pub async fn enter(
+        client: &Client,
+        land: FreshLand,
+        count: u32,
+        path: Path,
+        operation: Operation,
+        headers: Headers,
+    ) -> Result<Self, Failure> {
+        let (rules, nodes, players) = (client.rules(), client.known_nodes(), Claimants::new(count));
+        let names = RuleNames {
+            character: rules.characters.get(usize::from(CHARACTER.0)).ok_or("the world has no character")?.name.clone(),
+            crop: rules.crops.get(usize::from(CROP.0)).ok_or("the world has no crop")?.name.clone(),
+        };
+        let open = (0..count as usize)
+            .zip(nodes.iter().cycle())
+            .map(|(nth, node)| Connection::open(client, &node.http, players.nth(nth), path, &names, headers));
+        let connections = stream::iter(open).buffered(CONNECT_BATCH).try_collect::<Vec<_>>();
+        let connections = timeout(STALL_TIMEOUT, connections).await.map_err(|_| stalled())??;
+        let scripts = Script::prepare(client, land, count, operation).await?;
+        Ok(Self(
+            connections.into_iter().zip(scripts).map(|(connection, script)| Player { connection, script }).collect(),
+        ))
+    }
+
+    /// Plays one phase, until every operation is answered. Must run in a `LocalSet`.
+    pub async fn play(&mut self, length: Length) -> Result<Played, Failure> {
+        let (played, begin) = (Rc::new(RefCell::new(Played::default())), Instant::now());
+        let mut playing = JoinSet::new();
+        for player in self.0.drain(..) {
+            playing.spawn_local(player.play(played.clone(), begin, length));
+        }
+        // One watchdog for all players costs less than a timer for each operation.
+        loop {
+            let begun = played.borrow().begun;
+            match timeout(STALL_TIMEOUT, playing.join_next()).await {
+                Ok(Some(player)) => self.0.push(player??),
+                Ok(None) => break,
+                Err(_) if played.borrow().begun == begun => return Err(stalled()),
+                Err(_) => {}
+            }
+        }
+        let played = Played { time: begin.elapsed(), ..played.take() };
+        played.check_refusals()?;
+        Ok(played)
+    }
+}
+
+impl Played {
+    /// Counts one more operation as begun, unless the phase is over.
+    fn admit(&mut self, begin: Instant, length: Length) -> bool {
+        let open = match length {
+            Length::Count(count) => self.begun < count,
+            Length::Time(time) => begin.elapsed() < time,
+        };
+        self.begun += u64::from(open);
+        open
+    }
+
+    fn note(&mut self, answer: Answer, time: Duration) {
+        match answer {
+            Ok(()) => self.latency.note(time),
+            Err(reason) => {
+                self.refused += 1;
+                self.first_refusal.get_or_insert(reason);
+            }
+        }
+    }
+
+    /// A refusal costs the servers less than a success, so many of them would distort the figures.
+    fn check_refusals(&self) -> Result<(), Missed> {
+        match &self.first_refusal {
+            Some(first) if self.refused * OPERATIONS_PER_REFUSAL > self.begun => {
+                Err(Missed(format!("{} of {} operations were refused; the first: {first}", self.refused, self.begun)))
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+fn stalled() -> Failure {
+    NoAnswer(format!("the players waited {} s for an answer", STALL_TIMEOUT.as_secs())).into()
+}
+
+#[derive(Debug)]
+struct Player {
+    connection: Connection,
+    script: Script,
+}
+
+impl Player {
+    async fn play(mut self, played: Rc<RefCell<Played>>, begin: Instant, length: Length) -> Result<Self, Failure> {
+        while played.borrow_mut().admit(begin, length) {
+            let (action, field) = self.script.next().await;
+            let sent = Instant::now();
+            let answer = self.connection.perform(action, field).await?;
+            played.borrow_mut().note(answer, sent.elapsed());
+        }
+        Ok(self)
+    }
+}
+
+#[derive(Debug)]
+enum Connection {
+    Sdk(Box<(Client, client::Player)>),
+    Socket(Box<socket::Connection>),
+    Http(Box<http::Connection>),
+}
+
+impl Connection {
+    /// Registers a player at the gateway at `host`, and connects it.
+    async fn open(
+        client: &Client,
+        host: &str,
+        name: PlayerName,
+        path: Path,
+        names: &RuleNames,
+        headers: Headers,
+    ) -> Result<Self, Failure> {
+        Ok(match path {
+            Path::Sdk => {
+                let player = client.player(name.as_str())?;
+                player.register().await?;
+                Self::Sdk(Box::new((client.clone(), player)))
+            }
+            Path::Socket => {
+                let registered = http::Connection::register(host, name, names, headers).await?;
+                Self::Socket(Box::new(socket::Connection::open(host, registered.token(), names).await?))
+            }
+            Path::Http => Self::Http(Box::new(http::Connection::register(host, name, names, headers).await?)),
+        })
+    }
+
+    /// Sends one operation, and waits for its answer. A broken connection is an error, because nothing should break in this benchmark.
+    async fn perform(&mut self, action: Action, field: FieldId) -> Result<Answer, Failure> {
+        let answer = match self {
+            Self::Sdk(sdk) => {
+                let (client, player) = &**sdk;
+                let done = match action.command(field) {
+                    Some(command) => player.command(command).await.map(drop),
+                    None => client.field(field, ReadOptions::strong()).await.map(drop),
+                };
+                Ok(done.map_err(|error| error.to_string()))
+            }
+            Self::Socket(socket) => socket.perform(action, field).await,
+            Self::Http(http) => http.perform(action, field).await,
+        };
+        answer.map_err(|error| NoAnswer(format!("a player's connection failed: {error}")).into())
+    }
+}

@@ -1,0 +1,148 @@
+//! The report of `bench-gateway`: medians of the runs, ratios of the pairs, and their Markdown tables.
+
+use super::workload::Workload;
+use crate::bench::stats::{Summary, median};
+use crate::common::grouped_rate;
+use serde::Serialize;
+use std::fmt;
+
+/// The figures of one run, or the medians of several.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub struct Run {
+    #[serde(flatten)]
+    pub summary: Summary,
+    /// The CPU of all nodes for each successful operation.
+    pub server_cpu_us: f64,
+    /// The same of this process.
+    pub client_cpu_us: f64,
+    /// The operations that were refused; of several runs, the sum.
+    pub refused: u64,
+}
+
+impl fmt::Display for Run {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Self { server_cpu_us, client_cpu_us, .. } = self;
+        let rate = grouped_rate(self.summary.per_s);
+        write!(f, "{rate} a second, servers {server_cpu_us:.1} µs, client {client_cpu_us:.1} µs")
+    }
+}
+
+/// The runs of one program.
+#[derive(Debug, Serialize)]
+struct Series {
+    median: Run,
+    runs: Vec<Run>,
+}
+
+impl Series {
+    fn new(runs: Vec<Run>) -> Self {
+        let median = Run {
+            summary: Summary::median(&runs.iter().map(|run| run.summary).collect::<Vec<_>>()),
+            server_cpu_us: median(runs.iter().map(|run| run.server_cpu_us)),
+            client_cpu_us: median(runs.iter().map(|run| run.client_cpu_us)),
+            refused: runs.iter().map(|run| run.refused).sum(),
+        };
+        Self { median, runs }
+    }
+}
+
+/// A figure of the tested program divided by the baseline's, over all pairs of runs. A disturbance usually affects both runs of a pair.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Ratio {
+    median: f64,
+    min: f64,
+    max: f64,
+}
+
+impl Ratio {
+    fn new(tested: &[Run], baseline: &[Run], figure: fn(&Run) -> f64) -> Self {
+        let ratios = || tested.iter().zip(baseline).map(|(tested, baseline)| figure(tested) / figure(baseline));
+        Self {
+            median: median(ratios()),
+            min: ratios().fold(f64::INFINITY, f64::min),
+            max: ratios().fold(0.0, f64::max),
+        }
+    }
+}
+
+impl fmt::Display for Ratio {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.2} ({:.2} to {:.2})", self.median, self.min, self.max)
+    }
+}
+
+#[derive(Debug, Serialize)]
+struct Comparison {
+    baseline: Series,
+    rate_ratio: Ratio,
+    server_cpu_ratio: Ratio,
+}
+
+/// The results of one workload.
+#[derive(Debug, Serialize)]
+pub struct Row {
+    workload: String,
+    tested: Series,
+    #[serde(flatten)]
+    comparison: Option<Comparison>,
+}
+
+impl Row {
+    /// `baseline` has one run for each of `tested`, or none at all.
+    pub fn new(workload: Workload, tested: Vec<Run>, baseline: Vec<Run>) -> Self {
+        let comparison = (!baseline.is_empty()).then(|| Comparison {
+            rate_ratio: Ratio::new(&tested, &baseline, |run| run.summary.per_s),
+            server_cpu_ratio: Ratio::new(&tested, &baseline, |run| run.server_cpu_us),
+            baseline: Series::new(baseline),
+        });
+        Self { workload: workload.to_string(), tested: Series::new(tested), comparison }
+    }
+}
+
+/// The headings of the cells that [`Cells`] writes.
+const HEADINGS: &str = "| operations/s | p50 ms | p99 ms | servers, µs each | client, µs each | refused |";
+
+/// A run as cells of a table.
+struct Cells(Run);
+
+impl fmt::Display for Cells {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Run { summary: Summary { per_s, p50_ms, p99_ms }, server_cpu_us, client_cpu_us, refused } = self.0;
+        let rate = grouped_rate(per_s);
+        write!(f, "| {rate} | {p50_ms:.1} | {p99_ms:.1} | {server_cpu_us:.1} | {client_cpu_us:.1} | {refused} |")
+    }
+}
+
+impl fmt::Display for Row {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "| {}, median of {} {HEADINGS}", self.workload, self.tested.runs.len())?;
+        writeln!(f, "{}|", "|---".repeat(7))?;
+        writeln!(f, "| tested {}", Cells(self.tested.median))?;
+        if let Some(Comparison { baseline, rate_ratio, server_cpu_ratio }) = &self.comparison {
+            writeln!(f, "| baseline {}", Cells(baseline.median))?;
+            writeln!(f, "| tested / baseline | {rate_ratio} | | | {server_cpu_ratio} | | |")?;
+        }
+        Ok(())
+    }
+}
+
+/// One table of the tested program, with a line for each workload.
+#[derive(Debug)]
+pub struct Overview<'a>(pub &'a [Row]);
+
+impl fmt::Display for Overview<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let compares = self.0.iter().any(|row| row.comparison.is_some());
+        let (ratios, columns) = if compares { (" rate / baseline | servers' CPU / baseline |", 9) } else { ("", 7) };
+        writeln!(f, "| workload {HEADINGS}{ratios}")?;
+        writeln!(f, "{}|", "|---".repeat(columns))?;
+        for row in self.0 {
+            write!(f, "| {} {}", row.workload, Cells(row.tested.median))?;
+            if let Some(Comparison { rate_ratio, server_cpu_ratio, .. }) = &row.comparison {
+                write!(f, " {rate_ratio} | {server_cpu_ratio} |")?;
+            }
+            writeln!(f)?;
+        }
+        Ok(())
+    }
+}
