@@ -51,6 +51,7 @@ pub async fn run(
         Workload::SdkMillion => million(args, &client, land, &meter).await?,
         Workload::Purchases => purchases(args, &client, land, &meter).await?,
     };
+    client.close().await;
     // A clean stop would drain the gateways and write checkpoints, which takes longer than most runs.
     cluster.stop_nodes(&nodes, Signal::KILL)?;
     cluster.kill_all();

@@ -29,10 +29,12 @@ pub use args::GatewayArgs;
 use crate::Failure;
 use program::Program;
 use report::Row;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use tokio::task::LocalSet;
 
 /// Runs the rounds of each workload and prints the result.
 pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
+    raise_open_file_limit();
     let tested = Program::open(&args.program.clone().map_or_else(crate::cluster::icefarm, Ok)?)?;
     let baseline = args.against.as_deref().map(Program::open).transpose()?;
     let (rounds, mut rows) = (args.rounds(), Vec::new());
@@ -68,4 +70,10 @@ pub async fn bench(args: &GatewayArgs) -> Result<(), Failure> {
         say!("{}", report::Overview(&rows).to_string().trim_end());
     }
     Ok(())
+}
+
+/// The usual soft limit of 1,024 files is too low for a socket per player. If this fails, the error of a connection says so later.
+fn raise_open_file_limit() {
+    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
 }
