@@ -178,3 +178,37 @@ fn chunked_length(bytes: &[u8]) -> Result<Option<usize>, Failure> {
     }
     Ok(None)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Parses `text`, and checks that none of its prefixes counts as a response.
+    fn whole(text: &str) -> (u16, bool, &str) {
+        for end in 0..text.len() {
+            assert_eq!(parse(&text.as_bytes()[..end]).unwrap(), None, "after {end} bytes");
+        }
+        let Response { status, compressed, body } = parse(text.as_bytes()).unwrap().unwrap();
+        (status, compressed, &text[body])
+    }
+
+    #[test]
+    fn a_response_ends_after_its_content_length() {
+        assert_eq!(whole("HTTP/1.1 409 Conflict\r\nContent-Length: 2\r\n\r\n{}"), (409, false, "{}"));
+    }
+
+    #[test]
+    fn a_chunked_response_ends_after_its_last_chunk() {
+        // The second chunk's data looks like a last chunk.
+        let chunks = "A\r\n0123456789\r\n5\r\n0\r\n\r\n\r\n0\r\n\r\n";
+        let text = format!("HTTP/1.1 200 OK\r\ncontent-encoding: br\r\ntransfer-encoding: chunked\r\n\r\n{chunks}");
+        assert_eq!(whole(&text), (200, true, chunks));
+    }
+
+    #[test]
+    fn a_response_without_a_valid_length_is_an_error() {
+        for rest in ["\r\n", "content-length: many\r\n\r\n", "transfer-encoding: chunked\r\n\r\nxyz\r\n"] {
+            assert!(parse(format!("HTTP/1.1 200 OK\r\n{rest}").as_bytes()).is_err(), "{rest}");
+        }
+    }
+}

@@ -200,3 +200,26 @@ impl Connection {
         answer.map_err(|error| NoAnswer(format!("a player's connection failed: {error}")).into())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A phase of 2,000 operations, of which the first `refused` are refused.
+    fn phase(refused: u64) -> Played {
+        let mut played = Played::default();
+        while played.admit(Instant::now(), Length::Count(2_000)) {
+            let answer = if played.begun <= refused { Err(format!("reason {}", played.begun)) } else { Ok(()) };
+            played.note(answer, Duration::from_millis(1));
+        }
+        played
+    }
+
+    #[test]
+    fn refusals_do_not_count_and_too_many_fail_the_run() {
+        let few = phase(2);
+        assert_eq!(few.latency.histogram().len(), 1_998);
+        assert!(few.check_refusals().is_ok());
+        assert_eq!(phase(3).check_refusals().unwrap_err().0, "3 of 2000 operations were refused; the first: reason 1");
+    }
+}

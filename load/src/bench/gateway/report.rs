@@ -146,3 +146,57 @@ impl fmt::Display for Overview<'_> {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Runs with these rates and these CPU times of the servers.
+    fn runs(figures: &[(f64, f64)]) -> Vec<Run> {
+        let run = |&(per_s, server_cpu_us): &(f64, f64)| Run {
+            summary: Summary { per_s, p50_ms: 1.0, p99_ms: 2.0 },
+            server_cpu_us,
+            client_cpu_us: 3.0,
+            refused: 1,
+        };
+        figures.iter().map(run).collect()
+    }
+
+    /// The ratios of the medians would be 3 and 0.5.
+    fn compared() -> Row {
+        let tested = runs(&[(2_000.0, 10.0), (3_000.0, 20.0), (8_000.0, 30.0)]);
+        Row::new(Workload::Purchases, tested, runs(&[(1_000.0, 40.0), (500.0, 80.0), (4_000.0, 30.0)]))
+    }
+
+    #[test]
+    fn ratios_are_medians_over_the_pairs() {
+        let table = compared().to_string();
+        assert_eq!(
+            table.lines().skip(2).collect::<Vec<_>>(),
+            [
+                "| tested | 3,000 | 1.0 | 2.0 | 20.0 | 3.0 | 3 |",
+                "| baseline | 1,000 | 1.0 | 2.0 | 40.0 | 3.0 | 3 |",
+                "| tested / baseline | 2.00 (2.00 to 6.00) | | | 0.25 (0.25 to 1.00) | | |",
+            ]
+        );
+    }
+
+    #[test]
+    fn all_lines_of_a_table_have_the_same_columns() {
+        for row in [compared(), Row::new(Workload::SdkMillion, runs(&[(1.0, 1.0)]), Vec::new())] {
+            for table in [row.to_string(), Overview(std::slice::from_ref(&row)).to_string()] {
+                let bars: Vec<usize> = table.lines().map(|line| line.matches('|').count()).collect();
+                assert!(bars.iter().all(|count| *count == bars[0]), "{table}");
+            }
+        }
+    }
+
+    #[test]
+    fn json_has_ratios_only_with_a_baseline() {
+        let json = serde_json::to_value(compared()).unwrap();
+        assert_eq!(json["server_cpu_ratio"], serde_json::json!({ "median": 0.25, "min": 0.25, "max": 1.0 }));
+        let alone = serde_json::to_value(Row::new(Workload::SdkMillion, runs(&[(1.0, 1.0)]), Vec::new())).unwrap();
+        assert_eq!(alone["workload"], "sdk-million");
+        assert_eq!(alone.get("rate_ratio"), None);
+    }
+}

@@ -134,3 +134,20 @@ async fn plant(client: &Client, owned: &[(PlayerName, FieldId)]) -> Result<(), F
     })
     .await
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use futures_util::FutureExt;
+
+    #[tokio::test]
+    async fn a_farmer_replants_each_field_and_waits_for_the_first_crop() {
+        let fields = [0, 1].map(|x| FieldId::new(x, 0).unwrap());
+        let mut script = Script::Farm { fields: fields.map(|field| (field, Instant::now())).into(), step: 0 };
+        for field in fields {
+            assert_eq!(script.next().await, (Action::Harvest, field));
+            assert_eq!(script.next().await, (Action::Plant, field));
+        }
+        assert_eq!(script.next().now_or_never(), None);
+    }
+}

@@ -140,3 +140,41 @@ fn parse(message: &[u8], id: u32, action: Action) -> Result<Option<Answer>, Fail
         _ => None,
     })
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use serde_json::{Value, json};
+
+    /// What this message means to a player whose claim has the id 7.
+    fn answer(message: &Value) -> Option<Answer> {
+        parse(&rmp_serde::to_vec_named(message).unwrap(), 7, Action::Claim).unwrap()
+    }
+
+    #[test]
+    fn only_the_verbs_own_outcome_is_a_success() {
+        let with = |result: Value| answer(&json!({ "type": "answer", "id": 7, "number": 7, "result": result }));
+        assert_eq!(with(json!({ "outcome": "claimed", "field": { "x": 1, "crop": null } })), Some(Ok(())));
+        assert_eq!(with(json!({ "outcome": "rejected", "reason": "owned" })), Some(Err("rejected: owned".to_owned())));
+        let problem = answer(&json!({ "type": "problem", "id": 7, "problem": { "status": 429 } }));
+        assert_eq!(problem, Some(Err(r#"{"status":429}"#.to_owned())));
+    }
+
+    #[test]
+    fn frames_and_other_answers_are_skipped() {
+        assert_eq!(answer(&json!([[2, 1_000, []]])), None);
+        assert_eq!(answer(&json!({ "type": "answer", "id": 6, "result": { "outcome": "claimed" } })), None);
+    }
+
+    #[test]
+    fn a_request_has_only_the_keys_of_its_action() {
+        let names = RuleNames { character: "mammoth".to_owned(), crop: "lichen".to_owned() };
+        let field = FieldId::new(5, 6).unwrap();
+        let sent = |action| serde_json::to_value(Request::new(7, action, field, &names)).unwrap();
+        assert_eq!(
+            sent(Action::Plant),
+            json!({ "type": "command", "id": 7, "number": 7, "floor": 7, "do": "plant", "x": 5, "y": 6, "crop": "lichen" })
+        );
+        assert_eq!(sent(Action::Read), json!({ "type": "field", "id": 7, "x": 5, "y": 6, "read": "strong" }));
+    }
+}
