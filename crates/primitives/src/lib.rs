@@ -10,6 +10,7 @@
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
 //! | [`name`] | player names |
 //! | [`seed`] | the world's seed |
+//! | [`seeded_map`] | a hash map whose order is never visible |
 //! | [`text`] | decoding of hand-edited text files |
 //! | [`time`] | log time |
 
@@ -21,6 +22,7 @@ pub mod feature;
 pub mod grid;
 pub mod name;
 pub mod seed;
+pub mod seeded_map;
 pub mod text;
 pub mod time;
 
@@ -32,4 +34,5 @@ pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use name::PlayerName;
 pub use seed::{Landscape, WorldSeed};
+pub use seeded_map::SeededMap;
 pub use time::Millis;

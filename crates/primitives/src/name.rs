@@ -86,8 +86,11 @@ impl PartialOrd for PlayerName {
 impl Ord for PlayerName {
     #[inline]
     fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        // Names compare as their strings do: the unused bytes are 0, which no name contains.
-        self.bytes.cmp(&other.bytes)
+        // Names compare as their strings do: the unused bytes are 0, which no name contains. Comparing words avoids a call of `memcmp`
+        // for each key on the way through a B-tree.
+        let words = self.bytes.as_chunks::<8>().0.iter().zip(other.bytes.as_chunks::<8>().0);
+        let mut orders = words.map(|(ours, theirs)| u64::from_be_bytes(*ours).cmp(&u64::from_be_bytes(*theirs)));
+        orders.find(|order| order.is_ne()).unwrap_or(std::cmp::Ordering::Equal)
     }
 }
 

@@ -19,7 +19,7 @@ pub(crate) use quotas::Quotas;
 
 use crate::game::{CommandEnded, Outcome, ShardSlot};
 use outcomes::Outcomes;
-use primitives::Millis;
+use primitives::{Millis, SeededMap};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use wire::{ClientId, RequestNo, Ticket};
@@ -64,20 +64,39 @@ pub(crate) struct ClientRecord {
     /// The slots of other shards that decided an outcome. Omitted when empty, so that the first release can read the page.
     #[serde(rename = "places", default, skip_serializing_if = "BTreeMap::is_empty")]
     decided_at: BTreeMap<RequestNo, Vec<ShardSlot>>,
+    /// Whether the client is listed in [`RequestTable::changed`].
+    #[serde(skip)]
+    is_changed: bool,
+}
+
+impl ClientRecord {
+    /// Lists `client`, whose record this is, for the next checkpoint.
+    fn mark_changed(&mut self, client: ClientId, changed: &mut Vec<ClientId>) {
+        if !std::mem::replace(&mut self.is_changed, true) {
+            changed.push(client);
+        }
+    }
 }
 
 /// The request table of one shard.
 #[derive(Debug, Default)]
 pub struct RequestTable {
-    clients: BTreeMap<ClientId, ClientRecord>,
+    /// By client id. Every player behind a gateway is a client of its own.
+    clients: SeededMap<u128, ClientRecord>,
     by_activity: BTreeSet<(Millis, ClientId)>,
-    changed: BTreeSet<ClientId>,
+    /// The clients whose pages the next checkpoint writes or deletes. One that was dropped and came back may be listed twice.
+    changed: Vec<ClientId>,
 }
 
 impl RequestTable {
+    /// Sets the secret seed of the hash table.
+    pub fn reseed(&mut self, seed: u64) {
+        self.clients.reseed(seed);
+    }
+
     /// Checks a command at log time `now`.
     pub fn verdict(&self, ticket: &Ticket, now: Millis) -> Verdict {
-        if let Some(record) = self.clients.get(&ticket.client) {
+        if let Some(record) = self.clients.get(&ticket.client.0) {
             if let Some(outcome) = record.outcomes.get(ticket.number) {
                 return Verdict::Repeat(outcome.clone());
             }
@@ -108,13 +127,14 @@ impl RequestTable {
 
     /// Records the outcome of a command that was [`Verdict::Fresh`].
     pub fn record(&mut self, ticket: &Ticket, now: Millis, outcome: Outcome) {
-        let record = self.clients.entry(ticket.client).or_insert_with(|| {
+        let record = self.clients.get_or_insert_with(ticket.client.0, || {
             self.by_activity.insert((now, ticket.client));
             ClientRecord {
                 floor: RequestNo(0),
                 active: now,
                 outcomes: Outcomes::default(),
                 decided_at: BTreeMap::new(),
+                is_changed: false,
             }
         });
         if now.0 >= record.active.0 + ACTIVITY_GRAIN_MS {
@@ -124,28 +144,28 @@ impl RequestTable {
         }
         record.floor = record.floor.max(ticket.floor);
         record.outcomes.forget_below(record.floor);
-        if !record.decided_at.is_empty() {
-            record.decided_at = record.decided_at.split_off(&record.floor);
+        while let Some(oldest) = record.decided_at.first_entry().filter(|oldest| *oldest.key() < record.floor) {
+            oldest.remove();
         }
         record.outcomes.insert(ticket.number, outcome);
-        self.changed.insert(ticket.client);
+        record.mark_changed(ticket.client, &mut self.changed);
     }
 
     /// Replaces [`Outcome::UnderWay`] with the final outcome, unless the client's floor has passed the request.
     pub fn conclude(&mut self, ended: &CommandEnded) {
         let (client, number) = ended.request;
-        if let Some(record) = self.clients.get_mut(&client)
+        if let Some(record) = self.clients.get_mut(&client.0)
             && record.outcomes.get(number).is_some()
         {
             record.outcomes.insert(number, ended.outcome.clone());
             record.decided_at.insert(number, ended.decided_at.clone());
-            self.changed.insert(client);
+            record.mark_changed(client, &mut self.changed);
         }
     }
 
     /// The slots of other shards that decided the command's outcome.
     pub fn decided_at(&self, ticket: &Ticket) -> Vec<ShardSlot> {
-        let decided_at = self.clients.get(&ticket.client).and_then(|record| record.decided_at.get(&ticket.number));
+        let decided_at = self.clients.get(&ticket.client.0).and_then(|record| record.decided_at.get(&ticket.number));
         decided_at.cloned().unwrap_or_default()
     }
 
@@ -155,24 +175,31 @@ impl RequestTable {
             && active.plus(RETENTION_MS) <= now
         {
             self.by_activity.pop_first();
-            self.clients.remove(&client);
-            self.changed.insert(client);
+            self.clients.remove(&client.0);
+            self.changed.push(client);
         }
     }
 
     /// A copy for a child shard. No page is marked as changed, because the split copies the stored pages.
     #[must_use]
     pub fn copy(&self) -> Self {
-        Self { clients: self.clients.clone(), by_activity: self.by_activity.clone(), changed: BTreeSet::new() }
+        let mut copy = Self {
+            clients: self.clients.clone(),
+            by_activity: self.by_activity.clone(),
+            changed: self.changed.clone(),
+        };
+        copy.take_changed();
+        copy
     }
 
     /// Merges in another shard's table. Both tables may have a request from before a split, of which only one has the final outcome.
     pub fn absorb(&mut self, other: Self) {
-        for (client, theirs) in other.clients {
-            self.changed.insert(client);
-            let Some(ours) = self.clients.get_mut(&client) else {
+        for (client, theirs) in other.clients.into_sorted() {
+            let client = ClientId(client);
+            self.changed.push(client);
+            let Some(ours) = self.clients.get_mut(&client.0) else {
                 self.by_activity.insert((theirs.active, client));
-                self.clients.insert(client, theirs);
+                self.clients.get_or_insert_with(client.0, || theirs);
                 continue;
             };
             if theirs.active > ours.active {
@@ -195,20 +222,32 @@ impl RequestTable {
 
     /// Takes the pages that changed since the last call; `None` for a client that was dropped.
     pub fn take_changes(&mut self) -> Vec<(ClientId, Option<Vec<u8>>)> {
-        let changed = std::mem::take(&mut self.changed);
-        let page = |client| self.clients.get(&client).map(|record| wire::codec::encode(record).to_vec());
+        let changed = self.take_changed();
+        let page = |ClientId(client)| self.clients.get(&client).map(|record| wire::codec::encode(record).to_vec());
         changed.into_iter().map(|client| (client, page(client))).collect()
+    }
+
+    fn take_changed(&mut self) -> Vec<ClientId> {
+        let mut changed = std::mem::take(&mut self.changed);
+        changed.sort_unstable();
+        changed.dedup();
+        for client in &changed {
+            if let Some(record) = self.clients.get_mut(&client.0) {
+                record.is_changed = false;
+            }
+        }
+        changed
     }
 
     pub fn restore(&mut self, client: ClientId, page: &[u8]) -> Result<(), wire::codec::CodecError> {
         let record: ClientRecord = wire::codec::decode("client's answers", page)?;
         self.by_activity.insert((record.active, client));
-        self.clients.insert(client, record);
+        self.clients.get_or_insert_with(client.0, || record);
         Ok(())
     }
 
     pub fn knows(&self, client: ClientId) -> bool {
-        self.clients.contains_key(&client)
+        self.clients.get(&client.0).is_some()
     }
 
     pub fn clients(&self) -> usize {

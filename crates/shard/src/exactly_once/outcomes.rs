@@ -38,6 +38,10 @@ impl Outcomes {
 
     /// Inserts or replaces the outcome of `number`.
     pub fn insert(&mut self, number: RequestNo, outcome: Outcome) {
+        if self.0.capacity() == 0 {
+            // Most clients never have more than one, and the default capacity would take four times the memory.
+            self.0.reserve_exact(1);
+        }
         if self.0.back().is_none_or(|(newest, _)| *newest < number) {
             return self.0.push_back((number, outcome));
         }

@@ -11,8 +11,8 @@ pub(super) use builder::EstatesBuilder;
 
 use super::{ledger::plus, residency::BTREE_OVERHEAD};
 use crate::{Acorns, Banner, Block, Census, ChunkId, PlayerName, Zoom};
+use primitives::SeededMap;
 use std::collections::BTreeMap;
-use std::collections::btree_map::Entry;
 
 /// A player's number of fields in each chunk. Most of the millions of players have only one chunk per shard, which needs no allocation.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -108,7 +108,7 @@ impl ChunkCounts {
 /// The ownership index of one land.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Estates {
-    players: BTreeMap<PlayerName, ChunkCounts>,
+    players: SeededMap<PlayerName, ChunkCounts>,
     /// The acorns in the outboxes that are for a player's wallet.
     pending: BTreeMap<PlayerName, Acorns>,
     chunks: BTreeMap<ChunkId, [u16; Banner::COUNT]>,
@@ -116,6 +116,10 @@ pub(super) struct Estates {
 }
 
 impl Estates {
+    pub(super) fn reseed(&mut self, secret: u64) {
+        self.players.reseed(secret);
+    }
+
     /// Counts one field more for `player` in `chunk`.
     pub(super) fn enter(&mut self, player: &PlayerName, chunk: ChunkId) {
         self.add(player, chunk, 1);
@@ -123,10 +127,7 @@ impl Estates {
 
     fn add(&mut self, player: &PlayerName, chunk: ChunkId, fields: u16) {
         self.owned += u64::from(fields);
-        match self.players.entry(*player) {
-            Entry::Occupied(mut estate) => estate.get_mut().add(chunk, fields),
-            Entry::Vacant(none) => _ = none.insert(ChunkCounts::One((chunk, fields))),
-        }
+        self.players.get_or_insert_with(*player, || ChunkCounts::One((chunk, 0))).add(chunk, fields);
         self.chunks.entry(chunk).or_default()[Banner::of(player).index()] += fields;
     }
 
@@ -147,22 +148,20 @@ impl Estates {
     /// Moves out the entries of these chunks. Acorns in transit stay.
     pub(super) fn split_off(&mut self, moves: impl Fn(ChunkId) -> bool) -> Self {
         let chunks = self.chunks.extract_if(.., |chunk, _| moves(*chunk)).collect();
-        // Bulk-loading a map from sorted entries takes less time and memory than inserting them.
-        let (mut moved, mut remaining) = (Vec::new(), Vec::new());
-        for (player, estate) in std::mem::take(&mut self.players) {
+        let mut moved = Vec::new();
+        self.players.retain(|player, estate| {
             let (gone, kept): (Vec<_>, Vec<_>) = estate.chunks().iter().partition(|(chunk, _)| moves(*chunk));
-            moved.extend(ChunkCounts::new(gone).map(|estate| (player, estate)));
-            remaining.extend(ChunkCounts::new(kept).map(|estate| (player, estate)));
-        }
+            moved.extend(ChunkCounts::new(gone).map(|gone| (player, gone)));
+            ChunkCounts::new(kept).map(|kept| *estate = kept).is_some()
+        });
         let owned = moved.iter().map(|(_, estate)| estate.fields()).sum();
         self.owned -= owned;
-        self.players = remaining.into_iter().collect();
-        Self { players: moved.into_iter().collect(), chunks, owned, ..Self::default() }
+        Self { players: SeededMap::of_distinct(moved), chunks, owned, ..Self::default() }
     }
 
     /// Merges the index of other chunks, with their acorns in transit.
     pub(super) fn absorb(&mut self, other: Self) {
-        for (player, estate) in &other.players {
+        for (player, estate) in other.players.sorted() {
             for (chunk, fields) in estate.chunks() {
                 self.add(player, *chunk, *fields);
             }
@@ -184,7 +183,7 @@ impl Estates {
 
     /// The players who have fields here.
     pub(super) fn players(&self) -> impl Iterator<Item = PlayerName> + '_ {
-        self.players.keys().copied()
+        self.players.sorted().map(|(player, _)| *player)
     }
 
     /// How many fields a player has here, and the acorns on their way to its wallet.
@@ -240,8 +239,7 @@ impl Estates {
             ChunkCounts::One(_) => 0,
             ChunkCounts::Many(many) => size_of::<Many>() + many.chunks.capacity() * size_of::<(ChunkId, u16)>(),
         };
-        self.players.len() * (size_of::<(PlayerName, ChunkCounts)>() * 4 / 3 + BTREE_OVERHEAD)
-            + self.players.values().map(list).sum::<usize>()
+        self.players.heap_bytes(list)
             + self.pending.len() * (size_of::<(PlayerName, Acorns)>() * 4 / 3 + BTREE_OVERHEAD)
             + self.chunks.len() * (size_of::<(ChunkId, [u16; Banner::COUNT])>() * 4 / 3 + BTREE_OVERHEAD)
     }
@@ -289,7 +287,7 @@ mod tests {
             estates.leave(&scrat, at);
         }
         assert_eq!((estates.chunks_of(&scrat), estates.of(&scrat), estates.owned()), (&[][..], (0, Acorns::ZERO), 2));
-        assert!(!estates.players.contains_key(&scrat) && !estates.chunks.contains_key(&chunk(4, 4)));
+        assert!(estates.players.get(&scrat).is_none() && !estates.chunks.contains_key(&chunk(4, 4)));
     }
 
     #[test]

@@ -7,6 +7,7 @@ use crate::{
     Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, FieldId, Millis, PlayerName, Rejection,
     command::EntryKind,
 };
+use std::collections::btree_map::Entry;
 
 /// The field that a command is for, the player that gives it, and the log time.
 #[derive(Clone, Copy)]
@@ -68,36 +69,28 @@ impl Land {
         if price > funds || seen.is_some_and(|seen| plot.map(Plot::version) != Some(seen)) {
             return Err(Rejection::CostsMore { field, price });
         }
-        self.check_room(field, player)?;
+        check_room(context, self.fields_with_incoming(field.chunk(), &player), self.rules.fields_per_chunk)?;
         self.give(field, owner, player);
         self.earn(Bucket::of_chunk(self.seed, field.chunk()), owner, price);
         Ok((Deed::Bought(price), price))
     }
 
-    /// Refuses one more field if the player has, or is about to get, as many in its chunk as the rules allow.
-    fn check_room(&self, field: FieldId, player: PlayerName) -> Result<(), Rejection> {
-        let limit = self.rules.fields_per_chunk;
-        let full = self.fields_with_incoming(field.chunk(), &player) >= limit as usize;
-        if full { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
-    }
-
     fn claim(&mut self, context: Context, character: CharacterId) -> Result<Deed, Rejection> {
         let Context { field, player, .. } = context;
         self.rules.character(character).ok_or_else(|| self.unknown(EntryKind::Character, character.0))?;
-        let chunk = self.chunks.get(&field.chunk());
-        if let Some(owner) = chunk.and_then(|chunk| chunk.owner(field.offset())) {
+        let incoming = self.intents.incoming(&player, field.chunk());
+        let chunk = self.chunks.entry(field.chunk());
+        let known = if let Entry::Occupied(known) = &chunk { Some(known.get()) } else { None };
+        if let Some(owner) = known.and_then(|chunk| chunk.owner(field.offset())) {
             return Err(Rejection::AlreadyOwned { field, owner });
         }
         let terrain = self.terrain.at(field);
         if !terrain.claimable() {
             return Err(Rejection::NotClaimable { field, terrain });
         }
-        self.check_room(field, player)?;
-        self.chunks
-            .entry(field.chunk())
-            .or_default()
-            .occupy(field.offset(), terrain, &player, character)
-            .touch(self.version_floor);
+        let has = known.map_or(0, |chunk| chunk.fields_of(&player)) as usize;
+        check_room(context, has + incoming, self.rules.fields_per_chunk)?;
+        chunk.or_default().occupy(field.offset(), terrain, &player, character).touch(self.version_floor);
         self.estates.enter(&player, field.chunk());
         self.estate_changed(player);
         Ok(Deed::Claimed)
@@ -216,6 +209,11 @@ impl Land {
     fn unknown(&self, kind: EntryKind, id: u8) -> Rejection {
         Rejection::Unknown { kind, id, rules: self.rules.version }
     }
+}
+
+/// Refuses one more field if the player `has`, or is about to get, as many in its chunk as the rules allow.
+fn check_room(Context { field, player, .. }: Context, has: usize, limit: u32) -> Result<(), Rejection> {
+    if has >= limit as usize { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
 }
 
 /// The plot, if it belongs to the player that gives the command.

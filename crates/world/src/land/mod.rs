@@ -164,6 +164,11 @@ impl Land {
         self.entry = entry;
     }
 
+    /// Seeds the hash tables with a number that players cannot know. It affects nothing but speed.
+    pub fn reseed(&mut self, secret: u64) {
+        self.estates.reseed(secret);
+    }
+
     /// Replaces the rule book.
     pub fn adopt(&mut self, rules: RuleBook) {
         self.rules = rules;

@@ -40,6 +40,7 @@ pub const LAYERS: &[Layer] = &[
     layer("paths", Pure, "world paxos placement wire"),
     layer("lab", Pure, "paxos placement"),
     layer("storage", Io, "primitives paxos placement"),
+    layer("pool", Io, "host"),
     layer("archive", Deterministic, "world paxos placement wire shard storage"),
     layer("transport", Io, "primitives paxos placement"),
     layer("auth", Io, "primitives paxos placement transport"),
@@ -47,18 +48,22 @@ pub const LAYERS: &[Layer] = &[
     layer("icefarm-client", Io, "world paxos placement wire client"),
     layer("json", Io, "world paxos placement wire client"),
     layer("gateway", Io, "world paxos placement wire audit transport auth client json"),
-    layer("node", Io, "primitives world paxos placement wire shard host storage transport auth client json gateway"),
+    layer(
+        "node",
+        Io,
+        "primitives world paxos placement wire shard host storage pool transport auth client json gateway",
+    ),
     layer("icefarm", Io, "world paxos placement wire storage archive transport auth client json node lab"),
     layer(
         "sim",
         Deterministic,
-        "primitives world paxos placement wire shard host client-proto audit checker storage archive",
+        "primitives world paxos placement wire shard host client-proto audit checker storage pool archive",
     ),
     layer("harness", Io, "paxos"),
     layer(
         "icefarm-load",
         Io,
-        "harness world paxos placement wire checker paths storage transport auth client-proto client",
+        "harness world paxos placement wire shard host checker paths storage pool transport auth client-proto client",
     ),
     layer(
         "cluster-tests",
@@ -70,10 +75,11 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 12] = [
+const PURE_EXTERNALS: [&str; 13] = [
     "base64",
     "bytes",
     "futures-util",
+    "hashbrown",
     "rand_core",
     "rand_xoshiro",
     "rmp-serde",

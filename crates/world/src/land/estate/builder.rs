@@ -2,9 +2,10 @@
 
 use super::{ChunkCounts, Estates};
 use crate::{Banner, ChunkId, PlayerName, grid::CHUNK};
+use primitives::SeededMap;
 use std::collections::BTreeMap;
 
-/// Collects ownership entries. With millions of players, sorting once is several times as fast as inserting each.
+/// Collects ownership entries. Sorting them by player and chunk lets each player's list grow at its end.
 #[derive(Debug, Default)]
 pub struct EstatesBuilder {
     /// One entry per player and page.
@@ -70,7 +71,7 @@ impl EstatesBuilder {
         });
         estates.owned = self.chunks.values().flatten().map(|count| u64::from(*count)).sum();
         estates.chunks = self.chunks;
-        estates.players = self.players.into_iter().collect();
+        estates.players = SeededMap::of_distinct(self.players);
         twice.map_or(Ok(()), Err)
     }
 }

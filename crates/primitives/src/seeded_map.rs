@@ -1,0 +1,262 @@
+//! A hash map for pure code. Its order is never visible, so replicas with different seeds behave alike.
+//!
+//! It is for the few maps that are large and on the path of every command, where a B-tree takes several cache misses per lookup and leaves
+//! half of its memory unused.
+
+use crate::PlayerName;
+use hashbrown::HashTable;
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The entries per block. Growing by blocks moves no entry, and wastes little.
+const BLOCK: usize = 256;
+
+/// A key of a [`SeededMap`].
+pub trait Key: Copy + Ord {
+    /// The key's hash under `seed`.
+    fn hash(&self, seed: u64) -> u64;
+}
+
+impl Key for PlayerName {
+    #[inline]
+    fn hash(&self, seed: u64) -> u64 {
+        xxh3_64_with_seed(self.as_bytes(), seed)
+    }
+}
+
+impl Key for u128 {
+    #[inline]
+    fn hash(&self, seed: u64) -> u64 {
+        xxh3_64_with_seed(&self.to_le_bytes(), seed)
+    }
+}
+
+/// A map with dense entries and a hash index of their positions.
+///
+/// Users choose the keys, so they must not know the seed, or they could make keys collide. The owner supplies a secret with
+/// [`SeededMap::reseed`]. Until then, as while a checkpoint is restored, the seed depends on all keys at the last growth of the index.
+#[derive(Clone, Debug)]
+pub struct SeededMap<K, V> {
+    seed: u64,
+    entries: Blocks<(K, V)>,
+    index: HashTable<u32>,
+    /// The number of entries at which the index is rebuilt.
+    limit: usize,
+}
+
+impl<K, V> Default for SeededMap<K, V> {
+    fn default() -> Self {
+        Self { seed: 0, entries: Blocks(Vec::new()), index: HashTable::new(), limit: 0 }
+    }
+}
+
+impl<K: Key, V> SeededMap<K, V> {
+    /// Mixes `secret` into the seed.
+    pub fn reseed(&mut self, secret: u64) {
+        self.seed ^= secret;
+        self.rebuild_index();
+    }
+
+    /// The number of entries.
+    pub fn len(&self) -> usize {
+        self.index.len()
+    }
+
+    /// Whether there is no entry.
+    pub fn is_empty(&self) -> bool {
+        self.index.is_empty()
+    }
+
+    /// The value of `key`.
+    pub fn get(&self, key: &K) -> Option<&V> {
+        self.find(key, key.hash(self.seed)).map(|at| &self.entries.get(at).1)
+    }
+
+    /// The value of `key`.
+    pub fn get_mut(&mut self, key: &K) -> Option<&mut V> {
+        self.find(key, key.hash(self.seed)).map(|at| &mut self.entries.get_mut(at).1)
+    }
+
+    /// The value of `key`, which is added if it is missing.
+    pub fn get_or_insert_with(&mut self, key: K, new: impl FnOnce() -> V) -> &mut V {
+        let hash = key.hash(self.seed);
+        let at = self.find(&key, hash).unwrap_or_else(|| {
+            let at = self.entries.push((key, new()));
+            if self.index.len() >= self.limit.min(self.index.capacity()) {
+                self.rebuild_index();
+            } else {
+                self.index_entry(at, hash);
+            }
+            at
+        });
+        &mut self.entries.get_mut(at).1
+    }
+
+    /// Removes `key`, if it is there.
+    pub fn remove(&mut self, key: &K) {
+        let Self { seed, entries, index, .. } = self;
+        let Ok(found) = index.find_entry(key.hash(*seed), |at| entries.get(*at).0 == *key) else { return };
+        let (at, _) = found.remove();
+        if let Some((moved, from)) = entries.swap_remove(at) {
+            *index.find_mut(moved.0.hash(*seed), |at| *at == from).expect("every entry is indexed") = at;
+        }
+        if self.index.len() < self.index.capacity() / 8 {
+            self.rebuild_index();
+        }
+    }
+
+    /// Calls `keep` for every entry, in key order, and removes those for which it returns `false`.
+    pub fn retain(&mut self, mut keep: impl FnMut(K, &mut V) -> bool) {
+        let mut entries = std::mem::replace(&mut self.entries, Blocks(Vec::new())).into_sorted();
+        entries.retain_mut(|(key, value)| keep(*key, value));
+        self.fill(entries);
+    }
+
+    /// The entries, in key order.
+    pub fn sorted(&self) -> impl Iterator<Item = (&K, &V)> {
+        let mut entries: Vec<_> = self.entries.iter().map(|(key, value)| (key, value)).collect();
+        entries.sort_unstable_by_key(|(key, _)| *key);
+        entries.into_iter()
+    }
+
+    /// The entries, in key order.
+    pub fn into_sorted(self) -> Vec<(K, V)> {
+        self.entries.into_sorted()
+    }
+
+    /// About how much memory the map takes, given what each value has on the heap.
+    pub fn heap_bytes(&self, of_value: impl Fn(&V) -> usize) -> usize {
+        let entries = self.entries.iter().map(|(_, value)| size_of::<(K, V)>() + of_value(value));
+        self.index.allocation_size() + entries.sum::<usize>()
+    }
+
+    /// A map of `entries`, whose keys must differ.
+    pub fn of_distinct(entries: impl IntoIterator<Item = (K, V)>) -> Self {
+        let mut map = Self::default();
+        map.fill(entries);
+        map
+    }
+
+    fn fill(&mut self, entries: impl IntoIterator<Item = (K, V)>) {
+        for entry in entries {
+            self.entries.push(entry);
+        }
+        self.rebuild_index();
+    }
+
+    fn find(&self, key: &K, hash: u64) -> Option<u32> {
+        self.index.find(hash, |at| self.entries.get(*at).0 == *key).copied()
+    }
+
+    fn index_entry(&mut self, at: u32, hash: u64) {
+        let Self { seed, entries, index, .. } = self;
+        index.insert_unique(hash, at, |at| entries.get(*at).0.hash(*seed));
+    }
+
+    /// Builds an index with room for at least half as many entries again, under a new seed.
+    fn rebuild_index(&mut self) {
+        self.seed = self.entries.iter().fold(self.seed, |seed, (key, _)| seed.wrapping_add(key.hash(self.seed)));
+        let len = self.entries.len();
+        self.index = HashTable::with_capacity(len as usize * 3 / 2);
+        // The maps of all shards fill equally fast, and must not all stall at the same time.
+        let capacity = self.index.capacity();
+        self.limit = capacity - capacity / 1_024 * usize::from(self.seed.to_le_bytes()[0]);
+        for at in 0..len {
+            self.index_entry(at, self.entries.get(at).0.hash(self.seed));
+        }
+    }
+}
+
+impl<K: Key, V: PartialEq> PartialEq for SeededMap<K, V> {
+    fn eq(&self, other: &Self) -> bool {
+        self.sorted().eq(other.sorted())
+    }
+}
+
+/// A list in blocks of [`BLOCK`] elements. Only the last block may be shorter, and none is empty.
+#[derive(Clone, Debug)]
+struct Blocks<T>(Vec<Vec<T>>);
+
+impl<T> Blocks<T> {
+    fn len(&self) -> u32 {
+        let len = self.0.last().map_or(0, |last| (self.0.len() - 1) * BLOCK + last.len());
+        u32::try_from(len).expect("memory ends long before")
+    }
+
+    fn get(&self, at: u32) -> &T {
+        &self.0[at as usize / BLOCK][at as usize % BLOCK]
+    }
+
+    fn get_mut(&mut self, at: u32) -> &mut T {
+        &mut self.0[at as usize / BLOCK][at as usize % BLOCK]
+    }
+
+    fn iter(&self) -> impl Iterator<Item = &T> {
+        self.0.iter().flatten()
+    }
+
+    /// Returns the element's position.
+    fn push(&mut self, element: T) -> u32 {
+        let at = self.len();
+        if let Some(last) = self.0.last_mut().filter(|last| last.len() < BLOCK) {
+            last.push(element);
+        } else {
+            // A node may have thousands of maps with only a few entries.
+            let mut block = Vec::with_capacity(if at == 0 { 1 } else { BLOCK });
+            block.push(element);
+            self.0.push(block);
+        }
+        at
+    }
+
+    /// Removes the element at `at`. Returns the element that has taken its place, with its former position.
+    fn swap_remove(&mut self, at: u32) -> Option<(&T, u32)> {
+        let last = self.0.last_mut()?.pop()?;
+        self.0.pop_if(|block| block.is_empty());
+        let from = self.len();
+        (at < from).then(|| {
+            *self.get_mut(at) = last;
+            (self.get(at), from)
+        })
+    }
+}
+
+impl<K: Key, V> Blocks<(K, V)> {
+    fn into_sorted(self) -> Vec<(K, V)> {
+        let mut entries: Vec<_> = self.0.into_iter().flatten().collect();
+        entries.sort_unstable_by_key(|&(key, _)| key);
+        entries
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::collections::BTreeMap;
+
+    #[test]
+    fn it_agrees_with_a_b_tree_while_it_grows_and_shrinks_under_any_seed() {
+        for secret in [0, 7] {
+            let (mut map, mut model) = (SeededMap::default(), BTreeMap::new());
+            for step in 0..40_000_u128 {
+                let (key, dice) = (u128::from(step.hash(1) % 2_000), step.hash(2) % 100);
+                // Phases that mostly insert alternate with phases that only remove.
+                if step / 10_000 % 2 == 0 && dice < 80 {
+                    *map.get_or_insert_with(key, || 0) += step;
+                    *model.entry(key).or_insert(0) += step;
+                } else {
+                    map.remove(&key);
+                    model.remove(&key);
+                }
+                assert_eq!((map.len(), map.get(&key)), (model.len(), model.get(&key)));
+                if step % 1_500 == 0 {
+                    map.reseed(secret);
+                    map.retain(|key, _| key % 97 != 0);
+                    model.retain(|key, _| key % 97 != 0);
+                    assert!(map.sorted().eq(&model) && model.iter().all(|(key, value)| map.get(key) == Some(value)));
+                }
+            }
+            assert!(map.heap_bytes(|_| 0) < 2_000, "the memory of removed entries is returned");
+            assert!(map.into_sorted().into_iter().eq(model));
+        }
+    }
+}
