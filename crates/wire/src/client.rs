@@ -101,7 +101,7 @@ pub struct Request {
 impl Request {
     /// Decodes a frame from a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
-        codec::decode("list of requests", bytes)
+        codec::decode_hot("list of requests", bytes)
     }
 }
 
@@ -263,7 +263,7 @@ impl Answer {
 
     /// Decodes a frame to a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
-        codec::decode("list of answers", bytes)
+        codec::decode_hot("list of answers", bytes)
     }
 }
 

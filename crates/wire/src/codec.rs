@@ -2,6 +2,9 @@
 //! is allocated merely because a length was announced: the frame's size was checked before, and MessagePack's sequences
 //! grow as they are read.
 
+mod lean;
+pub mod packed;
+
 use bytes::Bytes;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -41,6 +44,10 @@ pub enum CodecError {
 /// Encodes a value into a buffer that is cleared first, so that it can be reused. Structs become arrays.
 pub fn encode_into<T: Serialize + ?Sized>(value: &T, buffer: &mut Vec<u8>) {
     buffer.clear();
+    append(value, buffer);
+}
+
+fn append<T: Serialize + ?Sized>(value: &T, buffer: &mut Vec<u8>) {
     rmp_serde::encode::write(buffer, value).expect("our types have a MessagePack form, and memory takes any write");
 }
 
@@ -65,6 +72,11 @@ pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T
     let value =
         T::deserialize(&mut reader).map_err(|source| CodecError::Malformed { what, bytes: bytes.len(), source })?;
     if is_at_end(&mut reader) { Ok(value) } else { Err(CodecError::Trailing { what, extra: trailing(bytes) }) }
+}
+
+/// Like [`decode`], with a fast path. It compiles a second decoder, so it is only for the messages on the path of a command.
+pub fn decode_hot<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
+    lean::decode(bytes).or_else(|_| decode(what, bytes))
 }
 
 type Reader<'a> = rmp_serde::Deserializer<rmp_serde::decode::ReadRefReader<'a, [u8]>>;

@@ -58,7 +58,7 @@ impl Frame {
 
     /// Decodes a frame from a peer.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("peer's frame", bytes)
+        codec::decode_hot("peer's frame", bytes)
     }
 }
 

@@ -6,7 +6,7 @@ use paxos::{Configuration, Slot};
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FeatureLevel, Millis, PlayerName, WorldSeed};
 use serde::{Deserialize, Serialize};
-use wire::codec::{self, CodecError};
+use wire::codec::{self, CodecError, packed};
 use wire::{Causes, Envelope, Order, Ticket};
 
 /// The items that a leader proposed together in one slot.
@@ -129,14 +129,36 @@ pub struct Genesis {
     pub buckets: (Bucket, Bucket),
 }
 
+impl packed::Entry for Item {
+    fn envelope(&self) -> Option<&Envelope> {
+        if let Self::Client(envelope) = self { Some(envelope) } else { None }
+    }
+
+    fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
+        codec::decode_hot("item", bytes)
+    }
+}
+
 impl Batch {
-    /// The batch as bytes for the log.
+    /// The feature level from which a log's batches are [`packed`].
+    pub const PACKED_SINCE: FeatureLevel = FeatureLevel::THIRD;
+
+    /// The batch as MessagePack, which every feature level reads.
     pub fn encode(&self) -> Bytes {
         codec::encode(self)
     }
 
+    /// The batch as bytes for a log of this feature level.
+    pub fn encode_for(&self, level: FeatureLevel) -> Bytes {
+        if level >= Self::PACKED_SINCE { packed::encode(self.time, &self.items) } else { self.encode() }
+    }
+
     /// Decodes a batch from the log. An error means that a node wrote something that this version cannot read.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("batch", bytes)
+        if packed::is_packed(bytes) {
+            packed::decode(bytes).map(|(time, items)| Self { time, items })
+        } else {
+            codec::decode_hot("batch", bytes)
+        }
     }
 }

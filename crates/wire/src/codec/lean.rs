@@ -1,0 +1,336 @@
+//! A fast path for decoding what our own encoder writes: structs as arrays, variants by name, and no negative or fractional number.
+//!
+//! `rmp-serde` accepts every MessagePack form of a value, validates each variant's name as UTF-8, and passes a large error through every
+//! level. This decoder reads the one form that the type asks for, and has no error but [`Declined`]. What it declines goes to `rmp-serde`,
+//! which therefore still defines what is valid.
+//!
+//! Invariant: if this decoder returns a value, `rmp-serde` returns the same value for the same bytes.
+
+use serde::de::{self, DeserializeOwned, DeserializeSeed, Visitor};
+use std::fmt::Display;
+
+/// The bytes are invalid, or not in the usual form.
+#[derive(Debug, thiserror::Error)]
+#[error("not in the usual form")]
+pub(super) struct Declined;
+
+impl de::Error for Declined {
+    fn custom<T: Display>(_: T) -> Self {
+        Self
+    }
+}
+
+/// Decodes a value that takes all of `bytes`. `T` must not be recursive, because the depth is not limited.
+pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Declined> {
+    let mut reader = Reader(bytes);
+    let value = T::deserialize(&mut reader)?;
+    if reader.0.is_empty() { Ok(value) } else { Err(Declined) }
+}
+
+const NIL: u8 = 0xc0;
+/// A map of one entry, which holds a variant's name and its content.
+const VARIANT: u8 = 0x81;
+
+/// The bytes that are left.
+struct Reader<'de>(&'de [u8]);
+
+impl<'de> Reader<'de> {
+    #[inline]
+    fn fixed<const N: usize>(&mut self) -> Result<[u8; N], Declined> {
+        let (bytes, rest) = self.0.split_first_chunk().ok_or(Declined)?;
+        self.0 = rest;
+        Ok(*bytes)
+    }
+
+    #[inline]
+    fn byte(&mut self) -> Result<u8, Declined> {
+        self.fixed().map(u8::from_be_bytes)
+    }
+
+    /// Consumes `marker` if it comes next.
+    #[inline]
+    fn skip(&mut self, marker: u8) -> bool {
+        self.0.strip_prefix(&[marker]).map(|rest| self.0 = rest).is_some()
+    }
+
+    #[inline]
+    fn take(&mut self, len: u32) -> Result<&'de [u8], Declined> {
+        self.0.split_off(..len as usize).ok_or(Declined)
+    }
+
+    #[inline]
+    fn len16(&mut self) -> Result<u32, Declined> {
+        self.fixed().map(u16::from_be_bytes).map(u32::from)
+    }
+
+    #[inline]
+    fn len32(&mut self) -> Result<u32, Declined> {
+        self.fixed().map(u32::from_be_bytes)
+    }
+
+    #[inline]
+    fn unsigned(&mut self) -> Result<u64, Declined> {
+        match self.byte()? {
+            small @ ..0x80 => Ok(small.into()),
+            0xcc => self.byte().map(u64::from),
+            0xcd => self.len16().map(u64::from),
+            0xce => self.len32().map(u64::from),
+            0xcf => self.fixed().map(u64::from_be_bytes),
+            _ => Err(Declined),
+        }
+    }
+
+    /// A 128-bit number, which is a binary of 16 bytes with the shortest header.
+    #[inline]
+    fn wide(&mut self) -> Result<u128, Declined> {
+        if self.fixed()? == [0xc4, 16] { self.fixed().map(u128::from_be_bytes) } else { Err(Declined) }
+    }
+
+    /// The bytes of a string, not validated.
+    #[inline]
+    fn text(&mut self) -> Result<&'de [u8], Declined> {
+        let len = match self.byte()? {
+            short @ 0xa0..0xc0 => (short - 0xa0).into(),
+            0xd9 => self.byte()?.into(),
+            0xda => self.len16()?,
+            _ => return Err(Declined),
+        };
+        self.take(len)
+    }
+
+    #[inline]
+    fn binary(&mut self) -> Result<&'de [u8], Declined> {
+        let len = match self.byte()? {
+            0xc4 => self.byte()?.into(),
+            0xc5 => self.len16()?,
+            0xc6 => self.len32()?,
+            _ => return Err(Declined),
+        };
+        self.take(len)
+    }
+
+    /// The length of an array or a map, whose markers begin at `short` and at `long`.
+    #[inline]
+    fn count(&mut self, short: u8, long: u8) -> Result<u32, Declined> {
+        match self.byte()? {
+            marker if marker & 0xf0 == short => Ok((marker - short).into()),
+            marker if marker == long => self.len16(),
+            marker if marker == long + 1 => self.len32(),
+            _ => Err(Declined),
+        }
+    }
+
+    #[inline]
+    fn array<V: Visitor<'de>>(&mut self, visitor: V) -> Result<V::Value, Declined> {
+        let mut elements = Elements { left: self.count(0x90, 0xdc)?, reader: self };
+        let value = visitor.visit_seq(&mut elements);
+        if elements.left == 0 { value } else { Err(Declined) }
+    }
+}
+
+/// Defines methods of [`de::Deserializer`] that have the same body and ignore all arguments but the visitor.
+macro_rules! methods {
+    (|$reader:ident, $visitor:pat_param| $body:expr; $($method:ident $(($($ignored:ty),*))?)*) => {$(
+        #[inline]
+        fn $method<V: Visitor<'de>>(self, $($(_: $ignored,)*)? $visitor: V) -> Result<V::Value, Declined> {
+            let $reader = self;
+            $body
+        }
+    )*};
+}
+
+type Name = &'static str;
+type Names = &'static [Name];
+
+impl<'de> de::Deserializer<'de> for &mut Reader<'de> {
+    type Error = Declined;
+
+    methods!(|reader, visitor| visitor.visit_u64(reader.unsigned()?);
+        deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64);
+    methods!(|reader, visitor| visitor.visit_u128(reader.wide()?); deserialize_u128);
+    methods!(|reader, visitor| visitor.visit_borrowed_str(str::from_utf8(reader.text()?).map_err(|_| Declined)?);
+        deserialize_str deserialize_string);
+    methods!(|reader, visitor| visitor.visit_borrowed_bytes(reader.text()?); deserialize_identifier);
+    methods!(|reader, visitor| visitor.visit_borrowed_bytes(reader.binary()?); deserialize_bytes deserialize_byte_buf);
+    methods!(|reader, visitor| if reader.skip(NIL) { visitor.visit_none() } else { visitor.visit_some(reader) };
+        deserialize_option);
+    methods!(|reader, visitor| visitor.visit_newtype_struct(reader); deserialize_newtype_struct(Name));
+    methods!(|reader, visitor| reader.array(visitor);
+        deserialize_seq deserialize_tuple(usize) deserialize_tuple_struct(Name, usize) deserialize_struct(Name, Names));
+    methods!(|reader, visitor| visitor.visit_enum(Variant { has_content: reader.skip(VARIANT), reader });
+        deserialize_enum(Name, Names));
+    methods!(|_reader, _| Err(Declined);
+        deserialize_any deserialize_ignored_any deserialize_char deserialize_unit deserialize_unit_struct(Name)
+        deserialize_i8 deserialize_i16 deserialize_i32 deserialize_i64 deserialize_f32 deserialize_f64);
+
+    #[inline]
+    fn deserialize_bool<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        match self.byte()? {
+            0xc2 => visitor.visit_bool(false),
+            0xc3 => visitor.visit_bool(true),
+            _ => Err(Declined),
+        }
+    }
+
+    fn deserialize_map<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Declined> {
+        let mut entries = Elements { left: self.count(0x80, 0xde)?, reader: self };
+        let value = visitor.visit_map(&mut entries);
+        if entries.left == 0 { value } else { Err(Declined) }
+    }
+
+    fn is_human_readable(&self) -> bool {
+        false
+    }
+}
+
+/// The elements of an array, or the entries of a map.
+struct Elements<'a, 'de> {
+    reader: &'a mut Reader<'de>,
+    left: u32,
+}
+
+impl<'de> de::SeqAccess<'de> for Elements<'_, 'de> {
+    type Error = Declined;
+
+    #[inline]
+    fn next_element_seed<T: DeserializeSeed<'de>>(&mut self, seed: T) -> Result<Option<T::Value>, Declined> {
+        let Some(left) = self.left.checked_sub(1) else { return Ok(None) };
+        self.left = left;
+        seed.deserialize(&mut *self.reader).map(Some)
+    }
+
+    #[inline]
+    fn size_hint(&self) -> Option<usize> {
+        Some(self.reader.0.len().min(self.left as usize))
+    }
+}
+
+impl<'de> de::MapAccess<'de> for Elements<'_, 'de> {
+    type Error = Declined;
+
+    fn next_key_seed<K: DeserializeSeed<'de>>(&mut self, seed: K) -> Result<Option<K::Value>, Declined> {
+        de::SeqAccess::next_element_seed(self, seed)
+    }
+
+    fn next_value_seed<V: DeserializeSeed<'de>>(&mut self, seed: V) -> Result<V::Value, Declined> {
+        seed.deserialize(&mut *self.reader)
+    }
+}
+
+struct Variant<'a, 'de> {
+    reader: &'a mut Reader<'de>,
+    has_content: bool,
+}
+
+impl<'a, 'de> Variant<'a, 'de> {
+    #[inline]
+    fn content(self) -> Result<&'a mut Reader<'de>, Declined> {
+        if self.has_content { Ok(self.reader) } else { Err(Declined) }
+    }
+}
+
+impl<'de> de::EnumAccess<'de> for Variant<'_, 'de> {
+    type Error = Declined;
+    type Variant = Self;
+
+    #[inline]
+    fn variant_seed<V: DeserializeSeed<'de>>(self, seed: V) -> Result<(V::Value, Self), Declined> {
+        Ok((seed.deserialize(&mut *self.reader)?, self))
+    }
+}
+
+impl<'de> de::VariantAccess<'de> for Variant<'_, 'de> {
+    type Error = Declined;
+
+    #[inline]
+    fn unit_variant(self) -> Result<(), Declined> {
+        if self.has_content { Err(Declined) } else { Ok(()) }
+    }
+
+    #[inline]
+    fn newtype_variant_seed<T: DeserializeSeed<'de>>(self, seed: T) -> Result<T::Value, Declined> {
+        seed.deserialize(self.content()?)
+    }
+
+    #[inline]
+    fn tuple_variant<V: Visitor<'de>>(self, _: usize, visitor: V) -> Result<V::Value, Declined> {
+        self.content()?.array(visitor)
+    }
+
+    #[inline]
+    fn struct_variant<V: Visitor<'de>>(self, _: Names, visitor: V) -> Result<V::Value, Declined> {
+        self.content()?.array(visitor)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::decode;
+    use crate::codec::{self, encode, encode_named};
+    use bytes::Bytes;
+    use serde::{Deserialize, Serialize};
+    use std::collections::BTreeMap;
+    use world::PlayerName;
+
+    #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+    struct Wrapped(u16);
+
+    /// Every form that the fast path reads.
+    #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+    enum Shape {
+        Unit,
+        Newtype(Option<Wrapped>),
+        Tuple(u8, u32, Vec<u64>, bool),
+        Struct {
+            id: u128,
+            name: PlayerName,
+            map: BTreeMap<String, Bytes>,
+            #[serde(default, skip_serializing_if = "Vec::is_empty")]
+            later: Vec<(u8, Option<bool>)>,
+        },
+    }
+
+    fn shapes(long: usize) -> Vec<Shape> {
+        let numbers = (0..64).step_by(4).flat_map(|bit| [(1 << bit) - 1, 1 << bit]).collect();
+        let map = BTreeMap::from([("é".repeat(long / 4), Bytes::from(vec![7; long])), (String::new(), Bytes::new())]);
+        let record = |later| Shape::Struct { id: 1 << 100, name: "scrat".parse().unwrap(), map: map.clone(), later };
+        let others = [Shape::Unit, Shape::Newtype(None), Shape::Newtype(Some(Wrapped(300)))];
+        let records = [record(Vec::new()), record(vec![(200, Some(true)); long])];
+        [Shape::Tuple(255, 70_000, numbers, false)].into_iter().chain(others).chain(records).collect()
+    }
+
+    #[test]
+    fn what_our_encoder_writes_takes_the_fast_path_at_every_length() {
+        for long in [4, 15, 16, 64, 255, 256, 65_535, 65_536] {
+            assert!(decode::<Vec<Shape>>(&encode(&shapes(long))).unwrap() == shapes(long), "{long}");
+        }
+    }
+
+    #[test]
+    fn other_forms_and_errors_are_left_to_the_library() {
+        let named = encode_named(&shapes(4));
+        assert!(decode::<Vec<Shape>>(&named).is_err());
+        assert_eq!(codec::decode_hot::<Vec<Shape>>("list", &named).unwrap(), shapes(4));
+        assert!(decode::<u128>(&[&[0xc5, 0, 16][..], &[7; 16]].concat()).is_err(), "the library refuses this header");
+        let error = codec::decode_hot::<Vec<Shape>>("list", &[0x90, 1]).unwrap_err();
+        assert_eq!(error.to_string(), "1 trailing bytes after a list");
+    }
+
+    #[test]
+    fn whatever_it_accepts_of_damaged_bytes_the_library_reads_alike() {
+        let intact = encode(&shapes(4)).to_vec();
+        let mut accepted = 0;
+        for at in 0..intact.len() {
+            let (before, after) = intact.split_at(at);
+            let replaced = (0..=u8::MAX).map(|byte| [before, &[byte], &after[1..]].concat());
+            let inserted = (0..=u8::MAX).map(|byte| [before, &[byte], after].concat());
+            for bytes in replaced.chain(inserted).chain([before.to_vec(), [before, &after[1..]].concat()]) {
+                if let Ok(value) = decode::<Vec<Shape>>(&bytes) {
+                    assert_eq!(codec::decode("list", &bytes).ok(), Some(value), "{bytes:02x?}");
+                    accepted += 1;
+                }
+            }
+        }
+        assert!(accepted > 10_000, "{accepted}");
+    }
+}
