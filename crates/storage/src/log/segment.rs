@@ -29,6 +29,8 @@ pub(super) trait SegmentFile: Send + Sync {
     fn read_at(&self, bytes: &mut [u8], offset: u64) -> io::Result<()>;
     /// Makes what was written durable.
     fn sync(&self) -> io::Result<()>;
+    /// Advises that the synced bytes need not stay in the page cache.
+    fn uncache(&self) {}
     /// Size of the file in bytes.
     fn len(&self) -> io::Result<u64>;
 }
@@ -104,6 +106,11 @@ impl SegmentFile for RealFile {
 
     fn sync(&self) -> io::Result<()> {
         self.0.sync_data()
+    }
+
+    fn uncache(&self) {
+        // It is only advice.
+        let _ = rustix::fs::fadvise(&self.0, 0, None, rustix::fs::Advice::DontNeed);
     }
 
     fn len(&self) -> io::Result<u64> {
@@ -182,6 +189,8 @@ pub(super) fn create(
             let count = ZEROS.len().min((bytes - at) as usize);
             file.write_at(&ZEROS[..count], u64::from(at))?;
             file.sync()?;
+            // Nothing reads the zeros, and the next piece can reuse their memory.
+            file.uncache();
             at += u32::try_from(count).expect("a part of a segment");
         }
         file.write_at(&header(number, identity), 0)?;
