@@ -1,6 +1,7 @@
 //! What a node starts from: its settings, and the state recovered from its disk.
 
 use crate::clock::Micros;
+use crate::workers::Workers;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Recovered, Slot};
 use placement::{BootHistory, Founding, KeyId, PeerBoots, PolicyBook, ShardId, ShardInfo, ShardMap, WorldId};
@@ -8,6 +9,7 @@ use primitives::{Cheer, FeatureLevel};
 use shard::StoredCheckpoint;
 use shard::game::RuleBook;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use wire::{Hold, NodeReport, Roster};
 
 /// A node's settings, and what it knows about its cluster at boot.
@@ -76,7 +78,9 @@ pub struct HostConfig {
     pub turn_fields: usize,
     /// At most one read per interval is sampled for the consistency audit; `None` turns the audit off.
     pub audit_interval: Option<Micros>,
-    /// The seed for random back-off.
+    /// The threads that apply slots and encode checkpoints. The effects of a turn are the same without them.
+    pub workers: Option<Arc<dyn Workers>>,
+    /// The secret seed for random back-off and for hash tables.
     pub random_seed: u64,
     /// The static part of the answer to [`wire::RequestBody::Node`].
     pub report: NodeReport,

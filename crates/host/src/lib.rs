@@ -18,6 +18,7 @@
 //!
 //! | module | content |
 //! |---|---|
+//! | `workers` | the driver's threads, to which a turn lends its replicas |
 //! | `clock`, `config`, `error` | the two clocks and log time; what a node starts from; why it must end |
 //! | `effect`, `outbox` | what a turn asks of the driver; the effects and messages of the current turn |
 //! | `replicas` | the node's replicas, and when each is stepped |
@@ -53,6 +54,7 @@ mod routing;
 mod snapshots;
 #[cfg(test)]
 mod tests;
+mod workers;
 
 pub use clock::{Micros, Mono, Now};
 pub use cluster::DiskDoubt;
@@ -61,3 +63,4 @@ pub use effect::{Effect, LogRead, PartRead, Reader, StoredLevels, Write};
 pub use error::HostError;
 pub use host::{Host, NodeStatus, PeerStatus, ReplicaStatus};
 pub use snapshots::MAX_SERVED;
+pub use workers::{Job, Workers};

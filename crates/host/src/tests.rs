@@ -63,6 +63,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         checkpoint_bytes: 1 << 20,
         memory_bytes: 1 << 30,
         turn_fields: 65_536,
+        workers: None,
         random_seed: 5 + u64::from(me.0),
         report: NodeReport {
             node: me,

@@ -177,20 +177,16 @@ impl ClientSessions {
                 }
             }
             Some(Some(Session { subject, .. })) => match Request::decode_list(frame) {
-                Ok(requests) => {
+                Ok(mut requests) => {
                     let mut refused = Vec::new();
-                    let allowed = requests.into_iter().filter_map(|request| {
-                        match authorize(subject, &request.body).and_then(|()| authorize_id(subject, request.id)) {
-                            Ok(()) => Some(request),
-                            Err(reason) => {
-                                let body = AnswerBody::Refused(Refusal::NotAllowed { reason });
-                                refused.push(Answer::new(request.id, body));
-                                None
-                            }
-                        }
+                    requests.retain(|request| {
+                        let verdict =
+                            authorize(subject, &request.body).and_then(|()| authorize_id(subject, request.id));
+                        let Err(reason) = verdict else { return true };
+                        refused.push(Answer::new(request.id, AnswerBody::Refused(Refusal::NotAllowed { reason })));
+                        false
                     });
-                    let allowed = allowed.collect();
-                    Received::Requests(allowed, refused)
+                    Received::Requests(requests, refused)
                 }
                 Err(error) => {
                     self.bad_frames += 1;

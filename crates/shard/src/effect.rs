@@ -110,7 +110,12 @@ impl Effects {
     }
 
     pub fn pop(&mut self) -> Option<Effect> {
-        self.0.pop_front()
+        let effect = self.0.pop_front();
+        if effect.is_none() {
+            // This rewinds the ring, so that the next effects reuse memory that may still be cached.
+            self.0.clear();
+        }
+        effect
     }
 
     pub fn answer(&mut self, origin: Origin, body: AnswerBody) {

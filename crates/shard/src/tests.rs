@@ -69,7 +69,7 @@ pub(crate) struct Solo {
     /// Its messages to other shards.
     pub(crate) sent: Vec<ShardMessage>,
     requests: u64,
-    now: Mono,
+    pub(crate) now: Mono,
     /// The feature level of its cluster.
     pub(crate) cluster: FeatureLevel,
 }
@@ -131,6 +131,12 @@ impl Solo {
 
     pub(crate) fn claim(&mut self, player: PlayerName, field: FieldId) {
         self.command(player, Command::Claim { field, character: CharacterId(0) });
+    }
+
+    /// Lets `time` pass, and runs.
+    pub(crate) fn wait(&mut self, time: crate::Micros) {
+        self.now = self.now.plus(time);
+        self.run();
     }
 
     /// Claims, plants and harvests a field, which makes a payment due.

@@ -6,10 +6,11 @@ use crate::digest::Digest;
 use crate::plan::Plan;
 use crate::run::{Report, run};
 use crate::stats::Stats;
+use host::Workers;
 use std::collections::BTreeMap;
 use std::io::{self, IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc;
+use std::sync::{Arc, mpsc};
 use std::time::{Duration, Instant};
 
 /// A campaign stops after this many failures.
@@ -18,7 +19,7 @@ const MAX_REPORTED_FAILURES: usize = 10;
 const TRACE_EXCERPT_LINES: usize = 45;
 
 /// Which seeds to run, and how.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct Campaign {
     /// The maximum number of seeds.
     pub seeds: u64,
@@ -32,11 +33,13 @@ pub struct Campaign {
     pub traced: bool,
     /// Whether shards are split and merged throughout each run.
     pub with_splits: bool,
+    /// See [`Plan::workers`].
+    pub workers: Option<Arc<dyn Workers>>,
 }
 
 impl Campaign {
     fn plan(&self, seed: u64) -> Plan {
-        let plan = Plan::of_seed(seed);
+        let plan = Plan { workers: self.workers.clone(), ..Plan::of_seed(seed) };
         if self.with_splits { plan.with_splits() } else { plan }
     }
 

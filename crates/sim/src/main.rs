@@ -4,6 +4,7 @@ use clap::{Parser, Subcommand};
 use sim::campaign::{self, Campaign};
 use sim::clock::SECOND;
 use std::io::Write;
+use std::num::NonZeroUsize;
 use std::process::ExitCode;
 use std::time::Duration;
 
@@ -47,6 +48,9 @@ struct Arguments {
     /// Number of threads [default: one per core]
     #[arg(long, value_name = "J")]
     jobs: Option<usize>,
+    /// Apply slots and encode checkpoints on W threads, however small the work; the digest is the same
+    #[arg(long, value_name = "W", default_value_t = NonZeroUsize::MIN)]
+    workers: NonZeroUsize,
 }
 
 #[derive(Debug, Subcommand)]
@@ -81,7 +85,7 @@ fn parse_minutes(text: &str) -> Result<Duration, &'static str> {
 }
 
 fn main() -> ExitCode {
-    let Arguments { bench, seeds, minutes, from, trace, reshape, jobs } = Arguments::parse();
+    let Arguments { bench, seeds, minutes, from, trace, reshape, jobs, workers } = Arguments::parse();
     if let Some(Bench::Slas { json, seed, seconds }) = bench {
         let passed = bench_slas(json, seed, seconds).inspect_err(|why| eprintln!("sim: {why}"));
         return ExitCode::from(u8::from(passed != Ok(true)));
@@ -93,7 +97,11 @@ fn main() -> ExitCode {
     let cores = || std::thread::available_parallelism().map_or(1, usize::from);
     let jobs = if trace { 1 } else { jobs.unwrap_or_else(cores) };
     let mut out = std::io::BufWriter::new(std::io::stdout().lock());
-    let campaign = Campaign { seeds, time_limit: minutes, from, jobs, traced: trace, with_splits: reshape };
+    let Ok(workers) = pool::start(workers, 0).inspect_err(|error| eprintln!("sim: cannot start the workers: {error}"))
+    else {
+        return ExitCode::from(1);
+    };
+    let campaign = Campaign { seeds, time_limit: minutes, from, jobs, traced: trace, with_splits: reshape, workers };
     match campaign::run_and_report(&campaign, &mut out) {
         Ok(true) => ExitCode::SUCCESS,
         Ok(false) => ExitCode::from(1),

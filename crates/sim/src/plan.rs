@@ -11,9 +11,11 @@ use crate::sabotage::Sabotage;
 use crate::test_world::SEED;
 use archive::Schedule;
 use client_proto::Options;
+use host::Workers;
 use paxos::NodeId;
 use placement::policy::PolicyEntry;
 use placement::{Founding, PolicyBook, QuorumPolicy};
+use std::sync::Arc;
 use std::time::Duration;
 
 /// One run's parameters.
@@ -99,6 +101,8 @@ pub struct Plan {
     pub min_duration: Time,
     /// How long the cluster may take to recover after all faults are repaired.
     pub recovery_timeout: Micros,
+    /// The threads that the nodes share for applying and checkpointing. They must not change the run.
+    pub workers: Option<Arc<dyn Workers>>,
     /// What is broken on purpose.
     pub sabotage: Sabotage,
 }
@@ -340,6 +344,7 @@ impl Plan {
             min_duration: Time::ZERO,
             recovery_timeout: 15 * SECOND,
             sabotage: Sabotage::None,
+            workers: None,
         }
     }
 }

@@ -89,22 +89,24 @@ impl Checkpoints {
 
     /// Takes the deltas of due shards, up to the limits. They wait for the log write `log`, if one is in flight.
     pub fn start(&mut self, now: Mono, replicas: &mut Replicas, log: Option<u64>) {
+        let mut started = Vec::new();
         while self.in_flight.has_room() {
             // Round robin: a shard that fills its log fast must not keep the others waiting.
             let next = self.due.range(self.next..).next().or_else(|| self.due.first());
             let Some(&shard) = next else { break };
             self.due.remove(&shard);
             self.next = ShardId(shard.0.wrapping_add(1));
-            let Some(replica) = replicas.get_mut(shard) else { continue };
-            let bytes = replica.bytes_since_delta();
-            if let Some(delta) = replica.take_delta() {
-                self.in_flight.0.insert(shard, bytes);
+            if let Some(replica) = replicas.get(shard).filter(|replica| replica.has_delta()) {
+                self.in_flight.0.insert(shard, replica.bytes_since_delta());
                 self.taken_at.insert(shard, now);
-                match log {
-                    Some(write) => self.waiting.push_back((write, shard, delta)),
-                    None => self.ready.push((shard, delta)),
-                }
+                started.push(shard);
             }
+        }
+        let mut deltas = replicas.take_deltas(&started.iter().copied().collect());
+        let deltas = started.iter().filter_map(|shard| deltas.remove_entry(shard));
+        match log {
+            Some(write) => self.waiting.extend(deltas.map(|(shard, delta)| (write, shard, delta))),
+            None => self.ready.extend(deltas),
         }
     }
 

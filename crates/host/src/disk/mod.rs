@@ -94,8 +94,8 @@ impl Disk {
     pub fn handle_written(&mut self, id: u64, replicas: &mut Replicas, outbox: &mut Outbox) {
         while let Some((tokens, messages)) = self.writes.finish(id) {
             for (shard, token) in tokens {
-                if let Some(replica) = replicas.touch(shard) {
-                    replica.handle_persisted(token);
+                if replicas.get_mut(shard).is_some_and(|replica| replica.handle_persisted(token)) {
+                    replicas.wake([shard]);
                 }
             }
             for (to, message) in messages {

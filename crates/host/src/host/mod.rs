@@ -78,7 +78,7 @@ impl Host {
                 membership.start_replica((config.me, config.founding.seed), &info, recovered, stored.as_ref())?;
             replicas.insert(info.shard, replica);
         }
-        let replicas = Replicas::new(replicas);
+        let replicas = Replicas::new(replicas, config.workers.clone());
         let mut host = Self {
             clock: LogClock::default(),
             outbox: Outbox::default(),

@@ -31,6 +31,7 @@ impl Host {
             self.leadership.distrust_clock(now.mono);
         }
         self.disk.begin_turn(&mut self.replicas);
+        self.replicas.apply_ahead();
         let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().reachable());
         let mut budget = self.schedule.read_budget();
         for shard in self.schedule.take_over_budget() {

@@ -29,7 +29,7 @@ use placement::{ShardId, ShardInfo, ShardMap};
 use primitives::{Millis, WorldSeed};
 use shard::game::RuleBook;
 use shard::{ChildShard, Genesis, Replica, StoredCheckpoint};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use transitions::Transitions;
 
 #[derive(Debug)]
@@ -37,11 +37,14 @@ pub(crate) struct Membership {
     /// The shard map at founding, and the rules of a shard with an empty log.
     first_map: ShardMap,
     first_rules: RuleBook,
+    hash_seed: u64,
     transitions: Transitions,
     /// Shards that were split off here and are not durable yet, each with its parent.
     children: BTreeMap<ShardId, (ShardId, ChildShard)>,
     /// Shards that this node leaves once their children are durable, each with the configuration in which it leaves.
     departures: BTreeMap<ShardId, u64>,
+    /// The replicas that were frozen at their last step. While there is none, no step needs to look at its neighbour.
+    frozen: BTreeSet<ShardId>,
     /// When an operator last placed a replica or a leader through this node.
     placed_by_hand: Millis,
     /// The replicas that were removed in this turn, and whether a shard began or ended in it.
@@ -67,9 +70,11 @@ impl Membership {
         Self {
             first_map: config.first_map.clone(),
             first_rules: config.rules.clone(),
+            hash_seed: config.random_seed,
             transitions: Transitions::new(config.departed.clone()),
             children: BTreeMap::new(),
             departures: BTreeMap::new(),
+            frozen: BTreeSet::new(),
             placed_by_hand: Millis(0),
             removed: Vec::new(),
             is_map_changed: false,
@@ -100,6 +105,7 @@ impl Membership {
         let genesis = Genesis { seed, rules: self.first_rules.clone(), buckets: (info.first, info.last) };
         let quorum = QuorumSystem::majority(voters).map_err(|source| HostError::Quorum { shard, source })?;
         Replica::new(info, me, genesis, quorum, recovered, stored)
+            .map(|replica| replica.with_hash_seed(self.hash_seed))
             .map_err(|source| HostError::Restore { shard, source })
     }
 

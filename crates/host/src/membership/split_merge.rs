@@ -58,6 +58,7 @@ impl Membership {
         let is_known = |ended: &ShardId| cx.routing.map().get(*ended).is_some() || cx.replicas.get(*ended).is_some();
         let newly_ended: Vec<ShardId> = state.ended().shards().flat_map(ShardId::up_to).filter(is_known).collect();
         if state.frozen().is_some() {
+            self.frozen.insert(shard);
             cx.replicas.wake(cx.routing.map().left_neighbour(shard));
         }
         for ended in newly_ended {
@@ -66,7 +67,9 @@ impl Membership {
         if let Some(frozen) = cx.replicas.get(shard).and_then(Replica::awaited_merge) {
             return self.supply_frozen(now, shard, frozen, cx);
         }
-        if let Some((frozen, at)) = frozen_neighbour(shard, cx)
+        self.frozen.retain(|frozen| cx.replicas.get(*frozen).is_some_and(|replica| replica.state().frozen().is_some()));
+        if !self.frozen.is_empty()
+            && let Some((frozen, at)) = frozen_neighbour(shard, cx)
             && let Some(replica) = cx.replicas.touch_if(shard, |replica| replica.may_absorb(frozen))
         {
             replica.propose_merge(frozen, at);

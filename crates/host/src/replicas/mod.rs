@@ -11,22 +11,25 @@ pub(crate) mod schedule;
 pub(crate) mod tally;
 mod timers;
 
+use crate::workers::{Job, Workers};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
-use shard::Replica;
+use shard::{CheckpointDelta, Replica};
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 #[derive(Debug)]
 pub(crate) struct Replicas {
     by_shard: BTreeMap<ShardId, Replica>,
     touched: BTreeSet<ShardId>,
+    workers: Option<Arc<dyn Workers>>,
 }
 
 impl Replicas {
     /// All of these replicas are stepped in the first turn.
-    pub fn new(by_shard: BTreeMap<ShardId, Replica>) -> Self {
+    pub fn new(by_shard: BTreeMap<ShardId, Replica>, workers: Option<Arc<dyn Workers>>) -> Self {
         let touched = by_shard.keys().copied().collect();
-        Self { by_shard, touched }
+        Self { by_shard, touched, workers }
     }
 
     pub fn len(&self) -> usize {
@@ -61,6 +64,38 @@ impl Replicas {
 
     pub fn wake_all(&mut self) {
         self.touched.extend(self.by_shard.keys().copied());
+    }
+
+    /// Applies what is chosen in the touched replicas. Their effects stay queued until they are stepped.
+    pub fn apply_ahead(&mut self) {
+        let unapplied = self.among(&self.touched).map(|(shard, replica)| (shard, replica.unapplied_bytes()));
+        let backlogs: Vec<_> = unapplied.filter(|(_, bytes)| *bytes > 0).collect();
+        self.in_parallel(&backlogs, Replica::apply_ahead);
+    }
+
+    /// Encodes the checkpoint deltas of `shards`.
+    pub fn take_deltas(&mut self, shards: &BTreeSet<ShardId>) -> BTreeMap<ShardId, CheckpointDelta> {
+        let due: Vec<_> = self.among(shards).map(|(shard, replica)| (shard, replica.bytes_since_delta())).collect();
+        let deltas = self.in_parallel(&due, Replica::take_delta);
+        due.iter().zip(deltas).filter_map(|((shard, _), delta)| Some((*shard, delta?))).collect()
+    }
+
+    /// Calls `work` for some of the replicas, on the workers if that pays, and returns the results in order. `sizes` names the replicas
+    /// in shard order, each with the bytes of log that its work covers.
+    fn in_parallel<T: Default + Send>(&mut self, sizes: &[(ShardId, usize)], work: fn(&mut Replica) -> T) -> Vec<T> {
+        let bytes: usize = sizes.iter().map(|(_, bytes)| bytes).sum();
+        let workers = self.workers.as_ref().filter(|workers| bytes >= workers.min_bytes());
+        let (Some(workers), [(first, _), .., (last, _)]) = (workers, sizes) else {
+            return sizes.iter().map(|(shard, _)| self.by_shard.get_mut(shard).map(work).unwrap_or_default()).collect();
+        };
+        let mut results: Vec<T> = sizes.iter().map(|_| T::default()).collect();
+        let mut wanted = sizes.iter().map(|(shard, _)| shard).peekable();
+        let replicas = self.by_shard.range_mut(first..=last).filter(|(shard, _)| wanted.next_if_eq(shard).is_some());
+        let jobs = replicas
+            .zip(&mut results)
+            .map(|((_, replica), result)| Box::new(move || *result = work(replica)) as Job<'_>);
+        workers.run(jobs.collect());
+        results
     }
 
     pub fn take_touched(&mut self) -> BTreeSet<ShardId> {

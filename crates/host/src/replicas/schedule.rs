@@ -7,9 +7,9 @@ use crate::clock::{Micros, Mono};
 use paxos::NodeId;
 use placement::ShardId;
 use shard::Replica;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// How long a commit watermark waits for an Accept to carry it.
+/// How long a commit watermark waits for an Accept to carry it: at least this long, and at most twice as long.
 const WATERMARK_FLUSH_DELAY: Micros = Micros::from_ms(5);
 /// How often the reads that wait for a proof of freshness are checked again.
 const PROOF_RETRY_INTERVAL: Micros = Micros::from_ms(25);
@@ -46,6 +46,39 @@ impl SharedTimer {
     }
 }
 
+/// Like [`SharedTimer`], but a shard that joins a running timer waits for the next round. Under load, an Accept then carries most
+/// watermarks, and the others still share their frames.
+#[derive(Debug, Default)]
+struct FlushTimer {
+    deadlines: BTreeMap<ShardId, Mono>,
+    at: Mono,
+}
+
+impl FlushTimer {
+    fn set(&mut self, shard: ShardId, waits: bool, now: Mono) {
+        if !waits {
+            self.deadlines.remove(&shard);
+            return;
+        }
+        if self.deadlines.is_empty() {
+            self.at = now.plus(WATERMARK_FLUSH_DELAY);
+        }
+        self.deadlines.entry(shard).or_insert(now.plus(WATERMARK_FLUSH_DELAY));
+    }
+
+    fn next(&self) -> Option<Mono> {
+        (!self.deadlines.is_empty()).then_some(self.at)
+    }
+
+    fn take_due(&mut self, now: Mono) -> BTreeSet<ShardId> {
+        if now < self.at {
+            return BTreeSet::new();
+        }
+        self.at = now.plus(WATERMARK_FLUSH_DELAY);
+        self.deadlines.extract_if(.., |_, deadline| *deadline <= now).map(|(shard, _)| shard).collect()
+    }
+}
+
 #[derive(Debug)]
 pub(crate) struct Schedule {
     retry_every: Micros,
@@ -55,7 +88,7 @@ pub(crate) struct Schedule {
     /// Shards with unacknowledged messages.
     retries: SharedTimer,
     /// Shards whose watermark is not known to every voter.
-    flushes: SharedTimer,
+    flushes: FlushTimer,
     /// Shards with reads that wait for a message from another node.
     proofs: SharedTimer,
     /// The deadlines of watchers, and of deferred and blocked items.
@@ -85,7 +118,7 @@ impl Schedule {
         self.proofs.set(shard, replica.awaits_proof(), now.plus(PROOF_RETRY_INTERVAL));
         self.deadlines.set(shard, replica.next_step(now));
         self.retries.set(shard, needs_retry || replica.wants_retry(is_reachable), now.plus(self.retry_every));
-        self.flushes.set(shard, replica.wants_flush(is_reachable), now.plus(WATERMARK_FLUSH_DELAY));
+        self.flushes.set(shard, replica.wants_flush(is_reachable), now);
     }
 
     /// About how many fields reads may return in one turn.
@@ -167,9 +200,26 @@ impl Schedule {
 
     pub fn forget(&mut self, shard: ShardId) {
         self.deadlines.set(shard, None);
-        let timer = [&mut self.retries, &mut self.flushes, &mut self.proofs].map(|timer| &mut timer.shards);
+        self.flushes.deadlines.remove(&shard);
+        let timer = [&mut self.retries, &mut self.proofs].map(|timer| &mut timer.shards);
         for shards in timer.into_iter().chain([&mut self.stalled, &mut self.over_budget]) {
             shards.remove(&shard);
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_watermark_waits_for_its_whole_delay_and_for_at_most_one_more_round() {
+        let (mut timer, [first, late]) = (FlushTimer::default(), [1, 2].map(ShardId));
+        timer.set(first, true, Mono(0));
+        timer.set(late, true, Mono(4_000));
+        timer.set(first, true, Mono(4_000));
+        assert_eq!((timer.take_due(Mono(4_999)), timer.take_due(Mono(5_000))), ([].into(), [first].into()));
+        assert_eq!(timer.next(), Some(Mono(10_000)));
+        assert_eq!((timer.take_due(Mono(10_000)), timer.next()), ([late].into(), None));
     }
 }

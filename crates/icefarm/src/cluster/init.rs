@@ -7,7 +7,7 @@ use crate::output::{Failure, stdout};
 use auth::{Subject, Token, TokenKey};
 use client::{NodeEntry, Profile};
 use node::NodeFile;
-use node::config::{Http, Layout, NodeRow, Storage, Timing, read_text};
+use node::config::{Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
 use paxos::NodeId;
 use placement::founding::interleave;
 use placement::{Founding, PolicyBook};
@@ -191,6 +191,7 @@ pub fn write_files(
             timing: Timing::default(),
             storage: Storage::default(),
             http: Http::default(),
+            threads: Threads::default(),
             nodes: rows.clone(),
             former: former.clone(),
         };

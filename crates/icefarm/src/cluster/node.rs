@@ -4,12 +4,14 @@ use super::files::REMOVED;
 use crate::args::parse_listen;
 use crate::output::{Exit, Failure};
 use crate::runtime;
+use node::config::Threads;
 use node::{Node, NodeConfig, NodeError};
 use std::cell::Cell;
 use std::fs::{self, File};
 use std::future::Future;
 use std::io::{IsTerminal, Read, Write};
 use std::net::SocketAddr;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use tokio::signal::unix::SignalKind;
@@ -39,6 +41,12 @@ pub struct NodeArgs {
     /// Listen for HTTP here, if others use a different address
     #[arg(long, value_name = "HOST:PORT", value_parser = parse_listen)]
     pub listen_http: Option<SocketAddr>,
+    /// Serve HTTP and WebSockets on N threads [default: as in the configuration, or one per core]
+    #[arg(long, value_name = "N", env = "ICEFARM_GATEWAY_THREADS", value_parser = parse_threads)]
+    pub gateway_threads: Option<NonZeroUsize>,
+    /// Apply commands and encode checkpoints on N threads [default: as in the configuration, or one per core]
+    #[arg(long, value_name = "N", env = "ICEFARM_WORKERS", value_parser = parse_threads)]
+    pub workers: Option<NonZeroUsize>,
     /// Write the log to files in DIR, one per day, kept for a week (default: to stderr)
     #[arg(long, value_name = "DIR")]
     pub log_dir: Option<PathBuf>,
@@ -51,6 +59,11 @@ pub struct NodeArgs {
     /// Stop when stdin is closed (so that a node does not outlive the `up` that started it)
     #[arg(long, hide = true)]
     pub until_stdin_closes: bool,
+}
+
+fn parse_threads(text: &str) -> Result<NonZeroUsize, String> {
+    let count = text.trim().parse::<NonZeroUsize>().ok().filter(|count| count.get() <= Threads::MAX);
+    count.ok_or_else(|| format!("expected a number of threads from 1 to {}", Threads::MAX))
 }
 
 /// Runs the node until it is told to stop (SIGTERM, Ctrl-C), or must not go on.
@@ -75,8 +88,10 @@ fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<
     level.apply(&config);
     config.listen = args.listen.unwrap_or(config.listen);
     config.listen_http = args.listen_http.unwrap_or(config.listen_http);
+    config.gateway_threads = args.gateway_threads.unwrap_or(config.gateway_threads);
+    config.workers = args.workers.unwrap_or(config.workers);
     let name = config.node;
-    // This thread runs the turns and QUIC; the gateway and the two stores have threads of their own.
+    // This thread runs the turns and QUIC; the workers, the gateway and the two stores have threads of their own.
     let result = runtime::block_on(async {
         let mut stop = std::pin::pin!(stop_signal(args.until_stdin_closes)?);
         let live = reload_on_sighup(&args.config, &config, level)?;

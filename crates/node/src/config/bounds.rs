@@ -65,5 +65,15 @@ mod tests {
         }
         let error = load("node.toml", "[timing]", &format!("probe_ms = {}", i64::MAX)).unwrap_err();
         assert!(error.contains("at most 4294967295"), "{error}");
+
+        let config = load("node.toml", "[threads]", "gateway = 1024").unwrap();
+        assert_eq!(
+            (config.gateway_threads.get(), config.workers),
+            (1_024, std::thread::available_parallelism().unwrap())
+        );
+        for (key, count) in [("gateway", 0), ("workers", 0), ("workers", 1_025)] {
+            let error = load("node.toml", "[threads]", &format!("{key} = {count}")).unwrap_err();
+            assert!(error.contains(&format!("threads: {key} is {count} (1 to 1024")), "{error}");
+        }
     }
 }

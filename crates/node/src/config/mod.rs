@@ -14,13 +14,14 @@ mod node_toml;
 
 pub use error::ConfigError;
 pub use live_toml::ServingConfig;
-pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Timing, read_text};
+pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};
 
 use auth::{FormerCluster, TokenKeys};
 use paxos::NodeId;
 use placement::PolicyBook;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use transport::{Address, ClusterId};
@@ -85,6 +86,10 @@ pub struct NodeConfig {
     pub reserve_bytes: u64,
     /// How much longer a sync of the log takes, for tests.
     pub sync_delay: Duration,
+    /// The threads that serve HTTP and WebSockets.
+    pub gateway_threads: NonZeroUsize,
+    /// The threads that apply commands and encode checkpoints.
+    pub workers: NonZeroUsize,
     nodes: Vec<(NodeId, NodeRow)>,
 }
 
@@ -202,6 +207,8 @@ impl NodeConfig {
             memory_bytes: memory_mib << 20,
             reserve_bytes: u64::from(reserve_mib) << 20,
             sync_delay: Duration::from_millis(sync_delay_ms),
+            gateway_threads: Threads::count("gateway", file.threads.gateway).map_err(invalid)?,
+            workers: Threads::count("workers", file.threads.workers).map_err(invalid)?,
             nodes,
         })
     }

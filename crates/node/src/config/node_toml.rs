@@ -5,6 +5,7 @@ use super::bounds;
 use auth::TokenPublic;
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use transport::Address;
 
@@ -40,6 +41,9 @@ pub struct NodeFile {
     /// The gateway's settings.
     #[serde(default)]
     pub http: Http,
+    /// How many cores the node uses. Omitted unless set, because earlier releases do not know the table.
+    #[serde(default, skip_serializing_if = "Threads::is_default")]
+    pub threads: Threads,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeRow>,
     /// The clusters that this one was restored from, whose players keep their tokens and recovery codes.
@@ -221,6 +225,35 @@ impl Http {
         other.map(|other| {
             format!("allow_origins: '{other}' is not an origin: write `*`, or origins like https://play.example.org")
         })
+    }
+}
+
+/// How many cores the node uses. Both numbers default to the cores that are available to the process.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields, default)]
+pub struct Threads {
+    /// The threads that serve HTTP and WebSockets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub gateway: Option<usize>,
+    /// The threads that apply commands and encode checkpoints, including the one that runs the turns.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub workers: Option<usize>,
+}
+
+impl Threads {
+    /// The most threads of each kind.
+    pub const MAX: usize = 1_024;
+
+    fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// Checks the number that `key` has, or supplies the default.
+    pub(super) fn count(key: &str, count: Option<usize>) -> Result<NonZeroUsize, String> {
+        let cores = || std::thread::available_parallelism().map_or(1, usize::from).min(Self::MAX);
+        let count = count.unwrap_or_else(cores);
+        let valid = NonZeroUsize::new(count).filter(|count| count.get() <= Self::MAX);
+        valid.ok_or_else(|| format!("threads: {key} is {count} (1 to {}; omit it for one per core)", Self::MAX))
     }
 }
 

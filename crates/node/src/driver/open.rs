@@ -199,6 +199,7 @@ impl Node {
             clock_drift_ppm: config.clock_drift_ppm,
             quarantine: micros(data.record_lease_grant(config.lease_grant)?),
             checkpoint_bytes: config.checkpoint_bytes,
+            workers: pool::start(config.workers, pool::MIN_BYTES).map_err(system("start the workers"))?,
             random_seed: random_seed()?,
             report: about,
             cheers: data.cheers()?,

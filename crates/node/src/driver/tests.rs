@@ -3,7 +3,7 @@
 use super::metadata::MetadataWriter;
 use super::*;
 use crate::NodeConfig;
-use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Timing};
+use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing};
 use crate::metadata_thread::{MetadataBatch, MetadataThread};
 use auth::TokenKey;
 use host::Now;
@@ -57,6 +57,7 @@ impl NodeDir {
             timing: Timing::default(),
             storage: Storage { segment_mib: 1, ..Storage::default() },
             http: Http::default(),
+            threads: Threads::default(),
             nodes: vec![NodeRow { node: N1.to_string(), region: "VA".to_owned(), quic: here(), http: here() }],
         };
         let path = self.0.join("node.toml");

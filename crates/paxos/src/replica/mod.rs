@@ -300,6 +300,13 @@ impl Replica {
         Some((slot, value))
     }
 
+    /// The values that [`Replica::poll_chosen`] would return, in order.
+    pub fn undelivered(&self) -> impl Iterator<Item = &Value> {
+        // Most calls find nothing, and need no search.
+        let entries = (self.delivered < self.chosen).then(|| self.tail.after(self.delivered));
+        entries.into_iter().flatten().take_while(|(slot, _)| *slot <= self.chosen).map(|(_, entry)| &entry.value)
+    }
+
     /// The node of this replica.
     pub fn me(&self) -> NodeId {
         self.me

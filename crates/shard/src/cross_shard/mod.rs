@@ -68,8 +68,8 @@ impl CrossShard {
         match message {
             ShardMessage::Payment { sender, payment, .. } => self.handle_payment(sender, payment, cx),
             ShardMessage::PaymentAck { bucket, player, seq, .. } => {
-                if cx.paxos.is_leader() && cx.proposals.has_room() && self.payments.accept_ack((bucket, player), seq) {
-                    cx.proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody);
+                if cx.paxos.is_leader() {
+                    self.payments.accept_ack((bucket, player), seq);
                 }
             }
             ShardMessage::Errand { sender, errand, .. } => self.handle_errand(sender, errand, cx),
@@ -193,7 +193,7 @@ impl CrossShard {
     }
 }
 
-/// Items that wait for a prepared transaction.
+/// Items that wait for a prepared transaction, or for the next round of acknowledgements.
 impl CrossShard {
     /// Queues an item for the next batch, unless it should wait for a transaction first.
     pub fn submit(&mut self, item: Item, waiter: Waiter, cx: &mut Context<'_>) {
@@ -206,8 +206,18 @@ impl CrossShard {
 
     /// Queues the items that need not wait any longer.
     pub fn unblock(&mut self, now: Mono, cx: &mut Context<'_>) {
+        if self.payments.next_ack_round().is_some_and(|at| at <= now) {
+            self.queue_acks(now, cx.proposals);
+        }
         for (item, waiter) in self.blocked.take_ready(now, |item| is_blocked(item, cx)) {
             cx.proposals.queue(item, waiter);
+        }
+    }
+
+    /// Queues the acknowledgements of payments that are held for the next round.
+    pub fn queue_acks(&mut self, now: Mono, proposals: &mut Proposals) {
+        for ((bucket, player), seq) in self.payments.take_acks(now, proposals.room()) {
+            proposals.defer(Item::PaymentAck { bucket, player, seq }, Waiter::Nobody);
         }
     }
 
@@ -220,7 +230,7 @@ impl CrossShard {
     }
 
     pub fn next_deadline(&self) -> Option<Mono> {
-        self.blocked.next_deadline()
+        self.blocked.next_deadline().into_iter().chain(self.payments.next_ack_round()).min()
     }
 }
 

@@ -1,11 +1,18 @@
 //! Schedules a leader's payments and their retries, and deduplicates the payments and acknowledgements that it has queued.
 
 use super::outbox::Outbox;
+use crate::clock::{Micros, Mono};
 use crate::game::{Channel, Game, Payment};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most payments in one round of retries. A shard that is down for hours must not keep its debtors busy.
 const RETRY_WINDOW: usize = 1_024;
+
+/// The time between two rounds of acknowledgements, unless a strong read of a player forces one.
+///
+/// Until a payment's acknowledgement is applied, further earnings accrue, and they
+/// then travel as one payment. A busy shard so saves log entries in two shards, and a quiet one delays nothing.
+const ACK_INTERVAL: Micros = Micros::from_ms(200);
 
 #[derive(Debug, Default)]
 pub(super) struct Payments {
@@ -18,8 +25,11 @@ pub(super) struct Payments {
     cursor: Option<Channel>,
     /// Other shards' payments that are queued or proposed.
     queued: BTreeSet<(Channel, u64)>,
-    /// Acknowledgements that are queued or proposed.
+    /// Acknowledgements that are held, queued or proposed.
     acks: BTreeSet<(Channel, u64)>,
+    /// Those that wait for the next round, and the earliest time of that round.
+    held_acks: Vec<(Channel, u64)>,
+    next_ack_round: Mono,
 }
 
 fn channel(payment: &Payment) -> Channel {
@@ -78,9 +88,24 @@ impl Payments {
         self.queued.remove(&(channel(payment), payment.seq));
     }
 
-    /// Returns whether the acknowledgement is for the payment in flight and is not queued yet, and notes that it is now.
+    /// Holds the acknowledgement for the next round, if it is new and for the payment in flight. Returns whether it is.
     pub fn accept_ack(&mut self, channel: Channel, seq: u64) -> bool {
-        self.sent.get(&channel) == Some(&seq) && self.acks.insert((channel, seq))
+        let is_new = self.sent.get(&channel) == Some(&seq) && self.acks.insert((channel, seq));
+        self.held_acks.extend(is_new.then_some((channel, seq)));
+        is_new
+    }
+
+    /// When the held acknowledgements are due, if there are any.
+    pub fn next_ack_round(&self) -> Option<Mono> {
+        (!self.held_acks.is_empty()).then_some(self.next_ack_round)
+    }
+
+    /// Takes at most `room` held acknowledgements, as the round of `now`.
+    pub fn take_acks(&mut self, now: Mono, room: usize) -> impl Iterator<Item = (Channel, u64)> {
+        if !self.held_acks.is_empty() {
+            self.next_ack_round = now.plus(ACK_INTERVAL);
+        }
+        self.held_acks.drain(..room.min(self.held_acks.len()))
     }
 
     pub fn note_ack_chosen(&mut self, channel: Channel, seq: u64) {

@@ -52,6 +52,11 @@ impl Game {
         self.0.raise(level);
     }
 
+    /// Seeds the game's hash tables with a number that players cannot know.
+    pub(crate) fn reseed(&mut self, secret: u64) {
+        self.0.reseed(secret);
+    }
+
     /// Puts these rules into force.
     pub(crate) fn adopt(&mut self, rules: RuleBook) {
         self.0.adopt(rules);

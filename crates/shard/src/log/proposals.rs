@@ -1,6 +1,6 @@
 //! A leader's proposals: the items that wait for a batch, the batches in flight, and who waits for each item's result.
 
-use super::Item;
+use super::{Batch, Item};
 use crate::clock::{Micros, Mono};
 use crate::effect::{Effects, Origin, ReplicaAddress};
 use bytes::Bytes;
@@ -16,7 +16,7 @@ const MAX_IN_FLIGHT: usize = 32;
 const MAX_OPEN_BYTES: usize = 4 << 20;
 const MAX_BATCH_ITEMS: usize = 1_024;
 /// How long a deferred item waits to share a batch. With many shards most batches are small, and cost about as much as large ones.
-pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(10);
+pub(crate) const MAX_DEFERRAL: Micros = Micros::from_ms(30);
 
 /// The recipient of an item's result.
 #[derive(Clone, Copy, Debug)]
@@ -42,6 +42,15 @@ impl Waiter {
     }
 }
 
+/// A batch in flight.
+#[derive(Debug)]
+struct Proposal {
+    bytes: Bytes,
+    /// Kept until its slot is chosen, so that the leader need not decode `bytes`.
+    batch: Option<Batch>,
+    waiters: Vec<Waiter>,
+}
+
 #[derive(Debug, Default)]
 pub(crate) struct Proposals {
     queue: VecDeque<(Item, Waiter)>,
@@ -58,12 +67,17 @@ pub(crate) struct Proposals {
     /// The last slot that was proposed while an announced item was queued.
     announced_slot: Slot,
     /// The batch proposed at each slot, and its waiters. Another leader's batch may be chosen there instead.
-    in_flight: BTreeMap<Slot, (Bytes, Vec<Waiter>)>,
+    in_flight: BTreeMap<Slot, Proposal>,
     total_batches: u64,
     total_items: u64,
 }
 
 impl Proposals {
+    /// How many more items may be queued.
+    pub fn room(&self) -> usize {
+        MAX_QUEUED.saturating_sub(self.queue.len())
+    }
+
     pub fn has_room(&self) -> bool {
         self.queue.len() < MAX_QUEUED
     }
@@ -140,7 +154,7 @@ impl Proposals {
         Some(self.queue.drain(..take).unzip())
     }
 
-    pub fn note_proposed(&mut self, slot: Slot, batch: Bytes, waiters: Vec<Waiter>) {
+    pub fn note_proposed(&mut self, slot: Slot, (batch, bytes): (Batch, Bytes), waiters: Vec<Waiter>) {
         self.total_batches += 1;
         self.total_items += waiters.len() as u64;
         let urgent = self.urgent.min(waiters.len());
@@ -149,7 +163,7 @@ impl Proposals {
             self.announced_slot = slot;
         }
         self.proposed_seq += (waiters.len() - urgent) as u64;
-        self.in_flight.insert(slot, (batch, waiters));
+        self.in_flight.insert(slot, Proposal { bytes, batch: Some(batch), waiters });
     }
 
     /// The numbers of batches and items proposed so far.
@@ -157,14 +171,19 @@ impl Proposals {
         (self.total_batches, self.total_items)
     }
 
+    /// Takes the decoded form of the `chosen` bytes, if this leader has proposed them at `slot`.
+    pub fn take_decoded(&mut self, slot: Slot, chosen: &Bytes) -> Option<Batch> {
+        self.in_flight.get_mut(&slot).filter(|proposal| proposal.bytes == *chosen)?.batch.take()
+    }
+
     /// Takes this leader's batch for `slot`, which was just applied, and its waiters.
     pub fn finish(&mut self, slot: Slot) -> Option<(Bytes, Vec<Waiter>)> {
-        self.in_flight.remove(&slot)
+        self.in_flight.remove(&slot).map(|proposal| (proposal.bytes, proposal.waiters))
     }
 
     /// Drops the batches in flight and returns their waiters. Another leader may still get those batches chosen.
     pub fn abandon(&mut self) -> impl Iterator<Item = Waiter> + use<> {
         self.announced_slot = Slot::ZERO;
-        std::mem::take(&mut self.in_flight).into_values().flat_map(|(_, waiters)| waiters)
+        std::mem::take(&mut self.in_flight).into_values().flat_map(|proposal| proposal.waiters)
     }
 }

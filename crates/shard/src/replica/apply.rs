@@ -8,15 +8,41 @@ use crate::log::proposals::Waiter;
 use crate::refusals::{MOVED, OVERLOADED};
 use crate::state::machine::{Chosen, Next};
 use crate::state::{Applied, ItemResult};
-use paxos::Slot;
+use paxos::{Slot, Value};
 use placement::directory::HOME;
 use wire::{AnswerBody, DirectoryAnswer, OrderError, Refusal};
 
 impl Replica {
+    /// The bytes of the chosen slots that have yet to be applied: a measure of the work for [`Replica::apply_ahead`].
+    pub fn unapplied_bytes(&self) -> usize {
+        self.paxos.undelivered().map(Value::len).sum()
+    }
+
+    /// Does the bulk of the next [`Replica::step`], which must follow in the same turn. It needs nothing but the replica, so the host may
+    /// call it for many replicas in parallel.
+    ///
+    /// It applies only the game's inputs. Changes of the ballot, the configuration or the range are left to the step, because the host
+    /// must react to those before it steps another replica.
+    pub fn apply_ahead(&mut self) {
+        if self.has_new_ballot() || self.checkpoint.is_installing() || self.machine.is_holding() {
+            return;
+        }
+        self.collect_paxos_effects();
+        while matches!(self.paxos.undelivered().next(), Some(Value::Command(_)))
+            && let Some(Next::Batch(chosen)) =
+                self.machine.next(&mut self.paxos, &mut self.proposals, &mut self.effects)
+        {
+            if !chosen.batch.items.iter().all(|item| item.input().is_some() || matches!(item, Item::Causes(_))) {
+                return self.machine.hold(chosen);
+            }
+            self.apply_batch(&chosen);
+        }
+    }
+
     /// Applies what is chosen, until a chunk is missing.
     pub(super) fn apply(&mut self) {
         while !self.checkpoint.is_installing()
-            && let Some(next) = self.machine.next(&mut self.paxos, &mut self.effects)
+            && let Some(next) = self.machine.next(&mut self.paxos, &mut self.proposals, &mut self.effects)
         {
             match next {
                 Next::Batch(chosen) => self.apply_batch(&chosen),

@@ -45,13 +45,17 @@ impl Replica {
         self.machine.bytes_since_delta()
     }
 
-    /// Takes the next checkpoint delta, if there are changes and no delta is being written.
+    /// Whether there are changes to checkpoint, and no delta is being written.
+    pub fn has_delta(&self) -> bool {
+        !self.checkpoint.is_writing() && (self.has_unstored_range_change() || self.applied() > self.checkpoint.durable)
+    }
+
+    /// Takes the next checkpoint delta, if there [is one](Replica::has_delta).
     pub fn take_delta(&mut self) -> Option<CheckpointDelta> {
-        if self.checkpoint.is_writing() {
+        if !self.has_delta() {
             return None;
         }
-        let next = self.machine.take_range_change();
-        let delta = next.or_else(|| (self.applied() > self.checkpoint.durable).then(|| self.machine.take_delta()))?;
+        let delta = self.machine.take_range_change().unwrap_or_else(|| self.machine.take_delta());
         self.checkpoint.writing = Some(delta.slot);
         Some(delta)
     }

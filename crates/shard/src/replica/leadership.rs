@@ -120,9 +120,18 @@ impl Replica {
         self.paxos.forget_leader(node)
     }
 
+    fn led_ballot(&self) -> Option<Ballot> {
+        self.paxos.is_leader().then(|| self.paxos.promised())
+    }
+
+    /// Whether the ballot has changed since the last `sync_leadership`.
+    pub(super) fn has_new_ballot(&self) -> bool {
+        self.led_ballot() != self.leadership.leads
+    }
+
     /// Resets the leader's state if the ballot has changed, and refuses the requests that can no longer be decided here.
     pub(super) fn sync_leadership(&mut self) {
-        let leads = self.paxos.is_leader().then(|| self.paxos.promised());
+        let leads = self.led_ballot();
         // A leader that campaigns again, after a configuration change or a higher ballot, keeps its queue.
         let is_campaigning = self.paxos.is_campaigning();
         if leads == self.leadership.leads {
@@ -184,9 +193,10 @@ impl Replica {
             let (time, count) = (self.log_clock.timestamp(now, wall.max(self.machine.state().log_time())), items.len());
             // It comes last, because it has no waiter.
             items.extend(self.cross_shard.causes_item(self.machine.state()));
-            let bytes = Batch { time, items }.encode();
+            let batch = Batch { time, items };
+            let bytes = batch.encode_for(self.state().level());
             let slot = self.paxos.propose(Value::Command(bytes.clone())).expect("leads, as it accepts proposals");
-            self.proposals.note_proposed(slot, bytes, waiters);
+            self.proposals.note_proposed(slot, (batch, bytes), waiters);
             self.effects.push(Effect::Proposed { items: count });
         }
     }

@@ -87,6 +87,13 @@ impl Replica {
         })
     }
 
+    /// Seeds the replica's hash tables with a number that clients cannot know. It affects nothing but speed.
+    #[must_use]
+    pub fn with_hash_seed(mut self, seed: u64) -> Self {
+        self.machine.set_hash_seed(seed);
+        self
+    }
+
     /// Handles a message from another replica of this shard.
     pub fn handle_peer(&mut self, from: NodeId, configuration: u64, message: Message, liveness: &mut dyn Liveness) {
         self.paxos.handle_message(from, configuration, message, liveness);
@@ -98,9 +105,12 @@ impl Replica {
         cross_shard.handle_message(message, &mut cx);
     }
 
-    /// All records up to `token` are durable.
-    pub fn handle_persisted(&mut self, token: Token) {
+    /// All records up to `token` are durable. Returns whether the replica needs a step. Most do not: the host holds a follower's
+    /// acknowledgements, and a leader's own vote usually precedes the one that completes the majority.
+    pub fn handle_persisted(&mut self, token: Token) -> bool {
+        let (was_campaigning, chosen) = (self.paxos.is_campaigning(), self.paxos.chosen());
         self.paxos.handle_persisted(token);
+        was_campaigning || self.paxos.chosen() > chosen
     }
 
     /// Takes the values that [`Effect::ReadLog`] asked for.

@@ -94,6 +94,9 @@ impl Replica {
         // A strong read of a player must include deferred items that a client or another shard already knows of.
         let applied = self.applied();
         let is_strong = level == Level::Strong && query.is_about_a_player();
+        if is_strong {
+            self.cross_shard.queue_acks(now, &mut self.proposals);
+        }
         let awaited_item = is_strong.then(|| self.proposals.expedite(applied)).flatten();
         let read = Read { awaited_item, ..Read::new(now, origin, query, (level, after), self.machine.buckets().1) };
         if let Err(refusal) = self.reads.admit(read, &self.paxos, &self.machine) {

@@ -44,8 +44,9 @@ fn a_duplicate_ack_is_proposed_once() {
     let before = solo.chosen();
     solo.replica.handle_shard_message(ack(pay));
     solo.replica.handle_shard_message(ack(pay));
-    assert_eq!(solo.replica.queued(), 1);
     solo.run();
+    let proposed = solo.effects.iter().rfind(|effect| matches!(effect, Effect::Proposed { .. }));
+    assert!(matches!(proposed, Some(Effect::Proposed { items: 1 })), "{proposed:?}");
     assert_eq!(solo.chosen(), before.next());
     assert_eq!(solo.replica.state().game().unwrap().land().payments().next(), None);
 }

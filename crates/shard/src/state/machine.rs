@@ -5,12 +5,14 @@ use super::{Applied, ChildShard, FrozenShard, RangeOperation, Restored, State};
 use crate::checkpoint::CheckpointDelta;
 use crate::effect::{Effect, Effects};
 use crate::game::{Game, Input, Outcome, PageError, ShardSlot};
+use crate::log::proposals::Proposals;
 use crate::log::{Batch, Genesis};
 use bytes::Bytes;
 use paxos::{NodeId, Slot, Value};
 use placement::ShardId;
 use primitives::{Bucket, ChunkId, WorldSeed};
 use std::collections::{BTreeSet, VecDeque};
+use wire::codec::CodecError;
 use wire::{AnswerBody, Checksum, Level, Receipt};
 
 /// The most chunk loads in flight per replica.
@@ -25,6 +27,8 @@ pub(crate) struct StateMachine {
     state: State,
     applied: Slot,
     checksums: ChecksumHistory,
+    /// The seed of the state's hash tables.
+    hash_seed: u64,
     /// A chosen batch that waits for chunks or for a frozen shard.
     held: Option<Chosen>,
     /// Set when a chosen batch cannot be decoded. Nothing is applied after that.
@@ -65,6 +69,7 @@ impl StateMachine {
             state,
             applied,
             checksums: ChecksumHistory::default(),
+            hash_seed: 0,
             held: None,
             unreadable: false,
             loading: BTreeSet::new(),
@@ -73,6 +78,14 @@ impl StateMachine {
             range_changes: VecDeque::new(),
             awaited_merge: None,
             frozen: None,
+        }
+    }
+
+    pub fn set_hash_seed(&mut self, seed: u64) {
+        self.hash_seed = seed;
+        self.state.requests.reseed(seed);
+        if let Some(game) = &mut self.state.game {
+            game.reseed(seed);
         }
     }
 
@@ -143,7 +156,12 @@ impl StateMachine {
     }
 
     /// The next batch or configuration change; `None` if nothing more is chosen, or the next batch is held or unreadable.
-    pub fn next(&mut self, paxos: &mut paxos::Replica, effects: &mut Effects) -> Option<Next> {
+    pub fn next(
+        &mut self,
+        paxos: &mut paxos::Replica,
+        proposals: &mut Proposals,
+        effects: &mut Effects,
+    ) -> Option<Next> {
         while !self.unreadable {
             let chosen = match self.held.take() {
                 Some(held) => held,
@@ -159,7 +177,7 @@ impl StateMachine {
                     }
                     (slot, Value::Command(bytes)) => {
                         self.bytes_since_delta += bytes.len();
-                        match Batch::decode(&bytes) {
+                        match decoded(proposals.take_decoded(slot, &bytes), &bytes) {
                             Ok(batch) => Chosen { slot, batch, bytes },
                             Err(error) => {
                                 // Skipping the batch would make this replica diverge.
@@ -187,9 +205,23 @@ impl StateMachine {
         None
     }
 
+    /// Whether a chosen batch is waiting.
+    pub fn is_holding(&self) -> bool {
+        self.held.is_some()
+    }
+
+    /// Puts back a batch that [`StateMachine::next`] has returned.
+    pub fn hold(&mut self, chosen: Chosen) {
+        self.held = Some(chosen);
+    }
+
     /// Applies a batch that [`StateMachine::next`] has returned.
     pub fn apply(&mut self, &Chosen { slot, ref batch, ref bytes }: &Chosen) -> Applied {
+        let had_game = self.game().is_some();
         let applied = self.state.apply(slot, batch);
+        if let Some(game) = self.state.game.as_mut().filter(|_| !had_game) {
+            game.reseed(self.hash_seed);
+        }
         self.state.roll_checksum(slot, bytes, &applied.results);
         assert!(slot == self.applied.next(), "slot {slot} applied after {}", self.applied);
         self.applied = slot;
@@ -272,9 +304,17 @@ impl StateMachine {
     /// Replaces the state with a snapshot.
     pub fn replace(&mut self, restored: Restored) {
         self.state = restored.state;
+        self.set_hash_seed(self.hash_seed);
         self.applied = restored.slot;
         self.bytes_since_delta = 0;
         (self.held, self.awaited_merge, self.frozen) = (None, None, None);
         self.loading.clear();
     }
+}
+
+/// The batch in `bytes`. A leader that has `kept` it must apply exactly what its followers decode.
+fn decoded(kept: Option<Batch>, bytes: &[u8]) -> Result<Batch, CodecError> {
+    let Some(batch) = kept else { return Batch::decode(bytes) };
+    debug_assert_eq!(Batch::decode(bytes).ok().as_ref(), Some(&batch), "the encoding loses something");
+    Ok(batch)
 }

@@ -11,6 +11,7 @@ use placement::ShardId;
 use shard::game::{Event, Game, Input, Output};
 use shard::state::{Applied, ItemResult, RangeOperation, State};
 use shard::{Batch, ChildShard, FrozenShard, Item};
+use wire::codec::packed;
 use wire::{ClientId, RequestNo};
 use world::{FieldId, Outcome, TradeState};
 
@@ -88,7 +89,7 @@ impl Oracle {
             Ok(batch) => batch,
             Err(error) => return self.report(time, "codec", error),
         };
-        self.check_levels(time, machines, shard, &batch);
+        self.check_levels(time, machines, shard, (&batch, bytes));
         self.stats.raised_logs += batch.items.iter().filter(|item| matches!(item, Item::Raise(_))).count() as u64;
         if let Some(&Item::Absorb(child, at)) = batch.items.iter().find(|item| matches!(item, Item::Absorb(..))) {
             // The first replica to apply the child's freeze may have merged it away in the same turn, unobserved.
@@ -238,10 +239,11 @@ impl Oracle {
         }
     }
 
-    /// Checks that no item is chosen while some node could still boot a release that cannot read it. Wiped and rolled-back disks are
+    /// Checks that no batch is chosen while some node could still boot a release that cannot read it. Wiped and rolled-back disks are
     /// exempt: they do not vote, and their nodes learn the level before they are admitted.
-    fn check_levels(&mut self, time: Time, machines: &[Machine], shard: ShardId, batch: &Batch) {
-        let newest = batch.items.iter().map(Item::since).max().unwrap_or_default();
+    fn check_levels(&mut self, time: Time, machines: &[Machine], shard: ShardId, (batch, bytes): (&Batch, &[u8])) {
+        let encoding = packed::is_packed(bytes).then_some(Batch::PACKED_SINCE);
+        let newest = batch.items.iter().map(Item::since).chain(encoding).max().unwrap_or_default();
         let matters =
             |machine: &&Machine| machine.has_first_disk() && !machine.is_rolled_back() && !machine.is_retired();
         let lags = |machine: &&Machine| matters(machine) && machine.levels().data() < newest;

@@ -1,12 +1,15 @@
 //! The simulator is deterministic: a seed determines its run.
 
+use host::{Job, Workers};
 use sim::campaign::{Campaign, run_campaign};
 use sim::plan::Plan;
 use sim::run::run;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 const CAMPAIGN: Campaign =
-    Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, with_splits: true };
+    Campaign { seeds: 40, time_limit: None, from: 100, jobs: 1, traced: false, with_splits: true, workers: None };
 
 #[test]
 fn a_seed_played_twice_has_the_same_digest() {
@@ -26,6 +29,36 @@ fn a_campaign_has_one_digest_on_any_number_of_threads() {
     let (one, three) = (on(1), on(3));
     assert_eq!((one.digest, one.stats, one.completed), (three.digest, three.stats, 40));
     assert!(one.failures.is_empty(), "{:?}", one.failures);
+}
+
+/// Runs jobs in the opposite order of a single worker, and counts them.
+#[derive(Debug, Default)]
+struct Backwards(AtomicUsize);
+
+impl Workers for Backwards {
+    fn min_bytes(&self) -> usize {
+        0
+    }
+
+    fn run(&self, jobs: Vec<Job<'_>>) {
+        self.0.fetch_add(jobs.len(), Ordering::Relaxed);
+        jobs.into_iter().rev().for_each(|job| job());
+    }
+}
+
+#[test]
+fn a_seed_has_the_same_trace_with_any_number_of_workers() {
+    let backwards = Arc::new(Backwards::default());
+    let threads = |count: usize| pool::start(count.try_into().unwrap(), 0).unwrap();
+    for seed in [1, 2, 3, 4, 5, 99] {
+        let with = |workers| run(Plan { workers, ..Plan::of_seed(seed).with_splits() }, true);
+        let alone = with(None);
+        for workers in [threads(2), threads(5), Some(backwards.clone())] {
+            let report = with(workers.clone());
+            assert!(report.digest == alone.digest && report.lines == alone.lines, "seed {seed} with {workers:?}");
+        }
+    }
+    assert!(backwards.0.load(Ordering::Relaxed) > 250, "the workers had little to do: {backwards:?}");
 }
 
 #[test]

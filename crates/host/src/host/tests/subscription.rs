@@ -88,7 +88,7 @@ fn a_gateway_that_missed_too_many_changes_must_reload() {
     }
     nodes.advance(SECOND);
     // As if the node had joined the shard since then, and got all of that within one turn.
-    nodes.host(N2).clients.subscribe(Block::of(Zoom::FIELDS, field), &Replicas::new(BTreeMap::new()));
+    nodes.host(N2).clients.subscribe(Block::of(Zoom::FIELDS, field), &Replicas::new(BTreeMap::new(), None));
     nodes.turns.clear();
     nodes.command(leader, Command::Offer { field, price: None });
     nodes.advance(SECOND);

@@ -4,12 +4,12 @@ use super::*;
 use crate::ShardMessage;
 use crate::clock::Mono;
 use crate::log::proposals::MAX_QUEUED;
-use crate::tests::{N2, Pair, Solo, ack, envelope, named, origin};
+use crate::tests::{N2, Pair, Solo, ack, claimable, envelope, named, origin};
 use paxos::Slot;
 use placement::ShardId;
 use std::ops::Bound;
 use wire::{AnswerBody, Level, Query, Reply};
-use world::{Acorns, Bucket, Command, PlayerName};
+use world::{Acorns, Bucket, Command, CropId, PlayerName};
 
 /// This many payments in flight, each from its own bucket.
 fn owed(count: u16) -> BTreeMap<Channel, Payment> {
@@ -125,19 +125,47 @@ fn a_replica_that_does_not_lead_takes_no_payment() {
 }
 
 #[test]
-fn an_ack_is_dropped_by_a_full_queue() {
+fn an_ack_is_held_while_the_queue_is_full() {
     let mut solo = Solo::leading();
     let player = named("scrat");
     solo.harvest(player);
     let pay = solo.replica.state().game().unwrap().land().payments().next().unwrap();
     fill(&mut solo, player, 4);
     solo.replica.handle_shard_message(ack(pay));
-    assert_eq!(solo.replica.queued(), MAX_QUEUED);
     solo.run();
-    assert!(solo.replica.wants_retry(&|_| true), "the acknowledgement was dropped");
-    solo.replica.handle_shard_message(ack(pay));
-    solo.run();
+    assert!(solo.replica.wants_retry(&|_| true), "there was no room for the acknowledgement");
+    solo.wait(ACK_INTERVAL);
     assert!(!solo.replica.wants_retry(&|_| true));
+}
+
+#[test]
+fn earnings_between_two_rounds_of_acks_travel_as_one_payment() {
+    let (mut solo, player, field) = (Solo::leading(), named("scrat"), claimable().next().unwrap());
+    let in_flight = |solo: &Solo| solo.replica.state().game().unwrap().land().payments().next();
+    let mut numbers = 100..;
+    let mut earn = |solo: &mut Solo| {
+        for (command, id) in
+            [Command::Plant { field, crop: CropId(0) }, Command::Harvest { field }].into_iter().zip(&mut numbers)
+        {
+            solo.replica.handle_command(origin(id), envelope(id, player, command));
+            solo.run_now();
+        }
+    };
+    solo.harvest(player);
+    let first = in_flight(&solo).unwrap();
+    solo.replica.handle_shard_message(ack(first));
+    solo.run();
+    assert_eq!(in_flight(&solo), None, "a quiet shard holds no acknowledgement");
+
+    earn(&mut solo);
+    let second = in_flight(&solo).unwrap();
+    solo.replica.handle_shard_message(ack(second));
+    earn(&mut solo);
+    earn(&mut solo);
+    assert_eq!(in_flight(&solo), Some(second));
+    assert!(solo.replica.next_step(solo.now).is_some_and(|at| at > solo.now && at < solo.now.plus(ACK_INTERVAL)));
+    solo.wait(ACK_INTERVAL);
+    assert_eq!(in_flight(&solo).map(|third| third.amount), Some(Acorns(2 * first.amount.0)));
 }
 
 #[test]

@@ -1,0 +1,15 @@
+//! The driver's threads, as the host sees them.
+
+use std::fmt::Debug;
+
+/// Work on one replica. Jobs share nothing, so their order and their threads cannot change a result.
+pub type Job<'a> = Box<dyn FnOnce() + Send + 'a>;
+
+/// Runs the parts of a turn that concern one replica each: applying chosen slots, and encoding checkpoints.
+pub trait Workers: Debug + Send + Sync {
+    /// Work that covers fewer bytes of log than this is not worth waking a thread, and the host does it inline.
+    fn min_bytes(&self) -> usize;
+
+    /// Runs every job, and returns when all have finished.
+    fn run(&self, jobs: Vec<Job<'_>>);
+}
