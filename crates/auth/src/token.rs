@@ -190,10 +190,14 @@ impl TokenPublic {
         if token.cluster != cluster {
             return Err(TokenError::OtherCluster { theirs: token.cluster, ours: cluster });
         }
-        match token.expires {
-            Some(expired) if expired <= now => Err(TokenError::Expired { expired, now }),
-            _ => Ok(token),
-        }
+        check_expiry(token.expires, now).map(|()| token)
+    }
+}
+
+fn check_expiry(expires: Option<Millis>, now: Millis) -> Result<(), TokenError> {
+    match expires {
+        Some(expired) if expired <= now => Err(TokenError::Expired { expired, now }),
+        _ => Ok(()),
     }
 }
 
@@ -225,11 +229,17 @@ pub struct Verified {
     /// Whom it authenticates.
     pub subject: Subject,
     birth: Option<Birth>,
+    expires: Option<Millis>,
     is_former: bool,
     is_by_operator: bool,
 }
 
 impl Verified {
+    /// Fails if the token has expired since it was verified.
+    pub fn check_expiry(&self, now: Millis) -> Result<(), TokenError> {
+        check_expiry(self.expires, now)
+    }
+
     /// The player, and the account that the player must still have for the token to be valid; `None` if no check is needed.
     ///
     /// Only a restore or a recovery can lose an account, and so free its name. An operator's token without a birth number is for whoever
@@ -264,14 +274,15 @@ impl TokenKeys {
         let by_operator =
             operator.map(|key| key.verify(token, now, cluster)).filter(|result| *result != Err(TokenError::Signature));
         let (is_by_operator, is_former) = (by_operator.is_some(), cluster != self.cluster);
-        let Token { subject, birth, .. } = by_operator.unwrap_or_else(|| self.players.verify(token, now, cluster))?;
+        let Token { subject, birth, expires, .. } =
+            by_operator.unwrap_or_else(|| self.players.verify(token, now, cluster))?;
         match subject {
             Subject::Player(_) => {}
             _ if !is_by_operator => return Err(TokenError::NotAPlayerToken),
             _ if is_former => return Err(TokenError::OtherCluster { theirs: cluster, ours: self.cluster }),
             _ => {}
         }
-        Ok(Verified { subject, birth, is_former, is_by_operator })
+        Ok(Verified { subject, birth, expires, is_former, is_by_operator })
     }
 
     /// The clusters whose recovery codes are valid, this one first.

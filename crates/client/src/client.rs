@@ -293,6 +293,13 @@ impl Client {
         outcome(self.start(operation).await).await
     }
 
+    /// Starts an operation unless that would have to wait.
+    pub(crate) fn try_ask(&self, operation: Operation) -> Option<impl Future<Output = Outcome> + use<>> {
+        let (caller, receiver) = oneshot::channel();
+        self.inner.calls.try_send(Call::Start(operation, Waiter::One(caller))).ok()?;
+        Some(outcome(receiver))
+    }
+
     /// Asks everything at the same time.
     pub(crate) async fn ask_each(&self, operations: impl Iterator<Item = Operation>) -> Vec<Outcome> {
         let mut started = Vec::new();

@@ -4,7 +4,7 @@ use crate::client::{Client, Detailed, ReadOptions};
 use crate::driver::{self, Operation};
 use crate::error::{Error, PurchaseError};
 use client_proto::{Given, Read, Success};
-use futures_util::future::join_all;
+use futures_util::future::{FutureExt, join_all};
 use std::collections::BTreeSet;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -243,6 +243,21 @@ impl Player {
     /// Like [`Player::answer`], with the field's cheers.
     pub async fn answer_detailed(&self, command: Command, numbered: Option<(RequestNo, Given)>) -> Detailed<Answered> {
         self.detailed(self.client.ask_detailed(self.operation((command, numbered))).await).await
+    }
+
+    /// Like [`Player::answer_detailed`], but sends the command at once, so that it proceeds whether or not the future is polled.
+    ///
+    /// Returns `None`, and sends nothing, if the client's queue is full or the command costs acorns: its answer needs a second request.
+    pub fn try_start(
+        &self,
+        command: Command,
+        numbered: Option<(RequestNo, Given)>,
+    ) -> Option<impl Future<Output = Detailed<Answered>> + use<>> {
+        if command.funds().is_some() {
+            return None;
+        }
+        let outcome = self.client.try_ask(self.operation((command, numbered)))?;
+        Some(outcome.map(|(result, details)| Detailed::new(answered(result), details)))
     }
 
     /// Like [`Player::answer_purchase`], with the field's cheers.

@@ -4,6 +4,7 @@ use auth::TokenKeys;
 use client::NodeEntry;
 use ipnet::IpNet;
 use paxos::NodeId;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -38,6 +39,8 @@ pub struct Settings {
     pub connections: usize,
     /// The file descriptors available for connections. If they are too few, `sockets` and `connections` are lowered.
     pub files: usize,
+    /// The threads that serve connections.
+    pub threads: NonZeroUsize,
     /// Time-outs of HTTP connections.
     pub timeouts: Timeouts,
 }

@@ -1,7 +1,7 @@
 //! A node's front end for players and scripts: the HTTP API, the WebSocket and the web pages.
 //!
 //! The gateway is an ordinary client of the cluster, and does not know which node leads which shard. From its own node it gets only
-//! readiness ([`Readiness`]), metrics ([`MetricsSource`]) and the changes that local replicas apply ([`Tap`]). It runs on its own thread,
+//! readiness ([`Readiness`]), metrics ([`MetricsSource`]) and the changes that local replicas apply ([`Tap`]). It runs on its own threads,
 //! so viewers do not slow down consensus.
 //!
 //! | path | answer |
@@ -30,7 +30,7 @@
 //! | `live` | streams changes of the land to viewers |
 //! | `state` | the state that all requests share |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
-//! | `startup` | wires everything together on the gateway's thread |
+//! | `startup` | wires everything together on the gateway's runtime |
 
 mod access;
 mod cluster;

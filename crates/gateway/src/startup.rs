@@ -1,4 +1,4 @@
-//! Starts the gateway on its own thread, wires its parts together, and shuts it down.
+//! Starts the gateway on its own threads, wires its parts together, and shuts it down.
 
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
@@ -21,11 +21,13 @@ use crate::state::AppState;
 use axum::Extension;
 use futures_util::StreamExt;
 use std::net::TcpListener;
+use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
+use tokio::runtime::{Builder, Runtime};
 use tokio::sync::{Mutex, Semaphore, mpsc, watch};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
@@ -84,7 +86,7 @@ pub struct Listeners {
     pub admin: Option<TcpListener>,
 }
 
-/// Starts a gateway on a thread of its own.
+/// Starts a gateway on threads of its own.
 pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Result<Running, StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
     let auth = Authenticator::load(settings.tokens.clone(), &settings.keys)?;
@@ -95,10 +97,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         .map(|certificate| Ok::<_, StartError>((acceptor(certificate.clone())?, certificate)))
         .transpose()?;
     let cors = cors(&settings.allow_origins)?;
-    let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
-        .build()
-        .map_err(system("start the gateway's runtime"))?;
+    let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
     let (stop, stopping) = watch::channel(false);
     let work = async move {
         if let Err(error) = run(listeners, settings, node, auth, tls, cors, stopping).await {
@@ -113,6 +112,12 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
         runtime.shutdown_background();
     });
     Ok(Running { stop, thread: thread.map_err(system("start the gateway's thread"))? })
+}
+
+/// With several threads, the one that calls `block_on` only accepts connections.
+fn runtime(threads: NonZeroUsize) -> std::io::Result<Runtime> {
+    let mut builder = if threads.get() == 1 { Builder::new_current_thread() } else { Builder::new_multi_thread() };
+    builder.worker_threads(threads.get()).thread_name("gateway").enable_all().build()
 }
 
 async fn run(

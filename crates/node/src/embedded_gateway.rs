@@ -36,6 +36,7 @@ pub fn settings(
         sockets: public.sockets,
         connections: public.connections,
         files,
+        threads: config.gateway_threads,
         timeouts: gateway::Timeouts { header: public.idle, ..gateway::Timeouts::default() },
     }
 }

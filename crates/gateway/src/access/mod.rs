@@ -3,4 +3,5 @@
 pub mod player_names;
 mod proxies;
 pub mod rate_limits;
+mod token_cache;
 pub mod tokens;

@@ -9,46 +9,49 @@ use governor::{DefaultDirectRateLimiter, DefaultKeyedRateLimiter, Quota, RateLim
 use std::hash::Hash;
 use std::net::{IpAddr, Ipv6Addr};
 use std::num::NonZeroU32;
-use std::sync::{Arc, PoisonError, RwLock};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 use world::PlayerName;
 
-/// Above this many addresses or players, idle ones are evicted.
-const MAX_TRACKED_KEYS: usize = 65_536;
+/// The fewest checks between two sweeps for idle keys.
+const MIN_SWEEP_INTERVAL: usize = 65_536;
 
 /// The limits per address and per player. They can be replaced at run time.
 #[derive(Debug)]
-pub struct RateLimits(RwLock<Arc<Limiters>>);
+pub struct RateLimits(RwLock<Limiters>);
 
 #[derive(Debug)]
 struct Limiters {
     settings: ReloadableSettings,
-    addresses: DefaultKeyedRateLimiter<IpAddr>,
-    players: DefaultKeyedRateLimiter<PlayerName>,
+    addresses: KeyedLimit<IpAddr>,
+    players: KeyedLimit<PlayerName>,
 }
 
 impl RateLimits {
     /// Each limit allows a burst of twice its rate.
     pub fn new(settings: ReloadableSettings) -> Self {
-        Self(RwLock::new(Arc::new(Limiters::new(settings))))
+        Self(RwLock::new(Limiters::new(settings)))
     }
 
     /// Replaces the limits, if they have changed.
     pub fn set(&self, settings: ReloadableSettings) {
         if self.current().settings != settings {
-            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(Limiters::new(settings));
+            *self.0.write().unwrap_or_else(PoisonError::into_inner) = Limiters::new(settings);
         }
     }
 
     /// Charges an address for a request that costs as much as `cost` ordinary ones.
     pub fn request(&self, from: IpAddr, cost: u32) -> Result<(), Problem> {
-        let current = self.current();
-        Limiters::check(&current.addresses, &network(from), "this address", cost)
+        self.current()
+            .addresses
+            .take(&network(from), cost)
+            .map_err(|wait_ms| Problem::too_many("this address", wait_ms))
     }
 
     pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
-        let current = self.current();
-        Limiters::check(&current.players, &player, player.as_str(), u32::try_from(count).unwrap_or(u32::MAX))
+        let taken = self.current().players.take(&player, u32::try_from(count).unwrap_or(u32::MAX));
+        taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
 
     /// The address of the caller, which may be behind a proxy.
@@ -56,36 +59,44 @@ impl RateLimits {
         proxies::caller(peer, headers, &self.current().settings.trusted_proxies)
     }
 
-    fn current(&self) -> Arc<Limiters> {
-        self.0.read().unwrap_or_else(PoisonError::into_inner).clone()
+    fn current(&self) -> RwLockReadGuard<'_, Limiters> {
+        self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Limiters {
     fn new(settings: ReloadableSettings) -> Self {
         Self {
-            addresses: RateLimiter::keyed(quota(settings.requests_per_s)),
-            players: RateLimiter::keyed(quota(settings.commands_per_s)),
+            addresses: KeyedLimit::new(settings.requests_per_s),
+            players: KeyedLimit::new(settings.commands_per_s),
             settings,
         }
     }
+}
 
-    fn check<K: Hash + Eq + Clone>(
-        limiter: &DefaultKeyedRateLimiter<K>,
-        key: &K,
-        who: &str,
-        cost: u32,
-    ) -> Result<(), Problem> {
-        if limiter.len() > MAX_TRACKED_KEYS {
-            limiter.retain_recent();
+/// One allowance for each key.
+#[derive(Debug)]
+struct KeyedLimit<K: Hash + Eq + Clone> {
+    limiter: DefaultKeyedRateLimiter<K>,
+    /// The checks until idle keys are evicted. A sweep visits every key, so the interval is at least the number of keys that the last
+    /// sweep has left. That keeps the cost per check constant.
+    until_sweep: AtomicUsize,
+}
+
+impl<K: Hash + Eq + Clone> KeyedLimit<K> {
+    fn new(per_s: u32) -> Self {
+        Self { limiter: RateLimiter::keyed(quota(per_s)), until_sweep: AtomicUsize::new(MIN_SWEEP_INTERVAL) }
+    }
+
+    /// Like [`RateLimit::take`], for the allowance of `key`.
+    fn take(&self, key: &K, cost: u32) -> Result<(), u64> {
+        if self.until_sweep.fetch_sub(1, Ordering::Relaxed) == 1 {
+            self.limiter.retain_recent();
+            self.until_sweep.store(self.limiter.len().max(MIN_SWEEP_INTERVAL), Ordering::Relaxed);
         }
-        let cost = NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN);
-        match limiter.check_key_n(key, cost) {
-            Ok(taken) => {
-                taken.map_err(|early| Problem::too_many(who, millis(early.wait_time_from(limiter.clock().now()))))
-            }
-            // A cost above the largest burst takes the whole burst.
-            Err(capacity) => Self::check(limiter, key, who, capacity.0),
+        match self.limiter.check_key_n(key, NonZeroU32::new(cost).unwrap_or(NonZeroU32::MIN)) {
+            Ok(taken) => taken.map_err(|early| millis(early.wait_time_from(self.limiter.clock().now()))),
+            Err(capacity) => self.take(key, capacity.0),
         }
     }
 }
@@ -133,6 +144,19 @@ fn network(address: IpAddr) -> IpAddr {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn idle_keys_are_evicted_and_busy_ones_keep_their_debt() {
+        // At this rate an allowance is whole again after a nanosecond; at the other, not within this test.
+        let (idle, busy) = (KeyedLimit::new(1_000_000_000), KeyedLimit::new(1));
+        assert_eq!(busy.take(&0, 2), Ok(()));
+        busy.until_sweep.store(1, Ordering::Relaxed);
+        assert!(busy.take(&0, 2).is_err());
+        for key in 0..3 * MIN_SWEEP_INTERVAL {
+            assert_eq!(idle.take(&key, 1), Ok(()));
+        }
+        assert!(idle.limiter.len() < MIN_SWEEP_INTERVAL, "{}", idle.limiter.len());
+    }
 
     #[test]
     fn limits_apply_per_key_and_refusals_say_when_to_retry() {

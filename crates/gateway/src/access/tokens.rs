@@ -1,5 +1,6 @@
 //! Authentication: verifies bearer tokens, and issues tokens and recovery codes to players.
 
+use super::token_cache::TokenCache;
 use crate::protocol::problem::{Kind, Problem};
 use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys, Verified};
 use axum::http::{HeaderMap, header};
@@ -17,7 +18,7 @@ pub const GATEWAY_TOKEN: &str = "gateway.token";
 /// Verifies tokens, and issues those of players.
 #[derive(Debug)]
 pub struct Authenticator {
-    keys: TokenKeys,
+    tokens: TokenCache,
     players: TokenKey,
     operators_only: AtomicBool,
 }
@@ -25,7 +26,7 @@ pub struct Authenticator {
 impl Authenticator {
     pub fn load(keys: TokenKeys, directory: &Path) -> Result<Self, TokenKeyError> {
         let players = TokenKey::load(&directory.join(PLAYERS_KEY))?;
-        Ok(Self { keys, players, operators_only: AtomicBool::new(false) })
+        Ok(Self { tokens: TokenCache::new(keys), players, operators_only: AtomicBool::new(false) })
     }
 
     /// Whether addresses, paths and processes are shown to operators alone.
@@ -40,8 +41,7 @@ impl Authenticator {
 
     /// Checks the signature of a token, given as text. A player's token may also need a check of the account.
     pub fn verify(&self, token: &str) -> Result<Verified, Problem> {
-        let signed: SignedToken = token.parse().map_err(invalid_token)?;
-        self.keys.verify(signed.as_bytes(), now()).map_err(invalid_token)
+        self.tokens.verify(token, now()).map_err(invalid_token)
     }
 
     /// The token of a request, with its subject, if the request has one. It serves to recognize operators.
@@ -53,16 +53,16 @@ impl Authenticator {
 
     /// The code that a player writes down in order to play on another device.
     pub fn recovery_code(&self, player: (PlayerName, Account)) -> String {
-        self.players.recovery_code(self.keys.cluster, player)
+        self.players.recovery_code(self.tokens.keys().cluster, player)
     }
 
     /// Whether `code` is this player's recovery code, here or in a cluster that this one was restored from.
     pub fn recovers(&self, player: (PlayerName, Account), code: &str) -> bool {
-        self.keys.clusters().any(|cluster| self.players.recovers(cluster, player, code))
+        self.tokens.keys().clusters().any(|cluster| self.players.recovers(cluster, player, code))
     }
 
     pub fn issue(&self, (player, Account { birth }): (PlayerName, Account)) -> SignedToken {
-        let (cluster, subject) = (self.keys.cluster, Subject::Player(player));
+        let (cluster, subject) = (self.tokens.keys().cluster, Subject::Player(player));
         self.players.issue(&Token { cluster, subject, issued: now(), expires: None, birth })
     }
 }

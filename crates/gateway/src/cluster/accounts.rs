@@ -2,13 +2,12 @@
 
 use super::link::Link;
 use crate::protocol::problem::{Kind, Problem};
-use std::collections::HashSet;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use quick_cache::sync::Cache;
 use tokio::sync::watch;
 use world::{Account, PlayerName};
 
-/// The cache is emptied at this size.
-const MAX_CONFIRMED: usize = 65_536;
+/// Beyond this number, the accounts that are used least are read again.
+const MAX_CONFIRMED: usize = 262_144;
 
 /// An account that was found, and the recovery counter at that time. The entry is valid until the counter changes.
 type Confirmed = (PlayerName, Option<u64>, u32);
@@ -17,12 +16,12 @@ type Confirmed = (PlayerName, Option<u64>, u32);
 pub struct Accounts {
     link: Link,
     recoveries: watch::Receiver<u32>,
-    confirmed: Mutex<HashSet<Confirmed>>,
+    confirmed: Cache<Confirmed, ()>,
 }
 
 impl Accounts {
     pub fn new(link: Link, recoveries: watch::Receiver<u32>) -> Self {
-        Self { link, recoveries, confirmed: Mutex::default() }
+        Self { link, recoveries, confirmed: Cache::new(MAX_CONFIRMED) }
     }
 
     /// A number that grows when a recovery without a majority begins or ends.
@@ -33,7 +32,7 @@ impl Accounts {
     /// Fails unless `player` has this account.
     pub async fn check(&self, (player, account): (PlayerName, Account)) -> Result<(), Problem> {
         let key = (player, account.birth.map(|birth| birth.0), *self.recoveries.borrow());
-        if self.confirmed().contains(&key) {
+        if self.confirmed.get(&key).is_some() {
             return Ok(());
         }
         let client = self.link.try_client().ok_or_else(Problem::starting)?;
@@ -43,15 +42,7 @@ impl Accounts {
             );
             return Err(Problem::new(Kind::BadToken, lost));
         }
-        let mut confirmed = self.confirmed();
-        if confirmed.len() >= MAX_CONFIRMED {
-            confirmed.clear();
-        }
-        confirmed.insert(key);
+        self.confirmed.insert(key, ());
         Ok(())
-    }
-
-    fn confirmed(&self) -> MutexGuard<'_, HashSet<Confirmed>> {
-        self.confirmed.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -1,4 +1,4 @@
-//! Runs the node's consistency audit on the gateway's thread, with the SDK client as its network.
+//! Runs the node's consistency audit on the gateway's threads, with the SDK client as its network.
 
 use super::link::Link;
 use crate::meters::AuditMeters;

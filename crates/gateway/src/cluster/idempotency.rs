@@ -65,7 +65,8 @@ impl ReuseDetector {
         }
         for &(name, command_hash) in entries {
             if latest.len() >= GENERATION_SIZE {
-                *before = std::mem::take(latest);
+                std::mem::swap(latest, before);
+                latest.clear();
             }
             latest.insert(name, command_hash);
         }
@@ -108,7 +109,7 @@ pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
 
 /// Hashes `parts` into a client id. The player's name is always a part, so no player can impersonate another's client.
 fn hash_parts(parts: &[&[u8]]) -> ClientId {
-    let mut all = Vec::new();
+    let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
     for part in parts {
         all.extend_from_slice(&(part.len() as u64).to_le_bytes());
         all.extend_from_slice(part);

@@ -6,13 +6,17 @@ use crate::cluster::link::Link;
 use client::{CensusRead, Client, Error, ReadOptions, ViewRead};
 use paxos::Slot;
 use placement::ShardId;
+use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{OnceCell, mpsc, oneshot};
 use tokio::task::AbortHandle;
 use wire::{Level, Receipt};
 use world::{Block, ChunkId, FieldView, Rect};
 
 const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+
+/// A scene's subscription to the local replicas. Its reads run in any order: the first to run subscribes, and the others wait for that.
+pub type Subscription = Arc<OnceCell<()>>;
 
 /// A read of a scene.
 #[derive(Clone, Copy, Debug)]
@@ -45,46 +49,50 @@ pub struct Fetcher {
 
 impl Fetcher {
     /// Reads all fields of a chunk.
-    pub fn snapshot(&self, query: Query, level: Level, subscribe: bool) {
+    pub fn snapshot(&self, query: Query, level: Level, subscription: Option<Subscription>) {
         let Some(chunk) = query.key.block.as_chunk() else { return };
         let read = move |client: Client| async move {
             client.touched(rect(chunk), ReadOptions::at(level)).await.and_then(single_shard)
         };
-        self.spawn(query.key, subscribe, read, move |result| Fetched::Snapshot(query, result));
+        self.spawn(query.key, subscription, read, move |result| Fetched::Snapshot(query, result));
     }
 
     /// Reads the changes in a chunk since `viewer` last saw it.
-    pub fn delta(&self, viewer: ViewerId, query: Query, shard: ShardId, seen: Slot, subscribe: bool) {
+    pub fn delta(
+        &self,
+        viewer: ViewerId,
+        query: Query,
+        shard: ShardId,
+        seen: Slot,
+        subscription: Option<Subscription>,
+    ) {
         let key = query.key;
         let Some(chunk) = key.block.as_chunk() else { return };
         let read = move |client: Client| async move {
             client.changes(shard, rect(chunk), seen, false, key.options()).await.and_then(single_shard)
         };
-        self.spawn(key, subscribe, read, move |result| Fetched::Delta(viewer, query, result));
+        self.spawn(key, subscription, read, move |result| Fetched::Delta(viewer, query, result));
     }
 
     /// Counts the owners in each cell of a block.
-    pub fn count(&self, query: Query, subscribe: bool) {
+    pub fn count(&self, query: Query, subscription: Option<Subscription>) {
         let key = query.key;
         let read = move |client: Client| async move { client.census(key.block, key.options()).await };
-        self.spawn(key, subscribe, read, move |result| Fetched::Counted(query, result));
+        self.spawn(key, subscription, read, move |result| Fetched::Counted(query, result));
     }
 
-    /// Runs `read` in a task of its own. With `subscribe`, the task first subscribes to the block, so that no later change is missed.
+    /// Runs `read` in a task of its own. With a `subscription`, the task first waits until it is in force, so that no later change is missed.
     fn spawn<T: Send, F: Future<Output = Result<T, Error>> + Send>(
         &self,
         key: SceneKey,
-        subscribe: bool,
+        subscription: Option<Subscription>,
         read: impl FnOnce(Client) -> F + Send + 'static,
         wrap: impl FnOnce(Result<T, Error>) -> Fetched + Send + 'static,
     ) {
         let this = self.clone();
         tokio::spawn(async move {
-            if subscribe {
-                let (done, subscribed) = oneshot::channel();
-                if this.tap_requests.send(TapRequest::Subscribe { block: key.block, done }).await.is_ok() {
-                    let _ = subscribed.await;
-                }
+            if let Some(subscription) = subscription {
+                subscription.get_or_init(|| this.subscribe(key.block)).await;
             }
             let result = match this.link.client().await {
                 Some(client) => read(client).await,
@@ -127,6 +135,13 @@ impl Fetcher {
             return Vec::new();
         }
         receipts.await.unwrap_or_default()
+    }
+
+    async fn subscribe(&self, block: Block) {
+        let (done, subscribed) = oneshot::channel();
+        if self.tap_requests.send(TapRequest::Subscribe { block, done }).await.is_ok() {
+            let _ = subscribed.await;
+        }
     }
 
     pub async fn unsubscribe(&self, block: Block) {

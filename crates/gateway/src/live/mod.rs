@@ -29,5 +29,5 @@ mod tile_cache;
 pub use frames::{message, new_rules};
 pub use hub::{Consistency, Hub, ViewError};
 pub use ids::ViewerId;
-pub use mailbox::Mailbox;
+pub use mailbox::{Delivery, Mailbox};
 pub use tap::{AccountCheck, NodeTap, Tap, TapRequest, Unconfirmed, tap};

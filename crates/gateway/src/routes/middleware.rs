@@ -1,4 +1,4 @@
-//! Middleware in front of the routes: the per-address rate limit, CORS, and closing connections before shutdown.
+//! Middleware in front of the routes: the per-address rate limit, CORS, compression, and closing connections before shutdown.
 
 use super::api::SESSION;
 use super::health::Readiness;
@@ -12,16 +12,21 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use std::sync::Arc;
 use std::time::Duration;
+use tower::util::MapResponseLayer;
+use tower_http::compression::predicate::SizeAbove;
+use tower_http::compression::{CompressionLayer, DefaultPredicate, Predicate};
 use tower_http::cors::{AllowOrigin, CorsLayer};
 
+/// A smaller body fits into one packet anyway, and setting up an encoder for it costs more than the rest of the request.
+const MIN_COMPRESSED_BYTES: u16 = 1_024;
+
 /// Closes connections once the node is about to stop: a proxy must not reuse one that is being closed.
-pub async fn close_when_stopping(
-    State(readiness): State<Arc<dyn Readiness>>,
-    request: Request,
-    next: Next,
-) -> Response {
-    let response = next.run(request).await;
-    if readiness.stops() { close_after(response) } else { response }
+pub fn close_when_stopping(readiness: Arc<dyn Readiness>) -> MapResponseLayer<impl Fn(Response) -> Response + Clone> {
+    MapResponseLayer::new(move |response| if readiness.stops() { close_after(response) } else { response })
+}
+
+pub fn compression() -> CompressionLayer<impl Predicate> {
+    CompressionLayer::new().compress_when(DefaultPredicate::new().and(SizeAbove::new(MIN_COMPRESSED_BYTES)))
 }
 
 /// Applies the rate limit per client address. Monitoring routes are exempt, because they must answer when the node is busy.

@@ -7,7 +7,7 @@
 //! | `pages` | the embedded web pages |
 //! | `health`, `metrics` | `/healthz`, `/readyz` and `/metrics` |
 //! | `operator_auth` | restricts routes to operators |
-//! | `middleware` | rate limit, CORS, closing connections before shutdown |
+//! | `middleware` | rate limit, CORS, compression, closing connections before shutdown |
 
 pub mod api;
 pub mod health;
@@ -24,7 +24,6 @@ use axum::middleware::from_fn_with_state;
 use health::Readiness;
 use metrics::MetricsSource;
 use std::sync::Arc;
-use tower_http::compression::CompressionLayer;
 use tower_http::cors::CorsLayer;
 
 /// All routes, with their middleware.
@@ -41,10 +40,11 @@ pub fn service(
         .layer(from_fn_with_state(app.clone(), operator_auth::require))
         .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
     // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
-    let routes = with_fallbacks(monitoring.merge(pages::routes(&app.peers)).merge(limited))
-        .layer(from_fn_with_state(readiness, middleware::close_when_stopping))
-        .layer(cors.clone())
-        .layer(CompressionLayer::new());
+    let routes = with_fallbacks(monitoring.merge(pages::routes(&app.peers)).merge(limited)).layer((
+        middleware::compression(),
+        cors.clone(),
+        middleware::close_when_stopping(readiness),
+    ));
     Service { routes, at_capacity: at_capacity_routes().layer(cors) }
 }
 

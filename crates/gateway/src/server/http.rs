@@ -4,19 +4,17 @@ use crate::config::Timeouts;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::connection_limits::{Admitted, ConnectionLimiter};
 use axum::{
-    Extension, Router,
+    Router,
+    body::Body,
     extract::{DefaultBodyLimit, Request},
     http::{HeaderValue, Method, StatusCode, Uri, header},
-    middleware::{self, AddExtension, Next},
     response::{IntoResponse, Response},
 };
-use hyper::server::conn::http1;
-use hyper_util::{
-    rt::{TokioIo, TokioTimer},
-    service::TowerToHyperService,
-};
+use hyper::{body::Incoming, server::conn::http1, service::service_fn};
+use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::SockRef;
 use std::{
+    convert::Infallible,
     future::Future,
     io,
     net::{IpAddr, SocketAddr},
@@ -32,7 +30,7 @@ use tokio::{
 };
 use tokio_io_timeout::TimeoutStream;
 use tokio_rustls::TlsAcceptor;
-use tower::Layer;
+use tower::ServiceExt;
 
 /// The largest request line and header fields together, in bytes.
 pub const MAX_HEADER_BYTES: usize = 16 << 10;
@@ -83,7 +81,6 @@ pub async fn serve(
     shutdown: impl Future<Output = ()> + Send,
 ) -> io::Result<()> {
     let Service { routes, at_capacity } = service;
-    let routes = with_limits(routes, timeouts, limiter.clone());
     let (stop, stopping) = watch::channel(false);
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
@@ -93,7 +90,12 @@ pub async fn serve(
             return None;
         };
         let (routes, timeouts) = if is_served { (&routes, timeouts) } else { (&at_capacity, REFUSAL_TIMEOUTS) };
-        let routes = with_client_addr(routes, from);
+        let routes = ConnectionRoutes {
+            routes: routes.clone(),
+            from: ClientAddr(from.ip()),
+            timeout: timeouts.response,
+            limiter: limiter.clone(),
+        };
         let options =
             ConnectionOptions { timeouts, keep_alive: is_served, stopping: stopping.clone(), _permit: permit };
         Some(match tls.clone() {
@@ -143,16 +145,26 @@ async fn refuse() -> Problem {
     Problem::at_capacity("this node has as many HTTP connections as it may: try again in a moment, or use another node")
 }
 
-/// Limits the body size and the response time, and disables keep-alive when permits are scarce.
-fn with_limits(routes: Router, timeouts: Timeouts, limiter: ConnectionLimiter) -> Router {
-    let answer = move |request, next| {
-        let limiter = limiter.clone();
-        async move {
-            let response = with_timeout(timeouts.response, request, next).await;
-            if limiter.is_nearly_full() { close_after(response) } else { response }
-        }
-    };
-    routes.layer(DefaultBodyLimit::max(MAX_BODY_BYTES)).layer(middleware::from_fn(answer))
+/// The routes as one connection sees them. The limits are applied here and not as layers, because each layer of a `Router` costs every
+/// request a clone of all layers within it.
+struct ConnectionRoutes {
+    routes: Router,
+    from: ClientAddr,
+    timeout: Duration,
+    limiter: ConnectionLimiter,
+}
+
+impl ConnectionRoutes {
+    /// Limits the body size and the response time, and disables keep-alive when permits are scarce.
+    async fn respond(&self, mut request: Request) -> Response {
+        request.extensions_mut().insert(self.from);
+        DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
+        let response = match time::timeout(self.timeout, self.routes.clone().oneshot(request)).await {
+            Ok(Ok(response)) => response,
+            Err(_) => Problem::timed_out().into_response(),
+        };
+        if self.limiter.is_nearly_full() { close_after(response) } else { response }
+    }
 }
 
 /// Closes the connection after `response`, unless it is a WebSocket upgrade.
@@ -161,13 +173,6 @@ pub(crate) fn close_after(mut response: Response) -> Response {
         response.headers_mut().insert(header::CONNECTION, HeaderValue::from_static("close"));
     }
     response
-}
-
-/// The routes with one client's address attached. `Router::layer` would wrap every route again, at 50 kB per connection.
-type Routes = AddExtension<Router, ClientAddr>;
-
-fn with_client_addr(routes: &Router, from: SocketAddr) -> Routes {
-    Extension(ClientAddr(from.ip())).layer(routes.clone())
 }
 
 async fn no_such_path(uri: Uri) -> Problem {
@@ -179,13 +184,6 @@ async fn method_not_allowed(method: Method, uri: Uri) -> Problem {
         Kind::MethodNotAllowed,
         format!("{} does not support {method}: the Allow header lists what it supports", uri.path()),
     )
-}
-
-async fn with_timeout(time: Duration, request: Request, next: Next) -> Response {
-    match time::timeout(time, next.run(request)).await {
-        Ok(response) => response,
-        Err(_) => Problem::timed_out().into_response(),
-    }
 }
 
 /// Accepts the next connection.
@@ -240,19 +238,23 @@ struct ConnectionOptions {
 /// Serves one connection, request after request, to its end.
 async fn serve_connection(
     stream: impl AsyncRead + AsyncWrite + Unpin + Send + 'static,
-    routes: Routes,
+    routes: ConnectionRoutes,
     options: ConnectionOptions,
 ) {
     let ConnectionOptions { timeouts, keep_alive, mut stopping, _permit } = options;
     let mut stream = TimeoutStream::new(stream);
     stream.set_write_timeout(Some(timeouts.write));
+    let routes = &routes;
+    let respond = move |request: Request<Incoming>| async move {
+        Ok::<_, Infallible>(routes.respond(request.map(Body::new)).await)
+    };
     let connection = http1::Builder::new()
         .timer(TokioTimer::new())
         .keep_alive(keep_alive)
         .header_read_timeout(timeouts.header)
         .max_buf_size(MAX_HEADER_BYTES)
         .max_headers(MAX_HEADER_FIELDS)
-        .serve_connection(TokioIo::new(Box::pin(stream)), TowerToHyperService::new(routes))
+        .serve_connection(TokioIo::new(Box::pin(stream)), service_fn(respond))
         .with_upgrades();
     let mut connection = pin!(connection);
     let ended = tokio::select! {

@@ -64,6 +64,7 @@ impl Gateways {
                 operators_only: false,
             });
             let settings = Settings {
+                threads: std::num::NonZeroUsize::new(3).unwrap(),
                 node,
                 region: "local".into(),
                 nodes: profile.nodes.clone(),
@@ -116,6 +117,17 @@ impl Gateways {
         let (head, body) = text.split_once("\r\n\r\n").unwrap();
         // A long answer comes in chunks, and no test reads one.
         (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
+    }
+
+    /// Whether the answer to `GET path` is compressed for a client that accepts that.
+    pub async fn compresses(&self, path: &str) -> bool {
+        let mut stream = TcpStream::connect(self.addrs[0]).await.unwrap();
+        let head = format!("GET {path} HTTP/1.1\r\nHost: test\r\nConnection: close\r\nAccept-Encoding: gzip\r\n\r\n");
+        stream.write_all(head.as_bytes()).await.unwrap();
+        let mut answer = Vec::new();
+        timeout(TIMEOUT, stream.read_to_end(&mut answer)).await.expect("there is an answer").unwrap();
+        assert!(answer.starts_with(b"HTTP/1.1 200"));
+        String::from_utf8_lossy(&answer).contains("\r\ncontent-encoding: gzip\r\n")
     }
 
     /// Opens a WebSocket as a player.

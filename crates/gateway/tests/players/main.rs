@@ -88,3 +88,10 @@ async fn an_invalid_token_is_refused_with_a_hint_to_the_recovery_code() {
         assert!(detail.contains("`POST /v1/players`") && detail.contains("`recovery_code`"), "{problem}");
     }
 }
+
+#[tokio::test]
+async fn only_large_answers_are_compressed() {
+    let gateways = Gateways::start().await;
+    assert!(gateways.compresses("/openapi.json").await);
+    assert!(!gateways.compresses("/v1/fields/7/7").await);
+}

@@ -130,13 +130,13 @@ impl HubState {
             return self.deliver(id, key);
         }
         if matches!(land.update(Some((shard, slot)), Slot::ZERO), chunk_cache::Update::Unknown) {
-            let subscribe = key.level.is_none() && !std::mem::replace(&mut scene.subscribed, true);
+            let subscription = scene.subscribe(key);
             scene.in_flight += 1;
             if let Some(viewer) = self.viewers.get_mut(&id) {
                 // If the whole chunk must be read in the end, the viewer must not be shown an older state than it has.
                 viewer.has_seen(shard, slot);
             }
-            return self.fetcher.delta(id, Query { key, loss_epoch: self.loss_epoch }, shard, slot, subscribe);
+            return self.fetcher.delta(id, Query { key, loss_epoch: self.loss_epoch }, shard, slot, subscription);
         }
         if let Some(seen) = self.viewers.get_mut(&id).and_then(|viewer| viewer.view.get_mut(&key.block)) {
             *seen = Some(Cursor::Land((shard, slot)));
@@ -223,15 +223,15 @@ impl HubState {
         if std::mem::replace(&mut scene.reading, true) {
             return;
         }
-        let subscribe = key.level.is_none() && !std::mem::replace(&mut scene.subscribed, true);
+        let subscription = scene.subscribe(key);
         scene.in_flight += 1;
         let query = Query { key, loss_epoch: self.loss_epoch };
         match scene.cache {
             Cache::Land(_) => {
                 let level = key.level.or(scene.read_from_leader.then_some(Level::Strong));
-                self.fetcher.snapshot(query, level.unwrap_or(Level::Eventual), subscribe);
+                self.fetcher.snapshot(query, level.unwrap_or(Level::Eventual), subscription);
             }
-            Cache::Tiles(_) => self.fetcher.count(query, subscribe),
+            Cache::Tiles(_) => self.fetcher.count(query, subscription),
         }
     }
 

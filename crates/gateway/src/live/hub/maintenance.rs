@@ -108,7 +108,7 @@ impl HubState {
         if let Some(poller) = scene.poller {
             poller.abort();
         }
-        if scene.subscribed {
+        if scene.subscription.is_some() {
             self.fetcher.unsubscribe(key.block).await;
         }
     }

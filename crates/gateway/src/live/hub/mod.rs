@@ -10,7 +10,7 @@ mod maintenance;
 mod tests;
 
 use super::chunk_cache::{self, ChunkCache};
-use super::fetcher::{Fetched, Fetcher};
+use super::fetcher::{Fetched, Fetcher, Subscription};
 use super::ids::{LossEpoch, SceneKey, ViewerId};
 use super::mailbox::Mailbox;
 use super::tap::{TapEvent, TapRequest};
@@ -212,8 +212,8 @@ struct Scene {
     reading: bool,
     /// Reads in flight. The scene is kept until they end, because one may be about to subscribe to it.
     in_flight: u32,
-    /// Whether the node's own replicas report the changes in it.
-    subscribed: bool,
+    /// Set if the node's own replicas report the changes in it.
+    subscription: Option<Subscription>,
     /// Consecutive reads whose result was unusable.
     retries: u32,
     /// The tick since which a viewer waits, if any does.
@@ -393,7 +393,7 @@ impl Scene {
             waiting: BTreeSet::new(),
             reading: false,
             in_flight: 0,
-            subscribed: false,
+            subscription: None,
             retries: 0,
             waiting_since: None,
             read_from_leader: false,
@@ -403,6 +403,11 @@ impl Scene {
             last_fetched: Instant::now(),
             idle_since: None,
         }
+    }
+
+    /// The subscription that a read of the scene `key` must wait for. A scene at a strong or bounded level has none.
+    fn subscribe(&mut self, key: SceneKey) -> Option<Subscription> {
+        key.level.is_none().then(|| self.subscription.get_or_insert_default().clone())
     }
 
     fn is_droppable(&self) -> bool {

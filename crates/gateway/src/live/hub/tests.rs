@@ -528,3 +528,18 @@ fn the_worst_bound_is_the_largest_and_an_unknown_one_is_worse() {
     assert_eq!(worst([Some(3), None]), None);
     assert_eq!(worst([]), Some(0));
 }
+
+#[tokio::test]
+async fn no_read_of_a_scene_begins_before_its_subscription_is_in_force() {
+    let mut hub = Harness::with(2).await;
+    for viewer in 0..2 {
+        let held = vec![(block(0), Some(Have(0, 0, SHARD.0, 5)))];
+        hub.state.look(ViewerId(viewer), Consistency::Session, held).await.unwrap();
+    }
+    let Some(TapRequest::Subscribe { done, .. }) = hub.tap_requests.recv().await else { panic!("no subscription") };
+    tokio::task::yield_now().await;
+    // Without a cluster a read fails at once, so one that had begun would have its result here.
+    assert!(hub.fetched.is_empty() && hub.tap_requests.is_empty());
+    done.send(()).unwrap();
+    assert_eq!(hub.queries().await, 2);
+}

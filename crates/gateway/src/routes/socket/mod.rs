@@ -1,7 +1,9 @@
 //! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
 
 mod command_batch;
+mod events;
 mod requests;
+mod seen_slots;
 mod session;
 mod viewport;
 
@@ -19,8 +21,8 @@ use axum::routing::get;
 use std::sync::Arc;
 pub use viewport::{MAX_BLOCKS, MAX_SIDE};
 
-/// The read buffer of each client: clients send little. The library's default is 128 KiB.
-const READ_BUFFER: usize = 4 << 10;
+/// The read buffer of each client: a command fits. The library zeroes this many bytes before every attempt to read.
+const READ_BUFFER: usize = 512;
 /// Unsent data is buffered up to this size; a single message may be larger.
 const WRITE_BUFFER: usize = 64 << 10;
 /// The largest message to a client: the contents of a full mailbox, and one large frame.

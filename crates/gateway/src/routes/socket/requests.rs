@@ -1,15 +1,15 @@
 //! The WebSocket's reads and cheers. Each function validates a message, and returns the work that answers it.
 
-use super::command_batch::Completion;
+use super::events::Completion;
 use super::viewport;
 use crate::cluster::reads::{self, CallerRead};
 use crate::protocol::messages::{FromGateway, Outcome, ReadField};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
-use client::{Client, ReadError, ReadOptions};
+use client::{Client, Player, ReadError, ReadOptions};
 use std::sync::Arc;
 use wire::Session;
-use world::{FieldId, PlayerName};
+use world::FieldId;
 
 /// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
 pub fn field(
@@ -40,13 +40,8 @@ pub fn field(
 }
 
 /// Cheers a field.
-pub fn cheer(
-    client: &Client,
-    player: PlayerName,
-    id: u32,
-    (x, y): (u32, u32),
-) -> Result<impl Future<Output = Completion> + use<>, Problem> {
-    let (field, player) = (FieldId::new(x, y).map_err(Problem::bad_request)?, client.player(player.as_str())?);
+pub fn cheer(player: Player, id: u32, (x, y): (u32, u32)) -> Result<impl Future<Output = Completion> + use<>, Problem> {
+    let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
     Ok(async move {
         let answer = |cheered| FromGateway::Cheered { id, result: json::Cheered::new(field, &cheered) };
         completion(id, player.cheer(field).await.map(answer).map_err(Problem::from))

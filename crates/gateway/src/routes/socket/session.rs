@@ -1,13 +1,15 @@
 //! One WebSocket connection, from `hello` to `bye`.
 //!
-//! One task reads the client's messages, and writes its frames and answers. Commands and reads run in their own tasks. While a write
+//! One task reads the client's messages, and writes its frames and answers. Commands and reads proceed without it. While a write
 //! blocks, the task does not read, which applies backpressure to the client.
 
-use super::command_batch::{CommandBatch, Completion};
+use super::command_batch::CommandBatch;
+use super::events::{Completion, Event, Events};
+use super::seen_slots::SeenSlots;
 use super::{requests, viewport};
 use crate::access::rate_limits::RateLimit;
 use crate::cluster::{commands, idempotency};
-use crate::live::{Mailbox, ViewError, ViewerId, message, new_rules};
+use crate::live::{Delivery, Mailbox, ViewError, ViewerId, message, new_rules};
 use crate::protocol::messages::{
     Command, Each, FEATURES, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
 };
@@ -15,17 +17,18 @@ use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::shutdown_signalled;
 use crate::state::AppState;
 use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
-use client::Client;
-use futures_util::SinkExt;
+use bytes::Bytes;
+use client::{Client, Player};
+use futures_util::{FutureExt, SinkExt};
 use paxos::Slot;
 use placement::ShardId;
 use serde::Deserialize;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, mpsc, watch};
-use tokio::time::{Instant, sleep_until, timeout, timeout_at};
+use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use wire::{ClientId, Receipt, RequestNo};
-use world::{FieldId, PlayerName};
+use world::FieldId;
 
 /// A connection without a hello after this long is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -33,12 +36,12 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 /// A silent client is disconnected after this long, so clients must ping. Browsers let a background tab do so only once a minute.
 const IDLE_TIMEOUT: Duration = Duration::from_mins(3);
-/// How many commands and reads of one client may be in progress at a time.
-const MAX_IN_FLIGHT: usize = 512;
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
 /// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
 const CHEER_READS_PER_S: u32 = 8;
+/// The answer to a command fits, so its buffer need not grow.
+const USUAL_ANSWER_BYTES: usize = 512;
 /// The WebSocket protocol's limit.
 const MAX_CLOSE_REASON_BYTES: usize = 123;
 /// After this many malformed messages the connection is closed.
@@ -72,9 +75,9 @@ impl Close {
 /// Serves one client until the client leaves, breaks the protocol, or the node stops.
 pub async fn run(mut socket: WebSocket, app: Arc<AppState>, permit: OwnedSemaphorePermit) {
     let viewer = ViewerId(app.next_viewer());
-    let end = match handshake(&mut socket, &app).await {
+    let end = match handshake(&mut socket, &app, viewer).await {
         Ok(session) => {
-            let end = session.serve(&mut socket, viewer).await;
+            let end = session.serve(&mut socket).await;
             app.hub.leave(viewer).await;
             end
         }
@@ -100,19 +103,23 @@ struct Session {
     app: Arc<AppState>,
     client: Client,
     /// The player, and the client id under which its commands are numbered. `None` without a token.
-    player: Option<(PlayerName, ClientId)>,
-    seen: Vec<(u32, u64)>,
-    /// `seen` as a session.
+    player: Option<(Player, ClientId)>,
+    viewer: ViewerId,
+    seen: SeenSlots,
     seen_at_hello: Arc<wire::Session>,
-    /// The version of the rules in the welcome.
+    /// The version of the rules that the client has.
     rules: u32,
-    recoveries: watch::Receiver<u32>,
     mailbox: Arc<Mailbox>,
+    events: Events,
+    messages: RateLimit,
     cheer_reads: RateLimit,
+    is_throttled: bool,
+    last_received: Instant,
+    malformed: u32,
 }
 
 /// Reads `hello`, and answers with `welcome`.
-async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Session, Close> {
+async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Session, Close> {
     let first = timeout(HELLO_TIMEOUT, next(socket)).await.map_err(|_| {
         let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
         Close::refused(Problem::new(Kind::Late, late))
@@ -159,101 +166,55 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>) -> Result<Sessio
         nodes: app.peers.current(),
     };
     send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
-    let player = player.map(|player| (player, idempotency::for_instance(player, &instance)));
-    let rules = rules.version;
-    let mut seen_at_hello = wire::Session::default();
+    let numbered = |player: world::PlayerName| {
+        Ok::<_, Problem>((client.player(player.as_str())?, idempotency::for_instance(player, &instance)))
+    };
+    let player = player.map(numbered).transpose().map_err(Close::refused)?;
+    let (mut seen_at_hello, mut seen_slots) = (wire::Session::default(), SeenSlots::new(viewer));
     seen.truncate(MAX_SEEN);
-    for (shard, slot) in &seen {
-        seen_at_hello.saw(ShardId(*shard), Slot(*slot));
+    for (shard, slot) in seen {
+        seen_at_hello.saw(ShardId(shard), Slot(slot));
+        seen_slots.add(&app.hub, ShardId(shard), Slot(slot)).await;
     }
-    let seen_at_hello = Arc::new(seen_at_hello);
     Ok(Session {
         app: app.clone(),
         client,
         player,
-        seen,
-        seen_at_hello,
-        rules,
-        recoveries,
+        viewer,
+        seen: seen_slots,
+        seen_at_hello: Arc::new(seen_at_hello),
+        rules: rules.version,
         mailbox: Arc::default(),
+        events: interruptions(app.stopping.clone(), recoveries),
+        messages: RateLimit::new(MESSAGES_PER_S),
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
+        is_throttled: false,
+        last_received: Instant::now(),
+        malformed: 0,
     })
 }
 
-impl Session {
-    async fn serve(self, socket: &mut WebSocket, viewer: ViewerId) -> Close {
-        let hub = self.app.hub.clone();
-        hub.join(viewer, self.mailbox.clone()).await;
-        for (shard, slot) in &self.seen {
-            hub.seen(viewer, ShardId(*shard), Slot(*slot)).await;
+/// The events that end a session.
+fn interruptions(mut stopping: watch::Receiver<bool>, mut recoveries: watch::Receiver<u32>) -> Events {
+    let events = Events::default();
+    events.add(async move {
+        tokio::select! {
+            Ok(()) = recoveries.changed() => Event::Recovery,
+            () = shutdown_signalled(&mut stopping) => Event::Stopping,
         }
-        let (answers_in, mut answers) = mpsc::channel::<Completion>(MAX_IN_FLIGHT);
-        let (mut in_flight, mut malformed, mut version) = (0, 0, self.rules);
-        let (mut stopping, mut recoveries) = (self.app.stopping.clone(), self.recoveries.clone());
-        let messages = RateLimit::new(MESSAGES_PER_S);
-        let mut throttled_until = None;
-        let mut last_received = Instant::now();
+    });
+    events
+}
+
+impl Session {
+    async fn serve(mut self, socket: &mut WebSocket) -> Close {
+        self.app.hub.join(self.viewer, self.mailbox.clone()).await;
+        self.await_frames();
+        self.await_idle();
         loop {
             let done = tokio::select! {
-                () = sleep_until(throttled_until.unwrap_or_else(Instant::now)), if throttled_until.is_some() => {
-                    throttled_until = None;
-                    Ok(())
-                }
-                bytes = timeout_at(last_received + IDLE_TIMEOUT, next(socket)), if throttled_until.is_none() => {
-                    last_received = Instant::now();
-                    throttled_until = messages.take(1).err().map(|wait_ms| Instant::now() + Duration::from_millis(wait_ms));
-                    let bytes = match bytes {
-                        Ok(Ok(bytes)) => bytes,
-                        Ok(Err(end)) => return end,
-                        Err(_) => {
-                            let silent = format!("silent for {} s: clients must ping", IDLE_TIMEOUT.as_secs());
-                            return Close::refused(Problem::new(Kind::Late, silent));
-                        }
-                    };
-                    let reply = match decode(&bytes) {
-                        Ok(decoded) => self.handle(decoded, viewer, &answers_in, &mut in_flight).await,
-                        Err(problem) => {
-                            malformed += 1;
-                            if malformed >= MAX_MALFORMED {
-                                return Close::with(close_code::PROTOCOL, problem);
-                            }
-                            Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
-                        }
-                    };
-                    match reply {
-                        Some(answer) => send(socket, encode(&answer)).await,
-                        None => Ok(()),
-                    }
-                }
-                Some(Completion { answer, seen }) = answers.recv() => {
-                    in_flight -= 1;
-                    for Receipt { shard, slot, .. } in seen {
-                        hub.seen(viewer, shard, slot).await;
-                    }
-                    send(socket, encode(&answer)).await
-                }
-                delivery = self.mailbox.take() => {
-                    let Some(delivery) = delivery else {
-                        return Close::with(close_code::AWAY, Problem::stopping());
-                    };
-                    let (mut frames, rules) = (delivery.frames, self.client.rules());
-                    if rules.version != version {
-                        version = rules.version;
-                        frames.push(new_rules(&rules));
-                    }
-                    let message = message(&frames);
-                    let bytes = message.len();
-                    let sent = send(socket, message).await;
-                    self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
-                    if delivery.behind {
-                        hub.drained(viewer).await;
-                    }
-                    sent
-                }
-                Ok(()) = recoveries.changed() => return Close::with(close_code::AGAIN, Problem::starting()),
-                () = shutdown_signalled(&mut stopping) => {
-                    return Close::with(close_code::AWAY, Problem::stopping());
-                }
+                bytes = next(socket), if !self.is_throttled => self.receive(socket, bytes).await,
+                Some(event) = self.events.next() => self.react(socket, event).await,
             };
             if let Err(end) = done {
                 return end;
@@ -261,50 +222,115 @@ impl Session {
         }
     }
 
+    fn await_frames(&self) {
+        let mailbox = self.mailbox.clone();
+        self.events.add(async move { Event::Frames(mailbox.take().await) });
+    }
+
+    fn await_idle(&self) {
+        self.events.add(sleep_until(self.last_received + IDLE_TIMEOUT).map(|()| Event::IdleCheck));
+    }
+
+    async fn receive(&mut self, socket: &mut WebSocket, bytes: Result<Bytes, Close>) -> Result<(), Close> {
+        let bytes = bytes?;
+        self.last_received = Instant::now();
+        if let Err(wait_ms) = self.messages.take(1) {
+            self.is_throttled = true;
+            self.events.add(sleep(Duration::from_millis(wait_ms)).map(|()| Event::Unthrottled));
+        }
+        let reply = match decode(&bytes) {
+            Ok(decoded) => self.handle(decoded).await,
+            Err(problem) => {
+                self.malformed += 1;
+                if self.malformed >= MAX_MALFORMED {
+                    return Err(Close::with(close_code::PROTOCOL, problem));
+                }
+                Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
+            }
+        };
+        let Some(reply) = reply.as_ref().map(encode) else { return Ok(()) };
+        send(socket, reply).await
+    }
+
+    async fn react(&mut self, socket: &mut WebSocket, event: Event) -> Result<(), Close> {
+        match event {
+            Event::Completed(Some(completion)) => {
+                for Receipt { shard, slot, .. } in &completion.seen {
+                    self.seen.add(&self.app.hub, *shard, *slot).await;
+                }
+                return send(socket, encode(&completion.answer)).await;
+            }
+            Event::Completed(None) => {}
+            Event::Frames(Some(delivery)) => return self.deliver(socket, delivery).await,
+            Event::IdleCheck if self.last_received.elapsed() >= IDLE_TIMEOUT => {
+                let silent = format!("silent for {} s: clients must ping", IDLE_TIMEOUT.as_secs());
+                return Err(Close::refused(Problem::new(Kind::Late, silent)));
+            }
+            Event::IdleCheck => self.await_idle(),
+            Event::Unthrottled => self.is_throttled = false,
+            Event::Recovery => return Err(Close::with(close_code::AGAIN, Problem::starting())),
+            Event::Frames(None) | Event::Stopping => return Err(Close::with(close_code::AWAY, Problem::stopping())),
+        }
+        Ok(())
+    }
+
+    async fn deliver(&mut self, socket: &mut WebSocket, delivery: Delivery) -> Result<(), Close> {
+        let (mut frames, rules) = (delivery.frames, self.client.rules());
+        if rules.version != self.rules {
+            self.rules = rules.version;
+            frames.push(new_rules(&rules));
+        }
+        let message = message(&frames);
+        let bytes = message.len();
+        let sent = send(socket, message).await;
+        self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
+        if delivery.behind {
+            self.app.hub.drained(self.viewer).await;
+        }
+        self.await_frames();
+        sent
+    }
+
     /// Handles a message; returns the answer if there is one at once.
-    async fn handle(
-        &self,
-        decoded: ToGateway,
-        viewer: ViewerId,
-        answers: &mpsc::Sender<Completion>,
-        in_flight: &mut usize,
-    ) -> Option<FromGateway> {
+    async fn handle(&mut self, decoded: ToGateway) -> Option<FromGateway> {
         match decoded {
             ToGateway::Ping { id } => Some(FromGateway::Pong { id, time_ms: self.client.time().0 }),
             ToGateway::Hello(_) => {
                 let again = Problem::bad_request("`hello` was already sent");
                 Some(FromGateway::Problem { id: None, problem: again.details() })
             }
-            ToGateway::Look(look) => Some(self.look(&look, viewer).await),
-            ToGateway::Command(command) => refused(command.id, self.command(&command, answers, in_flight)),
-            ToGateway::Each(each) => refused(each.id, self.each(&each, answers, in_flight)),
+            ToGateway::Look(look) => Some(self.look(&look).await),
+            ToGateway::Command(command) => refused(command.id, self.command(command)),
+            ToGateway::Each(each) => refused(each.id, self.each(&each)),
             ToGateway::Field(field) => {
                 let work = requests::field(self.app.clone(), self.client.clone(), self.seen_at_hello.clone(), &field);
-                refused(field.id, spawn(work, answers, in_flight))
+                refused(field.id, self.spawn(work))
             }
             ToGateway::Cheer { id, x, y } => {
                 let work = self.require_player().and_then(|(player, _)| {
-                    self.app.charge_commands(player, 1)?;
-                    requests::cheer(&self.client, player, id, (x, y))
+                    self.app.charge_commands(player.name(), 1)?;
+                    requests::cheer(player, id, (x, y))
                 });
-                refused(id, spawn(work, answers, in_flight))
+                refused(id, self.spawn(work))
             }
             ToGateway::Cheers { id, x, y, w, h } => {
                 let allowed = self.cheer_reads.take(1).map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
                 let work = allowed.and_then(|()| requests::cheers(self.client.clone(), id, (x, y), (w, h)));
-                refused(id, spawn(work, answers, in_flight))
+                refused(id, self.spawn(work))
             }
         }
     }
 
-    async fn look(&self, look: &Look, viewer: ViewerId) -> FromGateway {
+    async fn look(&mut self, look: &Look) -> FromGateway {
+        self.seen.report(&self.app.hub).await;
+        let (app, viewer) = (&self.app, self.viewer);
         let seen = async {
             let (blocks, consistency) = (viewport::blocks(look)?, viewport::consistency(look.read.as_deref())?);
             let count = u32::try_from(blocks.len()).expect("a view has few blocks");
-            let looked = self.app.hub.look(viewer, consistency, blocks).await;
+            let looked = app.hub.look(viewer, consistency, blocks).await;
             looked.map(|()| count).map_err(|error| match error {
                 ViewError::TooFast { retry_after_ms } => {
-                    self.app.meters.limited.increment(1);
+                    app.meters.limited.increment(1);
                     Problem::too_many("this viewer", retry_after_ms)
                 }
                 ViewError::TooMuch => Problem::at_capacity(error),
@@ -316,20 +342,12 @@ impl Session {
         }
     }
 
-    fn command(
-        &self,
-        command: &Command,
-        answers: &mpsc::Sender<Completion>,
-        in_flight: &mut usize,
-    ) -> Result<(), Problem> {
-        let Command { id, number, floor, x, y, .. } = *command;
-        let each =
-            Each { id, number, floor, r#do: command.r#do.clone(), fields: vec![(x, y)], words: command.words.clone() };
-        self.each(&each, answers, in_flight)
+    fn command(&mut self, Command { id, number, floor, r#do, x, y, words }: Command) -> Result<(), Problem> {
+        self.each(&Each { id, number, floor, r#do, fields: vec![(x, y)], words })
     }
 
     /// Submits the command for every field. All are admitted, or none.
-    fn each(&self, each: &Each, answers: &mpsc::Sender<Completion>, in_flight: &mut usize) -> Result<(), Problem> {
+    fn each(&mut self, each: &Each) -> Result<(), Problem> {
         let (player, client) = self.require_player()?;
         let Each { id, number, floor, .. } = *each;
         if number == 0 || floor == 0 || floor > number {
@@ -356,41 +374,37 @@ impl Session {
         if purchase.is_some() && all.len() > 1 {
             return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
         }
-        self.app.charge_commands(player, all.len())?;
+        self.app.charge_commands(player.name(), all.len())?;
         self.app.request_numbers.record_numbers(client, &all)?;
-        reserve(in_flight, all.len())?;
+        self.events.check_room(all.len())?;
         let batch = CommandBatch {
             app: self.app.clone(),
-            sdk: self.client.clone(),
             rules,
             player,
             client,
             floor: RequestNo(floor),
             is_single: all.len() == 1,
             purchase,
-            answers: answers.clone(),
         };
-        batch.spawn(id, all);
+        batch.submit(id, all, &mut self.events);
         Ok(())
     }
 
-    fn require_player(&self) -> Result<(PlayerName, ClientId), Problem> {
+    fn require_player(&self) -> Result<(Player, ClientId), Problem> {
         let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
-        self.player.ok_or_else(|| Problem::new(Kind::NoToken, hint))
+        self.player.clone().ok_or_else(|| Problem::new(Kind::NoToken, hint))
     }
-}
 
-/// Runs the work for a valid request in its own task.
-fn spawn(
-    work: Result<impl Future<Output = Completion> + Send + 'static, Problem>,
-    answers: &mpsc::Sender<Completion>,
-    in_flight: &mut usize,
-) -> Result<(), Problem> {
-    let (work, answers) = (work?, answers.clone());
-    reserve(in_flight, 1)?;
-    // If the client has disconnected, it will retry.
-    tokio::spawn(async move { _ = answers.send(work.await).await });
-    Ok(())
+    /// Runs the work for a valid request in its own task.
+    fn spawn(
+        &mut self,
+        work: Result<impl Future<Output = Completion> + Send + 'static, Problem>,
+    ) -> Result<(), Problem> {
+        let work = work?;
+        self.events.check_room(1)?;
+        self.events.spawn(work);
+        Ok(())
+    }
 }
 
 /// The immediate reply to a request: a problem if it was refused, and otherwise none.
@@ -398,19 +412,10 @@ fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
     begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
 }
 
-/// Adds `count` requests in flight, if the limit allows it.
-fn reserve(in_flight: &mut usize, count: usize) -> Result<(), Problem> {
-    if *in_flight + count > MAX_IN_FLIGHT {
-        return Err(Problem::too_many("this connection", 50));
-    }
-    *in_flight += count;
-    Ok(())
-}
-
-async fn next(socket: &mut WebSocket) -> Result<Vec<u8>, Close> {
+async fn next(socket: &mut WebSocket) -> Result<Bytes, Close> {
     loop {
         match socket.recv().await {
-            Some(Ok(Message::Binary(bytes))) => return Ok(bytes.into()),
+            Some(Ok(Message::Binary(bytes))) => return Ok(bytes),
             Some(Ok(Message::Text(_))) => {
                 let text = Problem::bad_request("messages are binary: MessagePack, not text");
                 return Err(Close::with(close_code::UNSUPPORTED, text));
@@ -458,5 +463,7 @@ async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), Close> {
 }
 
 fn encode(message: &FromGateway) -> Vec<u8> {
-    rmp_serde::to_vec_named(message).expect("our messages have a MessagePack form")
+    let mut bytes = Vec::with_capacity(USUAL_ANSWER_BYTES);
+    rmp_serde::encode::write_named(&mut bytes, message).expect("our messages have a MessagePack form");
+    bytes
 }

@@ -1,0 +1,98 @@
+//! What a WebSocket session waits for besides its client.
+//!
+//! Only a future that was woken is polled, so a message does not pay for the timers and signals that are idle.
+
+use crate::live::Delivery;
+use crate::protocol::messages::FromGateway;
+use crate::protocol::problem::Problem;
+use futures_util::future::BoxFuture;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt, StreamExt};
+use tokio::sync::oneshot;
+use wire::Receipt;
+
+/// How many commands and reads of one client may be in progress at a time.
+const MAX_IN_FLIGHT: usize = 512;
+
+/// The result of a command or a read.
+pub struct Completion {
+    pub answer: FromGateway,
+    /// The client's view must not fall behind these receipts.
+    pub seen: Vec<Receipt>,
+}
+
+pub enum Event {
+    /// A request has ended; `None` if its task was cancelled.
+    Completed(Option<Box<Completion>>),
+    /// Frames for the viewer; `None` if the hub has ended.
+    Frames(Option<Delivery>),
+    /// The client may have been silent for too long.
+    IdleCheck,
+    /// The client's next message is within its rate limit.
+    Unthrottled,
+    /// A recovery has begun or ended.
+    Recovery,
+    Stopping,
+}
+
+#[derive(Default)]
+pub struct Events {
+    pending: FuturesUnordered<BoxFuture<'static, Event>>,
+    in_flight: usize,
+}
+
+impl Events {
+    /// Adds an event. It is not polled while the session waits for a slow client, so it must hold nothing that others need.
+    pub fn add(&self, event: impl Future<Output = Event> + Send + 'static) {
+        self.pending.push(Box::pin(event));
+    }
+
+    /// Fails unless `count` more requests may be in flight.
+    pub fn check_room(&self, count: usize) -> Result<(), Problem> {
+        if self.in_flight + count > MAX_IN_FLIGHT { Err(Problem::too_many("this connection", 50)) } else { Ok(()) }
+    }
+
+    /// Adds a request that has been submitted, and needs only to be awaited.
+    pub fn add_request(&mut self, answer: impl Future<Output = Completion> + Send + 'static) {
+        self.in_flight += 1;
+        self.add(answer.map(|completion| Event::Completed(Some(Box::new(completion)))));
+    }
+
+    /// Adds a request that another task will complete.
+    pub fn promise(&mut self) -> oneshot::Sender<Completion> {
+        let (sender, answer) = oneshot::channel();
+        self.in_flight += 1;
+        self.add(answer.map(|completion| Event::Completed(completion.ok().map(Box::new))));
+        sender
+    }
+
+    /// Runs a request in its own task, which outlives the session.
+    pub fn spawn(&mut self, work: impl Future<Output = Completion> + Send + 'static) {
+        let answer = self.promise();
+        // If the client has disconnected, it will retry.
+        tokio::spawn(async move { _ = answer.send(work.await) });
+    }
+
+    pub async fn next(&mut self) -> Option<Event> {
+        let event = self.pending.next().await?;
+        self.in_flight -= usize::from(matches!(event, Event::Completed(_)));
+        Some(event)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_request_frees_its_place_when_it_ends_even_without_an_answer() {
+        let mut events = Events::default();
+        let mut promises: Vec<_> = (0..MAX_IN_FLIGHT).map(|_| events.promise()).collect();
+        events.add(async { Event::IdleCheck });
+        assert!(matches!(events.next().await, Some(Event::IdleCheck)));
+        assert!(events.check_room(1).is_err());
+        promises.pop();
+        assert!(matches!(events.next().await, Some(Event::Completed(None))));
+        assert!(events.check_room(1).is_ok() && events.check_room(2).is_err());
+    }
+}
