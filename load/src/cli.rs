@@ -6,6 +6,7 @@ use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
 use paths::Path;
+use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::SystemTime;
 
@@ -83,6 +84,8 @@ pub enum Verb {
     Fill(FillArgs),
     /// Memory and CPU of a cluster that does nothing
     Idle(IdleArgs),
+    /// What a node gains from more workers, measured in this process
+    BenchWorkers(WorkersArgs),
     /// The hot pure paths alone: nanoseconds, and instructions compared with the committed ones
     Paths(PathsArgs),
     /// Hash, range and round-robin under the same cities: balance, fan-out, and moves when a node joins
@@ -437,6 +440,25 @@ pub struct SoakArgs {
     /// Times that each is claimed, planted, harvested and abandoned
     #[arg(long, default_value_t = 3, value_parser = clap::value_parser!(u32).range(2..))]
     pub rounds: u32,
+}
+
+#[derive(Debug, Args)]
+pub struct WorkersArgs {
+    /// Numbers of workers, one run each; the others are compared with the first
+    #[arg(long, value_delimiter = ',', num_args = 1.., default_values = ["1", "2"])]
+    pub workers: Vec<NonZeroUsize>,
+    /// Claims in each run
+    #[arg(long, default_value_t = 2_000_000, value_parser = clap::value_parser!(u64).range(1..=20_000_000))]
+    pub claims: u64,
+    /// Claims that arrive together
+    #[arg(long, default_value_t = 4_096, value_parser = clap::value_parser!(u64).range(1..=8_192))]
+    pub per_turn: u64,
+    /// Rounds, each with a run for every number of workers; medians count
+    #[arg(long, default_value_t = 9, value_parser = clap::value_parser!(u32).range(1..))]
+    pub rounds: u32,
+    /// Print one JSON object on stdout
+    #[arg(long)]
+    pub json: bool,
 }
 
 #[derive(Debug, Args)]

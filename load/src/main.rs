@@ -82,8 +82,10 @@ fn main() -> ExitCode {
         Err(error) => return failed(&error.into()),
     };
     // The other commands end soon, or handle signals themselves.
-    let has_cluster =
-        !matches!(cli.verb, Verb::Run(_) | Verb::Merge(_) | Verb::Compare(_) | Verb::Paths(_) | Verb::Partitions(_));
+    let has_cluster = !matches!(
+        cli.verb,
+        Verb::Run(_) | Verb::Merge(_) | Verb::Compare(_) | Verb::BenchWorkers(_) | Verb::Paths(_) | Verb::Partitions(_)
+    );
     // Behind a pointer, the code of all verbs is compiled once, and not for each way in which tokio can run it.
     let work: Pin<&mut dyn Future<Output = _>> = pin!(run(cli.verb));
     let ended = if has_cluster {
@@ -133,6 +135,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::Soak(args) => bench::soak::run(&args).await,
         Verb::Fill(args) => bench::memory::fill(&args).await,
         Verb::Idle(args) => bench::memory::idle(&args).await,
+        Verb::BenchWorkers(args) => bench::workers::bench(&args),
         Verb::Paths(args) => bench::paths::run(&args),
         Verb::Partitions(args) => bench::partitions::run(&args),
     }

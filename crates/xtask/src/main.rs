@@ -51,11 +51,11 @@ Ice Age Farmland: set up, run, test.
                                     everything CI runs; --all adds the extended tests; `test --help` lists the steps
   cargo xtask tidy                  the house rules alone: layers, import cycles, lengths, leftovers
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
-  cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape]
+  cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape] [--workers W]
                                     play clusters under faults, with assertions; the last line is `digest ...`
   cargo xtask bench WHAT [--json] [ARGS]
                                     measured on this machine: claims, scale, reads, trades, gateway, viewers, failover, slow-disk,
-                                    rebuild, backup, growth, regions, restart, soak, idle, paths; in the simulator: slas.
+                                    rebuild, backup, growth, regions, restart, workers, soak, idle, paths; in the simulator: slas.
                                     `bench WHAT --help` says what each does
   cargo xtask load PROFILE [ARGS]   let the players of a profile loose on a cluster; see load/profiles: village, claims,
                                     contest, day. `load village --help` says what else it takes

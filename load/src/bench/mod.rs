@@ -14,6 +14,7 @@
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
 //! | `soak`, `memory` | whether disk and memory level off, and where |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
+//! | `workers` | one node in this process, with one worker and with several |
 //! | `paths` | the hot pure paths alone: nanoseconds, and instructions for CI |
 //! | `floors` | baselines that no system can beat on this machine |
 //! | `open_loop` | (claims at a fixed rate, as background load) |
@@ -40,6 +41,7 @@ pub mod soak;
 pub mod stats;
 pub mod trades;
 pub mod viewers;
+pub mod workers;
 
 use crate::{Failure, NoAnswer};
 use std::time::{Duration, Instant};

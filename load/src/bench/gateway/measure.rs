@@ -79,8 +79,7 @@ async fn players(
     players.play(Length::Count(WARM_UP_PER_PLAYER * u64::from(args.players))).await?;
     let before = meter.read()?;
     let played = players.play(args.length(path.operations())).await?;
-    let summary = Summary::new(&played.latency, played.time);
-    Ok(meter.read()?.since(before).run(summary, figure(played.latency.histogram().len()), played.refused))
+    Ok(meter.read()?.since(before).run(played.summary(), figure(played.succeeded()), played.refused()))
 }
 
 async fn million(args: &GatewayArgs, client: &Client, mut land: FreshLand, meter: &CpuMeter) -> Result<Run, Failure> {

@@ -5,6 +5,7 @@ use super::script::{Action, CHARACTER, CROP, Script};
 use super::socket;
 use super::workload::{Length, Operation, Path};
 use crate::bench::claims::Claimants;
+use crate::bench::stats::Summary;
 use crate::common::fresh_land::FreshLand;
 use crate::run::distribution::Distribution;
 use crate::{Failure, Missed, NoAnswer};
@@ -42,9 +43,9 @@ pub struct Players(Vec<Player>);
 #[derive(Debug, Default)]
 pub struct Played {
     /// The latencies of the successful operations.
-    pub latency: Distribution,
-    pub time: Duration,
-    pub refused: u64,
+    latency: Distribution,
+    time: Duration,
+    refused: u64,
     first_refusal: Option<String>,
     begun: u64,
 }
@@ -99,6 +100,18 @@ impl Players {
 }
 
 impl Played {
+    pub fn summary(&self) -> Summary {
+        Summary::new(&self.latency, self.time)
+    }
+
+    pub fn succeeded(&self) -> u64 {
+        self.latency.histogram().len()
+    }
+
+    pub fn refused(&self) -> u64 {
+        self.refused
+    }
+
     /// Counts one more operation as begun, unless the phase is over.
     fn admit(&mut self, begin: Instant, length: Length) -> bool {
         let open = match length {
