@@ -1,11 +1,14 @@
 /** A cluster of real nodes for a test: founded from scratch, then stopped and deleted at the end. */
 
 import { type ChildProcess, execFileSync, spawn } from "node:child_process";
+import { once } from "node:events";
 import { mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
+import { expect } from "@playwright/test";
 
 export const PROGRAM =
   process.env["ICEFARM"] ?? fileURLToPath(new URL("../../target/release/icefarm", import.meta.url));
@@ -16,6 +19,8 @@ export const NAMED = "farm.example";
 export class Cluster {
   readonly #up: ChildProcess;
   readonly #data: string;
+  /** The nodes that were started again, which `icefarm up` does not stop. */
+  readonly #restarted: ChildProcess[] = [];
   /** The addresses of the gateways, n1 first. */
   readonly http: readonly string[];
 
@@ -73,8 +78,45 @@ export class Cluster {
 
   /** From now on the node shows the cluster only to operators. */
   close(node: number): void {
-    writeFileSync(join(this.#data, "world", `n${node}`, "live.toml"), "[http]\noperators_only = true\n");
+    this.configure(node, "[http]\noperators_only = true\n");
+  }
+
+  /** Replaces a node's `live.toml` and the `files` that it names, and has the node read them. */
+  configure(node: number, live: string, files: Readonly<Record<string, string>> = {}): void {
+    for (const [name, content] of Object.entries({ ...files, "live.toml": live })) {
+      writeFileSync(join(this.#data, "world", `n${node}`, name), content);
+    }
     this.#signal(node, "SIGHUP");
+  }
+
+  /** Stops a node, and starts it with its gateway on a free port of `host`; returns the new address once the node is ready. */
+  async move(node: number, host: string): Promise<string> {
+    const probe = createServer().listen(0, host);
+    await once(probe, "listening");
+    const address = `${host.includes(":") ? `[${host}]` : host}:${(probe.address() as AddressInfo).port}`;
+    await once(probe.close(), "close");
+    await this.restart(node, address);
+    return `http://${address}`;
+  }
+
+  /** Stops a node, starts it with its gateway at `address`, and waits until it is ready. */
+  async restart(node: number, address = new URL(this.at(node)).host): Promise<void> {
+    const [pid, config] = [this.#pid(node), join(this.#data, "world", `n${node}`, "node.toml")];
+    process.kill(pid, "SIGTERM");
+    await expect(() => expect(() => process.kill(pid, 0)).toThrow()).toPass({ intervals: [50] });
+    writeFileSync(
+      config,
+      readFileSync(config, "utf8").replace(`http = "${new URL(this.at(node)).host}"`, `http = "${address}"`),
+    );
+    this.#restarted.push(spawn(PROGRAM, ["node", "--config", config], { stdio: "ignore" }));
+    await expect(async () => expect((await fetch(`http://${address}/readyz`)).ok).toBe(true)).toPass({
+      intervals: [100],
+    });
+  }
+
+  /** The token of a studio's server that may do these verbs. */
+  service(name: string, may: string): string {
+    return this.#token(["--service", name, "--may", may]);
   }
 
   /** A token that may read everything. */
@@ -93,7 +135,11 @@ export class Cluster {
   }
 
   #signal(node: number, signal: NodeJS.Signals): void {
-    process.kill(Number(readFileSync(join(this.#data, "world", `n${node}`, "pid"), "utf8").trim()), signal);
+    process.kill(this.#pid(node), signal);
+  }
+
+  #pid(node: number): number {
+    return Number(readFileSync(join(this.#data, "world", `n${node}`, "pid"), "utf8").trim());
   }
 
   /** The token of a new player. */
@@ -127,7 +173,10 @@ export class Cluster {
   }
 
   async #end(): Promise<void> {
-    const ended = new Promise((settle) => this.#up.once("exit", settle));
-    if (this.#up.kill("SIGTERM")) await ended;
+    const end = async (child: ChildProcess) => {
+      const ended = once(child, "exit");
+      if (child.kill("SIGTERM")) await ended;
+    };
+    await Promise.all([this.#up, ...this.#restarted].map(end));
   }
 }

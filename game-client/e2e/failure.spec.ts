@@ -1,6 +1,9 @@
 /** Nodes die and connections end, but players continue and miss nothing. */
 
+import { networkInterfaces } from "node:os";
 import { expect, test } from "@playwright/test";
+import { WebSocket } from "ws";
+import { drawId, Game } from "../packages/sdk/src/index.ts";
 import { Cluster } from "./cluster.ts";
 import { chooseMiddle, follow, owner, sit } from "./seat.ts";
 
@@ -45,6 +48,39 @@ test("when its node is killed a page goes on with another and has missed nothing
     await cluster.stop();
   }
 });
+
+test("a page fails over to a node that has moved to an IPv6 address since it was loaded", async ({ context }) => {
+  const cluster = await Cluster.start();
+  try {
+    const page = await sit(context, cluster, 1, "crash", "#30950,8190,40");
+    // Some containers have no IPv6. The move alone is then tested.
+    const hasIpv6 = Object.values(networkInterfaces()).some((all) => all?.some(({ address }) => address === "::1"));
+    const moved = await cluster.move(3, hasIpv6 ? "::1" : "127.0.0.1");
+    // A running gateway would take up to a minute to learn the address.
+    await cluster.restart(2);
+    await expect.poll(() => gatewaysKnownAt(cluster.at(2))).toContain(moved);
+    // The page learns the address with its next welcome. Moving n1 takes it away from the page, and keeps a quorum.
+    await cluster.move(1, "127.0.0.1");
+    await expect(page.locator("#badge")).toHaveAttribute("title", /^n2 /);
+    cluster.kill(2);
+    await expect(page.locator("#badge")).toHaveAttribute("title", /^n3 /);
+    await chooseMiddle(page);
+    await page.getByRole("button", { name: "Claim this field" }).click();
+    // The wallet comes over HTTP, which the policy treats apart from the socket.
+    await expect(page.locator("#purse")).toContainText("1 field", { timeout: 20_000 });
+  } finally {
+    await cluster.stop();
+  }
+});
+
+/** The addresses that the welcome of `gateway` lists. */
+async function gatewaysKnownAt(gateway: string): Promise<readonly string[]> {
+  const game = new Game({ gateways: [gateway], client: drawId(), open: (url) => new WebSocket(url) });
+  game.start();
+  const { nodes } = await game.welcomed();
+  game.close();
+  return nodes.map(({ http }) => http);
+}
 
 test("what is done while nobody answers is kept and done once a node does", async ({ context }) => {
   const cluster = await Cluster.start();

@@ -68,3 +68,21 @@ export async function painted(page: Page, pixels: number): Promise<string> {
     return btoa(text);
   }, pixels);
 }
+
+/** Presses the button with exactly this name; if a dialog is open, the one in it. */
+export async function press(page: Page, name: string): Promise<void> {
+  const within = page.locator("dialog[open], body:not(:has(dialog[open]))");
+  await within.getByRole("button", { name, exact: true }).click();
+}
+
+/** Enters with a new name at the entrance. Unlike with `sit`, the page stores the player by itself, and can forget it. */
+export async function register(page: Page, name: string): Promise<void> {
+  await page.getByLabel("Choose a name").fill(name);
+  await press(page, "Start playing");
+  await expect(page.locator("#purse")).toContainText(name);
+}
+
+/** Everything that the browser keeps for the page, as text. */
+export function stored(page: Page): Promise<string> {
+  return page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }]));
+}

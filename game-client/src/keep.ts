@@ -1,10 +1,10 @@
 /**
- * What the browser remembers between visits: the player, the trades that stood, the settings, and the operator's token for the console.
- * How far a new player has come in the first steps it remembers for one tab only: a page that is opened elsewhere by a link begins without
- * them.
+ * What the browser remembers between visits: the player, the trades that stood, and the settings. For one tab only, it remembers the
+ * operator's token, a login that has begun, and how far a new player has come in the first steps: a page that is opened elsewhere by a link
+ * begins without them.
  */
 
-import { onGrid } from "@icefarm/sdk";
+import { onGrid, type PendingLogin } from "@icefarm/sdk";
 import type { At } from "./map/marks.ts";
 
 /** A player, and the token that proves the player's identity. */
@@ -19,12 +19,24 @@ export interface Lesson {
   readonly at: At;
 }
 
+/** A login for which the page has left for the provider. */
+export interface Departure {
+  readonly pending: PendingLogin;
+  /** Whether the login is for the farm that is being played. */
+  readonly links: boolean;
+  /** The parts of the address that the provider does not bring back. */
+  readonly search: string;
+  readonly hash: string;
+}
+
 const PLAYER = "icefarm.player";
 const LESSON = "icefarm.lesson";
 const CHARACTER = "icefarm.character";
 const READ = "icefarm.read";
 const OPERATOR = "icefarm.operator";
 const TRADES = "icefarm.trades";
+const DEPARTURE = "icefarm.login";
+const SIGNED_OUT = "icefarm.signed-out";
 
 /** The player who played here last; `undefined` if there was none, or the browser stores nothing. */
 export function identity(): Identity | undefined {
@@ -37,8 +49,8 @@ export function identityIn(cluster: string): Identity | undefined {
 }
 
 /**
- * Remembers the player, together with the cluster if it is known; returns `false` if the browser cannot. Earlier players are never
- * forgotten.
+ * Remembers the player, together with the cluster if it is known; returns `false` if the browser cannot. Earlier players stay until
+ * somebody signs out.
  */
 export function keepIdentity(player: Identity, cluster: string | undefined): boolean {
   const text = JSON.stringify(player);
@@ -51,6 +63,42 @@ export function onIdentity(entered: (player: Identity) => void): () => void {
     const player = parsed(text);
     if (player) entered(player);
   });
+}
+
+/** Forgets a player whose token is void for good. A newer token, which another tab may have stored, stays. */
+export function forgetIdentity({ name, token }: Identity, cluster: string | undefined): void {
+  remove((key) => key.startsWith(PLAYER) && parsed(read(key))?.token === token);
+  if (cluster !== undefined && !identityIn(cluster)) remove((key) => key === `${TRADES}:${cluster}:${name}`);
+}
+
+/** Forgets everything about all players, and tells the other tabs. */
+export function forgetPlayers(): void {
+  remove((key) => [PLAYER, TRADES, CHARACTER].some((personal) => key.startsWith(personal)));
+  write(SIGNED_OUT, "now");
+  remove((key) => key === SIGNED_OUT);
+}
+
+/** Forgets what only this tab knows about its player. */
+export function forgetTab(): void {
+  remove(
+    (key) => key === LESSON || key === DEPARTURE,
+    () => sessionStorage,
+  );
+}
+
+/** Calls `signedOut` whenever somebody signs out in another tab. */
+export function onSignOut(signedOut: () => void): void {
+  onChange(SIGNED_OUT, signedOut);
+}
+
+export function departure(): Departure | undefined {
+  const kept = object<Departure>(read(DEPARTURE, () => sessionStorage));
+  return kept.pending ? (kept as Departure) : undefined;
+}
+
+/** Returns `false` if the browser cannot keep it. */
+export function keepDeparture(departure: Departure | undefined): boolean {
+  return write(DEPARTURE, JSON.stringify(departure ?? null), () => sessionStorage);
 }
 
 function parsed(text: string | undefined): Identity | undefined {
@@ -121,11 +169,20 @@ function onChange(key: string, changed: (value: string) => void): () => void {
 
 /** The token that the console sends where only operators may read. */
 export function operatorToken(): string | undefined {
-  return read(OPERATOR);
+  // Earlier releases kept it for good.
+  remove((key) => key === OPERATOR);
+  return read(OPERATOR, () => sessionStorage);
 }
 
 export function keepOperatorToken(token: string): void {
-  write(OPERATOR, token);
+  write(OPERATOR, token, () => sessionStorage);
+}
+
+export function forgetOperatorToken(): void {
+  remove(
+    (key) => key === OPERATOR,
+    () => sessionStorage,
+  );
 }
 
 /** A browser may forbid storing anything; then the player stays signed in until the page is closed. */
@@ -143,5 +200,13 @@ function write(key: string, value: string, to = () => localStorage): boolean {
     return true;
   } catch {
     return false;
+  }
+}
+
+function remove(matches: (key: string) => boolean, from = () => localStorage): void {
+  try {
+    for (const key of Object.keys(from()).filter(matches)) from().removeItem(key);
+  } catch {
+    // A browser that forbids storage has nothing to remove.
   }
 }

@@ -1,13 +1,25 @@
 /** The page: combines the world, the map and everything around it. */
 
-import { BLOCK, type Deed, drawId, Game, offsetOf, type Place, type ReadLevel } from "@icefarm/sdk";
+import { BLOCK, type Deed, drawId, Game, type messages, offsetOf, type Place, type ReadLevel } from "@icefarm/sdk";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
 import { Cheering } from "./cheering.ts";
 import { Estate } from "./estate.ts";
 import { Pulse } from "./health.ts";
 import { livingLand } from "./homing.ts";
-import { type Identity, identity, identityIn, keepIdentity, onReadLevel, readLevel } from "./keep.ts";
+import {
+  type Departure,
+  departure,
+  forgetIdentity,
+  type Identity,
+  identity,
+  identityIn,
+  keepDeparture,
+  keepIdentity,
+  onReadLevel,
+  onSignOut,
+  readLevel,
+} from "./keep.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
 import { WORLD } from "./map/ground.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
@@ -17,9 +29,10 @@ import type { At, Patch } from "./map/marks.ts";
 import { Minimap } from "./map/minimap.ts";
 import { watchSales } from "./sales.ts";
 import { CREDITS, grouped, text, write } from "./text/index.ts";
+import { leave, type Seat, showAccount, showBan, showCode, showCodeOnce } from "./ui/account.ts";
 import { Badge } from "./ui/badge.ts";
 import { button, byId, h } from "./ui/dom.ts";
-import { askName, showCode } from "./ui/entrance.ts";
+import { askName, type Entered, loginOptions } from "./ui/entrance.ts";
 import { returnFocus } from "./ui/focus.ts";
 import { askSure, Guide } from "./ui/guide.ts";
 import { Panel } from "./ui/panel.ts";
@@ -28,7 +41,7 @@ import { watchPresses } from "./ui/press.ts";
 import { Sight } from "./ui/reveal.ts";
 import { Several } from "./ui/several.ts";
 import { Trades } from "./ui/trades.ts";
-import { described, isUnknownToken, outcome, outcomeOfAll, whyNothing } from "./words.ts";
+import { described, isUnknownToken, outcome, outcomeOfAll, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
 const LINK_MS = 250;
@@ -74,6 +87,7 @@ const purse = new Purse(byId("purse", HTMLElement), game, estate, {
   home: () => void estate.next().then(visit),
   goTo: (chunk) => void estate.fieldIn(chunk).then((at) => visit(at ?? chunk)),
   playElsewhere: () => void playElsewhere(),
+  account: openAccount,
 });
 const trades = new Trades(byId("trades", HTMLElement), game, {
   token: () => playing?.token,
@@ -142,7 +156,11 @@ function possible(): boolean {
 
 /** Shows how to continue on another device. */
 async function playElsewhere(): Promise<void> {
-  if (playing) await showCode(dialog, game, playing);
+  if (playing) await showCode(seat, playing);
+}
+
+function openAccount(): void {
+  if (playing) void showAccount(seat, playing);
 }
 
 /** Moves the view to a place without zooming out; the browser's back button returns here. */
@@ -275,6 +293,23 @@ function playAs(player: Identity | undefined): void {
   game.start(player?.token);
 }
 
+const seat: Seat = {
+  game,
+  dialog,
+  get player() {
+    return playing;
+  },
+  playAs,
+  say: toast,
+  deleted: (player) => void shutOut(player, text.voided.deleted),
+};
+
+onSignOut(() => leave(seat));
+game.on("renewed", ({ token }) => {
+  if (!playing) return;
+  playing = { name: playing.name, token };
+  keepIdentity(playing, game.cluster);
+});
 game.on("welcome", () => {
   if (playing && playing.name === game.player) keepIdentity(playing, game.cluster);
 });
@@ -283,16 +318,42 @@ game.on("rules", () => {
   panel.refresh();
 });
 game.on("status", (status) => {
-  if (status.state === "refused" && isUnknownToken(status.problem) && playing) void stranger(playing);
+  if (status.state === "refused" && playing) refused(playing, status.problem);
 });
 
-/** The token belongs to another cluster: finds the player who has played in this one, or asks for a name. */
-async function stranger(refused: Identity): Promise<void> {
+function refused(player: Identity, problem: messages.ProblemDetails): void {
+  if (isUnknownToken(problem)) void shutOut(player, whyVoid(problem));
+  else if (problem.type.endsWith(":banned")) {
+    // The token stays, because a ban may be lifted.
+    lookOn();
+    showBan(seat, player);
+  }
+}
+
+/** Goes on without a player. */
+function lookOn(): void {
   playAs(undefined);
+  play.hidden = false;
+  guide.end();
+  choose(undefined, false);
+}
+
+/**
+ * The token is void because of `why`, or else unknown here: finds another one that this browser has for this world, or asks for a name.
+ */
+async function shutOut(player: Identity, why: string | undefined): Promise<void> {
+  lookOn();
   await heard("welcome");
+  map.repaint();
+  void estate.refresh();
   const own = playedHere();
-  if (own && own.token !== refused.token) playAs(own);
-  else await enter(text.otherWorld);
+  if (why !== undefined) forgetIdentity(player, game.cluster);
+  if (own && own.token !== player.token) {
+    play.hidden = true;
+    playAs(own);
+  }
+  // A token that has worked in this world, and is unknown now, has missed a key rotation.
+  else await enter(why ?? (own ? text.voided.expired : text.otherWorld));
 }
 
 /** Who has played in this world before, perhaps in another tab and a moment ago. */
@@ -332,9 +393,15 @@ for (const event of ["online", "focus"]) addEventListener(event, () => game.nudg
 document.addEventListener("visibilitychange", () => game.nudge());
 
 async function enter(why: string | undefined): Promise<void> {
-  const player = (why === undefined ? playedHere() : undefined) ?? (await askName(dialog, game, why));
-  play.hidden = player !== undefined;
-  if (!player) return;
+  await takeSeat((why === undefined ? playedHere() : undefined) ?? (await askName(dialog, game, why)));
+}
+
+/** Begins to play as the player who has entered, if one has. */
+async function takeSeat(entered: Entered | undefined): Promise<void> {
+  play.hidden = entered !== undefined;
+  if (!entered) return;
+  const player = { name: entered.name, token: entered.token };
+  if (entered.newCode !== undefined) void showCodeOnce(seat, player, entered.newCode);
   canvas.focus();
   if (!keepIdentity(player, game.cluster)) {
     toast(text.notSaved, true);
@@ -382,7 +449,14 @@ byId("help", HTMLButtonElement).addEventListener("click", () => {
     h("h2", {}, text.help),
     h("ul", {}, ...text.rules(grouped(game.rules?.fields_per_chunk ?? 0)).map((rule) => h("li", {}, rule))),
     matchMedia("(any-hover: hover)").matches ? h("p", {}, text.keys) : "",
-    playing ? button(text.otherDevice, {}, () => void playElsewhere()) : "",
+    playing
+      ? h(
+          "div",
+          { class: "buttons" },
+          button(text.otherDevice, {}, () => void playElsewhere()),
+          button(text.account, {}, openAccount),
+        )
+      : "",
     h("p", { class: "aside" }, CREDITS),
     h("p", { class: "aside" }, h("a", { href: "./console" }, text.operators)),
     button(text.close, { autofocus: true }, () => dialog.close()),
@@ -401,7 +475,10 @@ async function lookAtLife(): Promise<void> {
 
 /** Begins at the place in the link, on the player's own land, or in a lively place. */
 async function begin(): Promise<void> {
-  const known = identity();
+  const login = takeLogin();
+  // Whoever has logged in is not necessarily the player who was here last.
+  const known = login && !login.left.links ? undefined : identity();
+  if (!known) void loginOptions(game);
   const place = placeIn(location.hash);
   if (place) map.look(place);
   const welcomed = heard("welcome");
@@ -419,10 +496,21 @@ async function begin(): Promise<void> {
       show(own);
     } else await lookAtLife();
   }
-  if (!known) {
-    play.hidden = false;
-    await enter(undefined);
-  }
+  if (!known) play.hidden = false;
+  if (login) {
+    const { finishLogin, linkLogin } = await import("./ui/account-actions.ts");
+    if (!known) await takeSeat(await finishLogin(seat, login.left.pending, login.returnedTo));
+    else if (playing) await linkLogin(seat, playing, login.left.pending, login.returnedTo);
+  } else if (!known) await enter(undefined);
+}
+
+/** The login from which the player has just returned, if any. The address becomes what it was before, without the provider's code. */
+function takeLogin(): { readonly left: Departure; readonly returnedTo: string } | undefined {
+  const [left, returnedTo] = [departure(), location.href];
+  if (left) keepDeparture(undefined);
+  if (!new URLSearchParams(location.search).has("state")) return undefined;
+  history.replaceState(null, "", location.pathname + (left ? left.search + left.hash : ""));
+  return left && { left, returnedTo };
 }
 
 /** Loads the drawings; until they have arrived, letters stand in for them. */

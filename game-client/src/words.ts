@@ -9,6 +9,11 @@ export function isUnknownToken(problem: messages.ProblemDetails): boolean {
   return problem.type === "urn:icefarm:problem:bad-token";
 }
 
+/** Why a token of this world is void for good; `undefined` if the gateway does not say. */
+export function whyVoid({ reason = "" }: messages.ProblemDetails): string | undefined {
+  return Object.hasOwn(text.voided, reason) ? text.voided[reason as keyof typeof text.voided] : undefined;
+}
+
 /** The outcome of a command of `player`. */
 export function outcome({ x, y, deed, answer, done }: Settled, player: string | undefined): string {
   if (done) return text.done[deedOf(deed)](text.field(x, y), grouped("acorns" in answer ? (answer.acorns ?? 0) : 0));

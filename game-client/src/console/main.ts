@@ -4,13 +4,15 @@ import type { messages } from "@icefarm/sdk";
 import { keepReadLevel, readLevel } from "../keep.ts";
 import { grouped } from "../text/index.ts";
 import { byId, h } from "../ui/dom.ts";
+import { showLog } from "./audit-log.ts";
 import { drawConsistency } from "./consistency.ts";
 import { healthOf, troubles } from "./health.ts";
 import { jobTable } from "./jobs.ts";
 import { leadOrder, moveOrder, nodeOrders, rebalance, shapeOrders } from "./orders.ts";
+import { watchSearch } from "./players.ts";
 import { type NodeNow, rates, type Sample, shardRates } from "./rates.ts";
 import { regionTable } from "./regions.ts";
-import { authorization, signedIn, signIn } from "./sign-in.ts";
+import { authorization, signedIn, signIn, signOut } from "./sign-in.ts";
 
 type Cluster = Omit<messages.Cluster, "nodes"> & { readonly nodes: readonly NodeNow[] };
 
@@ -33,6 +35,7 @@ const regionsRoot = byId("regions", HTMLElement);
 const distancesRoot = byId("distances", HTMLElement);
 const rebalanceButton = byId("rebalance", HTMLButtonElement);
 const signInButton = byId("sign-in", HTMLButtonElement);
+const signOutButton = byId("sign-out", HTMLButtonElement);
 const dialog = byId("ask", HTMLDialogElement);
 let before: Sample | undefined;
 let chosen: number | undefined;
@@ -53,6 +56,7 @@ async function look(): Promise<void> {
         "This cluster shows its nodes to operators only.",
         (body as messages.ProblemDetails).title,
       );
+      drawSignedIn();
       return void look();
     }
     if (!response.ok)
@@ -91,6 +95,12 @@ async function look(): Promise<void> {
     state.textContent = `Not current: ${error instanceof Error ? error.message : String(error)}. Trying again…`;
   }
   setTimeout(() => void look(), EVERY_MS);
+}
+
+/** Shows the parts that need a token, if there is one. */
+function drawSignedIn(): void {
+  signOutButton.hidden = byId("accounts", HTMLElement).hidden = !signedIn();
+  if (signedIn()) void showLog();
 }
 
 /** What the directory answers, or why it does not. */
@@ -291,6 +301,12 @@ rebalanceButton.addEventListener("click", () => {
 });
 signInButton.addEventListener("click", () => {
   dialog.showModal();
-  void signIn(dialog, "Operators can move shards between nodes.", "").then(() => dialog.close());
+  void signIn(dialog, "Operators can move shards between nodes.", "").then(() => {
+    dialog.close();
+    drawSignedIn();
+  });
 });
+signOutButton.addEventListener("click", signOut);
+watchSearch();
+drawSignedIn();
 void look();

@@ -2,6 +2,7 @@
 
 import type { messages } from "@icefarm/sdk";
 import { button, byId, h } from "../ui/dom.ts";
+import { askFirst, type Question } from "./confirm.ts";
 import { authorization, signedIn } from "./sign-in.ts";
 
 /** The time that an order may take, in milliseconds. */
@@ -9,44 +10,13 @@ const PATIENCE_MS = 10_000;
 const dialog = byId("ask", HTMLDialogElement);
 
 /** An order, in the operator's words. */
-interface Order {
-  readonly title: string;
-  readonly about: readonly (Node | string)[];
-  /** The label of the button that gives the order. */
-  readonly verb: string;
+interface Order extends Omit<Question, "act"> {
   readonly path: () => string;
   readonly body?: () => object;
 }
 
-/** Asks whether the order is meant, and gives it. A refusal stays in view, with its reason. */
-function confirm({ title, about, verb, path, body }: Order): void {
-  const problem = h("p", { class: "problem", role: "alert" });
-  const go = h("button", { type: "submit", class: "primary" }, verb);
-  const form = h(
-    "form",
-    {},
-    h("h2", { id: "ask-title" }, title),
-    ...about,
-    problem,
-    h(
-      "div",
-      { class: "buttons" },
-      go,
-      button("Cancel", {}, () => dialog.close()),
-    ),
-  );
-  form.addEventListener("submit", (event) => {
-    event.preventDefault();
-    go.disabled = true;
-    problem.textContent = "";
-    void give(path(), body?.()).then((refusal) => {
-      go.disabled = false;
-      problem.textContent = refusal ?? "";
-      if (refusal === undefined) dialog.close();
-    });
-  });
-  dialog.replaceChildren(form);
-  dialog.showModal();
+function confirm({ path, body, ...question }: Order): void {
+  askFirst({ ...question, act: () => give(path(), body?.()) });
 }
 
 /** Gives an order; returns why it was refused, if it was. */

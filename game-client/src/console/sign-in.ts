@@ -1,6 +1,7 @@
-/** Asks for a token if only operators may see the console. */
+/** The operator's token, which lasts for the tab: signing in and out. */
 
-import { keepOperatorToken, operatorToken } from "../keep.ts";
+import { Service } from "@icefarm/sdk";
+import { forgetOperatorToken, keepOperatorToken, operatorToken } from "../keep.ts";
 import { h } from "../ui/dom.ts";
 
 /** The token, which lasts until the page is closed if the browser stores nothing. */
@@ -15,6 +16,18 @@ export function authorization(): Record<string, string> {
 /** Whether the operator has signed in. What the token allows, only the cluster knows. */
 export function signedIn(): boolean {
   return token !== undefined;
+}
+
+/** The API for players' accounts, with the operator's token. */
+export function service(): Service {
+  return new Service({ gateways: new URL("./", location.href).href, token: token ?? "" });
+}
+
+/** Forgets the token. The reload drops all that it has shown. */
+export function signOut(): void {
+  token = undefined;
+  forgetOperatorToken();
+  location.reload();
 }
 
 /** Asks until the operator has typed a token; `why` says what was wrong with the last one, if there was one. */

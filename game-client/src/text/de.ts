@@ -30,6 +30,40 @@ export const de: Text = {
   otherDeviceHow: (name) =>
     `Öffne dort das Spiel, wähle „Ich habe schon einen Hof“ und gib den Namen ${name} und diesen Code ein:`,
   otherDeviceKeep: "Heb ihn gut auf. Wer ihn hat, kann als du spielen: auch du, wenn dieser Browser dich vergisst.",
+  codeOnce: "Diese Welt meldet dich ab und zu ab. Schreib dir den Code jetzt auf: Du siehst ihn nicht wieder.",
+  codeNotShown: "(Er lässt sich hier nicht anzeigen.)",
+
+  logIn: (provider) => `Mit ${provider} anmelden`,
+  loggedIn: "Du bist angemeldet, und dieser Login hat noch keinen Hof.",
+  loginFailed: "Die Anmeldung hat nicht geklappt. Bitte versuch es noch einmal.",
+  closedLogin: "Wer neu ist, braucht hier einen Login.",
+  closedWorld: "Diese Welt nimmt hier niemanden auf. Frag ihre Betreiber, wie du mitspielen kannst.",
+  link: (provider) => `Login mit ${provider} verknüpfen`,
+  linked: (provider) => `Du kannst dich mit ${provider} bei diesem Hof anmelden.`,
+  linkedElsewhere: "Dieser Login gehört zu einem anderen Hof.",
+  tooManyLinks: "Dieser Hof kann keine weiteren Logins haben.",
+
+  account: "Konto",
+  cancel: "Abbrechen",
+  signOut: "Abmelden",
+  signOutSure:
+    "Dieser Browser vergisst dich. Zurück kommst du nur mit einem verknüpften Login, oder mit Namen und Wiederherstellungscode:",
+  signOutAll: "Überall abmelden und neuen Code erhalten",
+  signOutAllSure: "Alle anderen Geräte werden abgemeldet, und dein alter Wiederherstellungscode gilt nicht mehr.",
+  signOutAllYes: "Überall abmelden",
+  signedOutAll: "Alle anderen Geräte sind abgemeldet. Schreib dir deinen neuen Wiederherstellungscode auf:",
+  stayHere: "Noch keine Antwort. Lass das hier offen und versuch es noch einmal.",
+  download: "Meine Daten herunterladen",
+  delete: "Mein Konto löschen",
+  deleteSure: (name) =>
+    `Dein Land und deine Eicheln sind dann für immer weg. Gib zur Bestätigung deinen Namen ein: ${name}`,
+  codeToo: "Gib auch deinen Wiederherstellungscode ein.",
+  banned: "Dein Konto ist in dieser Welt gesperrt. Du kannst dich weiter umsehen.",
+  voided: {
+    revoked: "Du wurdest abgemeldet. Komm mit einem Login oder deinem aktuellen Wiederherstellungscode zurück.",
+    expired: "Deine Anmeldung ist abgelaufen. Komm mit einem Login oder deinem Wiederherstellungscode zurück.",
+    deleted: "Dein Konto wurde gelöscht.",
+  },
 
   close: "Schließen",
   play: "Spielen",

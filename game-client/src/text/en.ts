@@ -31,6 +31,41 @@ export const en = {
     `Open the game there, choose “I already have a farm”, and enter the name ${name} with this code:`,
   otherDeviceKeep:
     "Keep it safe. It also brings your farm back if this browser forgets you, and anyone who has it can play as you.",
+  codeOnce: "This world signs you out from time to time. Write this code down now: you won’t see it again.",
+  codeNotShown: "(It can’t be shown here.)",
+
+  // Logins.
+  logIn: (provider: string) => `Log in with ${provider}`,
+  loggedIn: "You’re logged in, and this login has no farm yet.",
+  loginFailed: "The login didn’t work. Please try again.",
+  closedLogin: "New players need a login here.",
+  closedWorld: "This world isn’t taking new players here. Ask the people who run it how to join.",
+  link: (provider: string) => `Link a login with ${provider}`,
+  linked: (provider: string) => `You can log in to this farm with ${provider}.`,
+  linkedElsewhere: "That login belongs to another farm.",
+  tooManyLinks: "This farm can’t have any more logins.",
+
+  // The account.
+  account: "Account",
+  cancel: "Cancel",
+  signOut: "Sign out",
+  signOutSure: "This browser will forget you. To come back, you need a linked login, or your name and recovery code:",
+  signOutAll: "Sign out everywhere and get a new recovery code",
+  signOutAllSure: "All other devices will be signed out, and your old recovery code will stop working.",
+  signOutAllYes: "Sign out everywhere",
+  signedOutAll: "All other devices are signed out. Write down your new recovery code:",
+  stayHere: "No answer yet. Keep this open and try again.",
+  download: "Download my data",
+  delete: "Delete my account",
+  deleteSure: (name: string) => `Your land and acorns will be gone for good. To confirm, type your name: ${name}`,
+  codeToo: "Enter your recovery code too.",
+  banned: "Your account is banned from this world. You can still look around.",
+  /** Why a token no longer works. */
+  voided: {
+    revoked: "You’ve been signed out. Come back with a login or your current recovery code.",
+    expired: "Your sign-in has expired. Come back with a login or your recovery code.",
+    deleted: "Your account has been deleted.",
+  },
 
   // Around the map.
   close: "Close",

@@ -1,6 +1,7 @@
 /** Chooses the page's language, and formats numbers, times and names in it. */
 
 import { TERRAINS } from "@icefarm/sdk";
+import { departure } from "../keep.ts";
 import { de } from "./de.ts";
 import { en, type Text } from "./en.ts";
 
@@ -16,7 +17,8 @@ export function choose(wanted: readonly string[]): string {
 /** The language in the address (`?lang=de`), followed by the browser's preferences. */
 function wanted(): readonly string[] {
   if (typeof document === "undefined") return [];
-  return [new URLSearchParams(location.search).get("lang") ?? "", ...navigator.languages];
+  // A player who returns from a login provider has another address for a moment.
+  return [new URLSearchParams(departure()?.search ?? location.search).get("lang") ?? "", ...navigator.languages];
 }
 
 /** The language's tag, as in HTML. */

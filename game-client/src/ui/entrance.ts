@@ -1,17 +1,55 @@
-/** Signing in: with a new name, or with the recovery code of a player from another device. */
+/** Signing in: with a new name, with a login, or with the recovery code of a player from another device. */
 
-import { ApiError, drawId, type Game } from "@icefarm/sdk";
-import { type Identity, onIdentity } from "../keep.ts";
+import { ApiError, drawId, type Game, type Login, type messages } from "@icefarm/sdk";
+import { type Identity, keepDeparture, onIdentity } from "../keep.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
+
+/** A player who has entered. A new one has the recovery code too, which the page never stores. */
+export interface Entered extends Identity {
+  readonly newCode?: string | undefined;
+}
 
 /** The most bytes of a name. */
 const LONGEST = 32;
 /** The last name that was tried, and the key that makes it safe to repeat the request. */
 let attempt: { readonly name: string; readonly key: string } | undefined;
 
-/** Asks for a name until the player has entered the world, or chooses only to look around. */
-export function askName(dialog: HTMLDialogElement, game: Game, why: string | undefined): Promise<Identity | undefined> {
+/** How players can enter, as last heard. */
+let options: Omit<messages.LoginOptions, "outcome"> = { registration_open: true, providers: [] };
+
+/** Finds out how players can enter. */
+export async function loginOptions(game: Game): Promise<typeof options> {
+  options = await game.accounts.loginOptions().catch(() => options);
+  return options;
+}
+
+/** A button that leaves for the provider; `links` says that the login is for the farm that is being played. */
+export function loginButton(game: Game, provider: string, links: boolean, problem: HTMLElement): HTMLButtonElement {
+  const leave = async () => {
+    const { search, hash, href } = location;
+    const pending = await game.accounts.startLogin(provider, new URL("./", href).href).catch(() => undefined);
+    if (pending && keepDeparture({ pending, links, search, hash })) location.assign(pending.url);
+    else problem.textContent = text.loginFailed;
+  };
+  return button(links ? text.link(provider) : text.logIn(provider), {}, () => void leave());
+}
+
+/** What the page needs of a gateway's answer. */
+export function enteredAs({ player, token, new: isNew, recovery_code }: messages.Registered): Entered {
+  return { name: player.name, token, newCode: isNew ? recovery_code : undefined };
+}
+
+/**
+ * Asks for a name until the player has entered the world, or chooses only to look around. A `login` without a farm gets the new or the
+ * recovered one.
+ */
+export function askName(
+  dialog: HTMLDialogElement,
+  game: Game,
+  why: string | undefined,
+  login?: Login,
+): Promise<Entered | undefined> {
   return new Promise((settle) => {
     const name = h("input", {
       id: "name",
@@ -38,6 +76,21 @@ export function askName(dialog: HTMLDialogElement, game: Game, why: string | und
       label.textContent = returns ? text.yourName : text.chooseName;
       back.textContent = returns ? text.newHere : text.returning;
       returning.hidden = !returns;
+      offer();
+    };
+    const closed = h("p", {});
+    const logins = h("div", { class: "list" });
+    /** Shows the ways in that this world has. */
+    const offer = () => {
+      const isClosed = !options.registration_open && !login && !returns;
+      for (const part of [label, name, enter]) part.hidden = isClosed;
+      closed.hidden = !isClosed;
+      closed.textContent = options.providers.length > 0 ? text.closedLogin : text.closedWorld;
+      logins.hidden = login !== undefined || options.providers.length === 0;
+      // Keep the buttons, because the player may be about to press one.
+      if (logins.dataset["for"] === String(options.providers)) return;
+      logins.dataset["for"] = String(options.providers);
+      logins.replaceChildren(...options.providers.map((provider) => loginButton(game, provider, false, problem)));
     };
     const back = button(text.returning, { class: "quiet" }, () => {
       saysSo(!returns);
@@ -55,7 +108,9 @@ export function askName(dialog: HTMLDialogElement, game: Game, why: string | und
       "form",
       {},
       h("h2", {}, text.title),
-      h("p", {}, text.intro),
+      h("p", {}, login ? text.loggedIn : text.intro),
+      closed,
+      logins,
       label,
       name,
       returning,
@@ -68,7 +123,7 @@ export function askName(dialog: HTMLDialogElement, game: Game, why: string | und
         button(text.lookAround, { class: "quiet" }, () => dialog.close()),
       ),
     );
-    let entered: Identity | undefined;
+    let entered: Entered | undefined;
     let entering: Promise<unknown> = Promise.resolve();
     form.addEventListener("submit", async (event) => {
       event.preventDefault();
@@ -89,14 +144,14 @@ export function askName(dialog: HTMLDialogElement, game: Game, why: string | und
       enter.disabled = true;
       problem.textContent = "";
       try {
-        const asked = game.api.enter(wanted, attempt.key, recoveryCode === "" ? {} : { recoveryCode });
+        const asked = admit(game, wanted, attempt.key, recoveryCode, login);
         entering = asked.catch(() => undefined);
-        const { player, token } = await asked;
-        entered = { name: player.name, token };
+        entered = enteredAs(await asked);
         dialog.close();
       } catch (error) {
         const kind = error instanceof ApiError ? error.kind : "";
-        problem.textContent = (REFUSED[kind] ?? (() => text.noAnswer))(wanted);
+        problem.textContent = whyRefused(error, wanted);
+        if (kind === "registration-closed") void loginOptions(game).then(offer);
         if (kind === "name_taken") returning.hidden = false;
         if (kind === "wrong-recovery-code") code.select();
         else name.select();
@@ -115,9 +170,28 @@ export function askName(dialog: HTMLDialogElement, game: Game, why: string | und
       void entering.then(() => settle(entered));
     };
     dialog.addEventListener("close", ended, { once: true });
+    offer();
+    void loginOptions(game).then(offer);
     dialog.replaceChildren(form);
     dialog.showModal();
   });
+}
+
+async function admit(
+  game: Game,
+  name: string,
+  key: string,
+  recoveryCode: string,
+  login: Login | undefined,
+): Promise<messages.Registered> {
+  if (recoveryCode === "") return login ? login.finish({ name }) : game.api.enter(name, key);
+  const recovered = await game.api.enter(name, key, { recoveryCode });
+  return login ? login.finish({ link: recovered.token, recoveryCode }) : recovered;
+}
+
+/** Why a request about the player called `name` has failed. */
+export function whyRefused(error: unknown, name: string, otherwise = text.noAnswer): string {
+  return (error instanceof ApiError ? REFUSED[error.kind]?.(name) : undefined) ?? otherwise;
 }
 
 const REFUSED: Readonly<Record<string, (name: string) => string>> = {
@@ -125,23 +199,10 @@ const REFUSED: Readonly<Record<string, (name: string) => string>> = {
   "wrong-recovery-code": text.wrongCode,
   "bad-request": (name) => (new TextEncoder().encode(name).length > LONGEST ? text.nameLong : text.nameBad),
   "too-many-requests": () => text.tooFast,
+  "registration-closed": () => text.closedLogin,
+  "bad-login": () => text.loginFailed,
+  "not-allowed": () => text.codeToo,
+  banned: () => text.banned,
+  linked_elsewhere: () => text.linkedElsewhere,
+  too_many_links: () => text.tooManyLinks,
 };
-
-/** Shows players the recovery code that they should write down. */
-export async function showCode(dialog: HTMLDialogElement, game: Game, { name, token }: Identity): Promise<void> {
-  const code = h("output", { class: "code" }, "…");
-  dialog.replaceChildren(
-    h("h2", {}, text.otherDevice),
-    h("p", {}, text.otherDeviceHow(name)),
-    h("p", {}, code),
-    h("p", { class: "aside" }, text.otherDeviceKeep),
-    h(
-      "div",
-      { class: "buttons" },
-      button(text.close, { autofocus: true }, () => dialog.close()),
-    ),
-  );
-  if (!dialog.open) dialog.showModal();
-  const known = await game.api.enter(name, drawId(), { token }).catch(() => undefined);
-  code.textContent = known?.recovery_code ?? text.noAnswer;
-}

@@ -151,6 +151,14 @@ export class Guide {
     this.#pointAt(freeNear(this.#game, near));
   }
 
+  /** Ends the first steps. */
+  end(): void {
+    this.#step = STEPS.length;
+    this.#root.hidden = true;
+    this.#root.dataset["step"] = "done";
+    this.#pointAt(undefined);
+  }
+
   #draw(): void {
     if (isPressed(this.#root, () => this.#draw())) return;
     const step = STEPS[this.#step];
@@ -168,12 +176,7 @@ export class Guide {
     this.#root.dataset["step"] = step;
     this.#root.replaceChildren(
       h("p", {}, count !== "" && h("b", {}, `${count} `), says),
-      button(ends, { class: "quiet" }, () => {
-        this.#step = STEPS.length;
-        this.#root.hidden = true;
-        this.#root.dataset["step"] = "done";
-        this.#pointAt(undefined);
-      }),
+      button(ends, { class: "quiet" }, () => this.end()),
     );
   }
 }

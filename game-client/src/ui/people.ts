@@ -24,6 +24,8 @@ export interface Errands {
   goTo(chunk: At): void;
   /** Continues on another device. */
   playElsewhere(): void;
+  /** Opens the account. */
+  account(): void;
 }
 
 /** The player's name, acorns and fields, with a list of the player's land and the way there. */
@@ -57,6 +59,7 @@ export class Purse {
       this.#jump,
       this.#land,
       button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
+      button(text.account, { class: "quiet leave" }, () => errands.account()),
     );
     this.#root = root;
     this.#game = game;

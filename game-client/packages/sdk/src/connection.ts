@@ -5,7 +5,7 @@
 
 import { type AnyFrame, type Bytes, decodeMessage, encodeMessage } from "./codec.ts";
 import { Emitter } from "./emitter.ts";
-import { urlOf } from "./http.ts";
+import { urlOf } from "./http-client.ts";
 import {
   type FromGateway,
   type Hello,
@@ -21,7 +21,7 @@ export type Status =
   | { readonly state: "open"; readonly gateway: string; readonly node: string; readonly region: string }
   /** The connection waits, and then tries again by itself. */
   | { readonly state: "waiting"; readonly retryAtMs: number; readonly reason: string }
-  /** The connection does not try again: the gateway refused our token, or speaks another protocol. */
+  /** The connection does not try again: the token is wrong or revoked, its player is banned, or the gateway speaks another protocol. */
   | { readonly state: "refused"; readonly problem: ProblemDetails }
   /** There is no WebSocket here. */
   | { readonly state: "unsupported" }
@@ -51,7 +51,15 @@ export interface ConnectionOptions {
   readonly open?: (url: string) => Socket;
 }
 
+/** The successor of a token whose key is being rotated. Store it: the old token stops working when the rotation ends. */
+export interface Renewal {
+  readonly token: string;
+  /** The current recovery code, unless the token expires. */
+  readonly recoveryCode: string | undefined;
+}
+
 interface Events {
+  renewed: Renewal;
   status: Status;
   welcome: Welcome;
   control: FromGateway;
@@ -80,6 +88,8 @@ export class Connection extends Emitter<Events> {
   #status: Status = { state: "closed" };
   #socket: Socket | undefined;
   #token: string | undefined;
+  /** The tokens that `#token` has succeeded. */
+  readonly #replaced = new Set<string | undefined>();
   #seen: () => Hello["seen"] = () => [];
   #failures = 0;
   #retry: ReturnType<typeof setTimeout> | undefined;
@@ -110,11 +120,22 @@ export class Connection extends Emitter<Events> {
     return this.#gateways[this.#current] ?? "";
   }
 
+  /** The token in use: the one given to `start`, or its latest successor. */
+  get token(): string | undefined {
+    return this.#token;
+  }
+
+  /** The token in use if it has succeeded `token`, or else `token` itself. */
+  renewed(token: string): string {
+    return this.#replaced.has(token) ? (this.#token ?? token) : token;
+  }
+
   /**
    * Connects, as the player of `token` if there is one; `seen` is called for every hello. Throws if there is no WebSocket, because a
    * program that does not watch the status would otherwise just end.
    */
   start(token: string | undefined, seen: () => Hello["seen"]): void {
+    if (token !== this.#token) this.#replaced.clear();
     this.#token = token;
     this.#seen = seen;
     this.#failures = 0;
@@ -175,7 +196,7 @@ export class Connection extends Emitter<Events> {
     this.#pulse = setInterval(() => this.#beat(), PING_MS);
     socket.onopen = () => {
       const hello: Hello = { protocol: PROTOCOL, client: this.#client, seen: this.#seen() ?? [] };
-      if (this.#token !== undefined) hello.token = this.#token;
+      if (this.#token !== undefined) Object.assign(hello, { token: this.#token, renews: true });
       socket.send(encodeMessage({ type: "hello", ...hello }));
     };
     socket.onmessage = ({ data }: { readonly data: unknown }) => {
@@ -204,7 +225,11 @@ export class Connection extends Emitter<Events> {
     const { control } = incoming;
     if (control.type === "welcome") this.#welcomed(control);
     else if (control.type === "pong") this.#ponged(control.id);
-    else if (control.type === "bye" && this.#status.state === "connecting" && isRefusal(control.problem)) {
+    else if (control.type === "renewed") {
+      this.#replaced.add(this.#token);
+      this.#token = control.token;
+      this.emit("renewed", { token: control.token, recoveryCode: control.recovery_code });
+    } else if (control.type === "bye" && isRefusal(control.problem, this.#status)) {
       this.#drop();
       this.#become({ state: "refused", problem: control.problem });
       return;
@@ -277,7 +302,7 @@ export class Connection extends Emitter<Events> {
   }
 }
 
-/** Whether another attempt with the same token and protocol would be pointless. */
-function isRefusal(problem: ProblemDetails): boolean {
-  return problem.status === 400 || problem.status === 401 || problem.status === 403;
+/** Whether another attempt with the same token and protocol would be pointless. After the welcome, 400 concerns only one message. */
+function isRefusal({ status }: ProblemDetails, { state }: Status): boolean {
+  return status === 401 || status === 403 || (status === 400 && state === "connecting");
 }

@@ -3,10 +3,12 @@
  * bot needs nothing else.
  */
 
+import { Accounts } from "./accounts.ts";
+import { type NewDeed, toDeed } from "./amounts.ts";
 import { type CheerCount, CheerCounts, CheerPoll, MAX_CHEER_FIELDS } from "./cheers.ts";
 import type { AnyFrame, FieldState, FreshFrame, Receipt } from "./codec.ts";
 import { type Answer, Commands, type Place } from "./commands.ts";
-import { Connection, type ConnectionOptions, type Status } from "./connection.ts";
+import { Connection, type ConnectionOptions, type Renewal, type Status } from "./connection.ts";
 import { Emitter } from "./emitter.ts";
 import {
   BLOCK,
@@ -73,6 +75,8 @@ interface Events {
   status: Status;
   /** A gateway has welcomed the client, for the first time or after a reconnect. */
   welcome: Welcome;
+  /** The game goes on under a new token, which the program must store. */
+  renewed: Renewal;
   /** Land has changed: the fields at these offsets in the block, or the whole block. */
   land: { readonly block: BlockAt; readonly offsets: readonly number[] | undefined };
   /** The known cheer counts of these fields have changed. */
@@ -157,6 +161,7 @@ export class Game extends Emitter<Events> {
     this.#commands = new Commands((message) => this.#connection.send(message));
     this.#connection.on("status", (status) => this.#became(status));
     this.#connection.on("welcome", (welcome) => this.#welcomed(welcome));
+    this.#connection.on("renewed", (renewal) => this.emit("renewed", renewal));
     this.#connection.on("control", (control) => this.#heard(control));
     this.#connection.on("latency", (latency) => this.emit("latency", latency));
     this.#connection.on("frames", (frames) => this.#told(frames));
@@ -206,9 +211,27 @@ export class Game extends Emitter<Events> {
     return this.#connection.status;
   }
 
-  /** The HTTP API of the gateway in use, also if that becomes another one. */
+  /** The HTTP API of the gateway in use, also if that becomes another one. It sends a renewed token in place of the old one. */
   get api(): Api {
-    return new Api(() => this.#connection.gateway);
+    return new Api(
+      () => this.#connection.gateway,
+      undefined,
+      (token) => this.#connection.renewed(token),
+    );
+  }
+
+  /** Logins and the player's own account, through the gateway in use, like `api`. */
+  get accounts(): Accounts {
+    return new Accounts(
+      () => this.#connection.gateway,
+      undefined,
+      (token) => this.#connection.renewed(token),
+    );
+  }
+
+  /** The token in use: the one given to `start`, or its latest successor. */
+  get token(): string | undefined {
+    return this.#connection.token;
   }
 
   /** The cluster's id. Land and players that are known from one cluster mean nothing in another. */
@@ -318,13 +341,15 @@ export class Game extends Emitter<Events> {
    * same field are carried out in order. Rejects if the command cannot be sent at all: the game is closed, the gateway refuses the player,
    * there is none, the field is off the grid, or the price is invalid.
    */
-  async give(x: number, y: number, deed: Deed): Promise<Settled> {
+  async give(x: number, y: number, given: NewDeed): Promise<Settled> {
+    const deed = toDeed(given);
     const state = this.#expect({ x, y }, deed, this.#giver([{ x, y }], deed));
     return this.#settle({ x, y }, deed, state, await this.#commands.give(x, y, deed), 1);
   }
 
   /** Sends the same command for many fields, at most 256, in one message. They are independent: each has its own outcome. */
-  async giveEach(places: readonly Place[], deed: Deed): Promise<readonly Settled[]> {
+  async giveEach(places: readonly Place[], given: NewDeed): Promise<readonly Settled[]> {
+    const deed = toDeed(given);
     if (places.length > MAX_EACH) throw new RangeError(`${places.length} fields at once: at most ${MAX_EACH}`);
     const giver = this.#giver(places, deed);
     const states = places.map((place) => this.#expect(place, deed, giver));

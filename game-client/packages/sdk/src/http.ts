@@ -1,6 +1,8 @@
 /** The part of the HTTP API that a client needs besides its socket. `GET /openapi.json` describes the whole API. */
 
+import type { Amount } from "./amounts.ts";
 import type { Rect } from "./grid.ts";
+import { ApiError, type Gateways, HttpClient, playerPath, type Renewed } from "./http-client.ts";
 import type {
   Cheered,
   CheersAnswer,
@@ -14,7 +16,6 @@ import type {
   ProblemDetails,
   Receipt,
   Registered,
-  Rejected,
   Trade,
   TradeAnswer,
   TradesAnswer,
@@ -22,33 +23,7 @@ import type {
 import { drawId } from "./random.ts";
 import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
 
-/** How often a command is sent again if there is no answer, and how long to wait unless the gateway says so, in milliseconds. */
-const TRIES = 5;
-const AGAIN_MS = 500;
-/**
- * A gateway that has not answered by then is given up, in milliseconds. The cluster itself needs at most half as long. Without a limit, a
- * request to a node without power would take minutes.
- */
-const ANSWERED_WITHIN_MS = 20_000;
-
-/** The gateway refused a request, or could not be reached. */
-export class ApiError extends Error {
-  override name = "ApiError";
-  readonly problem: ProblemDetails;
-  /** If the world's rules rejected a command: the reason, and the values that it concerns. */
-  readonly rejected: Rejected | undefined;
-
-  constructor(problem: ProblemDetails, rejected?: Rejected) {
-    super(problem.detail ?? problem.title);
-    this.problem = problem;
-    this.rejected = rejected;
-  }
-
-  /** The last part of the problem's `type`, such as `no-such-player`; for a rejection its reason, such as `trade_ended`. */
-  get kind(): string {
-    return this.problem.type.replace(/^.*:/, "");
-  }
-}
+export { ApiError };
 
 /** What a gateway of an earlier release may lack. */
 export type Feature = "cheers" | "slas";
@@ -71,31 +46,27 @@ export interface Proof {
   readonly recoveryCode?: string;
 }
 
+/** One side of an offer. */
+export type NewGoods = Omit<Goods, "acorns"> & { readonly acorns: Amount };
+
 /** An offer to another player. */
 export interface NewTrade {
   /** The other player. */
   readonly with: string;
   /** What the player gives. */
-  readonly give: Goods;
+  readonly give: NewGoods;
   /** What the player wants for it. */
-  readonly want: Goods;
+  readonly want: NewGoods;
   /** How long the offer stands, in milliseconds; a day if it is left out. */
   readonly for_ms?: number;
 }
 
-/** The URL of a gateway whose address was typed without `http://`, like `localhost:8080`. Other addresses stay as they are. */
-export function urlOf(gateway: string): string {
-  return /^[^/]+:\d+\/?$/.test(gateway) ? `http://${gateway}` : gateway;
-}
-
-/** The HTTP API of the gateway at `base`, such as `http://127.0.0.1:8080`; a function is asked for the address before every request. */
+/** The HTTP API of the gateway at `base`, such as `http://127.0.0.1:8080`. */
 export class Api {
-  readonly #base: string | (() => string);
-  readonly #fetch: typeof fetch;
+  readonly #http: HttpClient;
 
-  constructor(base: string | (() => string), fetcher: typeof fetch = (...request) => fetch(...request)) {
-    this.#base = base;
-    this.#fetch = fetcher;
+  constructor(base: Gateways, fetcher?: typeof fetch, renewed?: Renewed) {
+    this.#http = new HttpClient(base, fetcher, renewed);
   }
 
   /**
@@ -104,10 +75,7 @@ export class Api {
    * the player's name as everybody else sees it: spaces around it are dropped.
    */
   enter(name: string, key: string, { token, recoveryCode }: Proof = {}): Promise<Registered> {
-    const headers: Record<string, string> = { "content-type": "application/json", "idempotency-key": key };
-    if (token !== undefined) headers["authorization"] = bearer(token);
-    const body = JSON.stringify(recoveryCode === undefined ? { name } : { name, recovery_code: recoveryCode });
-    return this.#ask("/v1/players", { method: "POST", headers, body });
+    return this.#http.ask("/v1/players", { post: true, token, key, body: { name, recovery_code: recoveryCode } });
   }
 
   /** A player's wallet. */
@@ -117,7 +85,7 @@ export class Api {
 
   /** A player's wallet at a level or under an SLA, with the receipts. */
   readPlayer(name: string, options: ReadOptions = {}): Promise<Ranked<PlayerAnswer>> {
-    return this.#read(`/v1/players/${encodeURIComponent(name)}`, options);
+    return this.#read(playerPath(name), options);
   }
 
   /** The chunks in which a player has land. */
@@ -126,7 +94,7 @@ export class Api {
     let after: string | null = null;
     do {
       const query: string = after === null ? "" : `?after=${encodeURIComponent(after)}`;
-      const page: EstateAnswer = await this.#ask(`/v1/players/${encodeURIComponent(name)}/land${query}`);
+      const page: EstateAnswer = await this.#http.ask(`${playerPath(name)}/land${query}`);
       chunks.push(...page.chunks);
       after = page.next;
     } while (after !== null);
@@ -160,13 +128,12 @@ export class Api {
 
   /** The fields of a rectangle that have cheers. The rectangle has at most 65,536 fields. */
   readCheers({ x, y, w, h }: Rect): Promise<CheersAnswer> {
-    return this.#ask<CheersAnswer>(`/v1/cheers?x=${x}&y=${y}&w=${w}&h=${h}`).catch(withoutCheers);
+    return this.#http.ask<CheersAnswer>(`/v1/cheers?x=${x}&y=${y}&w=${w}&h=${h}`).catch(withoutCheers);
   }
 
   /** The trades of the token's player: those that stand, and the last ones that have ended. */
   async trades(token: string): Promise<Trade[]> {
-    const headers = { authorization: bearer(token) };
-    const answer = await this.#ask<TradesAnswer>("/v1/trades", { headers });
+    const answer = await this.#http.ask<TradesAnswer>("/v1/trades", { token });
     return answer.trades;
   }
 
@@ -190,85 +157,17 @@ export class Api {
     options: ReadOptions,
   ): Promise<Ranked<T>> {
     const query = String(new URLSearchParams(readKeys(options)));
-    const body = await this.#ask<T>(query ? `${path}${path.includes("?") ? "&" : "?"}${query}` : path);
+    const body = await this.#http.ask<T>(query ? `${path}${path.includes("?") ? "&" : "?"}${query}` : path);
     return ranked(body, "receipt" in body ? [body.receipt] : (body.receipts ?? []));
   }
 
   /** Gives a command, which takes effect once however often it has to be sent. */
-  async #command<T>(path: string, token: string, content?: object): Promise<T> {
-    const headers = {
-      "content-type": "application/json",
-      authorization: bearer(token),
-      "idempotency-key": drawId(),
-    };
-    let unsure = false;
-    for (let tries = 1; ; tries += 1) {
-      try {
-        return await this.#ask<T>(path, { method: "POST", headers, body: JSON.stringify(content) });
-      } catch (error) {
-        if (!(error instanceof ApiError)) throw error;
-        const { problem } = error;
-        // (A proxy answers with 502 or 504 for a node that has died.)
-        const unanswered = problem.status === 0 || problem.status >= 500;
-        if (!unanswered && problem.status !== 429) throw error;
-        // Being too fast now says nothing about earlier attempts, which may have taken effect.
-        if (unanswered) unsure ||= problem.applied !== "no";
-        if (tries === TRIES) throw unsure ? new ApiError({ ...problem, applied: "unknown" }) : error;
-        await new Promise((settle) => setTimeout(settle, problem.retry_after_ms ?? AGAIN_MS));
-      }
-    }
+  #command<T>(path: string, token: string, body?: object): Promise<T> {
+    return this.#http.send(path, { post: true, token, key: drawId(), body });
   }
-
-  async #ask<T>(path: string, request?: RequestInit): Promise<T> {
-    const base = urlOf(typeof this.#base === "string" ? this.#base : this.#base()).replace(/\/$/, "");
-    const patience = new AbortController();
-    const timer = setTimeout(() => patience.abort(new Error("it does not answer")), ANSWERED_WITHIN_MS);
-    let response: Response;
-    let body: unknown;
-    try {
-      response = await this.#fetch(base + path, { ...request, signal: patience.signal });
-      body = await response.json().catch((error: unknown) => {
-        // The rest of the answer was lost. (Not everything that a proxy says of a problem is JSON.)
-        if (response.ok) throw error;
-      });
-    } catch (error) {
-      throw new ApiError(unreachable(base, error));
-    } finally {
-      clearTimeout(timer);
-    }
-    if (response.ok) return body as T;
-    throw refusal(body, response);
-  }
-}
-
-/**
- * The header that shows a token. One with letters that no header can hold, such as the `…` of a shortened copy, is sent all the same: the
- * gateway says that it is wrong.
- */
-function bearer(token: string): string {
-  return `Bearer ${encodeURI(token)}`;
 }
 
 /** Explains the answer of a gateway that has no routes for cheers. */
 function withoutCheers(error: unknown): never {
   throw error instanceof ApiError && error.kind === "no-such-path" ? new ApiError(unsupported("cheers")) : error;
-}
-
-function refusal(body: unknown, response: Response): ApiError {
-  if (typeof body === "object" && body !== null) {
-    if ("type" in body && "title" in body) return new ApiError(body as ProblemDetails);
-    // Rejections are objects of the same shape as on the command line.
-    if ("outcome" in body && "reason" in body) {
-      const reason = String(body.reason);
-      const title = reason.replaceAll("_", " ");
-      return new ApiError({ type: `urn:icefarm:rejected:${reason}`, title, status: response.status }, body as Rejected);
-    }
-  }
-  const title = `the gateway answered ${response.status}`;
-  return new ApiError({ type: "about:blank", title, status: response.status });
-}
-
-function unreachable(base: string, error: unknown): ProblemDetails {
-  const detail = `${base} cannot be reached: ${error instanceof Error ? error.message : String(error)}`;
-  return { type: "urn:icefarm:problem:unreachable", title: "The gateway cannot be reached", status: 0, detail };
 }

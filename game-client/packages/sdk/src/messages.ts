@@ -30,6 +30,28 @@ export type Deed =
 export type Did = "claimed" | "planted" | "tended" | "harvested" | "built" | "offered" | "abandoned" | "bought";
 
 /**
+ * A player's account.
+ */
+export type Account = { name: string, status: "active" | "banned" | "deleting" | "deleted", acorns: number, 
+/**
+ * The acorns on their way to the wallet.
+ */
+pending: number, 
+/**
+ * The number of the player's fields.
+ */
+fields: number, 
+/**
+ * The providers of the player's external identities; `studio` for an external id.
+ */
+logins: Array<string>, };
+
+/**
+ * The answer to a request for an account.
+ */
+export type AccountAnswer = { outcome: "ok", player: Account, };
+
+/**
  * A false receipt.
  */
 export type Alarm = { 
@@ -61,6 +83,60 @@ bound_ms: number,
  * How stale the answer was, at least.
  */
 staleness_ms: number, };
+
+/**
+ * One action of an operator or a service.
+ */
+export type AuditEntry = { id: string, time_ms: number, 
+/**
+ * `operator`, `service`, or `player` for one who has deleted their own account.
+ */
+role: string, 
+/**
+ * The name in the actor's token.
+ */
+actor: string | null, 
+/**
+ * The id of the actor's token, by which it can be revoked.
+ */
+token_id: string, 
+/**
+ * Such as `grant`, `ban` or `drain`.
+ */
+action: string, 
+/**
+ * The action's arguments, for people.
+ */
+detail: string, 
+/**
+ * The player concerned.
+ */
+player: string | null, 
+/**
+ * The key of a keyed command.
+ */
+key: string | null, 
+/**
+ * Why, in the actor's words.
+ */
+reason: string | null, 
+/**
+ * Why it had no effect; `null` if it was done.
+ */
+rejected: string | null, };
+
+/**
+ * A page of the audit log.
+ */
+export type AuditLog = { outcome: "ok", 
+/**
+ * The latest first.
+ */
+entries: Array<AuditEntry>, 
+/**
+ * For earlier entries, ask again with this as `before`; `null` if there are none.
+ */
+next: string | null, };
 
 /**
  * The audited reads of one level.
@@ -473,7 +549,15 @@ export type Fresh = [2, number, Array<ReceiptRow>];
 /**
  * A control message from the gateway.
  */
-export type FromGateway = { "type": "welcome" } & Welcome | { "type": "looking", 
+export type FromGateway = { "type": "welcome" } & Welcome | { "type": "renewed", 
+/**
+ * The new token.
+ */
+token: string, 
+/**
+ * The current recovery code, unless the token expires.
+ */
+recovery_code?: string, } | { "type": "looking", 
 /**
  * The `id` of the `look`.
  */
@@ -574,7 +658,11 @@ token?: string,
  * Shards of which the client has seen more than its blocks show: `[shard, slot]` each, from answers to its
  * commands.
  */
-seen?: Array<[number, bigint]>, };
+seen?: Array<[number, bigint]>, 
+/**
+ * Whether the client stores the token of a `renewed` message.
+ */
+renews?: boolean, };
 
 /**
  * A change that the cluster carries out by itself.
@@ -615,9 +703,65 @@ paused: boolean, };
 export type Jobs = { jobs: Array<Job>, };
 
 /**
+ * A keyed command that has taken effect.
+ */
+export type Keyed = { outcome: "granted" | "charged" | "taken" | "spoiled", 
+/**
+ * Whether an earlier request with this key had done it. The other members are then as they were at that time.
+ */
+repeated: boolean, player: KeyedPlayer, 
+/**
+ * After `take` and `spoil`: the field.
+ */
+field?: Field, receipt: Receipt, };
+
+/**
+ * The player whose wallet or field a keyed command has changed.
+ */
+export type KeyedPlayer = { name: string, 
+/**
+ * After `grant` and `charge`: the wallet.
+ */
+acorns?: number, };
+
+/**
  * `[0, bx, by, whole, receipt, owners, rows]`
  */
 export type Land = [0, number, number, boolean, ReceiptRow, Array<string>, Array<Row>];
+
+/**
+ * How players can enter.
+ */
+export type LoginOptions = { outcome: "ok", 
+/**
+ * Whether anyone may register with only a name.
+ */
+registration_open: boolean, 
+/**
+ * The names of the `OpenID` Connect providers.
+ */
+providers: Array<string>, };
+
+/**
+ * The beginning of a login at a provider. Keep `state`, `nonce` and `verifier` until the player returns.
+ */
+export type LoginStart = { 
+/**
+ * Where to send the player.
+ */
+url: string, 
+/**
+ * The provider returns it beside `code`. Drop a return with any other value.
+ */
+state: string, 
+/**
+ * The ID token must have it.
+ */
+nonce: string, 
+/**
+ * The PKCE code verifier.
+ */
+verifier: string, };
 
 /**
  * The rectangle that the client subscribes to, in cells of a zoom level.
@@ -655,6 +799,16 @@ read?: string,
  * Blocks of level 0 that the client already has.
  */
 have?: Array<Have>, };
+
+/**
+ * A change of a player's standing.
+ */
+export type Moderated = { outcome: "banned" | "unbanned" | "revoked" | "deleting" | "deleted", player: ModeratedPlayer, };
+
+/**
+ * The player whose standing has changed.
+ */
+export type ModeratedPlayer = { name: string, status: "active" | "banned" | "deleting" | "deleted", };
 
 /**
  * A move that has ended.
@@ -735,9 +889,31 @@ export type Outcome = Done | FieldAnswer | Problem;
 export type Player = { name: string, acorns: number, pending: number, fields: number, };
 
 /**
+ * An entry of the audit log, as the player concerned may see it.
+ */
+export type PlayerAction = { time_ms: number, action: string, detail: string, 
+/**
+ * Why it had no effect; `null` if it was done.
+ */
+rejected: string | null, };
+
+/**
  * A player's wallet and holdings.
  */
 export type PlayerAnswer = { outcome: "ok", player: Player, receipts: Array<Receipt>, };
+
+/**
+ * Everything that the world holds about a player.
+ */
+export type PlayerExport = { outcome: "ok", player: Account, fields: Array<Field>, 
+/**
+ * The open trades, and the last ones that have ended.
+ */
+trades: Array<Trade>, 
+/**
+ * What operators and services have done to the player, the latest first.
+ */
+actions: Array<PlayerAction>, };
 
 /**
  * Why a request failed.
@@ -904,7 +1080,8 @@ new: boolean,
  */
 token: string, 
 /**
- * Another secret, for the player to write down: it brings the player back on a device without the token.
+ * Another secret, for the player to write down: it brings the player back on a device without the token. A request
+ * with a token that expires does not get it.
  */
 recovery_code?: string, receipt: Receipt, };
 
@@ -1105,6 +1282,15 @@ h: number, } | { "type": "ping",
  * Repeated in the answer.
  */
 id: number, };
+
+/**
+ * A token that was revoked.
+ */
+export type TokenRevoked = { outcome: "revoked", 
+/**
+ * The token's id.
+ */
+token_id: string, };
 
 /**
  * A trade, as one of its players sees it.

@@ -35,7 +35,14 @@ describe("a connection", () => {
     connection.start("secret", () => [[3, 9n]]);
     last().welcomes();
     expect(last().url).toBe("ws://one/v1/ws");
-    expect(last().sent[0]).toEqual({ type: "hello", protocol: 1, client: CLIENT, token: "secret", seen: [[3, 9n]] });
+    expect(last().sent[0]).toEqual({
+      type: "hello",
+      protocol: 1,
+      client: CLIENT,
+      token: "secret",
+      renews: true,
+      seen: [[3, 9n]],
+    });
     expect(connection.status).toMatchObject({ state: "open", node: "n1", region: "here" });
   });
 

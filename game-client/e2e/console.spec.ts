@@ -1,0 +1,109 @@
+/** Operators in the console: their token, players' accounts, and the audit log. */
+
+import { readFileSync } from "node:fs";
+import { AxeBuilder } from "@axe-core/playwright";
+import { expect, type Page, test } from "@playwright/test";
+import { Service } from "../packages/sdk/src/index.ts";
+import { Cluster } from "./cluster.ts";
+import { press, stored } from "./seat.ts";
+
+let cluster: Cluster;
+test.beforeAll(async () => {
+  cluster = await Cluster.start("--nodes", "1", "--voters", "1");
+});
+test.afterAll(() => cluster.stop());
+
+async function signIn(page: Page, token = cluster.operator()): Promise<void> {
+  await page.goto(`${cluster.at(1)}/console`);
+  await press(page, "Sign in");
+  await page.getByLabel("Token").fill(token);
+  await press(page, "Sign in");
+}
+
+async function act(page: Page, verb: string, reason: string, acorns?: number): Promise<void> {
+  await press(page, `${verb}…`);
+  if (acorns !== undefined) await page.getByLabel("Acorns").fill(String(acorns));
+  await page.getByLabel("Reason").fill(reason);
+  await press(page, verb);
+}
+
+test("the operator's token lasts for the tab, or until the operator signs out", async ({ page, context }) => {
+  const token = cluster.operator();
+  await signIn(page, token);
+  expect(await page.evaluate(() => localStorage.length)).toBe(0);
+  // An earlier release has left its token here.
+  await page.evaluate((old) => localStorage.setItem("icefarm.operator", old), token);
+  const tab = await context.newPage();
+  await tab.goto(`${cluster.at(1)}/console`);
+  await expect(tab.getByRole("button", { name: "Sign in" })).toBeVisible();
+  expect(await stored(tab)).not.toContain(token);
+  await page.reload();
+  await press(page, "Sign out");
+  await expect(page.getByRole("button", { name: "Sign in" })).toBeVisible();
+  await expect(page.locator("#accounts")).toBeHidden();
+  expect(await stored(page)).not.toContain(token);
+});
+
+test("an operator finds a player and acts, and what people have typed stays text", async ({ page }) => {
+  const [name, why] = ["<i>sid</i>", "<img src=x> grüßt"];
+  await cluster.player(name);
+  const service = new Service({ gateways: cluster.http, token: cluster.operator() });
+  const { acorns } = await service.account(name);
+  const fact = (term: string) => page.locator(`#player dt:text-is("${term}") + dd`);
+  await signIn(page);
+  await page.getByLabel("Player’s name").fill("nobody");
+  await press(page, "Find");
+  await expect(page.locator("#player")).toContainText("there is no player called");
+  await page.getByLabel("Player’s name").fill(name);
+  await press(page, "Find");
+  await expect(page.locator("#player h3")).toHaveText(name);
+
+  // The grant arrives, its answer is replaced by a failure, and the operator tries again.
+  await page.route("**/grant", (route) => route.fetch().then(() => route.fulfill({ status: 408 })), { times: 1 });
+  await act(page, "Grant", why, 50);
+  await expect(page.getByRole("alert")).toContainText("408");
+  await page.getByRole("dialog").getByRole("button", { name: "Grant" }).dblclick();
+  await expect(fact("Acorns")).toHaveText(String(acorns + 50));
+  await act(page, "Charge", "refund", 1_000_000);
+  await expect(page.getByRole("alert")).toContainText("too few acorns");
+  await page.getByLabel("Acorns").fill("20");
+  await press(page, "Charge");
+  await expect(fact("Acorns")).toHaveText(String(acorns + 30));
+  await act(page, "Ban", "spam");
+  await expect(fact("Status")).toHaveText("banned");
+  await act(page, "Unban", "appeal");
+  await expect(fact("Status")).toHaveText("active");
+  await act(page, "Revoke", "stolen phone");
+  await expect(page.locator("#player")).toContainText("Revoke: done");
+  const [file] = await Promise.all([page.waitForEvent("download"), act(page, "Export", "asked by mail")]);
+  expect(JSON.parse(readFileSync(await file.path(), "utf8"))).toMatchObject({ player: { name } });
+  await service.grant(name, { acorns: 1n, key: "<u>key</u>" });
+  expect((await new AxeBuilder({ page }).include("#accounts").analyze()).violations).toEqual([]);
+  await act(page, "Delete", "asked to leave");
+  await expect(fact("Status")).toHaveText(/^delet/);
+
+  for (const text of [name, why, "<u>key</u>", "spam", "stolen phone", "asked by mail", "asked to leave"]) {
+    await expect(page.locator("#log")).toContainText(text);
+  }
+  await expect(page.locator("#accounts, #ask").locator("i, u, img")).toHaveCount(0);
+});
+
+test("the audit log has pages, and a filter by player", async ({ page }) => {
+  const shop = new Service({ gateways: cluster.http, token: cluster.service("shop", "grant") });
+  for (const name of ["crash", "eddie"]) await cluster.player(name);
+  for (let nth = 1; nth <= 23; nth += 1)
+    await shop.grant("crash", { acorns: nth, key: `order/${nth}`, reason: `gift ${nth}` });
+  await shop.grant("eddie", { acorns: 1, key: "order/1" });
+  await signIn(page);
+  const rows = page.locator("#log tbody tr");
+  await expect(rows.first()).toContainText(/service shop.*grant.*eddie/);
+  await page.getByLabel("Only about this player").fill("crash");
+  await press(page, "Show");
+  await expect(rows.first()).toContainText("gift 23");
+  await expect(rows).toHaveCount(20);
+  await press(page, "Older");
+  await expect(rows).toHaveText([/gift 3$/, /gift 2$/, /gift 1$/]);
+  await expect(page.getByRole("button", { name: "Older" })).toBeDisabled();
+  await press(page, "Newer");
+  await expect(rows.first()).toContainText("gift 23");
+});

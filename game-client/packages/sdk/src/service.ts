@@ -1,0 +1,140 @@
+/** The API for a studio's server and for operators: wallets, fields, moderation, logins by the studio's own ids, and the audit log. */
+
+import { type FirstLogin, firstLoginKeys } from "./accounts.ts";
+import type { Amount } from "./amounts.ts";
+import { type Gateways, HttpClient, playerPath } from "./http-client.ts";
+import type {
+  Account,
+  AccountAnswer,
+  AuditLog,
+  Keyed,
+  Moderated,
+  PlayerExport,
+  Registered,
+  TokenRevoked,
+} from "./messages.ts";
+
+/** How to reach the cluster, and as whom. */
+export interface ServiceOptions {
+  readonly gateways: Gateways;
+  /** From `icefarm cluster token --service NAME --may VERBS`, or an operator's. Never give it to players. */
+  readonly token: string;
+  readonly fetch?: typeof fetch;
+}
+
+/** A change of a wallet. */
+export interface WalletChange {
+  readonly acorns: Amount;
+  /** The change takes effect once for this key and this player: name its cause, like `order/1017`. At most 128 bytes. */
+  readonly key: string;
+  /** For the audit log. */
+  readonly reason?: string;
+}
+
+/** A change of a field. */
+export interface FieldChange {
+  /** The change takes effect once for this key and this field. At most 128 bytes. */
+  readonly key: string;
+  /** Only at this version of the field; at any other, the change is rejected as `field_changed`. */
+  readonly version?: number;
+  /** For the audit log. */
+  readonly reason?: string;
+}
+
+/** A page of the audit log. */
+export interface AuditQuery {
+  /** Only entries about this player. */
+  readonly player?: string | undefined;
+  /** `next` of the previous page. */
+  readonly before?: string | undefined;
+  /** 1 to 200; 50 by default. */
+  readonly limit?: number | undefined;
+}
+
+/**
+ * The API for a studio's server. Every request is repeated while it has no answer, at the next gateway if there are several. If it still
+ * rejects with `problem.applied` of `unknown`, repeat it later with the same key.
+ */
+export class Service {
+  readonly #http: HttpClient;
+  readonly #token: string;
+
+  constructor({ gateways, token, fetch }: ServiceOptions) {
+    this.#http = new HttpClient(gateways, fetch);
+    this.#token = token;
+  }
+
+  /** Adds acorns to a wallet. */
+  grant(player: string, change: WalletChange): Promise<Keyed> {
+    return this.#post(`${playerPath(player)}/grant`, change);
+  }
+
+  /** Removes acorns from a wallet, or rejects with `too_few_acorns`. */
+  charge(player: string, change: WalletChange): Promise<Keyed> {
+    return this.#post(`${playerPath(player)}/charge`, change);
+  }
+
+  /** Frees a field, with all that is on it. */
+  take(x: number, y: number, change: FieldChange): Promise<Keyed> {
+    return this.#post(`/v1/fields/${x}/${y}/take`, change);
+  }
+
+  /** Destroys the crop on a field. */
+  spoil(x: number, y: number, change: FieldChange): Promise<Keyed> {
+    return this.#post(`/v1/fields/${x}/${y}/spoil`, change);
+  }
+
+  /** Bans a player. Open connections end too. */
+  ban(player: string, reason?: string): Promise<Moderated> {
+    return this.#post(`${playerPath(player)}/ban`, { reason });
+  }
+
+  /** Lifts a ban. */
+  unban(player: string, reason?: string): Promise<Moderated> {
+    return this.#post(`${playerPath(player)}/unban`, { reason });
+  }
+
+  /** Revokes all of a player's tokens, and the recovery code. */
+  revoke(player: string, reason?: string): Promise<Moderated> {
+    return this.#post(`${playerPath(player)}/revoke`, { reason });
+  }
+
+  /** Begins to delete an account, which cannot be undone. The account's `status` shows when the deletion has ended. */
+  delete(player: string, reason?: string): Promise<Moderated> {
+    return this.#post(`${playerPath(player)}/delete`, { reason });
+  }
+
+  /** Revokes one token of any kind, given as itself or by its id. Only an operator may. */
+  revokeToken(token: string, reason?: string): Promise<TokenRevoked> {
+    return this.#post("/v1/tokens/revoke", { token, reason });
+  }
+
+  /** Gets the token of the player with this id at the studio. If the id has no player and there is no `first`, rejects with `not-linked`. */
+  login(externalId: string, first?: FirstLogin): Promise<Registered> {
+    return this.#post("/v1/logins", { external_id: externalId, ...firstLoginKeys(first) });
+  }
+
+  /** A player's status, wallet and logins. */
+  async account(player: string): Promise<Account> {
+    return (await this.#get<AccountAnswer>(`${playerPath(player)}/account`)).player;
+  }
+
+  /** Everything that the world holds about a player. The audit log records the export. */
+  export(player: string, reason?: string): Promise<PlayerExport> {
+    return this.#http.send(`${playerPath(player)}/export`, { token: this.#token, reason });
+  }
+
+  /** What operators and services have done, the latest first. */
+  audit(query: AuditQuery = {}): Promise<AuditLog> {
+    return this.#get("/v1/audit", query);
+  }
+
+  #get<T>(path: string, keys: object = {}): Promise<T> {
+    const query = String(new URLSearchParams(Object.entries(keys).filter(([, value]) => value !== undefined)));
+    return this.#http.send(query ? `${path}?${query}` : path, { token: this.#token });
+  }
+
+  #post<T>(path: string, body: object): Promise<T> {
+    return this.#http.send(path, { post: true, token: this.#token, body });
+  }
+}
