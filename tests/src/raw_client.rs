@@ -119,7 +119,13 @@ impl RawClient {
 
 /// The greeting of a client that knows only the first feature level.
 pub fn hello(token: &[u8]) -> Hello {
-    Hello { version: wire::client::VERSION, token: token.to_vec(), reads: FeatureLevel::FIRST, near: None }
+    Hello {
+        version: wire::client::VERSION,
+        token: token.to_vec(),
+        reads: FeatureLevel::FIRST,
+        near: None,
+        reason: None,
+    }
 }
 
 /// A read request without a session.

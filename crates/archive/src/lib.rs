@@ -17,7 +17,7 @@
 //! | `replay`, `audit` | a world outside any node; the check of its owners and acorns |
 //! | `nodes`, `survey`, `checkpoints`, `cut` | requests to a cluster; what its nodes hold; fetching checkpoints, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
-//! | `restore`, `founding` | replaying an archive; turning the result into a new cluster |
+//! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
 //! | `recovery` | recovery without a majority |
 //!
 //! # Invariants
@@ -35,6 +35,7 @@ mod cut;
 mod envelope;
 mod error;
 mod founding;
+mod later_access;
 mod layers;
 mod layout;
 mod nodes;
@@ -51,6 +52,7 @@ pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
 pub use error::Error;
 pub use founding::NewCluster;
+pub use later_access::{LaterAccess, apply_later_access};
 pub use layout::{Point, Source};
 pub use nodes::{Nodes, Unanswered};
 pub use prune::{Pruned, prune};

@@ -4,10 +4,12 @@
 //! covers a fixed prefix, so that it is not valid for anything else. Nothing in a token is decoded before its signature
 //! has been checked.
 
+use crate::Service;
 use data_encoding::HEXLOWER_PERMISSIVE as HEX;
 use paxos::NodeId;
 use placement::ClusterId;
-use primitives::{Account, Birth, Millis, PlayerName};
+use primitives::{Birth, Millis, PlayerName, TokenId};
+use ring::digest::{SHA256, digest};
 use ring::hmac;
 use ring::rand::SystemRandom;
 use ring::signature::{ED25519, Ed25519KeyPair, KeyPair, UnparsedPublicKey};
@@ -15,6 +17,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
+use std::sync::Arc;
 use transport::key_file::{self, KeyFileError};
 
 const CONTEXT: &[u8] = b"icefarm-token/1\0";
@@ -36,6 +39,8 @@ pub enum Subject {
     Gateway(NodeId),
     /// An archiver: an observer that may also copy logs and checkpoints, and have the nodes retain their logs.
     Archiver,
+    /// A studio's server.
+    Service(Box<Service>),
 }
 
 /// A token's claims.
@@ -49,9 +54,33 @@ pub struct Token {
     pub issued: Millis,
     /// The time from which it is no longer valid; `None` if it never expires.
     pub expires: Option<Millis>,
-    /// The birth number of the player's account. Omitted if there is none, so that earlier releases can read the token.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    /// Omitted if empty, so that earlier releases can read the token.
+    #[serde(default, skip_serializing_if = "TokenDetails::is_empty")]
+    pub details: TokenDetails,
+}
+
+impl Token {
+    /// A token that never expires, and has no details.
+    pub fn new(cluster: ClusterId, subject: Subject, issued: Millis) -> Self {
+        Self { cluster, subject, issued, expires: None, details: TokenDetails::default() }
+    }
+}
+
+/// The claims that came with feature level 3.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TokenDetails {
+    /// The birth number of the player's account.
     pub birth: Option<Birth>,
+    /// The player's [generation](primitives::Standing::generation).
+    pub generation: u64,
+    /// The operator's name in the audit log.
+    pub holder: Option<String>,
+}
+
+impl TokenDetails {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// Formats milliseconds in the largest unit that fits.
@@ -71,7 +100,7 @@ pub enum TokenError {
     #[error("this is not a valid token, since it has {0} bytes: {REISSUE_HINT}")]
     Length(usize),
     /// The token was changed on its way, or signed with another key.
-    #[error("this cluster has not issued the token (was it founded anew?): {REISSUE_HINT}")]
+    #[error("this cluster has not issued the token (was it founded anew, or its token key rotated?): {REISSUE_HINT}")]
     Signature,
     /// The signature is right, but the content cannot be read: another version made it.
     #[error("the token is of another version ({0}): {REISSUE_HINT}")]
@@ -97,6 +126,24 @@ pub enum TokenError {
         /// When it was shown.
         now: Millis,
     },
+    /// The text is not a token.
+    #[error(transparent)]
+    Text(#[from] TokenTextError),
+    /// A rotation has dropped the key that signed the token.
+    #[error("the key that signed this token was rotated: {REISSUE_HINT}")]
+    KeyDropped,
+    /// The token was revoked, alone or with all tokens of its player.
+    #[error("this token was revoked")]
+    Revoked,
+    /// The token belongs to the gateway of a removed node.
+    #[error("this token was revoked when {0} was removed from the cluster")]
+    NodeRemoved(NodeId),
+    /// The player is banned.
+    #[error("{0} is banned")]
+    Banned(PlayerName),
+    /// The player's account is deleted.
+    #[error("the account of {0} was deleted")]
+    Deleted(PlayerName),
 }
 
 /// Why a token key could not be made or loaded.
@@ -119,8 +166,9 @@ pub enum TokenKeyError {
 }
 
 /// The key that signs a cluster's tokens.
+#[derive(Clone)]
 pub struct TokenKey {
-    pair: Ed25519KeyPair,
+    pair: Arc<Ed25519KeyPair>,
     pkcs8: Vec<u8>,
 }
 
@@ -129,7 +177,7 @@ impl TokenKey {
     pub fn create() -> Result<Self, TokenKeyError> {
         let pkcs8 = Ed25519KeyPair::generate_pkcs8(&SystemRandom::new()).map_err(|_| TokenKeyError::Generate)?;
         let pair = Ed25519KeyPair::from_pkcs8(pkcs8.as_ref()).map_err(|_| TokenKeyError::Generate)?;
-        Ok(Self { pair, pkcs8: pkcs8.as_ref().to_vec() })
+        Ok(Self { pair: Arc::new(pair), pkcs8: pkcs8.as_ref().to_vec() })
     }
 
     /// Reads the key from a PKCS#8 file.
@@ -137,7 +185,7 @@ impl TokenKey {
         let pkcs8 = key_file::read_secret(path)?;
         let pair = Ed25519KeyPair::from_pkcs8(&pkcs8)
             .map_err(|error| TokenKeyError::Malformed { path: path.to_owned(), detail: error.to_string() })?;
-        Ok(Self { pair, pkcs8 })
+        Ok(Self { pair: Arc::new(pair), pkcs8 })
     }
 
     /// Writes the key to a PKCS#8 file (mode 0600).
@@ -177,6 +225,11 @@ impl fmt::Debug for TokenKey {
 pub struct TokenPublic([u8; 32]);
 
 impl TokenPublic {
+    /// Tells a cluster's few keys apart.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        u64::from_be_bytes(*self.0.first_chunk().expect("a key has 32 bytes"))
+    }
+
     /// Returns what the token says, provided that this key signed it, that it is for this cluster and that it has not
     /// expired.
     pub fn verify(&self, token: &[u8], now: Millis, cluster: ClusterId) -> Result<Token, TokenError> {
@@ -194,100 +247,16 @@ impl TokenPublic {
     }
 }
 
-fn check_expiry(expires: Option<Millis>, now: Millis) -> Result<(), TokenError> {
+/// The id of a token: a digest of its claims, so that it does not depend on the encoding of the signature.
+pub(crate) fn id_of(token: &[u8]) -> TokenId {
+    let digest = digest(&SHA256, token.get(SIGNATURE..).unwrap_or_default());
+    TokenId(u64::from_be_bytes(*digest.as_ref().first_chunk().expect("SHA-256 has 32 bytes")))
+}
+
+pub(crate) fn check_expiry(expires: Option<Millis>, now: Millis) -> Result<(), TokenError> {
     match expires {
         Some(expired) if expired <= now => Err(TokenError::Expired { expired, now }),
         _ => Ok(()),
-    }
-}
-
-/// The public keys that verify all of a cluster's tokens.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct TokenKeys {
-    /// The cluster.
-    pub cluster: ClusterId,
-    /// The operator's key, which may sign any token. Its secret half is kept where the cluster was founded.
-    pub operator: TokenPublic,
-    /// The gateways' key, which may sign only players' tokens. Its secret half is on every node.
-    pub players: TokenPublic,
-    /// The clusters that this one was restored from. They had the same gateways' key.
-    pub former: Vec<FormerCluster>,
-}
-
-/// A cluster whose players' credentials remain valid after a restore.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct FormerCluster {
-    /// Its id.
-    pub cluster: ClusterId,
-    /// Its operator's key, if that is known.
-    pub operator: Option<TokenPublic>,
-}
-
-/// A token with a valid signature.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Verified {
-    /// Whom it authenticates.
-    pub subject: Subject,
-    birth: Option<Birth>,
-    expires: Option<Millis>,
-    is_former: bool,
-    is_by_operator: bool,
-}
-
-impl Verified {
-    /// Fails if the token has expired since it was verified.
-    pub fn check_expiry(&self, now: Millis) -> Result<(), TokenError> {
-        check_expiry(self.expires, now)
-    }
-
-    /// The player, and the account that the player must still have for the token to be valid; `None` if no check is needed.
-    ///
-    /// Only a restore or a recovery can lose an account, and so free its name. An operator's token without a birth number is for whoever
-    /// has the name in this cluster.
-    pub fn required_account(&self, recoveries: u32) -> Option<(PlayerName, Account)> {
-        let Subject::Player(player) = self.subject else { return None };
-        let is_for_name = self.is_by_operator && self.birth.is_none();
-        (self.is_former || recoveries > 0 && !is_for_name).then_some((player, Account { birth: self.birth }))
-    }
-}
-
-impl TokenKeys {
-    /// Checks that one of the keys has signed the token, and may sign such tokens.
-    pub fn verify(&self, token: &[u8], now: Millis) -> Result<Verified, TokenError> {
-        let error =
-            match self.verify_for(FormerCluster { cluster: self.cluster, operator: Some(self.operator) }, token, now) {
-                Err(error @ (TokenError::Signature | TokenError::OtherCluster { .. })) => error,
-                result => return result,
-            };
-        let is_foreign =
-            |result: &Result<_, _>| matches!(result, Err(TokenError::Signature | TokenError::OtherCluster { .. }));
-        let mut results = self.former.iter().map(|former| self.verify_for(*former, token, now));
-        results.find(|result| !is_foreign(result)).unwrap_or(Err(error))
-    }
-
-    fn verify_for(
-        &self,
-        FormerCluster { cluster, operator }: FormerCluster,
-        token: &[u8],
-        now: Millis,
-    ) -> Result<Verified, TokenError> {
-        let by_operator =
-            operator.map(|key| key.verify(token, now, cluster)).filter(|result| *result != Err(TokenError::Signature));
-        let (is_by_operator, is_former) = (by_operator.is_some(), cluster != self.cluster);
-        let Token { subject, birth, expires, .. } =
-            by_operator.unwrap_or_else(|| self.players.verify(token, now, cluster))?;
-        match subject {
-            Subject::Player(_) => {}
-            _ if !is_by_operator => return Err(TokenError::NotAPlayerToken),
-            _ if is_former => return Err(TokenError::OtherCluster { theirs: cluster, ours: self.cluster }),
-            _ => {}
-        }
-        Ok(Verified { subject, birth, expires, is_former, is_by_operator })
-    }
-
-    /// The clusters whose recovery codes are valid, this one first.
-    pub fn clusters(&self) -> impl Iterator<Item = ClusterId> {
-        std::iter::once(self.cluster).chain(self.former.iter().map(|former| former.cluster))
     }
 }
 
@@ -301,6 +270,18 @@ impl SignedToken {
     /// The bytes that go into the greeting.
     pub fn as_bytes(&self) -> &[u8] {
         &self.0
+    }
+
+    /// The id by which the token is revoked, and by which the audit log names it.
+    pub fn id(&self) -> TokenId {
+        id_of(&self.0)
+    }
+
+    /// The id of the token that `text` is, or names by its id.
+    pub fn parse_id(text: &str) -> Result<TokenId, TokenTextError> {
+        let text = text.trim().trim_start_matches('\u{feff}');
+        let error = |_| TokenTextError { what: "a token or a token's id", len: text.len() };
+        text.parse().or_else(|_| text.parse::<Self>().map(|token| token.id()).map_err(error))
     }
 
     /// Writes the token as text to a file that only its owner may read (mode 0600).

@@ -13,7 +13,7 @@ const NOW: Millis = Millis(1_000_000);
 
 fn token(cluster: ClusterId) -> Token {
     let subject = Subject::Player(PlayerName::new("scrat").unwrap());
-    Token { cluster, subject, issued: NOW, expires: Some(NOW.plus(1_000)), birth: None }
+    Token { expires: Some(NOW.plus(1_000)), ..Token::new(cluster, subject, NOW) }
 }
 
 #[test]

@@ -155,7 +155,7 @@ pub enum Success {
         /// One receipt per shard, ordered by shard.
         receipts: Vec<Receipt>,
     },
-    /// The shard's members are now as requested, or a cheer is accepted.
+    /// The shard's members are now as requested, or the result is in the [`Details`](crate::Details).
     Changed,
     /// The directory's answer.
     Directory(Box<DirectoryAnswer>),

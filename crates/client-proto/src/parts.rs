@@ -9,6 +9,7 @@ use crate::slab::{Key, Slab};
 use crate::timers::{Now, TimerHeap, TimerQueue};
 use paxos::NodeId;
 use std::collections::VecDeque;
+use wire::accounts::ActionCall;
 use wire::{Change, DirectoryAsk, Level, Query, RequestNo, UpgradeOrder};
 use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, PlayerName, Purchase};
 
@@ -53,6 +54,7 @@ pub(crate) enum Body {
         level: Level,
     },
     Cheer(Cheer),
+    Action(Box<ActionCall>),
     Change(Change),
     Directory(DirectoryAsk),
     Node,
@@ -106,7 +108,7 @@ impl Part {
     /// Whether only the leader can answer this part.
     pub fn asks_leader(&self) -> bool {
         match self.body {
-            Body::Command { .. } | Body::Change(_) | Body::Directory(_) => true,
+            Body::Command { .. } | Body::Action(_) | Body::Change(_) | Body::Directory(_) => true,
             Body::Read { level, .. } => wants_leader(level),
             Body::Cheer(_) | Body::Node | Body::Shards | Body::Upgrade(_) | Body::Checksums | Body::Holdings(_) => {
                 false
@@ -122,7 +124,8 @@ impl Part {
     /// Whether the part may have taken effect, as far as is known.
     pub fn applied(&self) -> Applied {
         let flying = matches!(self.progress, Progress::InFlight { .. });
-        let maybe = self.is_command() && (self.retries.lost || flying || !self.retries.open.is_empty());
+        let is_write = matches!(self.body, Body::Command { .. } | Body::Action(_));
+        let maybe = is_write && (self.retries.lost || flying || !self.retries.open.is_empty());
         // A node forwards a cheer before it knows whether it can store it, so even a refused one may be decided.
         let maybe = maybe || matches!(self.body, Body::Cheer(_)) && (flying || self.retries.last_failure.is_some());
         if maybe { Applied::Unknown } else { Applied::No }
@@ -147,7 +150,7 @@ impl Body {
             | Self::Holdings(_) => FeatureLevel::LEVELLED,
             Self::Directory(ask) => ask.since(),
             Self::Read { query, .. } => query.clone().for_level(FeatureLevel::FIRST).since(),
-            Self::Cheer(_) => FeatureLevel::THIRD,
+            Self::Cheer(_) | Self::Action(_) => FeatureLevel::THIRD,
             Self::Change(change) => change.since(),
             Self::Node | Self::Shards => FeatureLevel::FIRST,
         }

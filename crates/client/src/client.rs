@@ -1,6 +1,7 @@
 //! [`Client`]: connecting, closing, and submitting operations to the driver task.
 
 mod admin;
+mod credentials;
 mod detailed;
 mod reads;
 
@@ -13,13 +14,14 @@ use crate::error::{ConnectError, Error};
 use crate::pipeline::{self, Completions, Submitter};
 use crate::player::Player;
 use crate::profile::{NodeEntry, Profile};
+use crate::service::Service;
 use client_proto::{ClientProto, Details, Success};
 use paxos::NodeId;
 use placement::ShardId;
 use std::collections::{BTreeMap, HashMap};
 use std::pin::Pin;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError, Weak};
 use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use transport::{ClientEndpoint, ClientTuning, ClusterCert, WanSite};
@@ -96,6 +98,8 @@ pub struct Client {
 struct Inner {
     calls: mpsc::Sender<Call>,
     shared: Arc<Shared>,
+    /// The driver owns the dialer, and with it the socket.
+    dialer: Weak<Dialer>,
     seed: WorldSeed,
     terrain: TerrainMap,
     player: Option<PlayerName>,
@@ -112,15 +116,22 @@ impl Client {
     /// connections, and all reconnections, are made in the background. Call it inside a tokio runtime, whose tasks then
     /// do the work.
     pub async fn connect(profile: Profile, options: Options) -> Result<Self, ConnectError> {
-        Self::connect_with(profile, options, None).await
+        Self::connect_with(profile, options, None, None).await
     }
 
     /// Like [`Client::connect`], from a site of an emulated WAN.
     pub async fn connect_from(site: WanSite, profile: Profile, options: Options) -> Result<Self, ConnectError> {
-        Self::connect_with(profile, options, Some(site)).await
+        Self::connect_with(profile, options, Some(site), None).await
     }
 
-    async fn connect_with(profile: Profile, options: Options, site: Option<WanSite>) -> Result<Self, ConnectError> {
+    /// Connects, perhaps from a site of an emulated WAN, and with the `reason` that the audit log gives for changes of the cluster.
+    #[doc(hidden)]
+    pub async fn connect_with(
+        profile: Profile,
+        options: Options,
+        site: Option<WanSite>,
+        reason: Option<String>,
+    ) -> Result<Self, ConnectError> {
         let Profile { cluster, ca, token, nodes, player } = profile;
         if nodes.is_empty() {
             // No connection event would ever arrive.
@@ -144,10 +155,12 @@ impl Client {
             endpoint,
             hello: Hello {
                 version: wire::client::VERSION,
-                token: token.as_bytes().to_vec(),
+                token: Vec::new(),
+                reason,
                 reads: FeatureLevel::NEWEST,
                 near: None,
             },
+            token: watch::Sender::new(token.as_bytes().to_vec()),
             near: home.map_or_else(OnceLock::new, OnceLock::from),
             greeting_timeout: options.connect_timeout,
             min_pause: options.min_reconnect,
@@ -157,14 +170,22 @@ impl Client {
         });
         let (event_sender, events) = mpsc::channel(EVENT_QUEUE);
         let (call_sender, calls) = mpsc::channel(CALL_QUEUE);
-        let mut driver = Driver::new(proto, nodes, calls, (event_sender, events), dialer);
+        let mut driver = Driver::new(proto, nodes, calls, (event_sender, events), dialer.clone());
         let (shared, seed) = driver.first_welcome().await?;
         // Boxed, the driver is compiled once, and not for each way in which tokio can run it.
         let work: Pin<Box<dyn Future<Output = ()> + Send>> = Box::pin(driver.run());
         tokio::spawn(work);
         let terrain = TerrainMap::new(seed);
         Ok(Self {
-            inner: Arc::new(Inner { calls: call_sender, shared, seed, terrain, player, registered: Mutex::default() }),
+            inner: Arc::new(Inner {
+                calls: call_sender,
+                shared,
+                dialer: Arc::downgrade(&dialer),
+                seed,
+                terrain,
+                player,
+                registered: Mutex::default(),
+            }),
         })
     }
 
@@ -172,6 +193,11 @@ impl Client {
     /// claim or other command about a field.
     pub fn player(&self, name: &str) -> Result<Player, Error> {
         Ok(Player::new(self.clone(), PlayerName::new(name)?))
+    }
+
+    /// The calls of an operator or a studio's server: keyed commands, moderation, logins and the audit log.
+    pub fn service(&self) -> Service {
+        Service::new(self.clone())
     }
 
     /// Returns a guard if the next command must register `player`: it is the first through this client, or it `needs_wallet` and the first

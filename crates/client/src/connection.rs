@@ -22,6 +22,10 @@ const REDIAL_AFTER: Duration = Duration::from_millis(900);
 /// A look-up that takes longer than this may take half a minute, because a name server is down.
 const SLOW_LOOKUP: Duration = Duration::from_millis(500);
 
+/// After a change of the token, connections are made anew one after the other, so that some are always up.
+const RENEWAL_STAGGER: Duration = Duration::from_millis(150);
+const RENEWAL_GROUPS: usize = 8;
+
 /// An event from a connection task to the driver. For each connection the order is up, answers, down.
 #[derive(Debug)]
 pub(crate) enum LinkEvent {
@@ -46,6 +50,8 @@ pub(crate) enum LinkEvent {
 pub(crate) struct Dialer {
     pub endpoint: ClientEndpoint,
     pub hello: Hello,
+    /// The token for the greeting, which replaces the one in `hello`. A change makes every connection greet again.
+    pub token: watch::Sender<Vec<u8>>,
     pub greeting_timeout: Duration,
     pub min_pause: Duration,
     pub max_pause: Duration,
@@ -61,16 +67,30 @@ pub(crate) struct Dialer {
 pub(crate) async fn maintain(link: usize, node: NodeEntry, dialer: Arc<Dialer>, events: mpsc::Sender<LinkEvent>) {
     let mut pause = dialer.min_pause;
     loop {
+        let mut token = dialer.token.subscribe();
         let greeted = dial_with_retries(&node, &dialer).await;
         let why = match greeted {
             Ok((welcome, sender, receiver)) => {
                 pause = dialer.min_pause;
                 dialer.near.get_or_init(|| node.id);
                 dialer.welcomes.send_modify(|welcomes| *welcomes += 1);
-                if events.send(LinkEvent::Up { link, welcome: Box::new(welcome), sender }).await.is_err() {
+                if events
+                    .send(LinkEvent::Up { link, welcome: Box::new(welcome), sender: sender.clone() })
+                    .await
+                    .is_err()
+                {
                     return;
                 }
-                listen(link, receiver, &events).await
+                let renew = async {
+                    let _ = token.changed().await;
+                    sleep(RENEWAL_STAGGER * u32::try_from(link % RENEWAL_GROUPS).unwrap_or(0)).await;
+                    sender.close("the client has a new token");
+                    std::future::pending().await
+                };
+                tokio::select! {
+                    why = listen(link, receiver, &events) => why,
+                    never = renew => never,
+                }
             }
             Err(why) => why,
         };
@@ -195,8 +215,9 @@ async fn connect_at(node: &NodeEntry, dialer: &Dialer, addrs: &[SocketAddr]) -> 
 }
 
 async fn greet(mut connection: ClientConnection, dialer: &Dialer) -> Result<Greeted, WhyNot> {
+    let (near, token) = (dialer.near.get().copied(), dialer.token.borrow().clone());
     connection
-        .send(encode_named(&Hello { near: dialer.near.get().copied(), ..dialer.hello.clone() }))
+        .send(encode_named(&Hello { near, token, ..dialer.hello.clone() }))
         .map_err(|error| WhyNot::Broken(error.to_string()))?;
     let frame = connection.recv().await.map_err(|closed| WhyNot::Broken(closed.reason))?;
     match Greeting::decode(&frame).map_err(|error| WhyNot::Broken(error.to_string()))? {

@@ -24,6 +24,7 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep_until, timeout};
 use transport::{ClientSendError, ClientSender};
+use wire::accounts::{ActionCall, RecordQuery};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
 use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
 use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, RuleBook};
@@ -93,6 +94,8 @@ pub(crate) enum Operation {
         since: Instant,
     },
     Cheer(Cheer),
+    Action(Box<ActionCall>),
+    Record(Box<RecordQuery>),
     Cheers {
         rect: Rect,
         level: Level,
@@ -155,6 +158,8 @@ pub(crate) struct Driver {
     waiter: Vec<Option<Waiter>>,
     batch: Batch,
     direct: DirectRequests,
+    /// Why the nodes refuse this client's token, if one has said so since the last welcome.
+    refusal: Option<String>,
     /// Operations for which there was no room, and all that were requested after them.
     backlog: VecDeque<(Operation, Waiter)>,
     calls: mpsc::Receiver<Call>,
@@ -194,6 +199,7 @@ impl Driver {
             waiter: Vec::new(),
             batch: Batch::default(),
             direct: DirectRequests::default(),
+            refusal: None,
             backlog: VecDeque::new(),
             calls,
             events,
@@ -320,6 +326,7 @@ impl Driver {
                     return;
                 }
                 tracing::debug!(%node, "connected");
+                self.refusal = None;
                 self.senders[link] = Some(sender);
                 self.set_connection_error(link, None);
                 self.learn_nodes(welcome.nodes);
@@ -342,6 +349,9 @@ impl Driver {
             }
             LinkEvent::Down { link, why } => {
                 self.direct.disconnected(link);
+                if let WhyNot::Goodbye { version: wire::client::VERSION, reason } = &why {
+                    self.refusal = Some(reason.clone());
+                }
                 if self.senders[link].take().is_some() {
                     self.proto.handle_disconnected(now, self.nodes[link].id);
                 }
@@ -454,6 +464,10 @@ impl Driver {
 
     /// Starts an operation, or returns it if there is no room.
     fn try_start(&mut self, now: Now, operation: Operation, waiter: Waiter) -> Option<(Operation, Waiter)> {
+        if let Some(reason) = self.refusal.clone().filter(|_| self.senders.iter().all(Option::is_none)) {
+            self.fail(waiter, Failure::NotAllowed { reason });
+            return None;
+        }
         let started = match operation {
             Operation::Command { player, command } => self.proto.start_command(now, player, command),
             Operation::Given { player, command, number, given } => {
@@ -469,6 +483,8 @@ impl Driver {
                 self.proto.start_sla_read(now, read, sla.clone(), since)
             }
             Operation::Cheer(cheer) => self.proto.start_cheer(now, cheer),
+            Operation::Action(ref call) => self.proto.start_action(now, call.clone()),
+            Operation::Record(ref query) => self.proto.start_record(now, **query),
             Operation::Cheers { rect, level, from } => self.proto.start_cheers(now, rect, level, from),
             Operation::Change { shard, change } => self.proto.start_change(now, shard, change),
             Operation::Directory(ref ask) => self.proto.start_directory(now, ask.clone()),
@@ -483,18 +499,22 @@ impl Driver {
             // There will be room after the next outcome. Some operation must be under way, or there would be room now.
             Err(StartError::TooMany { .. } | StartError::WindowFull { .. }) => return Some((operation, waiter)),
             Err(error @ (StartError::NoSuchShard(_) | StartError::NotThere(_))) => {
-                let reason = error.to_string();
-                match waiter {
-                    Waiter::One(caller) => _ = caller.send((Err(Error::Invalid { reason }), Details::default())),
-                    Waiter::PipelineQueue { queue, tag } => {
-                        self.batch.push(queue, Completion { tag, result: Err(Failure::Invalid { reason }) });
-                        self.batch.hand_over();
-                    }
-                }
+                self.fail(waiter, Failure::Invalid { reason: error.to_string() });
             }
             Err(StartError::NotWelcomed) => unreachable!("the driver runs after the first welcome"),
         }
         None
+    }
+
+    /// Ends an operation that was not started.
+    fn fail(&mut self, waiter: Waiter, failure: Failure) {
+        match waiter {
+            Waiter::One(caller) => _ = caller.send((Err(failure.into()), Details::default())),
+            Waiter::PipelineQueue { queue, tag } => {
+                self.batch.push(queue, Completion { tag, result: Err(failure) });
+                self.batch.hand_over();
+            }
+        }
     }
 
     fn wait_for(&mut self, op: OpId, waiter: Waiter) {

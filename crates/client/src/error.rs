@@ -5,6 +5,7 @@ use paxos::NodeId;
 use std::time::Duration;
 use std::{fmt, io};
 use wire::{Receipt, Sla};
+use world::action::ActionRejection;
 use world::{FieldId, Rejection, name::NameError};
 
 /// Why an operation failed.
@@ -76,6 +77,34 @@ pub enum PurchaseError {
     Other(#[from] Error),
 }
 
+/// Why a call of a [`Service`](crate::Service), or a request for a token, failed.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ActionError {
+    /// The world rejected it, and nothing changed. The receipt is that of the shard that decided, if one did.
+    #[error("{0}")]
+    Rejected(ActionRejection, Option<Receipt>),
+    /// No player has this external id yet.
+    #[error("this identity belongs to no player yet: give a name for a new player, or a farm to link")]
+    NotLinked,
+    /// The external id belongs to another player than the one to link.
+    #[error("this identity belongs to another player")]
+    LinkedElsewhere,
+    /// Any other failure. After [`Error::Unavailable`], repeat a keyed command with the same key.
+    #[error(transparent)]
+    Other(#[from] Error),
+}
+
+/// The nearest error for callers that expect no rejection.
+impl From<ActionError> for Error {
+    fn from(error: ActionError) -> Self {
+        match error {
+            ActionError::Other(error) => error,
+            rejected => Self::Invalid { reason: rejected.to_string() },
+        }
+    }
+}
+
 /// Why a read that may be under an SLA failed.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
@@ -88,6 +117,14 @@ pub enum ReadError {
         /// When the read was given up.
         elapsed: Duration,
         /// Why the last attempt had no answer.
+        cause: Box<Error>,
+    },
+    /// A bounded read has failed, and a replica could prove only a higher bound.
+    #[error("{cause}; a replica could prove a bound of {bound_ms} ms")]
+    TooStale {
+        /// The lowest bound that a replica could prove. It grows while the replica hears from no leader.
+        bound_ms: u64,
+        /// The error of the methods that return no details.
         cause: Box<Error>,
     },
     /// Any other failure.
@@ -103,7 +140,7 @@ fn because(cause: &Error) -> String {
 impl From<ReadError> for Error {
     fn from(error: ReadError) -> Self {
         match error {
-            ReadError::SlaUnmet { cause, .. } => *cause,
+            ReadError::SlaUnmet { cause, .. } | ReadError::TooStale { cause, .. } => *cause,
             ReadError::Other(error) => error,
         }
     }

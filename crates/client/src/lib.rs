@@ -40,6 +40,7 @@ mod pipeline;
 mod player;
 mod profile;
 mod profile_file;
+mod service;
 mod session_check;
 mod status;
 mod watch;
@@ -53,10 +54,11 @@ pub use client_proto::{
 };
 #[doc(hidden)]
 pub use direct::Unanswered;
-pub use error::{ConnectError, Error, PurchaseError, ReadError, Tried, WhyNot};
+pub use error::{ActionError, ConnectError, Error, PurchaseError, ReadError, Tried, WhyNot};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Answered, Done, Player, Registered, Traded};
 pub use profile::{NodeEntry, Profile, ProfileError};
+pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Service};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};
 pub use transport::{WanSite, WanSite as Far};
 pub use watch::{Event, Watch};

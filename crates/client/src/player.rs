@@ -2,7 +2,8 @@
 
 use crate::client::{Client, Detailed, ReadOptions};
 use crate::driver::{self, Operation};
-use crate::error::{Error, PurchaseError};
+use crate::error::{ActionError, Error, PurchaseError};
+use crate::service::Export;
 use client_proto::{Given, Read, Success};
 use futures_util::future::{FutureExt, join_all};
 use std::collections::BTreeSet;
@@ -205,6 +206,16 @@ impl Player {
             Success::Trades { trades, receipt } => Ok((trades, receipt)),
             _ => Err(mismatched_answer()),
         }
+    }
+
+    /// Everything that the world holds about the player; `None` for a player who is not in the world.
+    pub async fn export(&self) -> Result<Option<Export>, Error> {
+        self.client.service().export_unaudited(self.name).await
+    }
+
+    /// Begins to delete the player's account, which cannot be undone. A player's token must be one that does not expire.
+    pub async fn delete_account(&self) -> Result<(), ActionError> {
+        self.client.service().delete(self.name).await.map(drop)
     }
 
     /// Sends a command of a player who may not be in the world yet, and registers the player as well. Otherwise, the

@@ -54,6 +54,14 @@ fn main() {
     declarations.visit::<json::PlayerAnswer>();
     declarations.visit::<json::EstateAnswer>();
     declarations.visit::<json::Registered>();
+    declarations.visit::<json::Keyed>();
+    declarations.visit::<json::AccountAnswer>();
+    declarations.visit::<json::PlayerExport>();
+    declarations.visit::<json::Moderated>();
+    declarations.visit::<json::TokenRevoked>();
+    declarations.visit::<json::AuditLog>();
+    declarations.visit::<json::LoginOptions>();
+    declarations.visit::<json::LoginStart>();
     declarations.visit::<json::TradeAnswer>();
     declarations.visit::<json::TradesAnswer>();
     declarations.visit::<json::Cluster>();

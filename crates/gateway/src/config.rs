@@ -1,14 +1,17 @@
 //! The gateway's configuration, as its node passes it in.
 
-use auth::TokenKeys;
+use auth::secrets::PlayerKeys;
+use auth::{Gate, SignedToken};
 use client::NodeEntry;
 use ipnet::IpNet;
 use paxos::NodeId;
-use std::num::NonZeroUsize;
+use std::fmt;
+use std::num::{NonZeroU32, NonZeroUsize};
 use std::path::PathBuf;
+use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
-use transport::WanSite;
+use transport::{ClusterCert, WanSite};
 
 /// The settings that are fixed when the gateway starts.
 #[derive(Clone, Debug)]
@@ -19,10 +22,10 @@ pub struct Settings {
     pub region: String,
     /// All nodes of the cluster.
     pub nodes: Vec<NodeEntry>,
-    /// The public keys that verify tokens.
-    pub tokens: TokenKeys,
-    /// The directory with the node's keys.
-    pub keys: PathBuf,
+    /// Verifies tokens. The node keeps it current.
+    pub gate: Arc<Gate>,
+    /// The gateway's secrets, which a rotation replaces.
+    pub secrets: watch::Receiver<Secrets>,
     /// The node's position in an emulated network.
     pub far: Option<WanSite>,
     /// The settings that may change while it runs.
@@ -58,6 +61,57 @@ pub struct ReloadableSettings {
     pub trusted_proxies: Vec<IpNet>,
     /// Whether addresses, paths and processes are shown to operators alone.
     pub operators_only: bool,
+    /// How players enter.
+    pub accounts: AccountSettings,
+}
+
+/// How players enter.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AccountSettings {
+    /// Whether a new player needs a login, or a studio's server.
+    pub is_registration_closed: bool,
+    /// The most players that one address may register in an hour.
+    pub registrations_per_hour: Option<NonZeroU32>,
+    /// The lifetime of the tokens that the gateway issues.
+    pub token_lifetime: Option<Duration>,
+    /// The `OpenID` Connect providers.
+    pub providers: Vec<Provider>,
+}
+
+/// An `OpenID` Connect provider.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Provider {
+    /// The name that players see.
+    pub name: String,
+    /// The issuer's URL.
+    pub issuer: String,
+    /// The game's id at the provider, which is the audience of ID tokens.
+    pub client_id: String,
+    /// The game's secret at the provider, if it is a confidential client.
+    pub client_secret: Option<ClientSecret>,
+}
+
+/// A secret that debug output does not show.
+#[derive(Clone, PartialEq, Eq)]
+pub struct ClientSecret(pub String);
+
+impl fmt::Debug for ClientSecret {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("a client secret")
+    }
+}
+
+/// What the gateway needs to sign tokens and to reach the cluster.
+#[derive(Clone, Debug)]
+pub struct Secrets {
+    /// The keys of players' tokens and recovery codes.
+    pub players: PlayerKeys,
+    /// The gateway's own token.
+    pub token: SignedToken,
+    /// The trusted authorities.
+    pub authority: ClusterCert,
+    /// The file with this node's own authority.
+    pub authority_file: PathBuf,
 }
 
 /// The PEM files with the whole chain and its key.
@@ -81,6 +135,8 @@ pub struct Timeouts {
     pub write: Duration,
     /// How long requests in flight may take after shutdown has begun.
     pub grace: Duration,
+    /// A WebSocket client that is silent for this long is disconnected. Browsers let a background tab ping only once a minute.
+    pub socket_idle: Duration,
 }
 
 impl Default for Timeouts {
@@ -90,6 +146,7 @@ impl Default for Timeouts {
             response: Duration::from_secs(15),
             write: Duration::from_secs(30),
             grace: Duration::from_secs(2),
+            socket_idle: Duration::from_mins(3),
         }
     }
 }

@@ -1,6 +1,5 @@
 //! The errors that prevent a gateway from starting.
 
-use auth::TokenKeyError;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -8,9 +7,6 @@ use std::path::PathBuf;
 /// Why a gateway could not start.
 #[derive(Debug, thiserror::Error)]
 pub enum StartError {
-    /// The node's keys cannot be used.
-    #[error("the gateway's keys: {0}")]
-    Keys(#[from] TokenKeyError),
     /// The certificate for the public address, or its key, cannot be used.
     #[error("{}: {detail}", path.display())]
     Tls {

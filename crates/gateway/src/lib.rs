@@ -25,14 +25,16 @@
 //! | `config`, `error`, `meters` | settings, start-up errors, metric handles |
 //! | `protocol` | WebSocket messages and problem details |
 //! | `server` | the HTTP server: listener, connection limits, TLS |
-//! | `access` | tokens, rate limits, player names |
+//! | `access` | tokens, login providers, rate limits |
 //! | `cluster` | the SDK client, reads, idempotency, peer gateways, the consistency audit |
 //! | `live` | streams changes of the land to viewers |
 //! | `state` | the state that all requests share |
+//! | `accounts` | registration, logins, credentials and deletion |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
 //! | `startup` | wires everything together on the gateway's runtime |
 
 mod access;
+mod accounts;
 mod cluster;
 mod config;
 mod error;
@@ -44,10 +46,11 @@ pub mod server;
 mod startup;
 mod state;
 
-pub use access::tokens::{GATEWAY_TOKEN, PLAYERS_KEY};
-pub use config::{CertificateFiles, ReloadableSettings, Settings, Timeouts};
+pub use config::{
+    AccountSettings, CertificateFiles, ClientSecret, Provider, ReloadableSettings, Secrets, Settings, Timeouts,
+};
 pub use error::{BindError, StartError};
-pub use live::{NodeTap, Tap, TapRequest, Unconfirmed, tap};
+pub use live::{NodeTap, OperatorNote, Tap, TapRequest, Unconfirmed, tap};
 pub use meters::{AuditMeters, Meters, SlaMeters};
 pub use protocol::messages;
 pub use routes::api::document;

@@ -1,25 +1,24 @@
 //! Starts the gateway on its own threads, wires its parts together, and shuts it down.
 
+use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::Authenticator;
-use crate::cluster::accounts::Accounts;
+use crate::accounts::{deletion, node_calls, notes};
+use crate::cluster::birth_checks::BirthChecks;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::{Link, LinkConfig};
 use crate::cluster::peer_gateways::PeerGateways;
 use crate::config::{ReloadableSettings, Settings};
 use crate::error::StartError;
-use crate::live::Unconfirmed;
-use crate::live::{AccountCheck, Hub, Tap};
+use crate::live::{Hub, Tap};
 use crate::meters::Meters;
-use crate::protocol::problem::Problem;
 use crate::routes::operator_auth::AdminListener;
 use crate::routes::{self, health::Readiness, metrics::MetricsSource, middleware::cors};
 use crate::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
-use crate::server::http::{Service, serve, shutdown_signalled};
+use crate::server::http::{serve, shutdown_signalled};
 use crate::server::tls::{Certificate, CertificateWatcher, acceptor};
 use crate::state::AppState;
 use axum::Extension;
-use futures_util::StreamExt;
 use std::net::TcpListener;
 use std::num::NonZeroUsize;
 use std::pin::{Pin, pin};
@@ -28,7 +27,7 @@ use std::sync::atomic::AtomicU64;
 use std::thread::{self, JoinHandle};
 use std::time::Duration;
 use tokio::runtime::{Builder, Runtime};
-use tokio::sync::{Mutex, Semaphore, mpsc, watch};
+use tokio::sync::{Mutex, Semaphore, watch};
 use tokio::time::timeout;
 use tokio_rustls::TlsAcceptor;
 use tower_http::cors::CorsLayer;
@@ -38,7 +37,6 @@ const SOCKET_CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 /// How often the certificate's files are read without a reload signal.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_mins(1);
 
-const CONCURRENT_ACCOUNT_CHECKS: usize = 256;
 /// The connection limits of the admin listener.
 const ADMIN_LIMITS: ConnectionLimits = ConnectionLimits { served: 56, refused: 8, files: 64 };
 
@@ -89,8 +87,6 @@ pub struct Listeners {
 /// Starts a gateway on threads of its own.
 pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Result<Running, StartError> {
     let system = |doing| move |source| StartError::System { doing, source };
-    let auth = Authenticator::load(settings.tokens.clone(), &settings.keys)?;
-    crate::access::tokens::load_gateway_token(&settings.keys)?;
     let files = settings.live.borrow().certificate.clone();
     let certificate = files.as_ref().map(Certificate::load).transpose()?.map(Arc::new);
     let tls = certificate
@@ -100,7 +96,7 @@ pub fn start(listeners: Listeners, settings: Settings, node: LocalNode) -> Resul
     let runtime = runtime(settings.threads).map_err(system("start the gateway's runtime"))?;
     let (stop, stopping) = watch::channel(false);
     let work = async move {
-        if let Err(error) = run(listeners, settings, node, auth, tls, cors, stopping).await {
+        if let Err(error) = run(listeners, settings, node, tls, cors, stopping).await {
             tracing::error!(%error, "the gateway has failed");
         }
     };
@@ -124,7 +120,6 @@ async fn run(
     listeners: Listeners,
     settings: Settings,
     node: LocalNode,
-    auth: Authenticator,
     tls: Option<(TlsAcceptor, Arc<Certificate>)>,
     cors: CorsLayer,
     stopping: watch::Receiver<bool>,
@@ -133,16 +128,17 @@ async fn run(
     let listener = tokio::net::TcpListener::from_std(listeners.public).map_err(system("listen"))?;
     let admin = listeners.admin.map(tokio::net::TcpListener::from_std).transpose().map_err(system("listen"))?;
     let LocalNode { readiness, metrics, tap, meters } = node;
+    let cluster = settings.gate.keys().cluster;
     let link = Link::connect(LinkConfig {
-        cluster: settings.tokens.cluster,
+        cluster,
         node: settings.node,
         nodes: settings.nodes.clone(),
-        keys: settings.keys.clone(),
+        secrets: settings.secrets.clone(),
         far: settings.far.clone(),
-    })?;
+    });
     // Long polls and queries to thousands of shards get their own client, so that commands never queue behind them.
     let slow_link = link.with_own_client();
-    let Tap { requests, events, recoveries, account_checks, samples, auditor } = tap;
+    let Tap { requests, events, recoveries, calls, notes, gate_version, leads_directory, samples, auditor } = tap;
     tokio::spawn(auditor.run(samples, slow_link.clone(), meters.audit.clone()));
     let hub = Hub::spawn(settings.node, slow_link.clone(), (requests, events), recoveries.clone(), meters.clone());
     let scheme = if tls.is_some() || settings.behind_https { "https" } else { "http" };
@@ -154,13 +150,17 @@ async fn run(
     let (limits, sockets) = ConnectionLimits::divide(settings.files, settings.connections, settings.sockets);
     let any = settings.allow_origins.iter().any(|origin| origin == "*");
     let app = Arc::new(AppState {
-        cluster: settings.tokens.cluster.to_string(),
+        cluster: cluster.to_string(),
         node: settings.node.to_string(),
         region: settings.region.clone(),
         peers,
         origins: (!any).then(|| settings.allow_origins.clone()),
-        auth,
-        accounts: Accounts::new(link.clone(), recoveries),
+        auth: Authenticator::new(settings.gate.clone(), settings.secrets.clone()),
+        births: BirthChecks::new(link.clone(), recoveries),
+        oidc: RelyingParty::default(),
+        settings: settings.live.clone(),
+        gate_version,
+        socket_idle: settings.timeouts.socket_idle,
         idempotency_keys: ReuseDetector::default(),
         request_numbers: ReuseDetector::default(),
         limits: RateLimits::new(settings.live.borrow().clone()),
@@ -173,11 +173,12 @@ async fn run(
         next_viewer_id: AtomicU64::new(0),
         status_cache: Mutex::new(None),
     });
-    app.auth.set_operators_only(settings.live.borrow().operators_only);
     let (tls, certificate) = tls.unzip();
     tokio::spawn(apply_reloads(app.clone(), settings.live, certificate));
-    tokio::spawn(check_accounts(app.clone(), account_checks));
-    let service = routes::service(&app, readiness, metrics, cors);
+    tokio::spawn(node_calls::serve(app.clone(), calls));
+    tokio::spawn(notes::record_all(app.clone(), notes));
+    tokio::spawn(deletion::run(app.clone(), leads_directory));
+    let service = routes::service(&app, readiness.clone(), metrics.clone(), Some(cors), settings.tell_nodes);
     let limiter = |limits| ConnectionLimiter::new(limits, app.meters.refused.clone());
     let shutdown = || {
         let mut stopping = stopping.clone();
@@ -185,31 +186,16 @@ async fn run(
     };
     let operators = async {
         let Some(admin) = admin else { return Ok(()) };
-        let routes = service.routes.clone().layer(Extension(AdminListener));
-        serve(admin, Service { routes, ..service.clone() }, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown())
-            .await
+        // This address needs no token, so no page of another origin may read its answers.
+        let mut service = routes::service(&app, readiness, metrics, None, settings.tell_nodes);
+        service.routes = service.routes.layer(Extension(AdminListener));
+        serve(admin, service, None, settings.timeouts, limiter(ADMIN_LIMITS), shutdown()).await
     };
-    let public = serve(listener, service.clone(), tls, settings.timeouts, limiter(limits), shutdown());
+    let public = serve(listener, service, tls, settings.timeouts, limiter(limits), shutdown());
     tokio::try_join!(public, operators).map_err(system("accept connections"))?;
     let all = u32::try_from(sockets).unwrap_or(u32::MAX);
     let _ = timeout(SOCKET_CLOSE_TIMEOUT, app.sockets.acquire_many(all)).await;
     Ok(())
-}
-
-/// Checks the accounts of the players who connect to the node itself.
-async fn check_accounts(app: Arc<AppState>, mut checks: mpsc::Receiver<AccountCheck>) {
-    let unconfirmed = |problem: Problem| {
-        let kind = if problem.status().is_server_error() { Unconfirmed::Unavailable } else { Unconfirmed::Lost };
-        kind(problem.details().sentence())
-    };
-    let check = |AccountCheck { account, done }| {
-        let app = app.clone();
-        // The connection may have closed meanwhile.
-        async move { _ = done.send(app.accounts.check(account).await.map_err(unconfirmed)) }
-    };
-    futures_util::stream::poll_fn(|cx| checks.poll_recv(cx))
-        .for_each_concurrent(CONCURRENT_ACCOUNT_CHECKS, check)
-        .await;
 }
 
 /// Applies changed settings, and reloads the certificate when its files change.
@@ -224,7 +210,6 @@ async fn apply_reloads(
         if let (Some(watcher), Some(files)) = (&mut watcher, &settings.certificate) {
             app.meters.certificate.set(watcher.reload(files).as_secs_f64());
         }
-        app.auth.set_operators_only(settings.operators_only);
         app.limits.set(settings);
         // An error means that there will be no more changes.
         if let Ok(Err(_)) = timeout(CERTIFICATE_POLL_INTERVAL, live.changed()).await {

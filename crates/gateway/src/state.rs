@@ -1,16 +1,18 @@
 //! The state that all requests share.
 
+use crate::access::oidc::RelyingParty;
 use crate::access::rate_limits::RateLimits;
 use crate::access::tokens::{Authenticator, bearer};
-use crate::cluster::accounts::Accounts;
+use crate::cluster::birth_checks::BirthChecks;
 use crate::cluster::idempotency::ReuseDetector;
 use crate::cluster::link::Link;
 use crate::cluster::peer_gateways::PeerGateways;
+use crate::config::ReloadableSettings;
 use crate::live::Hub;
 use crate::meters::Meters;
 use crate::protocol::problem::{Kind, Problem};
 use crate::server::http::ClientAddr;
-use auth::Subject;
+use auth::{Subject, Verified};
 use axum::http::HeaderMap;
 use client::Client;
 use std::sync::Arc;
@@ -33,7 +35,12 @@ pub struct AppState {
     /// Origins whose pages may open WebSockets; `None` allows all.
     pub origins: Option<Vec<String>>,
     pub auth: Authenticator,
-    pub accounts: Accounts,
+    pub births: BirthChecks,
+    pub oidc: RelyingParty,
+    pub settings: watch::Receiver<ReloadableSettings>,
+    /// Changes when open connections must check their tokens again.
+    pub gate_version: watch::Receiver<u64>,
+    pub socket_idle: Duration,
     pub limits: RateLimits,
     pub idempotency_keys: ReuseDetector,
     /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
@@ -52,31 +59,35 @@ pub struct AppState {
 }
 
 impl AppState {
-    /// Whom a token, given as text, authenticates.
-    pub async fn subject(&self, token: &str) -> Result<Subject, Problem> {
+    /// Checks a token, given as text, completely.
+    pub async fn verify(&self, token: &str) -> Result<Verified, Problem> {
         let verified = self.auth.verify(token)?;
-        let recoveries = *self.accounts.recoveries().borrow();
-        if let Some(account) = verified.required_account(recoveries) {
-            self.accounts.check(account).await?;
-        }
-        Ok(verified.subject)
+        self.check_birth(&verified).await.map(|()| verified)
     }
 
-    /// The player that a token, given as text, belongs to.
-    pub async fn player(&self, token: &str) -> Result<PlayerName, Problem> {
-        let Subject::Player(name) = self.subject(token).await? else {
+    /// Checks that a player's token is for the account that has the name now.
+    pub async fn check_birth(&self, token: &Verified) -> Result<(), Problem> {
+        let recoveries = *self.births.recoveries().borrow();
+        let Some(account) = token.required_account(recoveries) else { return Ok(()) };
+        self.births.check(account).await
+    }
+
+    /// Like [`AppState::verify`], for a token that must be a player's.
+    pub async fn player(&self, token: &str) -> Result<(PlayerName, Verified), Problem> {
+        let verified = self.verify(token).await?;
+        let Subject::Player(name) = verified.subject else {
             return Err(Problem::new(
                 Kind::NotAllowed,
                 "this is not a player's token: `POST /v1/players` gives a new player one",
             ));
         };
-        Ok(name)
+        Ok((name, verified))
     }
 
     /// The player whose token the request carries. Fails without one.
     pub async fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
         let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
-        self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?).await
+        Ok(self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?).await?.0)
     }
 
     /// The SDK client. It uses all nodes, so a request that arrives just before this node stops is still served.

@@ -4,7 +4,7 @@
 use axum::extract::ws::WebSocketUpgrade;
 use axum::routing::any;
 use gateway::server::connection_limits::{ConnectionLimiter, ConnectionLimits};
-use gateway::server::http::{Service, at_capacity_routes, serve, with_fallbacks};
+use gateway::server::http::{Service, at_capacity_routes, serve, timed_out_routes, with_fallbacks};
 use gateway::{BindError, MetricsSource, Missing, Readiness, Rendering, Timeouts, bind, monitoring_routes};
 use metrics::Counter;
 use serde_json::{Value, json};
@@ -74,7 +74,7 @@ impl Server {
         let routes = with_fallbacks(monitoring_routes(state, node.clone()).route("/socket", any(open)));
         let refused = Arc::new(AtomicU64::new(0));
         let limiter = ConnectionLimiter::new(limits, Counter::from_arc(refused.clone()));
-        let service = Service { routes, at_capacity: at_capacity_routes() };
+        let service = Service { routes, at_capacity: at_capacity_routes(), timed_out: timed_out_routes() };
         let task = tokio::spawn(serve(listener, service, None, timeouts, limiter, async {
             let _ = stopped.await;
         }));

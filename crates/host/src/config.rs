@@ -43,6 +43,8 @@ pub struct HostConfig {
     pub departed: BTreeMap<ShardId, u64>,
     /// The stored outbox of cheers.
     pub cheers: Vec<Cheer>,
+    /// The stored copy of the access list.
+    pub access: primitives::AccessList,
     /// How the cluster was founded, as far as this node knows.
     pub founding: Founding,
     /// Whether `founding` was stored on disk, and so is final. Otherwise it comes from a file.

@@ -4,7 +4,7 @@ use crate::error::HostError;
 use bytes::Bytes;
 use paxos::{Incarnation, NodeId, Record, Slot};
 use placement::{Founding, JobId, Membership, PeerBoots, ShardId};
-use primitives::{Cheer, ChunkId, FeatureLevel};
+use primitives::{AccessRecord, Cheer, ChunkId, FeatureLevel};
 use shard::{CheckpointDelta, Origin, Replica};
 use std::collections::BTreeMap;
 use wire::audit::Sample;
@@ -65,6 +65,8 @@ pub enum Effect {
     StoreRoster(Box<Roster>),
     /// Replace the stored outbox with these cheers, then call `handle_cheers_stored`.
     StoreCheers(Vec<Cheer>),
+    /// Enforce these records of the access list, and append them to the stored copy.
+    StoreAccess(Vec<AccessRecord>),
     /// Pass this sample to the node's auditor, or drop it if the auditor is busy.
     Audit(Box<Sample>),
     /// Report that this shard's state after this slot differs from that peer's.
@@ -100,6 +102,7 @@ impl Effect {
             | Self::TrustDisk
             | Self::StoreLevels(_)
             | Self::StoreCheers(_)
+            | Self::StoreAccess(_)
             | Self::Audit(_)
             | Self::Diverged(..)
             | Self::OrderApplied(..)

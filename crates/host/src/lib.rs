@@ -28,6 +28,7 @@
 //! | `cluster` | what nodes know of each other: liveness, identity, founding, upgrades and health |
 //! | `leadership` | elections, leases and proofs of freshness |
 //! | `clients` | admission, refusals, answers and the gateway's subscription |
+//! | `access` | the copy of the access list, and its spreading |
 //! | `cheers` | the durable outbox of cheers |
 //! | `membership` | replicas that join, leave, split and merge |
 //! | `controller` | the jobs and moves in the directory, while this node leads the directory's shard |
@@ -35,6 +36,7 @@
 
 #![cfg_attr(not(test), warn(clippy::wildcard_enum_match_arm))]
 
+mod access;
 mod cheers;
 mod clients;
 mod clock;

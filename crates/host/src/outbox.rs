@@ -3,6 +3,7 @@
 use crate::effect::Effect;
 use paxos::{Incarnation, Message, NodeId, Value};
 use std::collections::BTreeMap;
+use wire::accounts::AccessMessage;
 use wire::peer::{Epoch, Frame, PeerMessage};
 
 /// A frame is closed when it holds about this many bytes.
@@ -67,9 +68,11 @@ impl Class {
             | PeerMessage::Booted(_)
             | PeerMessage::KnownBoots { .. }
             | PeerMessage::Origin { .. } => Self::Liveness,
-            PeerMessage::Pull { .. } | PeerMessage::Checksums(_) | PeerMessage::Health(_) | PeerMessage::Cheer(_) => {
-                Self::ReadOnly
-            }
+            PeerMessage::Pull { .. }
+            | PeerMessage::Checksums(_)
+            | PeerMessage::Health(_)
+            | PeerMessage::Cheer(_)
+            | PeerMessage::Access(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
             | PeerMessage::Members { .. }
             | PeerMessage::MembersHeard { .. }
@@ -110,9 +113,11 @@ fn weight(message: &PeerMessage) -> usize {
     const BASE: usize = 64;
     /// A field with two players' names.
     const FIELD: usize = 80;
+    const ACCESS_RECORD: usize = 96;
     BASE + match message {
         PeerMessage::Paxos { message, .. } => paxos_weight(message),
         PeerMessage::Errand { errand, .. } => errand.chore.fields() * FIELD,
+        PeerMessage::Access(AccessMessage::Records { records, .. }) => records.len() * ACCESS_RECORD,
         // A part travels in a frame of its own. The others are small, or sent at most once per turn.
         PeerMessage::Part(_)
         | PeerMessage::Probe(_)
@@ -136,6 +141,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)
+        | PeerMessage::Access(AccessMessage::Version(_) | AccessMessage::Pull(_))
         | PeerMessage::Health(_) => 0,
     }
 }

@@ -29,6 +29,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
     HostConfig {
         me,
         cheers: Vec::new(),
+        access: primitives::AccessList::default(),
         audit_interval: None,
         boot: 1,
         incarnation: Incarnation(u64::from(me.0) * 100),

@@ -5,20 +5,36 @@ pub use client::*;
 pub use paxos::{NodeId, Slot};
 pub use placement::ShardId;
 pub use tokio;
-pub use wire::{Change, CheerCounts, Cheered, Durability, Holdings, Level, NotAnSla, Rank, Receipt, Session, Sla};
-pub use world::{
-    Acorns, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Millis, PlayerName, PlayerView,
-    Purchase, Rect, Rejection, RuleBook, Terrain, Trade, TradeId, TradeState,
+pub use wire::accounts::Issued;
+pub use wire::{
+    Change, CheerCounts, Cheered, ClientId, Durability, Holdings, Level, NotAnSla, Rank, Receipt, RequestNo, Session,
+    Sla,
 };
+pub use world::action::ActionRejection;
+pub use world::journal::EntryId;
+pub use world::{
+    AccountStatus, Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Millis,
+    PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState,
+};
+
+/// The arguments and results of the methods that administer a cluster.
+pub mod admin {
+    pub use placement::directory::{Duty, JobId, Task};
+    pub use wire::audit::AuditReport;
+    pub use wire::{
+        Checksum, DirectoryAnswer, DirectoryAsk, JobReport, JobState, NodeReport, PlacementReport, PolicyReport,
+        RegionReport, ReplicaChecksums, ReplicaReport, UpgradeOrder, UpgradeReport,
+    };
+}
 
 /// The game: land, players, commands and the rule book.
 pub mod world {
     pub use ::world::{
-        Acorns, Banner, Bargain, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, Command, CropId, CropView,
-        Deed, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer, Outcome, PlayerName, PlayerView,
-        Purchase, Rect, Rejection, RuleBook, Shift, Terrain, TerrainMap, Trade, TradeId, TradeState, Verb, World,
-        WorldSeed, Zoom, banner, bucket, command, feature, grid, name, purchase, quantity, rejection, rules, terrain,
-        text, trade, zoom,
+        AccountStatus, Acorns, Banner, Bargain, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, Command,
+        CropId, CropView, Deed, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer, Outcome, PlayerName,
+        PlayerView, Purchase, Rect, Rejection, RuleBook, Shift, Terrain, TerrainMap, TokenId, Trade, TradeId,
+        TradeState, Verb, World, WorldSeed, Zoom, action, banner, bucket, command, feature, grid, journal, name,
+        purchase, quantity, rejection, rules, terrain, text, trade, zoom,
     };
     // The server's state machine. Releases exported it, so its paths stay, but its types may grow.
     #[doc(hidden)]

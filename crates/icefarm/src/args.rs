@@ -8,6 +8,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 use wire::{Level, Sla};
 use world::PlayerName;
+use world::action::MAX_REASON;
 
 /// For every verb that talks to a cluster.
 #[derive(Clone, Debug, Args)]
@@ -48,6 +49,9 @@ pub struct Globals {
     /// Play from this region's distance, in a cluster of `icefarm up --regions` [default: next to every node]
     #[arg(long, value_name = "NAME", global = true)]
     pub region: Option<String>,
+    /// Why an operator does this, for the audit log
+    #[arg(long, value_name = "TEXT", global = true, value_parser = parse_reason)]
+    pub reason: Option<String>,
 }
 
 /// The profile of a cluster that `icefarm up` runs in this folder.
@@ -60,6 +64,12 @@ pub fn parse_listen(text: &str) -> Result<SocketAddr, String> {
     }
     let found: Vec<SocketAddr> = text.to_socket_addrs().map_err(|_| "write HOST:PORT or PORT")?.collect();
     found.iter().find(|addr| addr.is_ipv4()).or(found.first()).copied().ok_or_else(|| "this host has no address".into())
+}
+
+fn parse_reason(text: &str) -> Result<String, String> {
+    (text.len() <= MAX_REASON)
+        .then(|| text.to_owned())
+        .ok_or_else(|| format!("it has {} bytes: at most {MAX_REASON} are allowed", text.len()))
 }
 
 pub fn parse_shard(text: &str) -> Result<ShardId, String> {

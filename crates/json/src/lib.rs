@@ -5,6 +5,7 @@
 //!
 //! Each shape describes itself: to OpenAPI through [`ToSchema`](utoipa::ToSchema), and to `TypeScript` through [`TS`](ts_rs::TS).
 
+mod accounts;
 mod cheers;
 mod cluster;
 mod command;
@@ -21,6 +22,7 @@ mod schemas;
 mod tests;
 mod trade;
 
+pub use accounts::{AccountAnswer, AuditLog, Keyed, LoginOptions, LoginStart, Moderated, PlayerExport, TokenRevoked};
 pub use cheers::{Cheered, CheersAnswer};
 pub use cluster::{Cluster, Node, NodeStats, Shard};
 pub use command::{Argument, ArgumentError, Arguments, Done, Each, as_requested};

@@ -5,6 +5,7 @@ use client::{Detailed, EstateRead, PlayerRead};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
+use wire::accounts::Issued;
 
 /// A player's wallet and holdings.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -49,9 +50,11 @@ pub struct Registered {
     new: bool,
     /// A secret: whoever has it can play as this player.
     token: String,
-    /// Another secret, for the player to write down: it brings the player back on a device without the token.
-    #[ts(as = "Option<String>", optional)]
-    recovery_code: String,
+    /// Another secret, for the player to write down: it brings the player back on a device without the token. A request
+    /// with a token that expires does not get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    recovery_code: Option<String>,
     receipt: Receipt,
 }
 
@@ -62,12 +65,10 @@ struct Newcomer {
     acorns: u64,
 }
 
-impl Registered {
-    /// Converts the SDK's result, and adds the player's secrets.
-    pub fn new(registered: &client::Registered, token: String, recovery_code: String) -> Self {
-        let player = Newcomer { name: registered.player.name.to_string(), acorns: registered.player.acorns.0 };
-        let receipt = (&registered.receipt).into();
-        Self { outcome: "registered", player, new: registered.new, token, recovery_code, receipt }
+impl From<Issued> for Registered {
+    fn from(Issued { player, new, token, recovery_code, receipt, .. }: Issued) -> Self {
+        let player = Newcomer { name: player.name.to_string(), acorns: player.acorns.0 };
+        Self { outcome: "registered", player, new, token, recovery_code, receipt: (&receipt).into() }
     }
 }
 

@@ -7,6 +7,7 @@ use serde::Serialize;
 use serde_json::Value;
 use ts_rs::TS;
 use utoipa::ToSchema;
+use world::action::ActionRejection;
 use world::trade::Odd;
 use world::{FieldId, Purchase, Rejection, RuleBook};
 
@@ -136,6 +137,18 @@ impl Refusal {
     pub fn rejected(rejection: &Rejection, receipt: Option<&wire::Receipt>, rules: &RuleBook) -> Self {
         let rejected = Rejected::new(rejection.reason(), receipt);
         Self::Rejected(Box::new(rejected.with_values(rejection, rules)))
+    }
+
+    /// The rejection of an action.
+    pub fn of_action(rejection: ActionRejection, receipt: Option<&wire::Receipt>) -> Self {
+        let (player, acorns) = rejection.player().unzip();
+        let (player, acorns) = (player.map(|player| player.to_string()), acorns.flatten().map(|acorns| acorns.0));
+        Self::Rejected(Box::new(Rejected { player, acorns, ..Rejected::new(rejection.reason(), receipt) }))
+    }
+
+    /// The external identity belongs to another player than the one to link.
+    pub fn linked_elsewhere() -> Self {
+        Self::Rejected(Box::new(Rejected::new("linked_elsewhere", None)))
     }
 
     /// There is no such player.

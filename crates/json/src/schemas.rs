@@ -34,6 +34,26 @@ pub fn traded() -> Object {
     one_of(&["offered", "traded", "declined", "withdrawn"])
 }
 
+/// The outcome of a keyed command.
+pub fn keyed() -> Object {
+    one_of(&["granted", "charged", "taken", "spoiled"])
+}
+
+/// The outcome of a change of a player's standing.
+pub fn moderated() -> Object {
+    one_of(&["banned", "unbanned", "revoked", "deleting", "deleted"])
+}
+
+/// The outcome of revoking a token.
+pub fn revoked() -> Object {
+    one_of(&["revoked"])
+}
+
+/// The status of an account.
+pub fn account_status() -> Object {
+    one_of(&["active", "banned", "deleting", "deleted"])
+}
+
 /// The outcome of a rejection.
 pub fn rejected() -> Object {
     one_of(&["rejected"])

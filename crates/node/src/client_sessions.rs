@@ -1,20 +1,21 @@
-//! Client sessions: the handshake, token verification, and authorization of each request.
+//! Client sessions: the handshake, and the token that authorizes each request of a connection.
 
+use crate::authorization::authorize;
 use crate::clock::micros;
-use auth::{Subject, TokenKeys};
+use auth::{Gate, Subject, Verified};
 use bytes::Bytes;
 use gateway::Unconfirmed;
 use host::Mono;
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{HashMap, VecDeque};
+use std::sync::Arc;
 use std::time::Duration;
-use wire::client::{FIRST_INTERNAL_ID, Hello, VERSION};
+use wire::client::{Hello, VERSION};
 use wire::codec;
-use wire::{
-    Answer, AnswerBody, DirectoryAsk, Envelope, Greeting, Refusal, Request, RequestBody, Ticket, UpgradeOrder, Welcome,
-};
-use world::{Account, Cheer, FeatureLevel, Millis, PlayerName};
+use wire::{Answer, AnswerBody, Greeting, Refusal, Request, Welcome};
+use world::action::MAX_REASON;
+use world::{Account, FeatureLevel, Millis, PlayerName};
 
 /// A connection that sends no `Hello` within this time is closed.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
@@ -22,7 +23,7 @@ const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// The session of each client connection; `None` until the client has authenticated.
 #[derive(Debug)]
 pub struct ClientSessions {
-    keys: TokenKeys,
+    gate: Arc<Gate>,
     /// The recovery counter, which grows when a recovery without a majority begins or ends.
     recoveries: u32,
     sessions: HashMap<ConnId, Option<Session>>,
@@ -35,7 +36,9 @@ pub struct ClientSessions {
 /// An authenticated client.
 #[derive(Debug)]
 pub struct Session {
-    subject: Subject,
+    pub token: Verified,
+    /// For the audit log: why an operator makes changes.
+    pub reason: String,
     /// The highest feature level that the client can decode.
     level: FeatureLevel,
     /// The node nearest to the client, if the client knew one when it connected.
@@ -48,7 +51,7 @@ pub enum Received {
     /// The client has authenticated: send the welcome.
     Greet,
     /// The client is authenticated once the player is found to have this account; see [`ClientSessions::admit`].
-    CheckAccount((PlayerName, Account), Session),
+    CheckAccount((PlayerName, Account), Box<Session>),
     /// The authorized requests, and the refusals of the others.
     Requests(Vec<Request>, Vec<Answer>),
     /// Send this `Goodbye` frame, and close the connection for this reason.
@@ -58,9 +61,9 @@ pub enum Received {
 }
 
 impl ClientSessions {
-    /// `keys` verify the clients' tokens.
-    pub fn new(keys: TokenKeys) -> Self {
-        Self { keys, recoveries: 0, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
+    /// `gate` verifies the clients' tokens.
+    pub fn new(gate: Arc<Gate>) -> Self {
+        Self { gate, recoveries: 0, sessions: HashMap::new(), bad_frames: 0, awaiting_hello: VecDeque::new() }
     }
 
     /// Registers a new, unauthenticated connection.
@@ -82,6 +85,23 @@ impl ClientSessions {
             }
         }
         overdue
+    }
+
+    /// The connections whose tokens are no longer valid, each with the reason. They are not served any more.
+    pub fn invalidated(&mut self, now: Millis) -> Vec<(ConnId, String)> {
+        let check = |(conn, session): (&ConnId, &Option<Session>)| {
+            Some((*conn, self.gate.check(&session.as_ref()?.token, now).err()?.to_string()))
+        };
+        let invalid: Vec<(ConnId, String)> = self.sessions.iter().filter_map(check).collect();
+        for (conn, _) in &invalid {
+            self.sessions.remove(conn);
+        }
+        invalid
+    }
+
+    /// The session of an authenticated connection.
+    pub fn session(&self, conn: ConnId) -> Option<&Session> {
+        self.sessions.get(&conn)?.as_ref()
     }
 
     /// Forgets a closed connection.
@@ -143,8 +163,9 @@ impl ClientSessions {
     /// Sets the recovery counter. Returns the players' connections if that has changed: their accounts may be lost.
     pub fn set_recoveries(&mut self, count: u32) -> Vec<ConnId> {
         let has_changed = std::mem::replace(&mut self.recoveries, count) != count;
-        let is_player =
-            |session: &Option<Session>| matches!(session, Some(Session { subject: Subject::Player(_), .. }));
+        let is_player = |session: &Option<Session>| {
+            matches!(session, Some(Session { token: Verified { subject: Subject::Player(_), .. }, .. }))
+        };
         self.sessions.iter().filter(|(_, session)| has_changed && is_player(session)).map(|(conn, _)| *conn).collect()
     }
 
@@ -163,12 +184,14 @@ impl ClientSessions {
                 if hello.version != VERSION {
                     return goodbye(format!("you speak version {}, this node speaks {VERSION}", hello.version));
                 }
-                match self.keys.verify(&hello.token, now) {
+                match self.gate.verify(&hello.token, now) {
                     Ok(verified) => {
                         let account = verified.required_account(self.recoveries);
-                        let authenticated = Session { subject: verified.subject, level: hello.reads, near: hello.near };
+                        let mut reason = hello.reason.unwrap_or_default();
+                        reason.truncate(reason.floor_char_boundary(MAX_REASON));
+                        let authenticated = Session { token: verified, reason, level: hello.reads, near: hello.near };
                         if let Some(account) = account {
-                            return Received::CheckAccount(account, authenticated);
+                            return Received::CheckAccount(account, Box::new(authenticated));
                         }
                         *session = Some(authenticated);
                         Received::Greet
@@ -176,12 +199,13 @@ impl ClientSessions {
                     Err(error) => goodbye(error.to_string()),
                 }
             }
-            Some(Some(Session { subject, .. })) => match Request::decode_list(frame) {
+            Some(Some(Session { token, .. })) => match Request::decode_list(frame) {
                 Ok(mut requests) => {
-                    let mut refused = Vec::new();
-                    requests.retain(|request| {
-                        let verdict =
-                            authorize(subject, &request.body).and_then(|()| authorize_id(subject, request.id));
+                    // The next sweep closes the connection. Until then, its requests are told why.
+                    let (validity, mut refused) =
+                        (self.gate.check(token, now).map_err(|error| error.to_string()), Vec::new());
+                    requests.retain_mut(|request| {
+                        let verdict = validity.clone().and_then(|()| authorize(&self.gate, token, request, now));
                         let Err(reason) = verdict else { return true };
                         refused.push(Answer::new(request.id, AnswerBody::Refused(Refusal::NotAllowed { reason })));
                         false
@@ -206,127 +230,24 @@ fn goodbye(reason: String) -> Received {
     Received::Goodbye(codec::encode_named(&Greeting::Goodbye { version: VERSION, reason: reason.clone() }), reason)
 }
 
-/// Requests with internal ids are missing from the metrics and from the audit, so a player may not use them.
-fn authorize_id(subject: &Subject, id: u64) -> Result<(), String> {
-    if matches!(subject, Subject::Player(_)) && id >= FIRST_INTERNAL_ID {
-        return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
-    }
-    Ok(())
-}
-
-/// Checks that the subject may make this request. A player may send commands only as itself, and gets no reports.
-fn authorize(subject: &Subject, body: &RequestBody) -> Result<(), String> {
-    match (subject, body) {
-        (Subject::LocalOperator, _)
-        | (Subject::Archiver, RequestBody::Backup(_))
-        | (
-            _,
-            RequestBody::Read { .. } | RequestBody::Gather { .. } | RequestBody::Holdings(_) | RequestBody::Locate(_),
-        )
-        | (
-            Subject::Gateway(_),
-            RequestBody::Command { .. }
-            | RequestBody::Bargain { .. }
-            | RequestBody::Purchase { .. }
-            | RequestBody::Cheer(_),
-        )
-        | (
-            Subject::Gateway(_) | Subject::Observer | Subject::Archiver,
-            RequestBody::Node
-            | RequestBody::Shards
-            | RequestBody::Checksums
-            | RequestBody::Audit
-            | RequestBody::Upgrade(UpgradeOrder::Status)
-            | RequestBody::Directory(
-                DirectoryAsk::Jobs
-                | DirectoryAsk::Plan
-                | DirectoryAsk::Why(_)
-                | DirectoryAsk::Regions
-                | DirectoryAsk::Rules
-                | DirectoryAsk::Policy
-                | DirectoryAsk::ApplyPolicy { dry_run: true, .. },
-            ),
-        ) => Ok(()),
-        (_, RequestBody::Backup(_)) => {
-            Err("this token may not copy the world: `icefarm cluster token --backup` makes one that may".to_owned())
-        }
-        (_, RequestBody::Recovery(_)) => Err("only an operator may recover a cluster".to_owned()),
-        (
-            Subject::Observer | Subject::Archiver,
-            RequestBody::Command { .. }
-            | RequestBody::Bargain { .. }
-            | RequestBody::Purchase { .. }
-            | RequestBody::Cheer(_)
-            | RequestBody::Change { .. }
-            | RequestBody::Upgrade(_)
-            | RequestBody::Directory(_),
-        ) => {
-            Err("this token can read everything and change nothing: ask the cluster's operator for another".to_owned())
-        }
-        (Subject::Gateway(node), RequestBody::Upgrade(_)) => {
-            Err(format!("this token belongs to the gateway of {node}: only an operator may change the feature level"))
-        }
-        (Subject::Gateway(node), RequestBody::Change { .. } | RequestBody::Directory(_)) => Err(format!(
-            "this token belongs to the gateway of {node}: only an operator may change which nodes hold the shards"
-        )),
-        (
-            Subject::Player(name),
-            RequestBody::Command { envelope: Envelope { player, .. }, .. }
-            | RequestBody::Bargain { ticket: Ticket { player, .. }, .. }
-            | RequestBody::Purchase { ticket: Ticket { player, .. }, .. }
-            | RequestBody::Cheer(Cheer { player, .. }),
-        ) => {
-            if player == name {
-                Ok(())
-            } else {
-                Err(format!("this token is {name}'s: it cannot give commands as {player}"))
-            }
-        }
-        (Subject::Player(name), RequestBody::Change { .. }) => {
-            Err(format!("this token is {name}'s: only an operator may change who takes part in a shard"))
-        }
-        (
-            Subject::Player(name),
-            RequestBody::Node
-            | RequestBody::Shards
-            | RequestBody::Checksums
-            | RequestBody::Audit
-            | RequestBody::Upgrade(_)
-            | RequestBody::Directory(_),
-        ) => Err(format!("this token is {name}'s: only an operator may ask for reports")),
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
-    fn keys() -> TokenKeys {
+    fn gate() -> Arc<Gate> {
         let key = || auth::TokenKey::create().expect("a key").public();
-        TokenKeys { cluster: transport::ClusterId(1), operator: key(), players: key(), former: Vec::new() }
-    }
-
-    #[test]
-    fn a_gateway_commands_for_any_player_and_changes_nothing_else() {
-        let gateway = Subject::Gateway(paxos::NodeId(2));
-        let (shard, player) = (placement::ShardId(1), "scrat".parse().expect("a name"));
-        let envelope = wire::Envelope {
-            client: wire::ClientId(1),
-            number: wire::RequestNo(1),
-            floor: wire::RequestNo(1),
-            deadline: Millis(1),
-            player,
-            command: world::Command::Register,
-        };
-        assert_eq!(authorize(&gateway, &RequestBody::Command { shard, envelope }), Ok(()));
-        assert_eq!(authorize(&gateway, &RequestBody::Shards), Ok(()));
-        let change = RequestBody::Change { shard, change: wire::Change::Lead(paxos::NodeId(2)) };
-        assert!(authorize(&gateway, &change).is_err());
+        let current = auth::PublicKeys { operator: key(), players: key() };
+        Arc::new(Gate::new(auth::TokenKeys {
+            cluster: transport::ClusterId(1),
+            current,
+            retiring: None,
+            former: Vec::new(),
+        }))
     }
 
     #[test]
     fn a_client_that_does_not_greet_in_time_is_overdue_once() {
-        let mut clients = ClientSessions::new(keys());
+        let mut clients = ClientSessions::new(gate());
         let [silent, gone, late] = [1, 2, 3].map(ConnId);
         clients.up(silent, Mono(0));
         clients.up(gone, Mono(0));

@@ -2,9 +2,11 @@
 
 use crate::config::NodeConfig;
 use crate::error::NodeError;
+use auth::Gate;
 use gateway::TapRequest;
 use host::{Host, Now};
 use paxos::NodeId;
+use std::sync::Arc;
 use tokio::sync::watch;
 use transport::WanSite;
 
@@ -13,6 +15,7 @@ pub fn settings(
     config: &NodeConfig,
     far: Option<WanSite>,
     live: watch::Receiver<gateway::ReloadableSettings>,
+    (gate, secrets): (Arc<Gate>, watch::Receiver<gateway::Secrets>),
     files: usize,
 ) -> gateway::Settings {
     let node = |(id, row): &(NodeId, crate::config::NodeRow)| client::NodeEntry {
@@ -26,8 +29,8 @@ pub fn settings(
         node: config.node,
         region: config.region.clone(),
         nodes: config.nodes().iter().map(node).collect(),
-        tokens: config.tokens.clone(),
-        keys: config.keys.clone(),
+        gate,
+        secrets,
         far,
         live,
         behind_https: public.behind_https,

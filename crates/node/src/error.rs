@@ -45,8 +45,11 @@ pub enum NodeError {
     #[error(transparent)]
     Http(#[from] BindError),
     /// The gateway could not start.
-    #[error("{0}{advice}", advice = restore_advice(is_gateway_key_lost(.0)))]
+    #[error(transparent)]
     Gateway(#[from] StartError),
+    /// The gateway's keys cannot be used.
+    #[error("the gateway's keys: {0}{advice}", advice = restore_advice(is_gateway_key_lost(.0)))]
+    TokenKeys(#[from] TokenKeyError),
     /// The host cannot use what the stores hold.
     #[error(transparent)]
     Host(#[from] host::HostError),
@@ -118,8 +121,8 @@ fn is_lost(error: &IdentityError) -> bool {
 }
 
 /// Whether a key file of the gateway is missing or damaged.
-fn is_gateway_key_lost(error: &StartError) -> bool {
-    matches!(error, StartError::Keys(keys) if !matches!(keys, TokenKeyError::File(KeyFileError::Exposed { .. })))
+fn is_gateway_key_lost(error: &TokenKeyError) -> bool {
+    !matches!(error, TokenKeyError::File(KeyFileError::Exposed { .. }))
 }
 
 impl NodeError {
@@ -141,6 +144,7 @@ impl NodeError {
             Self::Config(_)
             | Self::Founding(_)
             | Self::Identity(_)
+            | Self::TokenKeys(_)
             | Self::Page(_)
             | Self::Transport(_)
             | Self::Wan(_)
@@ -219,10 +223,10 @@ mod tests {
         let path = PathBuf::from("n4/keys/players.key");
         let source = ErrorKind::NotFound.into();
         let lost = TokenKeyError::File(KeyFileError::Io { doing: "open", path: path.clone(), source });
-        let reason = NodeError::from(StartError::Keys(lost)).to_string();
+        let reason = NodeError::from(lost).to_string();
         assert!(reason.contains("restore this file") && !reason.contains("--fresh"), "{reason}");
         let exposed = TokenKeyError::File(KeyFileError::Exposed { path, mode: 0o644 });
-        let reason = NodeError::from(StartError::Keys(exposed)).to_string();
+        let reason = NodeError::from(exposed).to_string();
         assert!(reason.contains("chmod 600") && !reason.contains("restore"), "{reason}");
     }
 

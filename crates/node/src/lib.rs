@@ -9,7 +9,8 @@
 //! | `driver` | start-up, the event loop and shutdown |
 //! | [`config`] | `node.toml` and `live.toml` |
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
-//! | `client_sessions` | authentication and authorization of clients |
+//! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
+//! | `keys` | the keys in use, and their rotation |
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |
 //! | `founding` | the cluster's initial parameters, checked against `node.toml` |
 //! | `founding_marker` | the file that keeps a wiped node from founding a second world |
@@ -20,6 +21,7 @@
 //! | `error` | fatal errors, and whether a restart can help |
 //! | `clock`, `open_file_limit` | the system's clocks, and the budget of file descriptors |
 
+mod authorization;
 mod client_sessions;
 mod clock;
 pub mod config;
@@ -29,6 +31,7 @@ mod error;
 mod founding;
 mod founding_marker;
 mod inspection;
+mod keys;
 mod legacy_clients;
 mod log_thread;
 mod metadata_thread;
@@ -40,5 +43,5 @@ mod telemetry;
 pub use config::{ConfigError, NodeConfig, NodeFile};
 pub use driver::{LOCK_TIMEOUT, Node};
 pub use error::NodeError;
-pub use gateway::{GATEWAY_TOKEN, PLAYERS_KEY, ReloadableSettings};
+pub use gateway::ReloadableSettings;
 pub use inspection::inspect;

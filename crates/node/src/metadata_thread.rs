@@ -1,5 +1,5 @@
-//! The thread that writes the data directory's metadata files: peers' incarnations and boots, the roster, feature levels, cheers. Each update
-//! replaces a file and syncs several times, which can take seconds, while the driver must keep sending heartbeats.
+//! The thread that writes the data directory's metadata files: peers' incarnations and boots, the roster, feature levels, cheers and the
+//! access list. Each update syncs several times, which can take seconds, while the driver must keep sending heartbeats.
 
 use crate::founding_marker::FoundingMarker;
 use host::StoredLevels;
@@ -9,10 +9,11 @@ use std::collections::BTreeMap;
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::thread::JoinHandle;
 use std::time::Duration;
-use storage::{DataDir, DataError, Upgrade};
+use storage::{AccessFile, DataDir, DataError, Upgrade};
 use tokio::sync::mpsc;
 use wire::Roster;
 use world::Cheer;
+use world::access::AccessRecord;
 
 /// Metadata updates that are written together. One batch is in flight while the driver collects the next, in which a newer value replaces
 /// an older one, so nothing piles up behind a slow disk.
@@ -30,6 +31,8 @@ pub struct MetadataBatch {
     pub boots: Option<BTreeMap<NodeId, PeerBoots>>,
     /// The outbox of cheers.
     pub cheers: Option<Vec<Cheer>>,
+    /// New records of the access list, in order.
+    pub access: Vec<AccessRecord>,
     /// The directory is a copy, and the peers have confirmed that it is current.
     pub trusted: bool,
     /// The peers' boots and log positions at shutdown. Written on a best-effort basis.
@@ -43,7 +46,12 @@ pub struct MetadataBatch {
 impl MetadataBatch {
     /// Writes the updates in dependency order, and returns those that are durable. On a full disk, updates that the peers will repeat are
     /// skipped.
-    fn write(mut self, data: &mut DataDir, marker: &mut FoundingMarker) -> Result<Self, DataError> {
+    fn write(
+        mut self,
+        data: &mut DataDir,
+        marker: &mut FoundingMarker,
+        access: &mut AccessFile,
+    ) -> Result<Self, DataError> {
         let world = self.roster.as_ref().and_then(|roster| roster.record.world);
         if self.founding.is_some() || world.is_some() {
             marker.record(data.identity().incarnation, world);
@@ -58,8 +66,13 @@ impl MetadataBatch {
             data.raise_level(level)?;
             data.store_upgrade(Upgrade { oldest, hold: (hold.number, hold.on) })?;
         }
-        if let Some(roster) = self.roster.take() {
-            unless_full(data.store_roster(&roster), "cannot store the roster")?;
+        if let Some(roster) = &self.roster
+            && !unless_full(data.store_roster(roster), "cannot store the roster")?
+        {
+            self.roster = None;
+        }
+        if !self.access.is_empty() {
+            unless_full(access.append(&std::mem::take(&mut self.access)), "cannot store the access list")?;
         }
         if let Some(boots) = &self.boots
             && !unless_full(data.store_peer_boots(boots), "cannot store the peers' boots")?
@@ -112,8 +125,12 @@ pub struct MetadataThread {
 
 impl MetadataThread {
     /// Starts the thread, which holds the directory's lock until it exits.
-    pub fn start(mut data: DataDir, mut marker: FoundingMarker) -> std::io::Result<(Self, MetadataResults)> {
-        Self::start_with(move |batch| batch.write(&mut data, &mut marker))
+    pub fn start(
+        mut data: DataDir,
+        mut marker: FoundingMarker,
+        mut access: AccessFile,
+    ) -> std::io::Result<(Self, MetadataResults)> {
+        Self::start_with(move |batch| batch.write(&mut data, &mut marker, &mut access))
     }
 
     /// Starts the thread with a custom writer.

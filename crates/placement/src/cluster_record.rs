@@ -2,6 +2,7 @@
 //!
 //! The directory owns the record from feature level 3 on, and every node keeps a copy in its roster.
 
+use crate::keyring::Keyring;
 use crate::policy::PolicyBook;
 use paxos::NodeId;
 use serde::{Deserialize, Serialize};
@@ -49,13 +50,15 @@ hex_id! {
 pub struct ClusterRecord {
     /// The world's id. It never changes.
     pub world: Option<WorldId>,
-    /// The key with which each node first joined.
+    /// The key with which each node first joined, or that a rotation has given it.
     pub keys: BTreeMap<NodeId, KeyId>,
     /// The policy in force.
     pub policy: ClusterPolicy,
     /// Counts the beginnings and the ends of recoveries without a majority, each of which may have lost acknowledged changes. It is odd on
     /// a node that has been fenced for a recovery which has not ended.
     pub recoveries: u32,
+    /// The public keys that rotations have introduced.
+    pub keyring: Keyring,
 }
 
 impl ClusterRecord {

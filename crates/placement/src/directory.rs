@@ -259,6 +259,16 @@ impl<R: Edition> Directory<R> {
                 });
                 Ok(None)
             }
+            Order::Rotate(step) => {
+                let mut keyring = self.third.record.keyring.clone();
+                let mut keys = keyring.apply(*step).map_err(OrderError::Rotation)?;
+                keys.retain(|node, _| !self.removed.contains(node));
+                self.change_record(|third| {
+                    third.record.keyring = keyring;
+                    third.record.keys.extend(keys);
+                });
+                Ok(None)
+            }
             Order::AtRevision(revision, order) => self.apply_at(now, revision, *order),
             Order::Expel(nodes, ended) => {
                 self.ended.extend(ended.shards());

@@ -16,6 +16,7 @@
 //! | [`partition`] | how chunks spread over shards: hash, range, round robin |
 //! | [`planner`] | which replicas and leaders should move, and why |
 //! | [`policy`] | default read levels, and where replicas and leaders should be |
+//! | [`keyring`] | the public keys that rotations have introduced |
 //! | [`cluster_record`] | the world's id, the nodes' keys and the policy in force |
 //! | [`region`] | regions and the round-trip times between them, read from `maps/regions/*.toml` |
 //! | [`boot_history`] | detection of rolled-back disks |
@@ -26,6 +27,7 @@ pub mod cluster_record;
 pub mod directory;
 pub mod founding;
 pub mod homes;
+pub mod keyring;
 pub mod layout;
 pub mod map;
 pub mod membership;
@@ -44,6 +46,7 @@ pub use cluster_record::{ClusterPolicy, ClusterRecord, KeyId, WorldId};
 pub use directory::{Directory, JobId, Location, Order, OrderError, Roster};
 pub use founding::{Founding, FoundingMismatch};
 pub use homes::Homes;
+pub use keyring::{KeyKind, Keyring, Rotation, RotationStep};
 pub use layout::Layout;
 pub use map::{RECOVERY_CONFIGURATION_STEP, ShardId, ShardInfo, ShardMap};
 pub use membership::Membership;

@@ -2,6 +2,8 @@
 //!
 //! | module | content |
 //! |---|---|
+//! | [`access`] | bans and revocations |
+//! | [`actor`] | who has asked for an action |
 //! | [`birth`] | the birth numbers of accounts |
 //! | [`bucket`] | the hash space that shards divide |
 //! | [`cheer`] | cheers for fields |
@@ -14,6 +16,8 @@
 //! | [`text`] | decoding of hand-edited text files |
 //! | [`time`] | log time |
 
+pub mod access;
+pub mod actor;
 pub mod birth;
 pub mod bucket;
 pub mod cheer;
@@ -26,6 +30,8 @@ pub mod seeded_map;
 pub mod text;
 pub mod time;
 
+pub use access::{AccessEntry, AccessKey, AccessList, AccessRecord, AccountStatus, Standing, TokenId};
+pub use actor::{Actor, Role};
 pub use birth::{Account, Birth};
 pub use bucket::Bucket;
 pub use cheer::Cheer;

@@ -10,7 +10,9 @@ use crate::exactly_once::ClientRecord;
 use crate::log::{Batch, Item};
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;
+use wire::accounts;
 use world::FeatureLevel;
+use world::action;
 
 /// Structs that are encoded as maps, and may therefore gain fields.
 const NAMED: [&str; 2] = ["Hello", "Welcome"];
@@ -80,6 +82,10 @@ fn lines() -> BTreeSet<String> {
         placement::directory::Task, placement::homes::HomeSource, placement::HomePolicy, placement::Survive, placement::QuorumPolicy,
         wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
         wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
+        placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, action::Role,
+        action::KeyedCommand, action::AccessChange, action::BindingId, action::Action, action::ActionOutcome,
+        action::ActionRejection, Result<action::ActionOutcome, action::ActionRejection>, accounts::RecordQuery,
+        accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
     }

@@ -9,6 +9,7 @@
 //! | `effects` | the effects of a node's turn |
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
+//! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
 //! | `disaster` | the loss of a majority, and the recovery from it |
@@ -22,6 +23,7 @@
 //! | `health_check` | compares health reports with what clients experience |
 //! | `recovery` | the final phase: repair and liveness check |
 
+mod actions;
 mod audits;
 mod backups;
 mod cheers;

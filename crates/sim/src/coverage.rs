@@ -83,7 +83,7 @@ impl Expected {
 }
 
 /// Each kind of message, in the order of [`kind`], and when each [`Role`] is expected to receive it: `o` often, `r` rarely, `.` never.
-const KINDS: [(&str, &str); 37] = [
+const KINDS: [(&str, &str); 38] = [
     ("PreVote", "ooooorr"),
     ("PreVoted", "ooo.r.."),
     ("Prepare", "oooorrr"),
@@ -121,6 +121,7 @@ const KINDS: [(&str, &str); 37] = [
     ("Introduction", "......o"),
     ("Health", "......o"),
     ("Cheer", "......o"),
+    ("Access", "......o"),
 ];
 
 /// Counters that are expected only in long campaigns.
@@ -170,6 +171,7 @@ pub fn kind(message: &PeerMessage) -> usize {
         PeerMessage::Introduction(_) | PeerMessage::Refused(_) => 34,
         PeerMessage::Health(_) => 35,
         PeerMessage::Cheer(_) => 36,
+        PeerMessage::Access(_) => 37,
     }
 }
 
@@ -200,6 +202,7 @@ pub fn shard(message: &PeerMessage) -> Option<placement::ShardId> {
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)
+        | PeerMessage::Access(_)
         | PeerMessage::Health(_) => None,
     }
 }

@@ -92,6 +92,8 @@ struct Metadata {
     installed: BTreeMap<ShardId, Slot>,
     /// The outbox of cheers.
     cheers: Vec<Cheer>,
+    /// The copy of the access list.
+    access: world::access::AccessList,
 }
 
 /// A complete copy of a stopped machine's disk.

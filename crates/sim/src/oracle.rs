@@ -8,12 +8,14 @@
 //! | `views` | views and watches against the log |
 //! | `trades`, `offers` | trades are atomic, and goods are as offered |
 //! | `balances` | each player's acorns |
+//! | `actions` | each key is executed once, and answered with that outcome |
 //! | `cheers` | no cheer is counted twice or lost |
 //! | `slas` | the rank that a read reports |
 //! | `audits` | the auditors' verdicts and alarms |
 //! | `restore_points` | restored worlds against the log and the acknowledgements |
 //! | `final_state` | convergence and conservation at the end of a run |
 
+mod actions;
 mod answers;
 mod audits;
 mod balances;
@@ -30,6 +32,7 @@ mod views;
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::test_world::bucket_of;
+use actions::ActionLog;
 use balances::Balances;
 use checker::sessions::Reached;
 use checker::{Acknowledged, Agreement, At, Ownership, Sessions, Watches};
@@ -170,6 +173,7 @@ pub struct Oracle {
     offers: OfferLog,
     balances: Balances,
     cheers: CheerLog,
+    actions: ActionLog,
     /// After the loss of a majority: the owners that some survivor had applied.
     survived: Option<Vec<(FieldId, PlayerName)>>,
     stats: OracleStats,
@@ -204,6 +208,7 @@ impl Oracle {
             harvests: Harvests::default(),
             balances: Balances::default(),
             cheers: CheerLog::default(),
+            actions: ActionLog::default(),
             survived: None,
             trades: TradeLog::default(),
             offers: OfferLog::default(),

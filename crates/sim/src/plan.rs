@@ -57,6 +57,8 @@ pub struct Plan {
     pub watchers: usize,
     /// Whether players also cheer, and read cheers.
     pub cheers: bool,
+    /// Whether clients also send keyed commands and bans.
+    pub actions: bool,
     /// Whether players also read under SLAs.
     pub sla_reads: bool,
     /// How often each node samples a read for its auditor; `None` turns the audit off.
@@ -231,6 +233,7 @@ impl Plan {
         plan.watchers = random.index(3);
         // These too are derived from the seed, so that the other seeds keep their runs.
         plan.cheers = matches!(seed % 7, 0 | 6);
+        plan.actions = matches!(seed % 13, 0 | 4 | 8);
         plan.sla_reads = matches!(seed % 11, 0 | 10);
         plan.audit_interval = matches!(seed % 11, 0 | 9).then_some(200 * MS);
         plan.encode = seed % ENCODE_EVERY == ENCODE_EVERY - 1;
@@ -293,10 +296,10 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, SLAs and the audit, whose traffic would change the run of a seed that a test has picked without them.
+    /// Turns off cheers, actions, SLAs and the audit, whose traffic would change the run of a seed that a test has picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
-        Self { cheers: false, sla_reads: false, audit_interval: None, ..self }
+        Self { cheers: false, actions: false, sla_reads: false, audit_interval: None, ..self }
     }
 
     /// A cluster on a fast local network, without faults and without a random workload.
@@ -312,6 +315,7 @@ impl Plan {
             act_every: Micros(0),
             watchers: 0,
             cheers: false,
+            actions: false,
             sla_reads: false,
             audit_interval: None,
             act_until: Time::ZERO,

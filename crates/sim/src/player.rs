@@ -10,7 +10,9 @@ use client_proto::{ClientProto, Details, Failure, Now, OpId, Options, Read, Succ
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
+use wire::accounts::ActionCall;
 use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
+use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand};
 use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Purchase, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.
@@ -30,6 +32,28 @@ pub enum Operation {
     Cheer(FieldId),
     /// A read of the cheers in an area, optionally from a given node.
     ReadCheers(Rect, Level, Option<NodeId>),
+    /// An action of a service.
+    Action(ServiceAction),
+}
+
+/// An audited action, with the number of its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum ServiceAction {
+    /// A keyed command.
+    Keyed(KeyedCommand, u64),
+    /// A change of the access list.
+    Access(AccessChange, u64),
+}
+
+impl ServiceAction {
+    /// The action as it is sent.
+    pub fn request(self) -> ActionRequest {
+        let (action, key) = match self {
+            Self::Keyed(command, key) => (Action::Keyed(command), key),
+            Self::Access(change, key) => (Action::Access(change), key),
+        };
+        ActionRequest { action, key: format!("k{key}"), actor: Actor::default(), reason: String::new() }
+    }
 }
 
 /// A step of a trade that has at most one field on each side.
@@ -196,6 +220,9 @@ impl Player {
             Operation::SlaRead(read, sla) => self.proto.start_sla_read(now, read, sla.parse().expect("an SLA"), now),
             Operation::Cheer(field) => self.proto.start_cheer(now, Cheer { field, player: self.name }),
             Operation::ReadCheers(rect, level, from) => self.proto.start_cheers(now, rect, level, from),
+            Operation::Action(action) => {
+                self.proto.start_action(now, Box::new(ActionCall { request: action.request(), token: Vec::new() }))
+            }
         };
         started.ok()
     }
@@ -227,6 +254,9 @@ impl Player {
                 | RequestBody::Recovery(_)
                 | RequestBody::Cheer(_)
                 | RequestBody::Audit
+                | RequestBody::Action { .. }
+                | RequestBody::Token(_)
+                | RequestBody::Keys
                 | RequestBody::Locate(_) => {}
             }
             outgoing.entry(node).or_default().push(request);

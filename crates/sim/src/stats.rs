@@ -234,6 +234,12 @@ counters! {
     /// Answers to reads that showed cheers.
     cheers_read = "cheers read",
     outbox_writes = "outboxes stored",
+    /// Actions that were executed for the first time.
+    actions = "actions",
+    repeated_keys = "keys repeated",
+    /// Keys that came again with other arguments.
+    reused_keys = "keys misused",
+    failed_actions = "actions failed",
     /// Reads under an SLA that met its first rank.
     first_ranks = "SLA: first rank",
     lower_ranks = "SLA: lower rank",

@@ -10,11 +10,13 @@
 //! | `UPGRADE` | which program made the directory, and whether the cluster stays at its feature level; text with a checksum |
 //! | `FOUNDING` | how the cluster began: shards, voters, nodes; text with a checksum |
 //! | `ROSTER` | the roster: members and their addresses; text with a checksum |
+//! | `ACCESS` | the access list: bans and revocations; text with a checksum on each line |
 //! | `CHEERS` | the outbox of cheers; text with a checksum |
 //! | `STARTS` | the boot history, which detects a rolled-back disk; text with a checksum |
 //! | `log/` | the log's segments |
 //! | `pages.redb` | the checkpoints |
 
+mod access;
 mod boots;
 mod cheers;
 mod error;
@@ -28,6 +30,7 @@ mod text_file;
 mod upgrade;
 mod version;
 
+pub use access::AccessFile;
 pub use error::DataError;
 pub use inspection::{InspectedShard, Inspection, Progress};
 pub use upgrade::Upgrade;
@@ -319,6 +322,11 @@ impl DataDir {
         text_file::write(&self.path.join("ROSTER"), &roster)?;
         self.roster = roster;
         Ok(())
+    }
+
+    /// Reads this node's copy of the access list.
+    pub fn access(&self) -> Result<(AccessFile, primitives::AccessList), DataError> {
+        AccessFile::open(self.path.join("ACCESS"))
     }
 
     /// Reads the outbox of cheers. It is kept when a rolled-back disk is emptied, because a repeated cheer does no harm.

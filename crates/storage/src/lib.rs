@@ -36,7 +36,9 @@ mod reserve;
 #[cfg(test)]
 mod scratch;
 
-pub use data_dir::{DataDir, DataError, InspectedShard, Inspection, Progress, StoreOptions, Stores, Upgrade};
+pub use data_dir::{
+    AccessFile, DataDir, DataError, InspectedShard, Inspection, Progress, StoreOptions, Stores, Upgrade,
+};
 pub use fsops::{free_bytes, replace_durably};
 pub use identity::Identity;
 pub use log::{

@@ -18,7 +18,7 @@ use placement::ClusterId;
 use quinn::{Connection, ConnectionError, Endpoint, Runtime, TokioRuntime};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -110,7 +110,8 @@ pub enum ConnectError {
 #[derive(Clone, Debug)]
 pub struct ClientEndpoint {
     endpoint: Endpoint,
-    config: quinn::ClientConfig,
+    /// Clones share it, so that all follow [`ClientEndpoint::trust`].
+    config: Arc<RwLock<quinn::ClientConfig>>,
     cluster: ClusterId,
     settings: ClientTuning,
     offered: String,
@@ -152,7 +153,7 @@ impl ClientEndpoint {
         let cannot_bind = |source| TransportError::Bind { listen: any_v4, source };
         let socket = TokioRuntime.wrap_udp_socket(socket).map_err(cannot_bind)?;
         let socket = site.map_or_else(|| socket.clone(), |site| site.client(socket.clone()));
-        let config = quic::client_config(authority, &settings.tuning, offer)?;
+        let config = Arc::new(RwLock::new(quic::client_config(authority, &settings.tuning, offer)?));
         let endpoint = Endpoint::new_with_abstract_socket(
             quic::client_endpoint(&settings.tuning)?,
             None,
@@ -161,6 +162,13 @@ impl ClientEndpoint {
         );
         let endpoint = endpoint.map_err(cannot_bind)?;
         Ok(Self { endpoint, config, cluster: authority.cluster(), settings, offered: offer[0].to_owned() })
+    }
+
+    /// Trusts these authorities, and no others, for later connections.
+    pub fn trust(&self, authority: &ClusterCert) -> Result<(), TransportError> {
+        let config = quic::client_config(authority, &self.settings.tuning, &[alpn::CLIENT, alpn::ANY])?;
+        *self.config.write().unwrap_or_else(PoisonError::into_inner) = config;
+        Ok(())
     }
 
     /// Connects to a node and verifies that it is the right one. The client has not yet proven anything about itself.
@@ -179,7 +187,7 @@ impl ClientEndpoint {
         let refused = |closed: Closed| ConnectError::Refused { node, addr, closed };
         let connecting = self
             .endpoint
-            .connect_with(self.config.clone(), addr, &name)
+            .connect_with(self.config.read().unwrap_or_else(PoisonError::into_inner).clone(), addr, &name)
             .map_err(|error| refused(Closed::because(error.to_string())))?;
         let connection = connecting.await.map_err(|error| self.explain(error, addr, node))?;
         if alpn::agreed(&connection) != Protocol::Client {

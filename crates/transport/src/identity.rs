@@ -3,20 +3,24 @@
 //! The authority is made once per cluster and signs one certificate per node, which carries the node's name in the
 //! cluster (`n2.<cluster>.icefarm`). Nodes accept only each other; clients accept only the node they meant to reach.
 //! Certificates are valid from 2000 to 2120, so that a wrong clock cannot keep a cluster from
-//! working. If a key is lost, the cluster needs a new authority.
+//! working.
+//!
+//! During the overlap of a rotation, a node also presents a *cross-certificate*: the new authority's key, signed by the old authority. So
+//! clients that trust only the old authority still accept the node.
 
 use crate::cert_clock::{NOT_AFTER, NOT_BEFORE};
 use crate::cert_names::{authority_name, node_name, node_named, server_name};
 use crate::key_file::{self, KeyFileError};
+use data_encoding::HEXLOWER;
 use paxos::NodeId;
-use placement::{ClusterId, KeyId};
+use placement::{ClusterId, KeyId, Rotation};
 use rcgen::{
     BasicConstraints, CertificateParams, DistinguishedName, DnType, ExtendedKeyUsagePurpose, IsCa, Issuer, KeyPair,
     KeyUsagePurpose, PKCS_ED25519, date_time_ymd,
 };
 use rustls::client::verify_server_name;
 use rustls::pki_types::pem::PemObject;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, ServerName};
+use rustls::pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer};
 use rustls::server::ParsedCertificate;
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -65,24 +69,24 @@ pub enum IdentityError {
     Crypto(#[from] rcgen::Error),
 }
 
-/// The authority's certificate, which nodes and clients need to recognise the cluster's nodes. It is not a secret.
+/// The certificates of the trusted authorities, which nodes and clients need to recognise the cluster's nodes. They are no secret. A node
+/// trusts two during the overlap of a rotation.
 #[derive(Clone, PartialEq, Eq)]
 pub struct ClusterCert {
     cluster: ClusterId,
-    pem: String,
-    der: CertificateDer<'static>,
+    /// Never empty.
+    certs: Vec<CertificateDer<'static>>,
 }
 
 impl ClusterCert {
     /// Reads `path`, a PEM file, and checks that it belongs to this cluster.
     pub fn load(path: &Path, cluster: ClusterId) -> Result<Self, IdentityError> {
-        let (pem, der) = load_cert(path, &authority_name(cluster))?;
-        Ok(Self { cluster, pem, der })
+        Ok(Self { cluster, certs: load_certs(path, &authority_name(cluster))? })
     }
 
     /// Writes a PEM file.
     pub fn save(&self, path: &Path) -> Result<(), IdentityError> {
-        Ok(key_file::write_public(path, self.pem.as_bytes())?)
+        Ok(key_file::write_public(path, pem(&self.certs).as_bytes())?)
     }
 
     /// The cluster that the authority belongs to.
@@ -90,8 +94,32 @@ impl ClusterCert {
         self.cluster
     }
 
-    pub(crate) fn der(&self) -> CertificateDer<'static> {
-        self.der.clone()
+    /// The first certificate in hexadecimal, as a [`Rotation`](placement::Rotation) has it.
+    pub fn to_hex(&self) -> String {
+        HEXLOWER.encode(&self.certs[0])
+    }
+
+    /// Also trusts the authority whose certificate is `hex`, if that is one of this cluster.
+    #[must_use]
+    pub fn with_hex(mut self, hex: &str) -> Self {
+        let cert = HEXLOWER.decode(hex.as_bytes()).ok().map(CertificateDer::from);
+        let is_new = |cert: &CertificateDer<'_>| {
+            !self.certs.contains(cert) && has_name(cert, &authority_name(self.cluster)).is_ok_and(|has| has)
+        };
+        let cert = cert.filter(is_new);
+        self.certs.extend(cert);
+        self
+    }
+
+    /// Only the first certificate.
+    #[must_use]
+    pub fn newest(mut self) -> Self {
+        self.certs.truncate(1);
+        self
+    }
+
+    pub(crate) fn certs(&self) -> &[CertificateDer<'static>] {
+        &self.certs
     }
 }
 
@@ -112,7 +140,7 @@ impl ClusterCa {
     pub fn create(cluster: ClusterId) -> Result<Self, IdentityError> {
         let key = KeyPair::generate_for(&PKCS_ED25519)?;
         let cert = ca_params(cluster)?.self_signed(&key)?;
-        let cert = ClusterCert { cluster, pem: cert.pem(), der: cert.der().clone() };
+        let cert = ClusterCert { cluster, certs: vec![cert.der().clone()] };
         Ok(Self { cert, key })
     }
 
@@ -125,7 +153,7 @@ impl ClusterCa {
         let key = KeyPair::from_pem(&pem).map_err(|error| malformed(error.to_string()))?;
         // An Ed25519 public key is 32 bytes that appear unchanged in the certificate.
         let public = key.public_key_raw();
-        if !cert.der.windows(public.len()).any(|window| window == public) {
+        if !cert.certs[0].windows(public.len()).any(|window| window == public) {
             return Err(IdentityError::KeyMismatch { path });
         }
         Ok(Self { cert, key })
@@ -151,12 +179,21 @@ impl ClusterCa {
         let key_der = PrivatePkcs8KeyDer::from(key.serialize_der());
         Ok(NodeIdentity {
             node,
-            authority: self.cert.clone(),
-            cert_pem: cert.pem(),
-            cert: cert.der().clone(),
+            authority: self.cert.clone().newest(),
+            chain: vec![cert.der().clone()],
             key_pem: key.serialize_pem(),
             key: Arc::new(PrivateKeyDer::Pkcs8(key_der)),
         })
+    }
+
+    /// Like [`ClusterCa::issue_node`], with a cross-certificate from the `previous` authority.
+    pub fn issue_successor(&self, node: NodeId, previous: &Self) -> Result<NodeIdentity, IdentityError> {
+        let params = ca_params(self.cert.cluster)?;
+        // The previous authority allows no intermediate certificate, but a verifier applies no such constraint of a trust anchor.
+        let cross = params.signed_by(&self.key, &Issuer::new(params.clone(), &previous.key))?;
+        let mut identity = self.issue_node(node)?;
+        identity.chain.push(cross.der().clone());
+        Ok(identity)
     }
 
     /// The authority's certificate, which nodes and clients need.
@@ -176,8 +213,8 @@ impl fmt::Debug for ClusterCa {
 pub struct NodeIdentity {
     node: NodeId,
     authority: ClusterCert,
-    cert_pem: String,
-    cert: CertificateDer<'static>,
+    /// The node's certificate, and perhaps a cross-certificate.
+    chain: Vec<CertificateDer<'static>>,
     key_pem: String,
     key: Arc<PrivateKeyDer<'static>>,
 }
@@ -186,24 +223,35 @@ impl NodeIdentity {
     /// Reads `ca.crt`, `node.crt` and `node.key` from a directory and checks that they belong to this node.
     pub fn load(directory: &Path, cluster: ClusterId, node: NodeId) -> Result<Self, IdentityError> {
         let authority = ClusterCert::load(&directory.join(CA_CERT), cluster)?;
-        let (cert_pem, cert) = load_cert(&directory.join(NODE_CERT), &node_name(cluster, node))?;
+        let chain = load_certs(&directory.join(NODE_CERT), &node_name(cluster, node))?;
         let path = directory.join(NODE_KEY);
         let malformed = |detail: String| IdentityError::Malformed { path: path.clone(), what: "private key", detail };
         let key_pem = String::from_utf8(key_file::read_secret(&path)?).map_err(|error| malformed(error.to_string()))?;
         let key = PrivateKeyDer::from_pem_slice(key_pem.as_bytes()).map_err(|error| malformed(error.to_string()))?;
         let pair = KeyPair::from_pem(&key_pem).map_err(|error| malformed(error.to_string()))?;
         let public = pair.public_key_raw();
-        if !cert.windows(public.len()).any(|window| window == public) {
+        if !chain[0].windows(public.len()).any(|window| window == public) {
             return Err(IdentityError::KeyMismatch { path });
         }
-        Ok(Self { node, authority, cert_pem, cert, key_pem, key: Arc::new(key) })
+        Ok(Self { node, authority, chain, key_pem, key: Arc::new(key) })
     }
 
     /// Writes `ca.crt`, `node.crt` and `node.key` (mode 0600) to a directory.
     pub fn save(&self, directory: &Path) -> Result<(), IdentityError> {
         key_file::write_secret(&directory.join(NODE_KEY), self.key_pem.as_bytes())?;
-        key_file::write_public(&directory.join(NODE_CERT), self.cert_pem.as_bytes())?;
+        key_file::write_public(&directory.join(NODE_CERT), pem(&self.chain).as_bytes())?;
         self.authority.save(&directory.join(CA_CERT))
+    }
+
+    /// This identity as it is used under the latest `rotation` of the authority.
+    #[must_use]
+    pub fn under(mut self, rotation: Option<&Rotation>) -> Self {
+        let Some(Rotation { new, old, .. }) = rotation else { return self };
+        self.authority = old.iter().fold(self.authority.with_hex(new), |authority, old| authority.with_hex(old));
+        if old.is_none() {
+            self.chain.truncate(1);
+        }
+        self
     }
 
     /// The node that this identity belongs to.
@@ -213,7 +261,7 @@ impl NodeIdentity {
 
     /// The fingerprint of the node's public key.
     pub fn key_id(&self) -> KeyId {
-        key_id(&self.cert)
+        key_id(&self.chain[0])
     }
 
     /// The cluster that the node belongs to.
@@ -227,7 +275,7 @@ impl NodeIdentity {
     }
 
     pub(crate) fn chain(&self) -> Vec<CertificateDer<'static>> {
-        vec![self.cert.clone()]
+        self.chain.clone()
     }
 
     pub(crate) fn key(&self) -> PrivateKeyDer<'static> {
@@ -263,16 +311,26 @@ pub(crate) fn key_id(cert: &CertificateDer<'_>) -> KeyId {
     KeyId(digest.as_ref().iter().take(8).fold(0, |id, byte| id << 8 | u64::from(*byte)))
 }
 
-fn load_cert(path: &Path, name: &str) -> Result<(String, CertificateDer<'static>), IdentityError> {
+/// Reads the certificates in a PEM file, of which the first must have this name.
+fn load_certs(path: &Path, name: &str) -> Result<Vec<CertificateDer<'static>>, IdentityError> {
     let malformed = |detail: String| IdentityError::Malformed { path: path.to_owned(), what: "certificate", detail };
     let pem = String::from_utf8(key_file::read_public(path)?).map_err(|error| malformed(error.to_string()))?;
-    let der = CertificateDer::from_pem_slice(pem.as_bytes()).map_err(|error| malformed(error.to_string()))?;
-    let parsed = ParsedCertificate::try_from(&der).map_err(|error| malformed(error.to_string()))?;
-    let expected: ServerName<'_> = server_name(name.to_owned());
-    if verify_server_name(&parsed, &expected).is_err() {
+    let certs: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
+    let certs = certs.map_err(|error| malformed(error.to_string()))?;
+    let first = certs.first().ok_or_else(|| malformed("no items found".to_owned()))?;
+    if !has_name(first, name).map_err(|error| malformed(error.to_string()))? {
         return Err(IdentityError::WrongSubject { path: path.to_owned(), expected: name.to_owned() });
     }
-    Ok((pem, der))
+    Ok(certs)
+}
+
+fn has_name(cert: &CertificateDer<'_>, name: &str) -> Result<bool, rustls::Error> {
+    Ok(verify_server_name(&ParsedCertificate::try_from(cert)?, &server_name(name.to_owned())).is_ok())
+}
+
+fn pem(certs: &[CertificateDer<'_>]) -> String {
+    let blocks: Vec<pem::Pem> = certs.iter().map(|cert| pem::Pem::new("CERTIFICATE", cert.to_vec())).collect();
+    pem::encode_many_config(&blocks, pem::EncodeConfig::new().set_line_ending(pem::LineEnding::LF))
 }
 
 /// The parameters depend only on the cluster, so that an authority can be loaded from its key without parsing its

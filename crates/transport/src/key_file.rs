@@ -47,7 +47,7 @@ pub fn write_secret(path: &Path, content: &[u8]) -> Result<(), KeyFileError> {
 }
 
 /// Writes a file that everyone may read (mode 0644), replacing an existing one atomically.
-pub(crate) fn write_public(path: &Path, content: &[u8]) -> Result<(), KeyFileError> {
+pub fn write_public(path: &Path, content: &[u8]) -> Result<(), KeyFileError> {
     write(path, content, 0o644)
 }
 
@@ -62,7 +62,7 @@ pub fn read_secret(path: &Path) -> Result<Vec<u8>, KeyFileError> {
 }
 
 /// Reads a file that everyone may read.
-pub(crate) fn read_public(path: &Path) -> Result<Vec<u8>, KeyFileError> {
+pub fn read_public(path: &Path) -> Result<Vec<u8>, KeyFileError> {
     read(File::open(path).map_err(failed("open", path))?, path)
 }
 

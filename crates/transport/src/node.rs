@@ -9,6 +9,7 @@ use crate::connection::Link;
 use crate::dual_stack::DualStack;
 use crate::event::{ConnId, EventReceiver, Inbox, event_queue};
 use crate::frame::PREFIX;
+use crate::identity::NodeIdentity;
 use crate::outbox::Refused;
 use crate::peer::{Peer, dial_loop};
 use crate::quic;
@@ -142,8 +143,6 @@ pub struct Transport {
 struct Owner {
     shared: Arc<Shared>,
     accepting: AbortHandle,
-    /// For dialling peers.
-    dialling: quinn::ClientConfig,
 }
 
 /// The close reason for a node that was removed from the cluster.
@@ -168,6 +167,8 @@ pub(crate) struct Shared {
     pub(crate) endpoint: Endpoint,
     pub(crate) dual_stack: DualStack,
     peers: RwLock<Peers>,
+    /// This node's identity, and the settings with which it dials peers.
+    identity: RwLock<(NodeIdentity, quinn::ClientConfig)>,
     pub(crate) clients: Mutex<HashMap<ConnId, Arc<Link>>>,
     pub(crate) next_conn: AtomicU64,
     /// The cluster's feature level, as far as this node knows.
@@ -182,6 +183,11 @@ impl Shared {
     pub(crate) fn rejects_level(&self, reads: FeatureLevel) -> Option<FeatureLevel> {
         let cluster = FeatureLevel(self.cluster_level.load(Ordering::Relaxed));
         (reads < cluster.min(alpn::NODES[0].1)).then_some(cluster)
+    }
+
+    /// The settings for dialling a peer.
+    pub(crate) fn dialling(&self) -> quinn::ClientConfig {
+        self.identity.read().unwrap_or_else(PoisonError::into_inner).1.clone()
     }
 
     fn endpoints(&self) -> impl Iterator<Item = &Endpoint> {
@@ -269,6 +275,7 @@ impl Transport {
             endpoint,
             dual_stack,
             peers: RwLock::new(Peers { known: peers, removed: BTreeSet::new() }),
+            identity: RwLock::new((identity, dialling)),
             clients: Mutex::default(),
             next_conn: AtomicU64::new(1),
             cluster_level: AtomicU32::new(FeatureLevel::FIRST.0),
@@ -278,9 +285,9 @@ impl Transport {
         });
         let accepting = tokio::spawn(accept_loop(shared.clone())).abort_handle();
         for (node, peer) in shared.peers() {
-            peer.keep_dialling(dial_loop(shared.clone(), node, dialling.clone()));
+            peer.keep_dialling(dial_loop(shared.clone(), node));
         }
-        Ok((Self { owner: Arc::new(Owner { shared, accepting, dialling }) }, events))
+        Ok((Self { owner: Arc::new(Owner { shared, accepting }) }, events))
     }
 
     /// This node's id.
@@ -299,12 +306,36 @@ impl Transport {
         self.shared().cluster_level.store(level.0, Ordering::Relaxed);
     }
 
+    /// Replaces this node's identity, and the authorities that it trusts.
+    ///
+    /// With a new key, the peers are dialled again, so that they see it. If an authority is no longer trusted, all connections end, because
+    /// any of them may rest on that authority.
+    pub fn set_identity(&self, identity: NodeIdentity) -> Result<(), TransportError> {
+        let shared = self.shared();
+        let server = quic::server_config(&identity, &shared.tuning)?;
+        let next = (identity.clone(), quic::peer_config(&identity, &shared.tuning)?);
+        shared.endpoint.set_server_config(Some(server));
+        let (before, _) =
+            std::mem::replace(&mut *shared.identity.write().unwrap_or_else(PoisonError::into_inner), next);
+        let is_dropped = before.authority().certs().iter().any(|cert| !identity.authority().certs().contains(cert));
+        let reason = "the cluster's authority was rotated: connect again";
+        if is_dropped || before.key_id() != identity.key_id() {
+            for link in shared.peers().into_iter().filter_map(|(_, peer)| peer.link()) {
+                link.close_gracefully(CloseCode::Replaced, reason);
+            }
+        }
+        for link in shared.clients().values().filter(|_| is_dropped) {
+            link.close_gracefully(CloseCode::Requested, reason);
+        }
+        Ok(())
+    }
+
     /// Adds `node` as a peer, or updates its address, and starts dialling it. Must be called inside a tokio runtime.
     pub fn add_peer(&self, node: NodeId, addr: Address) {
         let shared = &self.owner.shared;
         if let Some(peer) = shared.admit(node) {
             peer.set_address(addr);
-            peer.keep_dialling(dial_loop(shared.clone(), node, self.owner.dialling.clone()));
+            peer.keep_dialling(dial_loop(shared.clone(), node));
         }
     }
 

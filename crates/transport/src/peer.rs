@@ -201,13 +201,13 @@ async fn wait_to_dial(shared: &Shared, node: NodeId, peer: &Peer) {
 }
 
 /// Dials a peer, and dials it again whenever the connection ends, until the node is removed.
-pub(crate) async fn dial_loop(shared: Arc<Shared>, node: NodeId, config: quinn::ClientConfig) {
+pub(crate) async fn dial_loop(shared: Arc<Shared>, node: NodeId) {
     let tuning = &shared.tuning;
     let mut pause = tuning.redial_first;
     loop {
         let Some(peer) = shared.peer(node) else { return };
         wait_to_dial(&shared, node, &peer).await;
-        match dial(&shared, node, &peer, &config).await {
+        match dial(&shared, node, &peer, &shared.dialling()).await {
             Ok((reads, connection, streams)) => {
                 shared.counters.handshakes.add(1);
                 let since = Instant::now();

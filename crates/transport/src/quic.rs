@@ -67,7 +67,7 @@ fn provider() -> Arc<CryptoProvider> {
 
 fn roots(authority: &ClusterCert) -> Result<Arc<RootCertStore>, TlsError> {
     let mut roots = RootCertStore::empty();
-    roots.add(authority.der()).map_err(tls)?;
+    authority.certs().iter().try_for_each(|cert| roots.add(cert.clone())).map_err(tls)?;
     Ok(Arc::new(roots))
 }
 

@@ -11,6 +11,7 @@ pub use handshake::{Greeting, Hello, Welcome};
 pub use query::{MAX_FIELDS, Query, Reply};
 pub use report::{NodeFigures, NodeReport, ReplicaReport};
 
+use crate::accounts::{ActionCall, KeyReport, TokenAnswer, TokenAsk};
 use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
@@ -23,6 +24,7 @@ use paxos::{NodeId, Slot};
 use placement::{Level, ReadLevels, ShardId};
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use world::action::Acted;
 use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, Outcome, PlayerName, Purchase};
 
 /// The version of this protocol, which is also part of the ALPN name.
@@ -194,6 +196,17 @@ pub enum RequestBody {
     Cheer(Cheer),
     /// Asks what the node's auditor has found.
     Audit,
+    /// Executes an action.
+    Action {
+        /// The shard that the action belongs to, as far as the client knows.
+        shard: ShardId,
+        /// The action.
+        call: Box<ActionCall>,
+    },
+    /// Asks for a player's token.
+    Token(Box<TokenAsk>),
+    /// Asks which keys the node trusts and uses.
+    Keys,
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -237,6 +250,9 @@ impl RequestBody {
             | Self::Recovery(_)
             | Self::Cheer(_)
             | Self::Audit
+            | Self::Action { .. }
+            | Self::Token(_)
+            | Self::Keys
             | Self::Locate(_) => None,
         }
     }
@@ -317,6 +333,12 @@ pub enum AnswerBody {
     Cheered(Cheered),
     /// Answers [`RequestBody::Audit`].
     Audit(Box<AuditReport>),
+    /// Answers [`RequestBody::Action`]: the action is durable on a majority and applied.
+    Acted(Box<Acted>, Receipt),
+    /// Answers [`RequestBody::Token`].
+    Token(Box<TokenAnswer>),
+    /// Answers [`RequestBody::Keys`].
+    Keys(Box<KeyReport>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

@@ -5,7 +5,7 @@ use paxos::NodeId;
 use placement::directory::{Move, PastMove, Task};
 use placement::homes::Home;
 use placement::planner::{Plan, ShardView};
-use placement::{ClusterPolicy, FaultTolerance, JobId, ShardId};
+use placement::{ClusterPolicy, FaultTolerance, JobId, RotationStep, ShardId};
 use serde::{Deserialize, Serialize};
 use world::RuleBook;
 use world::rules::NotASuccessor;
@@ -57,6 +57,8 @@ pub enum DirectoryAsk {
         /// Whether it is only validated.
         dry_run: bool,
     },
+    /// Takes a step of a key rotation.
+    Rotate(Box<RotationStep>),
 }
 
 /// The directory's answer to a [`DirectoryAsk`].

@@ -41,7 +41,9 @@ impl PeerMessage {
             | Self::StatusReport(_)
             | Self::Roster(_)
             | Self::Change { .. } => FeatureLevel::LEVELLED,
-            Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) => FeatureLevel::THIRD,
+            Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
+                FeatureLevel::THIRD
+            }
         }
     }
 }
@@ -84,7 +86,13 @@ impl RequestBody {
             Self::Read { query, .. } => query.since(),
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
-            Self::Backup(_) | Self::Recovery(_) | Self::Cheer(_) | Self::Audit => FeatureLevel::THIRD,
+            Self::Backup(_)
+            | Self::Recovery(_)
+            | Self::Cheer(_)
+            | Self::Audit
+            | Self::Action { .. }
+            | Self::Token(_)
+            | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_)
             | Self::Checksums
@@ -108,7 +116,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Changes { .. } => FeatureLevel::FIRST,
-            Self::Account(_) | Self::Cheers(_) => FeatureLevel::THIRD,
+            Self::Account(_) | Self::Cheers(_) | Self::Record(_) => FeatureLevel::THIRD,
             Self::Trades(_) | Self::Dues(_) | Self::Purse(..) => FeatureLevel::LEVELLED,
         }
     }
@@ -139,12 +147,18 @@ impl AnswerBody {
                 | Reply::Estate(_)
                 | Reply::Census(_)
                 | Reply::Changes(_) => FeatureLevel::FIRST,
-                Reply::Account(_) | Reply::Cheers => FeatureLevel::THIRD,
+                Reply::Account(_) | Reply::Cheers | Reply::Record(_) => FeatureLevel::THIRD,
                 Reply::Trades(_) | Reply::Dues(..) | Reply::Purse(..) => FeatureLevel::LEVELLED,
             },
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
-            Self::ReadLevels(..) | Self::Backup(_) | Self::Cheered(_) | Self::Audit(_) => FeatureLevel::THIRD,
+            Self::ReadLevels(..)
+            | Self::Backup(_)
+            | Self::Cheered(_)
+            | Self::Audit(_)
+            | Self::Acted(..)
+            | Self::Token(_)
+            | Self::Keys(_) => FeatureLevel::THIRD,
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
                 FeatureLevel::LEVELLED
@@ -170,7 +184,7 @@ impl DirectoryAsk {
             | Self::Regions
             | Self::Adopt(_)
             | Self::Rules => FeatureLevel::LEVELLED,
-            Self::Policy | Self::ApplyPolicy { .. } => FeatureLevel::THIRD,
+            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) => FeatureLevel::THIRD,
         }
     }
 }

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`client`] | the client protocol |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`] | operators' requests and reports |
+//! | [`accounts`] | actions, their records, and requests for tokens |
 //! | [`audit`] | samples and reports of the consistency audit |
 //! | [`cheers`] | cheers between clients, outboxes and shards |
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
@@ -17,6 +18,7 @@
 //! because there are millions of them. The greeting has named fields, so that two versions that differ can still tell
 //! each other so. Every size is checked before anything is decoded.
 
+pub mod accounts;
 pub mod audit;
 pub mod backup;
 pub mod causes;

@@ -3,6 +3,7 @@
 //! In each turn, a node sends each peer one frame, or more if one would be very large: a list of [`PeerMessage`]s of
 //! all its shards. The transport has proven the sender's identity.
 
+use crate::accounts::AccessMessage;
 use crate::cheers::CheerMessage;
 use crate::codec::{self, CodecError};
 use crate::{Causes, Change, Checksum, Introduction, NodeVersion, PeerRefusal, Receipt, Roster};
@@ -219,6 +220,8 @@ pub enum PeerMessage {
     Health(Box<Health>),
     /// A cheer on its way from an outbox to its shard.
     Cheer(Box<CheerMessage>),
+    /// Spreads the access list.
+    Access(AccessMessage),
 }
 
 /// A node's own assessment of whether it can commit writes.

@@ -17,12 +17,15 @@
 //! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`rejection`] | why the rules reject a command |
+//! | [`action`], [`journal`] | the writes of operators and services, and their record |
 //! | [`land`] | one shard's part of the world, and `apply` |
 
+pub mod action;
 pub mod banner;
 pub mod command;
 pub mod errand;
 pub mod feature;
+pub mod journal;
 pub mod land;
 pub mod purchase;
 pub mod quantity;
@@ -40,7 +43,7 @@ pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
-pub use primitives::{Account, Birth, Cheer, bucket, grid, name, text};
+pub use primitives::{Account, AccountStatus, Birth, Cheer, Standing, TokenId, access, bucket, grid, name, text};
 pub use purchase::Purchase;
 pub use quantity::{Acorns, Millis};
 pub use rejection::Rejection;

@@ -361,8 +361,7 @@ fn a_token_allows_what_it_says_and_one_of_another_cluster_nothing() {
     let profile = cluster.profile();
     let cli_with = |name: &str, key: &Path, profile: &Profile, subject| {
         let key = TokenKey::load(key).expect("founded with the cluster");
-        let token =
-            key.issue(&Token { cluster: profile.cluster, subject, issued: Millis(0), expires: None, birth: None });
+        let token = key.issue(&Token::new(profile.cluster, subject, Millis(0)));
         let path = cluster.data().join(name);
         Profile { token, ..profile.clone() }.save(&path).expect("a folder of ours");
         Cli::new(&path, cluster.folder())

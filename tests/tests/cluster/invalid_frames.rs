@@ -184,8 +184,7 @@ fn tokens_that_are_forged_foreign_or_expired_are_refused_with_a_reason() {
     let foreign_key = TokenKey::create().expect("randomness");
     let foreign_cluster = draw_cluster_id().expect("randomness");
     let cluster = fixture.profile.cluster;
-    let token =
-        |cluster, expires| Token { cluster, subject: Subject::LocalOperator, issued: Millis(0), expires, birth: None };
+    let token = |cluster, expires| Token { expires, ..Token::new(cluster, Subject::LocalOperator, Millis(0)) };
     let good = key.issue(&token(cluster, None));
     let mut flipped = good.as_bytes().to_vec();
     *flipped.last_mut().expect("not empty") ^= 1;

@@ -11,7 +11,7 @@ use crate::scatter_gather::{self, ShardReply};
 use crate::slab::Key;
 use crate::timers::Now;
 use paxos::NodeId;
-use wire::{Answer, AnswerBody, Receipt, Refusal};
+use wire::{Answer, AnswerBody, Query, Receipt, Refusal, Reply};
 use world::{Bucket, FieldId, Millis};
 
 /// The year 3000: no shard applies a command whose deadline is so far ahead.
@@ -53,6 +53,20 @@ impl ClientProto {
                 let target = part.target;
                 self.decided(node, target, learns, &receipts);
                 self.finish(op, Ok(Success::Settled { outcome, receipts }));
+            }
+            AnswerBody::Acted(acted, receipt) if matches!(part.body, Body::Action(_)) => {
+                let target = part.target;
+                self.decided(node, target, learns, &[receipt]);
+                self.operations.details(op).acted = Some(Box::new((*acted, receipt)));
+                self.finish(op, Ok(Success::Changed));
+            }
+            AnswerBody::Read { reply: Reply::Record(record), receipt }
+                if matches!(part.body, Body::Read { query: Query::Record(_), .. }) =>
+            {
+                let target = part.target;
+                self.decided(node, target, learns, &[receipt]);
+                self.operations.details(op).record = Some(record);
+                self.finish(op, Ok(Success::Changed));
             }
             AnswerBody::Read { reply, receipt } => {
                 let unpacked = if let Body::Read { query, .. } = &part.body {
@@ -122,6 +136,9 @@ impl ClientProto {
             | AnswerBody::Backup(_)
             | AnswerBody::Cheered(_)
             | AnswerBody::Audit(_)
+            | AnswerBody::Acted(..)
+            | AnswerBody::Token(_)
+            | AnswerBody::Keys(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }
     }
@@ -221,7 +238,11 @@ impl ClientProto {
                 self.clear_leader(key, node);
                 self.back_off(key, Reason::DiskFull, 0);
             }
-            Refusal::TooStale { .. } => self.try_leader(key, node, Reason::TooStale),
+            Refusal::TooStale { bound_ms } => {
+                let best = &mut self.operations.details(op).refused_bound_ms;
+                *best = best.iter().copied().chain(bound_ms).min();
+                self.try_leader(key, node, Reason::TooStale);
+            }
             Refusal::Behind { .. } => self.try_leader(key, node, Reason::Behind),
             Refusal::BeingTraded => self.back_off(key, Reason::BeingTraded, 0),
             Refusal::CatchingUp { slots } => self.give_up(key, Reason::CatchingUp(slots)),

@@ -337,6 +337,7 @@ impl ClientProto {
                 RequestBody::Read { shard, query, level, after: self.seen(shard, level), past }
             }
             (&Body::Change(change), Some(shard)) => RequestBody::Change { shard, change },
+            (Body::Action(call), Some(shard)) => RequestBody::Action { shard, call: call.clone() },
             (&Body::Cheer(cheer), _) => RequestBody::Cheer(cheer),
             (Body::Directory(ask), _) => RequestBody::Directory(ask.clone()),
             (Body::Node, _) => RequestBody::Node,
@@ -344,7 +345,9 @@ impl ClientProto {
             (&Body::Upgrade(order), _) => RequestBody::Upgrade(order),
             (Body::Checksums, _) => RequestBody::Checksums,
             (&Body::Holdings(player), _) => RequestBody::Holdings(player),
-            (Body::Command { .. } | Body::Read { .. } | Body::Change(_), None) => unreachable!("these have a bucket"),
+            (Body::Command { .. } | Body::Read { .. } | Body::Action(_) | Body::Change(_), None) => {
+                unreachable!("these have a bucket")
+            }
         };
         Request { id: label, body }
     }

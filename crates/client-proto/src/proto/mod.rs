@@ -42,6 +42,7 @@ use shard_lookup::Lookups;
 use sla::SlaReads;
 use std::collections::BTreeMap;
 use std::time::Duration;
+use wire::accounts::{ActionCall, RecordQuery};
 use wire::{Change, ClientId, DirectoryAsk, Level, Query, RequestNo, Session, UpgradeOrder, Welcome};
 use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, WorldSeed};
 
@@ -254,6 +255,21 @@ impl ClientProto {
         self.advance_clock(now);
         let bucket = Bucket::of_chunk(self.admit(1)?, cheer.field.chunk());
         Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Cheer(cheer)))
+    }
+
+    /// Starts an action. Repeating it has no further effect. Its [`Details`] have the result.
+    pub fn start_action(&mut self, now: Now, call: Box<ActionCall>) -> Result<OpId, StartError> {
+        self.advance_clock(now);
+        let bucket = call.request.action.bucket(self.admit(1)?);
+        Ok(self.begin_one(None, Target::Bucket(bucket), None, Body::Action(call)))
+    }
+
+    /// Starts a strong read of a record. Its [`Details`] have the reply.
+    pub fn start_record(&mut self, now: Now, query: RecordQuery) -> Result<OpId, StartError> {
+        self.advance_clock(now);
+        let bucket = query.bucket(self.admit(1)?);
+        let body = Body::Read { query: Query::Record(Box::new(query)), level: Level::Strong };
+        Ok(self.begin_one(None, Target::Bucket(bucket), None, body))
     }
 
     /// Starts a change of the members of `shard`. Repeating it has no further effect.

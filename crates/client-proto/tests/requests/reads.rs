@@ -242,7 +242,9 @@ fn a_read_from_one_node_asks_that_node_only() {
     assert_eq!(reason(&mut play), Reason::NoReplica);
     let sent = read(&mut play, Level::Bounded(5));
     play.refuse(&sent, Refusal::TooStale { bound_ms: Some(80) });
-    assert_eq!(reason(&mut play), Reason::TooStale);
+    let (_, result, details) = play.detailed_outcome().expect("it has ended");
+    assert!(matches!(result, Err(Failure::Unavailable { reason: Reason::TooStale, .. })), "{result:?}");
+    assert_eq!(details.refused_bound_ms, Some(80));
     read(&mut play, Level::Eventual);
     assert_eq!(play.next_sent().0, N3, "an attempt that timed out is repeated there");
     play.disconnect(N3);

@@ -163,6 +163,7 @@ fn a_new_map_moves_commands_and_splits_reads_anew() {
             | wire::Query::Holdings(_)
             | wire::Query::Account(_)
             | wire::Query::Cheers(_)
+            | wire::Query::Record(_)
             | wire::Query::Trades(_) => panic!("{sent:?}"),
         };
         play.reply(&sent, reply);

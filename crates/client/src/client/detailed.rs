@@ -150,6 +150,9 @@ impl Client {
             (Err(cause @ Error::Unavailable { .. }), Details { sla: Some(result), .. }) => {
                 Err(ReadError::SlaUnmet { sla: result.sla, elapsed: result.elapsed, cause: Box::new(cause) })
             }
+            (Err(cause @ Error::Unavailable { .. }), Details { refused_bound_ms: Some(bound_ms), .. }) => {
+                Err(ReadError::TooStale { bound_ms, cause: Box::new(cause) })
+            }
             (Err(error), _) => Err(error.into()),
         }
     }

@@ -148,13 +148,7 @@ impl Cluster {
     }
 
     pub fn profile_with(&self, key: &TokenKey) -> Profile {
-        let token = Token {
-            cluster: ClusterId(7),
-            subject: Subject::LocalOperator,
-            issued: Millis(0),
-            expires: None,
-            birth: None,
-        };
+        let token = Token::new(ClusterId(7), Subject::LocalOperator, Millis(0));
         Profile {
             cluster: ClusterId(7),
             ca: self.scratch.0.join("ca.pem"),
@@ -284,6 +278,9 @@ impl World {
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Locate(_)
+            | RequestBody::Action { .. }
+            | RequestBody::Token(_)
+            | RequestBody::Keys
             | RequestBody::Purchase { .. }
             | RequestBody::Bargain { .. } => {
                 unreachable!("nodes that do not know it are not asked")
@@ -329,7 +326,7 @@ impl World {
                 if matches!(query, Query::View(_)) { Reply::View(seen) } else { Reply::Changes(seen) }
             }
             Query::Trades(_) => Reply::Trades(Vec::new()),
-            Query::Dues(_) | Query::Purse(..) | Query::Account(_) | Query::Cheers(_) => {
+            Query::Dues(_) | Query::Purse(..) | Query::Account(_) | Query::Cheers(_) | Query::Record(_) => {
                 unreachable!("nodes that do not know it are not asked")
             }
             Query::Player(name) => Reply::Player(Some(PlayerView { name: *name, acorns: Acorns(100) })),

@@ -1,7 +1,6 @@
 //! Access control: who the caller is, and how much it may request.
 
-pub mod player_names;
+pub mod oidc;
 mod proxies;
 pub mod rate_limits;
-mod token_cache;
 pub mod tokens;

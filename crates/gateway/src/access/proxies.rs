@@ -11,13 +11,14 @@ static FORWARDED_FOR: HeaderName = HeaderName::from_static("x-forwarded-for");
 pub fn caller(peer: IpAddr, headers: &HeaderMap, trusted: &[IpNet]) -> IpAddr {
     let is_trusted = |address: &IpAddr| trusted.iter().any(|network| network.contains(&address.to_canonical()));
     let mut caller = peer;
-    let values: Vec<&str> = headers.get_all(&FORWARDED_FOR).iter().filter_map(|value| value.to_str().ok()).collect();
-    for entry in values.iter().rev().flat_map(|value| value.rsplit(',')) {
+    // A client can put any bytes before the entry that its proxy appends, so the line is split before it is decoded.
+    let lines = headers.get_all(&FORWARDED_FOR).iter().rev();
+    for entry in lines.flat_map(|line| line.as_bytes().rsplit(|byte| *byte == b',')) {
         if !is_trusted(&caller) {
             break;
         }
         // An entry that is not an address cannot be trusted, so the search ends here.
-        let Some(address) = address(entry.trim()) else { break };
+        let Some(address) = std::str::from_utf8(entry.trim_ascii()).ok().and_then(address) else { break };
         caller = address;
     }
     caller
@@ -39,7 +40,7 @@ mod tests {
         let caller_of = |peer: &str, forwarded: &[&str]| {
             let mut headers = HeaderMap::new();
             for entry in forwarded {
-                headers.append(&FORWARDED_FOR, entry.parse().unwrap());
+                headers.append(&FORWARDED_FOR, axum::http::HeaderValue::from_bytes(entry.as_bytes()).unwrap());
             }
             caller(peer.parse().unwrap(), &headers, &trusted).to_string()
         };
@@ -48,6 +49,7 @@ mod tests {
         assert_eq!(caller_of("::ffff:10.0.0.1", &["6.6.6.6, 198.51.100.1, 10.0.0.2"]), "198.51.100.1", "forged prefix");
         assert_eq!(caller_of("10.0.0.1", &["6.6.6.6", "198.51.100.1:4711"]), "198.51.100.1");
         assert_eq!(caller_of("fd00::1", &["[2001:db8::1]:443"]), "2001:db8::1");
+        assert_eq!(caller_of("10.0.0.1", &["é, 198.51.100.7"]), "198.51.100.7", "a prefix that is not ASCII");
         assert_eq!(caller_of("10.0.0.1", &["unknown"]), "10.0.0.1");
         assert_eq!(caller_of("10.0.0.1", &[]), "10.0.0.1");
     }

@@ -26,6 +26,7 @@ struct Limiters {
     settings: ReloadableSettings,
     addresses: KeyedLimit<IpAddr>,
     players: KeyedLimit<PlayerName>,
+    registrations: Option<KeyedLimit<IpAddr>>,
 }
 
 impl RateLimits {
@@ -54,6 +55,17 @@ impl RateLimits {
         taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
 
+    /// Whether registrations are limited per address.
+    pub fn limits_registrations(&self) -> bool {
+        self.current().registrations.is_some()
+    }
+
+    /// Charges an address for a new player.
+    pub fn registration(&self, from: IpAddr) -> Result<(), Problem> {
+        let taken = self.current().registrations.as_ref().map_or(Ok(()), |limit| limit.take(&network(from), 1));
+        taken.map_err(Problem::too_many_registrations)
+    }
+
     /// The address of the caller, which may be behind a proxy.
     pub fn caller(&self, peer: IpAddr, headers: &HeaderMap) -> IpAddr {
         proxies::caller(peer, headers, &self.current().settings.trusted_proxies)
@@ -67,8 +79,12 @@ impl RateLimits {
 impl Limiters {
     fn new(settings: ReloadableSettings) -> Self {
         Self {
-            addresses: KeyedLimit::new(settings.requests_per_s),
-            players: KeyedLimit::new(settings.commands_per_s),
+            addresses: KeyedLimit::new(quota(settings.requests_per_s)),
+            players: KeyedLimit::new(quota(settings.commands_per_s)),
+            registrations: settings
+                .accounts
+                .registrations_per_hour
+                .map(|limit| KeyedLimit::new(Quota::per_hour(limit))),
             settings,
         }
     }
@@ -84,8 +100,8 @@ struct KeyedLimit<K: Hash + Eq + Clone> {
 }
 
 impl<K: Hash + Eq + Clone> KeyedLimit<K> {
-    fn new(per_s: u32) -> Self {
-        Self { limiter: RateLimiter::keyed(quota(per_s)), until_sweep: AtomicUsize::new(MIN_SWEEP_INTERVAL) }
+    fn new(quota: Quota) -> Self {
+        Self { limiter: RateLimiter::keyed(quota), until_sweep: AtomicUsize::new(MIN_SWEEP_INTERVAL) }
     }
 
     /// Like [`RateLimit::take`], for the allowance of `key`.
@@ -148,7 +164,7 @@ mod tests {
     #[test]
     fn idle_keys_are_evicted_and_busy_ones_keep_their_debt() {
         // At this rate an allowance is whole again after a nanosecond; at the other, not within this test.
-        let (idle, busy) = (KeyedLimit::new(1_000_000_000), KeyedLimit::new(1));
+        let (idle, busy) = (KeyedLimit::new(quota(1_000_000_000)), KeyedLimit::new(quota(1)));
         assert_eq!(busy.take(&0, 2), Ok(()));
         busy.until_sweep.store(1, Ordering::Relaxed);
         assert!(busy.take(&0, 2).is_err());
@@ -166,6 +182,7 @@ mod tests {
             requests_per_s: 5,
             trusted_proxies: Vec::new(),
             operators_only: false,
+            accounts: crate::config::AccountSettings::default(),
         };
         let limits = RateLimits::new(settings.clone());
         let (home, away) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());

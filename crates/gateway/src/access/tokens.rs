@@ -1,78 +1,81 @@
-//! Authentication: verifies bearer tokens, and issues tokens and recovery codes to players.
+//! Authentication: verifies bearer tokens, and signs tokens and recovery codes for players.
 
-use super::token_cache::TokenCache;
+use crate::config::Secrets;
 use crate::protocol::problem::{Kind, Problem};
-use auth::{SignedToken, Subject, Token, TokenKey, TokenKeyError, TokenKeys, Verified};
+use auth::{Gate, SignedToken, Subject, Token, TokenDetails, TokenError, Verified};
 use axum::http::{HeaderMap, header};
-use std::fmt::Display;
-use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
+use placement::ClusterId;
+use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
+use tokio::sync::watch;
 use world::{Account, Millis, PlayerName};
 
-/// The private key that signs players' tokens, in the node's key directory.
-pub const PLAYERS_KEY: &str = "players.key";
-/// The token with which the gateway authenticates to the cluster, in the node's key directory.
-pub const GATEWAY_TOKEN: &str = "gateway.token";
+/// What a player's credentials name: the player, the account and the generation.
+pub type Holder = (PlayerName, Account, u64);
 
 /// Verifies tokens, and issues those of players.
 #[derive(Debug)]
 pub struct Authenticator {
-    tokens: TokenCache,
-    players: TokenKey,
-    operators_only: AtomicBool,
+    pub gate: Arc<Gate>,
+    cluster: ClusterId,
+    secrets: watch::Receiver<Secrets>,
 }
 
 impl Authenticator {
-    pub fn load(keys: TokenKeys, directory: &Path) -> Result<Self, TokenKeyError> {
-        let players = TokenKey::load(&directory.join(PLAYERS_KEY))?;
-        Ok(Self { tokens: TokenCache::new(keys), players, operators_only: AtomicBool::new(false) })
+    pub fn new(gate: Arc<Gate>, secrets: watch::Receiver<Secrets>) -> Self {
+        Self { cluster: gate.keys().cluster, gate, secrets }
     }
 
-    /// Whether addresses, paths and processes are shown to operators alone.
-    pub fn operators_only(&self) -> bool {
-        self.operators_only.load(Ordering::Relaxed)
-    }
-
-    /// Sets whether addresses, paths and processes are shown to operators alone.
-    pub fn set_operators_only(&self, only: bool) {
-        self.operators_only.store(only, Ordering::Relaxed);
-    }
-
-    /// Checks the signature of a token, given as text. A player's token may also need a check of the account.
+    /// Checks a token, given as text. A player's token may also need a check of the account's birth number.
     pub fn verify(&self, token: &str) -> Result<Verified, Problem> {
-        self.tokens.verify(token, now()).map_err(invalid_token)
+        let now = now();
+        let verified = self.gate.authenticate(token, now)?;
+        self.gate.check(&verified, now)?;
+        Ok(verified)
     }
 
-    /// The token of a request, with its subject, if the request has one. It serves to recognize operators.
-    pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Subject, SignedToken)>, Problem> {
+    /// The token of a request, if it has one, and what it says. It serves to recognize operators and services.
+    pub fn signed_token(&self, headers: &HeaderMap) -> Result<Option<(Verified, SignedToken)>, Problem> {
         let Some(text) = bearer(headers)? else { return Ok(None) };
-        let signed = text.parse().map_err(invalid_token)?;
-        Ok(Some((self.verify(text)?.subject, signed)))
+        let signed = text.parse().map_err(TokenError::Text)?;
+        Ok(Some((self.verify(text)?, signed)))
+    }
+
+    /// Whether a rotation will void `token`, and this node can sign its successor.
+    pub fn can_renew(&self, token: &Verified) -> bool {
+        self.gate.is_retiring(token)
+            && self.gate.keys().current.players == self.secrets.borrow().players.signing.public()
     }
 
     /// The code that a player writes down in order to play on another device.
-    pub fn recovery_code(&self, player: (PlayerName, Account)) -> String {
-        self.players.recovery_code(self.tokens.keys().cluster, player)
+    pub fn recovery_code(&self, holder: Holder) -> String {
+        self.secrets.borrow().players.recovery.recovery_code(self.cluster, holder)
     }
 
     /// Whether `code` is this player's recovery code, here or in a cluster that this one was restored from.
-    pub fn recovers(&self, player: (PlayerName, Account), code: &str) -> bool {
-        self.tokens.keys().clusters().any(|cluster| self.players.recovers(cluster, player, code))
+    pub fn recovers(&self, holder: Holder, code: &str) -> bool {
+        let key = self.secrets.borrow().players.recovery.clone();
+        self.gate.keys().clusters().any(|cluster| key.recovers(cluster, holder, code))
     }
 
-    pub fn issue(&self, (player, Account { birth }): (PlayerName, Account)) -> SignedToken {
-        let (cluster, subject) = (self.tokens.keys().cluster, Subject::Player(player));
-        self.players.issue(&Token { cluster, subject, issued: now(), expires: None, birth })
+    pub fn issue(&self, (player, Account { birth }, generation): Holder, expires: Option<Millis>) -> SignedToken {
+        let details = TokenDetails { birth, generation, holder: None };
+        let token = Token { expires, details, ..Token::new(self.cluster, Subject::Player(player), now()) };
+        self.secrets.borrow().players.signing.issue(&token)
     }
 }
 
-/// Adds the hint that players can recover a token themselves.
-fn invalid_token(error: impl Display) -> Problem {
-    Problem::new(
-        Kind::BadToken,
-        format!("{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"),
-    )
+impl From<TokenError> for Problem {
+    fn from(error: TokenError) -> Self {
+        match error {
+            TokenError::Banned(_) => Self::new(Kind::Banned, error),
+            TokenError::Deleted(_) | TokenError::NodeRemoved(_) => Self::new(Kind::BadToken, error),
+            _ => Self::new(
+                Kind::BadToken,
+                format!("{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"),
+            ),
+        }
+    }
 }
 
 /// The bearer token of a request, if there is one.
@@ -84,11 +87,7 @@ pub fn bearer(headers: &HeaderMap) -> Result<Option<&str>, Problem> {
     Ok(Some(token.trim()))
 }
 
-pub(crate) fn load_gateway_token(directory: &Path) -> Result<SignedToken, TokenKeyError> {
-    SignedToken::load(&directory.join(GATEWAY_TOKEN))
-}
-
-fn now() -> Millis {
+pub fn now() -> Millis {
     let since = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
     Millis(u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
 }

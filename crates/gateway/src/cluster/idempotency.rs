@@ -2,14 +2,17 @@
 //! command.
 
 use crate::protocol::problem::{Kind, Problem};
-use client::{Done, Error, Given};
+use client::{Client, Done, Error, Given};
 use json::as_requested;
 use serde::Serialize;
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+use tokio::time::timeout;
 use wire::{ClientId, RequestNo, codec};
+use world::action::{Binding, BindingId};
 use world::{Command, PlayerName};
-use xxhash_rust::xxh3::xxh3_128;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
 
 /// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
 /// another command.
@@ -27,14 +30,31 @@ pub struct ReuseDetector(Mutex<Generations>);
 struct Generations([HashMap<ClientId, ClientId>; 2]);
 
 const GENERATION_SIZE: usize = 32_768;
+/// How long a command waits for the binding of its key.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(1);
 
 impl ReuseDetector {
-    /// Records the command for `key`. Fails if the key came with another command before.
-    pub fn record(&self, player: PlayerName, key: &str, command: &impl Serialize) -> Result<(), Problem> {
-        let name = hash_parts(&[b"name", player.as_str().as_bytes(), key.as_bytes()]);
-        let command_hash = for_key(player, key, command).1.client;
-        let hint = "use a new key for each command, and the same key only to repeat that command";
-        self.record_all(&[(name, command_hash)]).map_err(|_| Problem::new(Kind::KeyReused, hint))
+    /// Records the command for `key`. Fails if the key came with another command before, at any node: a first-wins binding in the key's
+    /// bucket decides.
+    ///
+    /// The check only reports a client's mistake. So a command goes ahead without it if that shard does not answer in time.
+    pub async fn claim(
+        &self,
+        client: &Client,
+        player: PlayerName,
+        key: &str,
+        command: &impl Serialize,
+    ) -> Result<(), Problem> {
+        let (name, command_hash) = key_use(player, key, command);
+        self.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
+        let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
+        match timeout(CLAIM_TIMEOUT, client.service().bind(BindingId::Request(name.0), binding)).await {
+            Ok(Ok(first)) if first != binding => {
+                self.forget(name);
+                Err(key_reused())
+            }
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
@@ -48,9 +68,13 @@ impl ReuseDetector {
 
     /// Forgets a number that another gateway has used for a different command, so that this command can be retried here.
     pub fn forget_number(&self, client: ClientId, number: RequestNo) {
+        self.forget(number_key(client, number));
+    }
+
+    fn forget(&self, name: ClientId) {
         let Generations(both) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
         for generation in both {
-            generation.remove(&number_key(client, number));
+            generation.remove(&name);
         }
     }
 
@@ -72,6 +96,15 @@ impl ReuseDetector {
         }
         Ok(())
     }
+}
+
+/// The hash of a player's key, and that of the key with its command.
+fn key_use(player: PlayerName, key: &str, command: &impl Serialize) -> (ClientId, ClientId) {
+    (hash_parts(&[b"name", player.as_str().as_bytes(), key.as_bytes()]), for_key(player, key, command).1.client)
+}
+
+fn key_reused() -> Problem {
+    Problem::new(Kind::KeyReused, "use a new key for each command, and the same key only to repeat that command")
 }
 
 /// A WebSocket client has used one request number for two different commands.
@@ -130,10 +163,10 @@ mod tests {
     fn a_reused_key_is_refused_and_still_serves_its_first_command() {
         let (keys, scrat, sid) = (ReuseDetector::default(), "scrat".parse().unwrap(), "sid".parse().unwrap());
         let (first, other) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
-        assert_eq!((keys.record(scrat, "a", &first), keys.record(scrat, "a", &first)), (Ok(()), Ok(())));
-        assert_eq!(keys.record(scrat, "a", &other).unwrap_err().status().as_u16(), 422);
-        assert!(keys.record(scrat, "a", &first).is_ok() && keys.record(sid, "a", &other).is_ok());
-        assert!((0..3 * GENERATION_SIZE).all(|nth| keys.record(sid, &nth.to_string(), &first).is_ok()));
+        let record = |player, key: &str, command: Command| keys.record_all(&[key_use(player, key, &command)]).is_ok();
+        assert!(record(scrat, "a", first) && record(scrat, "a", first) && !record(scrat, "a", other));
+        assert!(record(scrat, "a", first) && record(sid, "a", other));
+        assert!((0..3 * GENERATION_SIZE).all(|nth| record(sid, &nth.to_string(), first)));
         let Generations([latest, before]) = &*keys.0.lock().unwrap();
         assert!(latest.len() + before.len() <= 2 * GENERATION_SIZE);
     }

@@ -1,12 +1,11 @@
 //! The gateway's SDK client, which connects to the cluster in the background.
 
-use crate::access::tokens;
+use crate::config::Secrets;
 use crate::protocol::problem::Problem;
-use auth::{SignedToken, TokenKeyError};
+use auth::SignedToken;
 use client::{Client, ConnectError, NodeEntry, Options, Profile};
 use paxos::NodeId;
 use placement::ClusterId;
-use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::watch;
@@ -22,8 +21,7 @@ pub struct LinkConfig {
     /// This node's id: requests that any replica may answer are sent to this node.
     pub node: NodeId,
     pub nodes: Vec<NodeEntry>,
-    /// The directory with the node's keys.
-    pub keys: PathBuf,
+    pub secrets: watch::Receiver<Secrets>,
     /// The node's position in an emulated network.
     pub far: Option<WanSite>,
 }
@@ -33,47 +31,23 @@ pub struct LinkConfig {
 pub struct Link {
     client: watch::Receiver<Option<Client>>,
     /// `None` only in tests.
-    connector: Option<Arc<Connector>>,
-}
-
-#[derive(Clone, Debug)]
-struct Connector {
-    profile: Profile,
-    options: Options,
-    far: Option<WanSite>,
+    config: Option<Arc<LinkConfig>>,
 }
 
 impl Link {
     /// Connects in the background, and retries until it succeeds.
-    pub fn connect(config: LinkConfig) -> Result<Self, TokenKeyError> {
-        let token = tokens::load_gateway_token(&config.keys)?;
-        let LinkConfig { cluster, node, nodes, keys, far } = config;
-        let profile = Profile { cluster, ca: keys.join("ca.crt"), token, nodes, player: None };
-        let requests = client::RequestOptions { home: Some(node), ..client::RequestOptions::default() };
-        let options = Options { requests, ..Options::default() };
-        Ok(Self::spawn(Arc::new(Connector { profile, options, far })))
+    pub fn connect(config: LinkConfig) -> Self {
+        Self::spawn(Arc::new(config))
     }
 
-    fn spawn(connector: Arc<Connector>) -> Self {
+    fn spawn(config: Arc<LinkConfig>) -> Self {
         let (found, client) = watch::channel(None);
-        let link = Self { client, connector: Some(connector.clone()) };
+        let link = Self { client, config: Some(config.clone()) };
         tokio::spawn(async move {
-            loop {
-                match connector.connect().await {
-                    Ok(client) => {
-                        found.send_replace(Some(client));
-                        // The client lives as long as any clone of the link.
-                        found.closed().await;
-                        return;
-                    }
-                    Err(error) => {
-                        tracing::debug!(%error, "the gateway cannot connect to its cluster yet");
-                        tokio::time::sleep(RETRY_INTERVAL).await;
-                    }
-                }
-                if found.is_closed() {
-                    return;
-                }
+            // The client lives as long as any clone of the link.
+            tokio::select! {
+                () = config.maintain(&found) => found.closed().await,
+                () = found.closed() => {}
             }
         });
         link
@@ -82,13 +56,13 @@ impl Link {
     /// A second link with its own client. A client limits its requests in flight, so slow requests must not share one with fast ones.
     #[must_use]
     pub fn with_own_client(&self) -> Self {
-        self.connector.clone().map_or_else(|| self.clone(), Self::spawn)
+        self.config.clone().map_or_else(|| self.clone(), Self::spawn)
     }
 
     /// A link without a cluster: no request gets an answer.
     #[cfg(test)]
     pub(crate) fn disconnected() -> Self {
-        Self { client: watch::channel(None).1, connector: None }
+        Self { client: watch::channel(None).1, config: None }
     }
 
     /// Waits for the client; `None` if there will never be one.
@@ -102,43 +76,72 @@ impl Link {
         self.client.borrow().clone()
     }
 
-    pub async fn client_with(&self, token: SignedToken) -> Result<Client, Problem> {
-        let (Some(connector), Some(known)) = (&self.connector, self.try_client()) else {
-            return Err(Problem::starting());
-        };
-        // The nodes of the profile may have left since.
-        let profile = Profile { token, nodes: known.known_nodes(), ..connector.profile.clone() };
-        let connector = Connector { profile, options: Options::default(), far: connector.far.clone() };
-        connector.connect().await.map_err(|error| {
+    /// A client of its own for an operator's `token`. The audit log gives `reason` for its changes.
+    pub async fn client_with(&self, token: SignedToken, reason: Option<String>) -> Result<Client, Problem> {
+        let (Some(config), Some(known)) = (&self.config, self.try_client()) else { return Err(Problem::starting()) };
+        // The nodes of the configuration may have left since.
+        config.connect((token, reason), known.known_nodes(), Options::default()).await.map_err(|error| {
             tracing::warn!(%error, "cannot connect for an operator");
             Problem::starting()
         })
     }
 }
 
-impl Connector {
-    async fn connect(&self) -> Result<Client, ConnectError> {
-        let Self { profile, options, far } = self.clone();
-        match far {
-            Some(far) => Client::connect_from(far, profile, options).await,
-            None => Client::connect(profile, options).await,
+impl LinkConfig {
+    /// Connects, and then passes on the secrets of each rotation.
+    async fn maintain(&self, found: &watch::Sender<Option<Client>>) {
+        let mut secrets = self.secrets.clone();
+        let requests = client::RequestOptions { home: Some(self.node), ..client::RequestOptions::default() };
+        let client = loop {
+            let (token, options) = (
+                secrets.borrow_and_update().token.clone(),
+                Options { requests: requests.clone(), ..Options::default() },
+            );
+            match self.connect((token, None), self.nodes.clone(), options).await {
+                Ok(client) => break client,
+                Err(error) => tracing::debug!(%error, "the gateway cannot connect to its cluster yet"),
+            }
+            tokio::time::sleep(RETRY_INTERVAL).await;
+        };
+        found.send_replace(Some(client.clone()));
+        while secrets.changed().await.is_ok() {
+            let Secrets { authority, token, .. } = secrets.borrow_and_update().clone();
+            if let Err(error) = client.set_credentials(&authority, &token) {
+                tracing::error!(%error, "the gateway cannot use the new secrets");
+            }
         }
+    }
+
+    async fn connect(
+        &self,
+        (token, reason): (SignedToken, Option<String>),
+        nodes: Vec<NodeEntry>,
+        options: Options,
+    ) -> Result<Client, ConnectError> {
+        let Secrets { authority, authority_file: ca, .. } = self.secrets.borrow().clone();
+        let profile = Profile { cluster: self.cluster, ca, token: token.clone(), nodes, player: None };
+        let client = Client::connect_with(profile, options, self.far.clone(), reason).await?;
+        // During a rotation, other nodes may have another authority than this one.
+        client.set_credentials(&authority, &token).map(|()| client)
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use auth::secrets::PlayerKeys;
     use auth::{Subject, Token, TokenKey};
+    use std::path::PathBuf;
+    use transport::ClusterCa;
 
     #[tokio::test]
     async fn a_clone_shares_the_client_and_a_second_link_does_not() {
         let cluster = ClusterId(7);
-        let token = Token { cluster, subject: Subject::Observer, issued: world::Millis(0), expires: None, birth: None };
-        let token = TokenKey::create().unwrap().issue(&token);
-        // Without a certificate, no client calls anyone.
-        let profile = Profile { cluster, ca: PathBuf::new(), token, nodes: Vec::new(), player: None };
-        let link = Link::spawn(Arc::new(Connector { profile, options: Options::default(), far: None }));
+        let token = TokenKey::create().unwrap().issue(&Token::new(cluster, Subject::Observer, world::Millis(0)));
+        let (players, authority) = (PlayerKeys::create().unwrap(), ClusterCa::create(cluster).unwrap().cert().clone());
+        // Without a certificate's file, no client calls anyone.
+        let secrets = watch::channel(Secrets { players, token, authority, authority_file: PathBuf::new() }).1;
+        let link = Link::connect(LinkConfig { cluster, node: NodeId(1), nodes: Vec::new(), secrets, far: None });
         assert!(link.client.same_channel(&link.clone().client));
         assert!(!link.client.same_channel(&link.with_own_client().client));
     }

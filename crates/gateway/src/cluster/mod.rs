@@ -1,7 +1,7 @@
 //! The gateway as a client of its cluster.
 
-pub mod accounts;
 pub mod auditor;
+pub mod birth_checks;
 pub mod commands;
 pub mod idempotency;
 pub mod link;

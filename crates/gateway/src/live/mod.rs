@@ -30,4 +30,4 @@ pub use frames::{message, new_rules};
 pub use hub::{Consistency, Hub, ViewError};
 pub use ids::ViewerId;
 pub use mailbox::{Delivery, Mailbox};
-pub use tap::{AccountCheck, NodeTap, Tap, TapRequest, Unconfirmed, tap};
+pub use tap::{NodeCall, NodeTap, OperatorNote, Tap, TapRequest, Unconfirmed, tap};

@@ -2,15 +2,20 @@
 //! never waits for the gateway: it drops changes instead, and reports the loss.
 
 use crate::cluster::auditor::SharedAuditor;
+use auth::Verified;
 use std::sync::Arc;
 use std::time::Instant;
 use tokio::sync::{mpsc, oneshot, watch};
+use wire::accounts::TokenAsk;
 use wire::audit::{AuditReport, Sample};
-use wire::{News, Receipt};
+use wire::{AnswerBody, News, Receipt, Refusal};
+use world::action::{Actor, Note};
 use world::{Account, Block, PlayerName};
 
 /// How many requests may wait for the driver.
 const MAX_QUEUED_REQUESTS: usize = 1_024;
+/// How many notes may wait for the audit log. The repair of a node takes a few for each of its shards.
+const MAX_QUEUED_NOTES: usize = 16_384;
 /// How many turns' changes may wait for the gateway.
 const MAX_QUEUED_TURNS: usize = 256;
 /// How many samples may wait for the auditor. The queue is short, because an old sample distorts the time to converge.
@@ -32,11 +37,24 @@ pub enum TapRequest {
     Freshness(oneshot::Sender<Vec<Receipt>>),
 }
 
-/// A request from the node to its gateway, which can read any shard: does this player have this account?
+/// A request from the node to its gateway, which can reach any shard and sign players' tokens.
 #[derive(Debug)]
-pub struct AccountCheck {
-    pub(crate) account: (PlayerName, Account),
-    pub(crate) done: oneshot::Sender<Result<(), Unconfirmed>>,
+pub enum NodeCall {
+    /// Does this player have this account?
+    CheckAccount((PlayerName, Account), oneshot::Sender<Result<(), Unconfirmed>>),
+    /// A client with this token asks for a player's token.
+    Token(Box<(Verified, TokenAsk)>, oneshot::Sender<AnswerBody>),
+}
+
+/// An operator's change that the node has carried out, for the audit log.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OperatorNote {
+    /// Who asked for it.
+    pub actor: Actor,
+    /// Why.
+    pub reason: String,
+    /// What it was.
+    pub note: Note,
 }
 
 /// Why an account was not confirmed.
@@ -63,7 +81,11 @@ pub struct Tap {
     pub(crate) requests: mpsc::Sender<TapRequest>,
     pub(crate) events: mpsc::Receiver<TapEvent>,
     pub(crate) recoveries: watch::Receiver<u32>,
-    pub(crate) account_checks: mpsc::Receiver<AccountCheck>,
+    pub(crate) calls: mpsc::Receiver<NodeCall>,
+    pub(crate) notes: mpsc::Receiver<OperatorNote>,
+    /// Changes when open connections must check their tokens again.
+    pub(crate) gate_version: watch::Receiver<u64>,
+    pub(crate) leads_directory: watch::Receiver<bool>,
     pub(crate) samples: mpsc::Receiver<Box<Sample>>,
     pub(crate) auditor: Arc<SharedAuditor>,
 }
@@ -74,7 +96,10 @@ pub struct NodeTap {
     tap_requests: mpsc::Receiver<TapRequest>,
     events: mpsc::Sender<TapEvent>,
     recoveries: watch::Sender<u32>,
-    account_checks: mpsc::Sender<AccountCheck>,
+    calls: mpsc::Sender<NodeCall>,
+    notes: mpsc::Sender<OperatorNote>,
+    gate_version: watch::Sender<u64>,
+    leads_directory: watch::Sender<bool>,
     samples: mpsc::Sender<Box<Sample>>,
     auditor: Arc<SharedAuditor>,
     lost: bool,
@@ -87,14 +112,30 @@ pub fn tap(drift_ppm: u64) -> (Tap, NodeTap) {
     let (tap_requests_tx, tap_requests) = mpsc::channel(MAX_QUEUED_REQUESTS);
     let (events_tx, events) = mpsc::channel(MAX_QUEUED_TURNS);
     let (recoveries_tx, recoveries) = watch::channel(0);
-    let (account_checks_tx, account_checks) = mpsc::channel(MAX_QUEUED_REQUESTS);
+    let (calls_tx, calls) = mpsc::channel(MAX_QUEUED_REQUESTS);
+    let (notes_tx, notes) = mpsc::channel(MAX_QUEUED_NOTES);
+    let (gate_version_tx, gate_version) = watch::channel(0);
+    let (leads_directory_tx, leads_directory) = watch::channel(false);
     (
-        Tap { requests: tap_requests_tx, events, recoveries, account_checks, samples, auditor: auditor.clone() },
+        Tap {
+            requests: tap_requests_tx,
+            events,
+            recoveries,
+            calls,
+            notes,
+            gate_version,
+            leads_directory,
+            samples,
+            auditor: auditor.clone(),
+        },
         NodeTap {
             tap_requests,
             events: events_tx,
             recoveries: recoveries_tx,
-            account_checks: account_checks_tx,
+            calls: calls_tx,
+            notes: notes_tx,
+            gate_version: gate_version_tx,
+            leads_directory: leads_directory_tx,
             samples: samples_tx,
             auditor,
             lost: false,
@@ -143,12 +184,33 @@ impl NodeTap {
     ) -> impl Future<Output = Result<(), Unconfirmed>> + use<> {
         let (done, checked) = oneshot::channel();
         // If the queue is full, the dropped request ends the wait.
-        let _ = self.account_checks.try_send(AccountCheck { account, done });
+        let _ = self.calls.try_send(NodeCall::CheckAccount(account, done));
         async {
             checked
                 .await
                 .unwrap_or_else(|_| Err(Unconfirmed::Unavailable("too many accounts are being checked".to_owned())))
         }
+    }
+
+    /// Answers a client's request for a player's token.
+    pub fn ask_token(&self, caller: Verified, ask: TokenAsk) -> impl Future<Output = AnswerBody> + use<> {
+        let (done, answer) = oneshot::channel();
+        // If the queue is full, the dropped request ends the wait.
+        let _ = self.calls.try_send(NodeCall::Token(Box::new((caller, ask)), done));
+        async { answer.await.unwrap_or(AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 })) }
+    }
+
+    /// Adds an operator's change to the audit log.
+    pub fn note(&self, note: OperatorNote) {
+        if let Err(error) = self.notes.try_send(note) {
+            tracing::error!(note = ?error.into_inner(), "the audit log lacks this change: too many wait for it");
+        }
+    }
+
+    /// Reports the [version of the gate](auth::Gate::version), and whether this node leads the directory's shard.
+    pub fn set_access(&self, gate_version: u64, leads_directory: bool) {
+        self.gate_version.send_if_modified(|known| std::mem::replace(known, gate_version) != gate_version);
+        self.leads_directory.send_replace(leads_directory);
     }
 
     /// Reports the changes of a turn; never waits.

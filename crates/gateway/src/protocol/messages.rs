@@ -76,6 +76,10 @@ pub struct Hello {
     #[serde(default)]
     #[ts(optional, as = "Option<Vec<(u32, u64)>>")]
     pub seen: Vec<(u32, u64)>,
+    /// Whether the client stores the token of a `renewed` message.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub renews: bool,
 }
 
 /// The rectangle that the client subscribes to, in cells of a zoom level.
@@ -170,6 +174,15 @@ pub struct ReadField {
 pub enum FromGateway {
     /// The answer to `hello`.
     Welcome(Box<Welcome>),
+    /// The key that signed the client's token is being rotated. The connection goes on under this token, and the client must store it.
+    Renewed {
+        /// The new token.
+        token: String,
+        /// The current recovery code, unless the token expires.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        recovery_code: Option<String>,
+    },
     /// The answer to `look`.
     Looking {
         /// The `id` of the `look`.

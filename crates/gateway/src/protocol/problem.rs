@@ -2,12 +2,13 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::{Error, ReadError};
+use client::{ActionError, Error, ReadError};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use ts_rs::TS;
 use utoipa::ToSchema;
+use world::action::ActionRejection;
 
 /// The `type` of a problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,6 +29,12 @@ pub enum Kind {
     OperatorsOnly,
     NotAllowed,
     WrongRecoveryCode,
+    Banned,
+    RegistrationClosed,
+    /// An ID token or an authorization code is not valid.
+    BadLogin,
+    /// An external identity has no player. After a code was exchanged, the member `id_token` serves the next attempt.
+    NotLinked,
     TooLarge,
     KeyReused,
     TooManyRequests,
@@ -59,6 +66,10 @@ impl Kind {
             Self::OperatorsOnly => (401, "operators-only", "This is for the cluster's operators"),
             Self::NotAllowed => (403, "not-allowed", "This token does not allow that"),
             Self::WrongRecoveryCode => (403, "wrong-recovery-code", "This is not the player's recovery code"),
+            Self::Banned => (403, "banned", "This player is banned"),
+            Self::RegistrationClosed => (403, "registration-closed", "New players need a login here"),
+            Self::BadLogin => (401, "bad-login", "This login is not valid"),
+            Self::NotLinked => (404, "not-linked", "This identity has no player yet"),
             Self::TooLarge => (413, "too-large", "This request asks for too much at once"),
             Self::KeyReused => (422, "key-reused", "This key or number was used with another command"),
             Self::TooManyRequests => (429, "too-many-requests", "Too many requests"),
@@ -141,6 +152,12 @@ impl Problem {
         Self { retry_after_ms: Some(retry_after_ms), ..Self::new(Kind::TooManyRequests, detail) }
     }
 
+    pub fn too_many_registrations(retry_after_ms: u64) -> Self {
+        let minutes = retry_after_ms.div_ceil(60_000);
+        let detail = format!("this address has registered as many players as it may: try again in {minutes} min");
+        Self { retry_after_ms: Some(retry_after_ms), ..Self::new(Kind::TooManyRequests, detail) }
+    }
+
     pub fn starting() -> Self {
         let detail = "it has not found its cluster yet: try again in a moment, or use another node";
         Self { applied: Some("no"), retry_after_ms: Some(500), ..Self::new(Kind::Starting, detail) }
@@ -209,11 +226,25 @@ impl From<Error> for Problem {
     }
 }
 
+/// Routes that expect a rejection answer it with 409 before it gets here.
+impl From<ActionError> for Problem {
+    fn from(error: ActionError) -> Self {
+        match error {
+            ActionError::Rejected(rejection @ ActionRejection::KeyReused, _) => Self::new(Kind::KeyReused, rejection),
+            ActionError::Rejected(rejection @ ActionRejection::Revoked, _) => Self::new(Kind::BadToken, rejection),
+            other => Error::from(other).into(),
+        }
+    }
+}
+
 impl From<ReadError> for Problem {
     fn from(error: ReadError) -> Self {
         match &error {
             ReadError::SlaUnmet { cause, .. } => {
                 Self { kind: Kind::SlaUnmet, detail: Some(error.to_string()), ..Error::clone(cause).into() }
+            }
+            ReadError::TooStale { bound_ms, cause } => {
+                Self::from(Error::clone(cause)).with("bound_ms", (*bound_ms).into())
             }
             _ => Error::from(error).into(),
         }

@@ -2,6 +2,7 @@
 
 use super::api::SESSION;
 use super::health::Readiness;
+use super::operator_auth::REASON;
 use crate::error::StartError;
 use crate::server::http::{ClientAddr, close_after};
 use crate::state::AppState;
@@ -59,7 +60,7 @@ pub fn cors(origins: &[String]) -> Result<CorsLayer, StartError> {
     Ok(CorsLayer::new()
         .allow_origin(allowed)
         .allow_methods([Method::GET, Method::POST])
-        .allow_headers([header::AUTHORIZATION, header::CONTENT_TYPE, key, SESSION.clone()])
+        .allow_headers([header::AUTHORIZATION, header::CONTENT_TYPE, key, SESSION.clone(), REASON.clone()])
         .expose_headers([header::RETRY_AFTER, SESSION.clone()])
         .max_age(Duration::from_hours(1)))
 }

@@ -17,21 +17,23 @@ pub mod operator_auth;
 mod pages;
 pub mod socket;
 
-use crate::server::http::{Service, at_capacity_routes, with_fallbacks};
+use crate::server::http::{Service, at_capacity_routes, timed_out_routes, with_fallbacks};
 use crate::state::AppState;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use health::Readiness;
 use metrics::MetricsSource;
 use std::sync::Arc;
+use tower::util::option_layer;
 use tower_http::cors::CorsLayer;
 
-/// All routes, with their middleware.
+/// All routes, with their middleware. Without `cors`, only pages of the same origin can read the answers.
 pub fn service(
     app: &Arc<AppState>,
     readiness: Arc<dyn Readiness>,
     source: Arc<dyn MetricsSource>,
-    cors: CorsLayer,
+    cors: Option<CorsLayer>,
+    has_peers: bool,
 ) -> Service {
     let limited = api::routes(app.clone())
         .merge(socket::routes(app.clone()))
@@ -40,12 +42,16 @@ pub fn service(
         .layer(from_fn_with_state(app.clone(), operator_auth::require))
         .merge(health::routes(readiness.clone()).layer(from_fn_with_state(app.clone(), operator_auth::mark_untrusted)));
     // No route accepts the method of a CORS preflight request, so the CORS layer must wrap the fallbacks.
-    let routes = with_fallbacks(monitoring.merge(pages::routes(&app.peers)).merge(limited)).layer((
+    let routes = with_fallbacks(monitoring.merge(pages::routes(has_peers)).merge(limited)).layer((
         middleware::compression(),
-        cors.clone(),
+        option_layer(cors.clone()),
         middleware::close_when_stopping(readiness),
     ));
-    Service { routes, at_capacity: at_capacity_routes().layer(cors) }
+    Service {
+        routes,
+        at_capacity: at_capacity_routes().layer(option_layer(cors.clone())),
+        timed_out: timed_out_routes().layer(option_layer(cors)),
+    }
 }
 
 /// `/healthz`, `/readyz` and `/metrics`, without access control.

@@ -5,11 +5,16 @@ use crate::protocol::problem::{Kind, Problem};
 use crate::state::AppState;
 use auth::Subject;
 use axum::extract::{Request, State};
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, HeaderName};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use client::Client;
+use percent_encoding::percent_decode;
 use std::sync::Arc;
+use world::action::MAX_REASON;
+
+/// For the audit log: why an operator changes the cluster. It is percent-encoded UTF-8.
+pub static REASON: HeaderName = HeaderName::from_static("icefarm-reason");
 
 /// Marks requests on the admin listener, which need no token.
 #[derive(Clone, Copy, Debug)]
@@ -36,12 +41,12 @@ pub async fn mark_untrusted(State(app): State<Arc<AppState>>, mut request: Reque
 }
 
 fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
-    if !app.auth.operators_only() || request.extensions().get::<AdminListener>().is_some() {
+    if !app.settings.borrow().operators_only || request.extensions().get::<AdminListener>().is_some() {
         return Ok(());
     }
-    match app.auth.signed_token(request.headers())?.map(|(subject, _)| subject) {
+    match app.auth.signed_token(request.headers())?.map(|(token, _)| token.subject) {
         Some(Subject::LocalOperator | Subject::Observer | Subject::Archiver) => Ok(()),
-        Some(Subject::Player(_) | Subject::Gateway(_)) => {
+        Some(Subject::Player(_) | Subject::Gateway(_) | Subject::Service(_)) => {
             Err(Problem::new(Kind::NotAllowed, format!("this is for the cluster's operators: {READ_HINT}")))
         }
         None => Err(Problem::new(Kind::OperatorsOnly, READ_HINT)),
@@ -51,12 +56,24 @@ fn admit(app: &AppState, request: &Request) -> Result<(), Problem> {
 /// Connects a client with the request's operator token, so that the cluster itself authorizes the change.
 pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Problem> {
     match app.auth.signed_token(headers)? {
-        Some((Subject::LocalOperator, token)) => app.link.client_with(token).await,
-        Some((Subject::Observer | Subject::Archiver | Subject::Player(_) | Subject::Gateway(_), _)) => {
-            Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}")))
+        Some((verified, token)) if verified.subject == Subject::LocalOperator => {
+            app.link.client_with(token, reason(headers)?).await
         }
+        Some(_) => Err(Problem::new(Kind::NotAllowed, format!("only an operator may change this: {WRITE_HINT}"))),
         None => Err(Problem::new(Kind::OperatorsOnly, WRITE_HINT)),
     }
+}
+
+fn reason(headers: &HeaderMap) -> Result<Option<String>, Problem> {
+    let Some(value) = headers.get(&REASON) else { return Ok(None) };
+    let text = percent_decode(value.as_bytes()).decode_utf8_lossy().into_owned();
+    if text.len() > MAX_REASON {
+        return Err(Problem::bad_request(format!(
+            "`Icefarm-Reason` has {} bytes: at most {MAX_REASON} are allowed",
+            text.len()
+        )));
+    }
+    Ok(Some(text))
 }
 
 const WRITE_HINT: &str =

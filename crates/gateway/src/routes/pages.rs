@@ -1,7 +1,5 @@
 //! Serves the web pages, which are built from `game-client` and embedded in the program.
 
-use crate::cluster::peer_gateways::PeerGateways;
-use crate::protocol::messages::OtherNode;
 use crate::protocol::problem::{Kind, Problem};
 use axum::Router;
 use axum::extract::Path;
@@ -20,15 +18,12 @@ const IMMUTABLE: &str = "public, max-age=31536000, immutable";
 /// All other files are revalidated by their `ETag`.
 const REVALIDATE: &str = "no-cache";
 
-/// The pages may connect to their own node and to `peers`.
-pub fn routes(peers: &PeerGateways) -> Router {
-    let page = |name: &'static str| {
-        let peers = peers.clone();
-        get(move |headers: HeaderMap| async move { serve(name, &headers, &policy(&peers.current()), REVALIDATE) })
-    };
-    let asset_peers = peers.clone();
-    let asset = get(move |Path(name): Path<String>, headers: HeaderMap| async move {
-        serve(&format!("assets/{name}"), &headers, &policy(&asset_peers.current()), IMMUTABLE)
+/// The pages may connect to their own node and, if it `has_peers` to fail over to, to others.
+pub fn routes(has_peers: bool) -> Router {
+    let page =
+        |name: &'static str| get(async move |headers: HeaderMap| serve(name, &headers, &policy(has_peers), REVALIDATE));
+    let asset = get(async move |Path(name): Path<String>, headers: HeaderMap| {
+        serve(&format!("assets/{name}"), &headers, &policy(has_peers), IMMUTABLE)
     });
     Router::new()
         .route("/", page("index.html"))
@@ -38,15 +33,14 @@ pub fn routes(peers: &PeerGateways) -> Router {
         .route("/assets/{*name}", asset)
 }
 
-/// The content security policy: pages run only what this program serves, and connect only to the nodes.
-fn policy(peers: &[OtherNode]) -> String {
-    let pages = peers.iter().map(|other| other.http.clone());
-    let sockets = peers.iter().filter_map(|other| other.http.strip_prefix("http").map(|rest| format!("ws{rest}")));
-    let connect: Vec<String> = pages.chain(sockets).collect();
+/// The content security policy: pages run only what this program serves.
+///
+/// It cannot list the peers. Its grammar has no IPv6 addresses, and a page outlives the addresses that it was loaded with.
+fn policy(has_peers: bool) -> String {
+    let peers = if has_peers { " http: https: ws: wss:" } else { "" };
     format!(
-        "default-src 'self'; connect-src 'self' {}; img-src 'self' data: blob:; worker-src 'self'; object-src 'none'; \
-         base-uri 'none'; form-action 'none'; frame-ancestors 'none'",
-        connect.join(" ")
+        "default-src 'self'; connect-src 'self'{peers}; img-src 'self' data: blob:; worker-src 'self'; object-src 'none'; \
+         base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
     )
 }
 
@@ -99,14 +93,11 @@ mod tests {
     }
 
     #[test]
-    fn pages_may_connect_to_the_nodes_and_nowhere_else() {
-        let other = |node: &str, http: &str| OtherNode { node: node.into(), region: "VA".into(), http: http.into() };
-        let policy = policy(&[other("n2", "http://10.0.0.2:8080"), other("n3", "https://c.example:443")]);
-        let connect = policy.split("; ").find(|rule| rule.starts_with("connect-src")).unwrap();
-        assert_eq!(
-            connect,
-            "connect-src 'self' http://10.0.0.2:8080 https://c.example:443 ws://10.0.0.2:8080 wss://c.example:443"
-        );
-        assert!(policy.starts_with("default-src 'self';") && !policy.contains("unsafe"));
+    fn pages_may_connect_to_other_hosts_only_to_fail_over_and_never_run_their_code() {
+        let connect =
+            |has_peers| policy(has_peers).split("; ").find(|rule| rule.starts_with("connect-src")).map(str::to_owned);
+        assert_eq!(connect(false).unwrap(), "connect-src 'self'");
+        assert_eq!(connect(true).unwrap(), "connect-src 'self' http: https: ws: wss:");
+        assert!(policy(true).starts_with("default-src 'self';") && !policy(true).contains("unsafe"));
     }
 }

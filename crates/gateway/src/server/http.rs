@@ -8,7 +8,7 @@ use axum::{
     body::Body,
     extract::{DefaultBodyLimit, Request},
     http::{HeaderValue, Method, StatusCode, Uri, header},
-    response::{IntoResponse, Response},
+    response::Response,
 };
 use hyper::{body::Incoming, server::conn::http1, service::service_fn};
 use hyper_util::rt::{TokioIo, TokioTimer};
@@ -47,6 +47,7 @@ const REFUSAL_TIMEOUTS: Timeouts = Timeouts {
     response: Duration::from_secs(1),
     write: Duration::from_secs(1),
     grace: Duration::ZERO,
+    socket_idle: Duration::ZERO,
 };
 
 /// The most connections taken from the backlog at shutdown.
@@ -67,6 +68,8 @@ pub struct Service {
     pub routes: Router,
     /// For connections above the limit: see [`at_capacity_routes`].
     pub at_capacity: Router,
+    /// For requests that have timed out: see [`timed_out_routes`].
+    pub timed_out: Router,
 }
 
 /// Serves on `listener` until `shutdown` completes, then gives requests in flight a grace period.
@@ -80,7 +83,7 @@ pub async fn serve(
     limiter: ConnectionLimiter,
     shutdown: impl Future<Output = ()> + Send,
 ) -> io::Result<()> {
-    let Service { routes, at_capacity } = service;
+    let Service { routes, at_capacity, timed_out } = service;
     let (stop, stopping) = watch::channel(false);
     let mut connections = JoinSet::new();
     let mut shutdown = pin!(shutdown);
@@ -92,6 +95,7 @@ pub async fn serve(
         let (routes, timeouts) = if is_served { (&routes, timeouts) } else { (&at_capacity, REFUSAL_TIMEOUTS) };
         let routes = ConnectionRoutes {
             routes: routes.clone(),
+            timed_out: timed_out.clone(),
             from: ClientAddr(from.ip()),
             timeout: timeouts.response,
             limiter: limiter.clone(),
@@ -141,6 +145,11 @@ pub fn at_capacity_routes() -> Router {
     Router::new().fallback(refuse)
 }
 
+/// Answers every request as timed out. Browsers can read it only behind the CORS layer.
+pub fn timed_out_routes() -> Router {
+    Router::new().fallback(async || Problem::timed_out())
+}
+
 async fn refuse() -> Problem {
     Problem::at_capacity("this node has as many HTTP connections as it may: try again in a moment, or use another node")
 }
@@ -149,6 +158,7 @@ async fn refuse() -> Problem {
 /// request a clone of all layers within it.
 struct ConnectionRoutes {
     routes: Router,
+    timed_out: Router,
     from: ClientAddr,
     timeout: Duration,
     limiter: ConnectionLimiter,
@@ -159,9 +169,15 @@ impl ConnectionRoutes {
     async fn respond(&self, mut request: Request) -> Response {
         request.extensions_mut().insert(self.from);
         DefaultBodyLimit::max(MAX_BODY_BYTES).apply(&mut request);
+        let origin = request.headers().get(header::ORIGIN).cloned();
         let response = match time::timeout(self.timeout, self.routes.clone().oneshot(request)).await {
             Ok(Ok(response)) => response,
-            Err(_) => Problem::timed_out().into_response(),
+            Err(_) => {
+                let mut request = Request::new(Body::empty());
+                request.headers_mut().extend(origin.map(|origin| (header::ORIGIN, origin)));
+                let Ok(response) = self.timed_out.clone().oneshot(request).await;
+                response
+            }
         };
         if self.limiter.is_nearly_full() { close_after(response) } else { response }
     }

@@ -1,10 +1,11 @@
 //! Two gateways of one cluster, and just enough of HTTP and WebSocket to talk to them.
 
 use crate::nodes::{Cluster, SEED, land};
-use auth::{Subject, Token, TokenKey, TokenKeys};
+use auth::secrets::PlayerKeys;
+use auth::{Gate, PublicKeys, Subject, Token, TokenKey, TokenKeys};
 use gateway::{
-    GATEWAY_TOKEN, Listeners, LocalNode, Meters, MetricsSource, Missing, NodeTap, PLAYERS_KEY, Readiness,
-    ReloadableSettings, Rendering, Running, Settings, Timeouts, bind, tap,
+    AccountSettings, Listeners, LocalNode, Meters, MetricsSource, Missing, NodeTap, Readiness, ReloadableSettings,
+    Rendering, Running, Secrets, Settings, Timeouts, bind, tap,
 };
 use paxos::NodeId;
 use serde_json::Value;
@@ -15,6 +16,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio::sync::watch;
 use tokio::time::timeout;
+use transport::ClusterCert;
 use world::{Bucket, Millis};
 
 const TIMEOUT: Duration = Duration::from_secs(20);
@@ -46,12 +48,18 @@ pub struct Gateways {
 impl Gateways {
     /// Starts them, and waits until they have found the cluster.
     pub async fn start() -> Self {
+        Self::start_with(Timeouts::default()).await
+    }
+
+    /// The same, with other time-outs.
+    pub async fn start_with(timeouts: Timeouts) -> Self {
         let cluster = Cluster::start();
         let profile = cluster.profile();
-        let players = TokenKey::create().unwrap();
-        players.save(&cluster.path(PLAYERS_KEY)).unwrap();
-        profile.token.save(&cluster.path(GATEWAY_TOKEN)).unwrap();
-        std::fs::copy(&profile.ca, cluster.path("ca.crt")).unwrap();
+        let keys = PlayerKeys::create().unwrap();
+        let (players, authority) = (keys.signing.clone(), ClusterCert::load(&profile.ca, profile.cluster).unwrap());
+        let secrets =
+            Secrets { players: keys, token: profile.token.clone(), authority, authority_file: profile.ca.clone() };
+        let current = PublicKeys { operator: players.public(), players: players.public() };
         let (mut addrs, mut running) = (Vec::new(), Vec::new());
         for node in [1, 2].map(NodeId) {
             let public = bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -62,28 +70,29 @@ impl Gateways {
                 requests_per_s: 1_000,
                 trusted_proxies: Vec::new(),
                 operators_only: false,
+                accounts: AccountSettings::default(),
             });
             let settings = Settings {
                 threads: std::num::NonZeroUsize::new(3).unwrap(),
                 node,
                 region: "local".into(),
                 nodes: profile.nodes.clone(),
-                tokens: TokenKeys {
+                gate: Arc::new(Gate::new(TokenKeys {
                     cluster: profile.cluster,
-                    operator: players.public(),
-                    players: players.public(),
+                    current,
+                    retiring: None,
                     former: Vec::new(),
-                },
-                keys: cluster.path(""),
+                })),
+                secrets: watch::channel(secrets.clone()).1,
                 far: None,
                 live,
                 behind_https: false,
-                allow_origins: Vec::new(),
+                allow_origins: vec!["*".to_owned()],
                 tell_nodes: false,
                 sockets: 16,
                 connections: 16,
                 files: 64,
-                timeouts: Timeouts::default(),
+                timeouts,
             };
             let (tap, end) = tap(0);
             let own = LocalNode { readiness: Arc::new(Ready), metrics: Arc::new(Ready), tap, meters: Meters::noop() };
@@ -101,7 +110,7 @@ impl Gateways {
     pub fn token(&self, player: &str) -> String {
         let subject = Subject::Player(player.parse().unwrap());
         let cluster = self.cluster.profile().cluster;
-        self.players.issue(&Token { cluster, subject, issued: Millis(0), expires: None, birth: None }).to_hex()
+        self.players.issue(&Token::new(cluster, subject, Millis(0))).to_hex()
     }
 
     /// Sends a request to a gateway; returns the status and the object that it answers.
@@ -117,6 +126,15 @@ impl Gateways {
         let (head, body) = text.split_once("\r\n\r\n").unwrap();
         // A long answer comes in chunks, and no test reads one.
         (head[9..12].parse().unwrap(), serde_json::from_str(body).unwrap_or_default())
+    }
+
+    /// The head of the answer to a request from another origin whose body never arrives.
+    pub async fn stalled_request(&self) -> String {
+        let mut stream = TcpStream::connect(self.addrs[0]).await.unwrap();
+        let head =
+            "POST /v1/players HTTP/1.1\r\nHost: test\r\nOrigin: https://game.example\r\nContent-Length: 9\r\n\r\n";
+        stream.write_all(head.as_bytes()).await.unwrap();
+        read_head(&mut stream).await
     }
 
     /// Whether the answer to `GET path` is compressed for a client that accepts that.
@@ -136,15 +154,20 @@ impl Gateways {
         let head = "GET /v1/ws HTTP/1.1\r\nHost: test\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n\
                     Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n";
         stream.write_all(head.as_bytes()).await.unwrap();
-        let mut answer = Vec::new();
-        while !answer.ends_with(b"\r\n\r\n") {
-            answer.push(timeout(TIMEOUT, stream.read_u8()).await.expect("there is an answer").unwrap());
-        }
+        read_head(&mut stream).await;
         let mut socket = Socket(stream);
         socket.send(&serde_json::json!({"type": "hello", "protocol": 1, "client": client, "token": token})).await;
         socket.expect_message("welcome").await;
         socket
     }
+}
+
+async fn read_head(stream: &mut TcpStream) -> String {
+    let mut head = Vec::new();
+    while !head.ends_with(b"\r\n\r\n") {
+        head.push(timeout(TIMEOUT, stream.read_u8()).await.expect("there is an answer").unwrap());
+    }
+    String::from_utf8(head).unwrap()
 }
 
 /// Two fields of one shard that can be claimed.
@@ -166,6 +189,12 @@ impl Socket {
         frame.extend_from_slice(&u16::try_from(bytes.len()).unwrap().to_be_bytes());
         frame.extend_from_slice(&[0; 4]);
         self.0.write_all(&[frame, bytes].concat()).await.unwrap();
+    }
+
+    /// Sends a Ping frame, and returns the payload of the next frame.
+    pub async fn ping_frame(&mut self) -> Vec<u8> {
+        self.0.write_all(&[0x89, 0x81, 0, 0, 0, 0, 7]).await.unwrap();
+        timeout(TIMEOUT, self.next()).await.expect("there is a frame")
     }
 
     /// The next control message, which must be of this type. Frames are skipped.

@@ -7,8 +7,10 @@ mod gateways;
 mod nodes;
 
 use auth::{Subject, Token, TokenKey};
+use gateway::Timeouts;
 use gateways::{Gateways, two_fields_of_a_shard};
 use serde_json::json;
+use std::time::{Duration, Instant};
 use transport::ClusterId;
 use world::Millis;
 
@@ -74,13 +76,8 @@ async fn invalid_coordinates_are_refused_with_the_value_and_the_range() {
 #[tokio::test]
 async fn an_invalid_token_is_refused_with_a_hint_to_the_recovery_code() {
     let gateways = Gateways::start().await;
-    let others = TokenKey::create().unwrap().issue(&Token {
-        birth: None,
-        cluster: ClusterId(7),
-        subject: Subject::Player("scrat".parse().unwrap()),
-        issued: Millis(0),
-        expires: None,
-    });
+    let claims = Token::new(ClusterId(7), Subject::Player("scrat".parse().unwrap()), Millis(0));
+    let others = TokenKey::create().unwrap().issue(&claims);
     for token in ["12", &others.to_hex()] {
         let (status, problem) = gateways.request(0, "GET /v1/trades", token, "").await;
         assert_eq!((status, &problem["type"]), (401, &json!("urn:icefarm:problem:bad-token")));
@@ -94,4 +91,23 @@ async fn only_large_answers_are_compressed() {
     let gateways = Gateways::start().await;
     assert!(gateways.compresses("/openapi.json").await);
     assert!(!gateways.compresses("/v1/fields/7/7").await);
+}
+
+#[tokio::test]
+async fn ping_frames_keep_a_socket_open_and_silence_closes_it() {
+    let socket_idle = Duration::from_secs(2);
+    let gateways = Gateways::start_with(Timeouts { socket_idle, ..Timeouts::default() }).await;
+    let mut socket = gateways.socket(0, "a-client-that-only-pings", &gateways.token("scrat")).await;
+    let began = Instant::now();
+    while began.elapsed() < socket_idle + socket_idle / 4 {
+        assert_eq!(socket.ping_frame().await, [7]);
+    }
+    assert_eq!(socket.expect_message("bye").await["problem"]["type"], "urn:icefarm:problem:late");
+}
+
+#[tokio::test]
+async fn a_page_of_another_origin_can_read_that_its_request_has_timed_out() {
+    let gateways = Gateways::start_with(Timeouts { response: Duration::from_millis(300), ..Timeouts::default() }).await;
+    let head = gateways.stalled_request().await;
+    assert!(head.starts_with("HTTP/1.1 503") && head.contains("access-control-allow-origin: *"), "{head}");
 }

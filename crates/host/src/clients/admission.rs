@@ -38,10 +38,14 @@ impl Limit {
                 let may_wait = matches!(query, Query::Changes { seen: Some(_), wait_ms: 1.., .. });
                 if may_wait { Self::Watching } else { Self::Waiting }
             }
-            RequestBody::Command { .. }
+            // A ban must get through to a node that the banned player overloads.
+            RequestBody::Action { call, .. } if call.is_moderation() => Self::Operator,
+            RequestBody::Action { .. }
+            | RequestBody::Command { .. }
             | RequestBody::Bargain { .. }
             | RequestBody::Purchase { .. }
             | RequestBody::Cheer(_)
+            | RequestBody::Token(_)
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_) => Self::Waiting,
             RequestBody::Change { .. }
@@ -50,6 +54,7 @@ impl Limit {
             | RequestBody::Shards
             | RequestBody::Checksums
             | RequestBody::Audit
+            | RequestBody::Keys
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)
             | RequestBody::Upgrade(_) => Self::Operator,

@@ -47,6 +47,9 @@ impl Demand {
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)
                 | RequestBody::Recovery(_)
+                | RequestBody::Action { .. }
+                | RequestBody::Token(_)
+                | RequestBody::Keys
                 | RequestBody::Locate(_) => continue,
             };
             match leads(shard) {

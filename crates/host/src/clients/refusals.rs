@@ -20,6 +20,7 @@ impl Router<'_> {
         match body {
             RequestBody::Command { shard, .. }
             | RequestBody::Bargain { shard, .. }
+            | RequestBody::Action { shard, .. }
             | RequestBody::Purchase { shard, .. } => {
                 self.not_leading(*shard).or_else(|| self.level_pending(*shard, body.since()))
             }
@@ -33,6 +34,8 @@ impl Router<'_> {
             | RequestBody::Checksums
             | RequestBody::Cheer(_)
             | RequestBody::Audit
+            | RequestBody::Token(_)
+            | RequestBody::Keys
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)
             | RequestBody::Backup(_)

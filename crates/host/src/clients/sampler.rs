@@ -77,6 +77,7 @@ pub(crate) fn field_of(query: &Query, replica: &Replica) -> Option<FieldId> {
         | Query::Estate(_)
         | Query::Census(_)
         | Query::Trades(_)
+        | Query::Record(_)
         | Query::Account(_) => None,
     }
 }

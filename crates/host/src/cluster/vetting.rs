@@ -149,7 +149,8 @@ impl Vetting {
                 return Verdict::Refused(PeerRefusal::OtherWorld);
             }
         }
-        if roster.record.keys.get(&node).is_some_and(|key| *key != link.key) {
+        let is_rotated = roster.record.keyring.next_key(node) == Some(link.key);
+        if roster.record.keys.get(&node).is_some_and(|key| *key != link.key) && !is_rotated {
             return Verdict::Refused(PeerRefusal::NumberTaken);
         }
         let is_known = roster.nodes.contains_key(&node) || founders.contains(&node) || first_seen.contains_key(&node);

@@ -44,9 +44,8 @@ impl Controller {
             return Err(too_early(FeatureLevel::LEVELLED, reason));
         };
         self.set_policy(record::policy_in_force(now, cluster, state));
-        if matches!(ask, DirectoryAsk::ApplyPolicy { .. }) && state.level() < ask.since() {
-            let reason =
-                "the cluster stores its policy from feature level 3 on: run `icefarm admin upgrade finalize` first";
+        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_)) && state.level() < ask.since() {
+            let reason = "the cluster stores its policy and its keys from feature level 3 on: run `icefarm admin upgrade finalize` first";
             return Err(too_early(ask.since(), reason));
         }
         let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
@@ -134,6 +133,7 @@ impl Controller {
                 }
                 DirectoryAnswer::Done(None)
             }
+            DirectoryAsk::Rotate(step) => return Ok(Reply::Propose(Order::Rotate(step))),
             DirectoryAsk::Policy => DirectoryAnswer::Policy(Box::new(policy_report(self.check_policy(now, directory)))),
             DirectoryAsk::Jobs => DirectoryAnswer::Jobs(cluster.jobs()),
             DirectoryAsk::Plan => {

@@ -26,6 +26,7 @@ mod turn;
 
 pub use status::{NodeStatus, PeerStatus, ReplicaStatus};
 
+use crate::access::AccessCopy;
 use crate::cheers::Cheers;
 use crate::clients::Clients;
 use crate::clients::sampler::Sampler;
@@ -63,6 +64,7 @@ pub struct Host {
     clients: Clients,
     sampler: Sampler,
     cheers: Cheers,
+    access: AccessCopy,
     membership: Membership,
     controller: Controller,
 }
@@ -92,6 +94,7 @@ impl Host {
             sampler: Sampler::new(config.audit_interval),
             cheers: Cheers::new(config.me, &config.cheers),
             routing: RoutingTable::new(config.map),
+            access: AccessCopy::new(config.access),
             clients: Clients::new(config.report),
             membership,
             replicas,
@@ -104,6 +107,16 @@ impl Host {
         }
         host.follow_read_levels();
         Ok(host)
+    }
+
+    /// This node's copy of the access list.
+    pub fn access(&self) -> &primitives::AccessList {
+        self.access.list()
+    }
+
+    /// Whether this node leads the directory's shard.
+    pub fn leads_directory(&self) -> bool {
+        self.leadership.leads().contains(&self.routing.directory_shard())
     }
 
     fn elector(&mut self, now: Mono) -> Elector<'_> {

@@ -127,6 +127,7 @@ impl Host {
                 self.cluster.rollback().announce_boot(from, &mut self.outbox);
             }
             PeerMessage::Cheer(message) => self.handle_cheer_message(now.mono, from, *message),
+            PeerMessage::Access(message) => self.access.handle(from, message, outbox),
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),
 

@@ -78,6 +78,7 @@ impl Host {
             RequestBody::Purchase { shard, ticket, purchase } => {
                 self.replicas.touch(shard)?.handle_command(origin, Item::Purchase(ticket, purchase));
             }
+            RequestBody::Action { shard, call } => self.replicas.touch(shard)?.handle_action(origin, call.request),
             RequestBody::Read { shard, query, level, after, past } => {
                 let replica = self.replicas.touch(shard)?;
                 replica.handle_read(now.mono, origin, query, level, replica.session_floor(after, &past));
@@ -105,8 +106,11 @@ impl Host {
             RequestBody::Cheer(cheer) => {
                 return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
             }
-            // The auditor runs outside the host. A driver that has one answers for it.
+            // The auditor and the keys are outside the host. A driver that has them answers for them.
             RequestBody::Audit => return Some(AnswerBody::Audit(Box::default())),
+            RequestBody::Token(_) | RequestBody::Keys => {
+                return Some(AnswerBody::Refused(Refusal::Invalid { reason: "this node has no keys".to_owned() }));
+            }
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {

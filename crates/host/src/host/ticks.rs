@@ -112,6 +112,7 @@ impl Host {
         }
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
         disk.expire_retention(now.mono, replicas);
+        self.access.announce(cluster.peers(), outbox);
         self.retry_cheers(now.mono);
         self.poll_status(now);
     }

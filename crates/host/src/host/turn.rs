@@ -47,6 +47,8 @@ impl Host {
             }
         }
         self.finish_cheers(now.mono);
+        let directory = self.replicas.get(self.routing.directory_shard()).and_then(|replica| replica.state().game());
+        self.access.finish_turn(directory.map(shard::game::Game::access), &mut self.outbox);
         self.leadership.answer_probes(now, &mut self.cluster, &self.replicas, &mut self.outbox);
         // A part of a snapshot is staged before its shard is left, so that leaving deletes it.
         self.emit_snapshot_effects();

@@ -6,22 +6,28 @@
 //! | `jobs` | drain, remove, rebalance, split and merge |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
+//! | `players`, `keyed`, `audit_log` | moderation and tokens; grant, charge, take and spoil; the audit log |
+//! | `rotate` | key rotation |
 //! | `backup` | backup, restore, and recovery without a majority |
 //! | `verify_replicas` | compares the replicas of a running cluster |
 //! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
 //! | `query`, `node_health`, `diff` | helpers of the above |
 
 mod adopt;
+mod audit_log;
 mod backup;
 mod consistency;
 mod diff;
 mod jobs;
+mod keyed;
 mod node_health;
+mod players;
 mod policy;
 mod query;
 mod regions;
 mod repair;
 mod replica;
+mod rotate;
 mod rules;
 mod shards;
 mod status;
@@ -71,6 +77,18 @@ pub enum AdminVerb {
         #[arg(long, value_name = "N")]
         rounds: Option<u32>,
     },
+    /// Show, ban, unban, revoke, export or delete an account
+    #[command(subcommand)]
+    Player(players::PlayerVerb),
+    #[command(flatten)]
+    Keyed(keyed::KeyedVerb),
+    /// Revoke a token
+    #[command(subcommand)]
+    Token(players::TokenVerb),
+    /// Show what operators and services have done, the latest first
+    Audit(audit_log::AuditArgs),
+    /// Replace the cluster's authority or its token keys while players play
+    Rotate(rotate::RotateArgs),
     /// Change which nodes hold a shard
     #[command(subcommand)]
     Replica(ReplicaVerb),
@@ -236,6 +254,7 @@ pub fn run(globals: &Globals, verb: AdminVerb) -> Result<(), Failure> {
         AdminVerb::Backup(verb) => backup::run(globals, verb),
         AdminVerb::Restore(args) => backup::restore::run(globals, args),
         AdminVerb::Recover(args) => backup::recover::run(globals, args),
+        AdminVerb::Rotate(args) => rotate::run(globals, args),
         _ => with_session(globals, false, async |session| run_connected(session, verb).await),
     }
 }
@@ -258,7 +277,12 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         | AdminVerb::Adopt { .. }
         | AdminVerb::Backup(_)
         | AdminVerb::Restore(_)
-        | AdminVerb::Recover(_) => unreachable!("`run` handles the verbs that may work offline"),
+        | AdminVerb::Rotate(_)
+        | AdminVerb::Recover(_) => unreachable!("`run` handles the verbs that work on files"),
+        AdminVerb::Player(verb) => players::run(session, verb).await,
+        AdminVerb::Keyed(verb) => keyed::run(session, verb).await,
+        AdminVerb::Token(verb) => players::revoke_token(session, verb).await,
+        AdminVerb::Audit(args) => audit_log::run(session, args).await,
         AdminVerb::Drain { node, leaders, detach } => {
             jobs::begin(session, if leaders { Task::DrainLeaders(node) } else { Task::Drain(node) }, detach).await
         }

@@ -1,14 +1,16 @@
 //! `icefarm cluster add-node`: creates the folder of a new node. The node joins when it starts, authenticated by its certificate.
 
-use super::files::{NodeAddress, node_dirs, read_cluster_file, was_removed, write};
+use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, rotation_dir, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
 use super::wan;
 use crate::output::{Failure, stdout, text};
 use auth::TokenKey;
+use auth::secrets::PlayerKeys;
 use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{NodeRow, read_text};
 use paxos::NodeId;
+use placement::KeyKind;
 use serde_json::json;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -37,6 +39,10 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     if read_cluster_file(dir)?.is_none() {
         return Err(Failure::usage(format!("{} holds no cluster", dir.display()))
             .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
+    }
+    if let Some(kind) = KeyKind::ALL.into_iter().find(|kind| rotation_dir(&dir.join("ca"), *kind).exists()) {
+        return Err(Failure::usage(format!("a rotation of the {kind} has not ended"))
+            .hint(format!("run `icefarm admin rotate {kind}`, and then the same with --finish")));
     }
     let address = parse_node_address(&args.node)?;
     let counter = dir.join("ca/last-node");
@@ -71,9 +77,12 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
         ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::cannot("read the cluster's authority", error))?,
         tokens: TokenKey::load(&ca.join("token.key"))
             .map_err(|error| Failure::cannot("read the tokens' key", error))?,
-        players: TokenKey::load(&template.0.with_file_name("keys").join(node::PLAYERS_KEY))
-            .map_err(|error| Failure::cannot("read the players' key", error))?,
+        players: PlayerKeys::load_latest(&newest_node_keys(dir)?)
+            .map_err(|error| Failure::cannot("read the players' key", error))?
+            .0,
     };
+    // A rotation does not rewrite the template.
+    (file.token_key, file.player_key) = (keys.tokens.public(), keys.players.signing.public());
     write(&counter, &format!("{}\n", id.0))?;
     create_node_dir(dir, id, cluster, &keys, &file)?;
     if let Some(mut profile) = profile {

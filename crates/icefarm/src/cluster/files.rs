@@ -11,14 +11,17 @@
 //! | `nI/` | node I: `node.toml`, `keys/`, `data/`, `logs/`, `pid` |
 
 use crate::output::Failure;
+use auth::TokenKey;
+use auth::secrets::PlayerKeys;
 use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::read_text;
 use paxos::NodeId;
+use placement::KeyKind;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use storage::replace_durably;
 use transport::Address;
 
@@ -64,6 +67,23 @@ pub fn node_dirs(dir: &Path) -> Result<Vec<NodeId>, Failure> {
     let mut nodes: Vec<NodeId> = entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse().ok()).collect();
     nodes.sort_unstable();
     Ok(nodes)
+}
+
+/// The key directory of a node in `dir` that has the current token keys. The folder of a removed node misses later rotations.
+pub fn newest_node_keys(dir: &Path) -> Result<PathBuf, Failure> {
+    let folders = node_dirs(dir)?.into_iter().map(|node| dir.join(node.to_string()).join("keys"));
+    let operator = TokenKey::load(&dir.join("ca/token.key")).ok().map(|key| key.public());
+    let rank = |keys: &PathBuf| match PlayerKeys::load_latest(keys) {
+        Ok((keys, _)) if keys.operator.is_some() && keys.operator == operator => 0,
+        Ok((keys, _)) => 1 + u8::from(keys.operator.is_none()),
+        Err(_) => 3,
+    };
+    folders.min_by_key(rank).ok_or_else(|| Failure::machine(format!("{} has no node's folder left", dir.display())))
+}
+
+/// The folder in `ca` that holds both sets of keys while a rotation of `kind` is under way.
+pub fn rotation_dir(ca: &Path, kind: KeyKind) -> PathBuf {
+    ca.join(format!("rotating-{kind}"))
 }
 
 /// Whether a node knows that it was removed from the cluster.

@@ -4,6 +4,7 @@ use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
 use super::inheritance::Inheritance;
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
+use auth::secrets::PlayerKeys;
 use auth::{Subject, Token, TokenKey};
 use client::{NodeEntry, Profile};
 use node::NodeFile;
@@ -161,7 +162,7 @@ pub fn write_files(
     ca.save(&ca_dir).map_err(|error| Failure::cannot("save the cluster's authority", error))?;
     let key = TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?;
     key.save(&ca_dir.join("token.key")).map_err(|error| Failure::cannot("save the tokens' key", error))?;
-    let fresh = || TokenKey::create().map(|players| Inheritance { players, former: Vec::new() });
+    let fresh = || PlayerKeys::create().map(|players| Inheritance { players, former: Vec::new() });
     let Inheritance { players, former } =
         inheritance.map_or_else(fresh, Ok).map_err(|error| Failure::cannot("make the players' key", error))?;
     write(&dir.join("world.toml"), &plan.world.text)?;
@@ -186,7 +187,7 @@ pub fn write_files(
             world: "../world.toml".into(),
             wan: plan.regions.as_ref().map(|_| Path::new("..").join(wan::FILE)),
             token_key: keys.tokens.public(),
-            player_key: keys.players.public(),
+            player_key: keys.players.signing.public(),
             layout: plan.layout(),
             timing: Timing::default(),
             storage: Storage::default(),
@@ -198,8 +199,7 @@ pub fn write_files(
         create_node_dir(dir, *id, cluster, &keys, &file)?;
     }
     let key = keys.tokens;
-    let token =
-        key.issue(&Token { cluster, subject: Subject::LocalOperator, issued: now(), expires: None, birth: None });
+    let token = key.issue(&Token::new(cluster, Subject::LocalOperator, now()));
     let ca = dir.join("ca/ca.crt");
     let profile = Profile { cluster, ca, token, nodes: profile_nodes(&rows)?, player: None };
     profile.save(&dir.join("client.toml")).map_err(|error| Failure::cannot("save the client's profile", error))?;
@@ -221,8 +221,8 @@ pub struct Keys {
     pub ca: ClusterCa,
     /// The key that signs operators' and gateways' tokens.
     pub tokens: TokenKey,
-    /// The key with which gateways sign players' tokens.
-    pub players: TokenKey,
+    /// The keys of players' tokens and recovery codes.
+    pub players: PlayerKeys,
 }
 
 /// Makes a node's folder, ready for `icefarm node`. Its `node.toml` comes last: a folder without it was never finished.
@@ -238,12 +238,8 @@ pub fn create_node_dir(
     fs::create_dir_all(&folder).map_err(|error| Failure::io("create", &folder, &error))?;
     let identity = keys.ca.issue_node(id).map_err(|error| Failure::cannot("issue a node's certificate", error))?;
     identity.save(&folder).map_err(|error| Failure::cannot("save a node's identity", error))?;
-    keys.players
-        .save(&folder.join(node::PLAYERS_KEY))
-        .map_err(|error| Failure::cannot("save the players' key", error))?;
-    let token =
-        keys.tokens.issue(&Token { cluster, subject: Subject::Gateway(id), issued: now(), expires: None, birth: None });
-    token.save(&folder.join(node::GATEWAY_TOKEN)).map_err(|error| Failure::cannot("save a gateway's token", error))?;
+    let token = keys.tokens.issue(&Token::new(cluster, Subject::Gateway(id), now()));
+    keys.players.save(&folder, Some(&token)).map_err(|error| Failure::cannot("save the gateway's keys", error))?;
     write(&home.join("node.toml"), &file.render())
 }
 

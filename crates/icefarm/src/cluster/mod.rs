@@ -45,9 +45,9 @@ pub enum ClusterVerb {
         after_help = "Example:\n  icefarm cluster add-node farm --node 10.0.0.4:4400,8080\n  icefarm node --config farm/n4/node.toml"
     )]
     AddNode(AddNodeArgs),
-    /// Create a token: for monitoring the cluster, or for a player who has lost token and recovery code
+    /// Create a token: for monitoring, an operator, a studio's server, or a player who has lost token and recovery code
     #[command(
-        after_help = "Examples:\n  icefarm cluster token --days 365 > console.token\n  icefarm cluster token scrat"
+        after_help = "Examples:\n  icefarm cluster token --days 365 > console.token\n  icefarm cluster token scrat\n  icefarm cluster token --operator --name anna\n  icefarm cluster token --service shop --may grant,charge --max-acorns 5000"
     )]
     Token(TokenArgs),
 }

@@ -2,20 +2,22 @@
 
 use super::init::now;
 use crate::args::Globals;
-use crate::output::{Failure, stdout};
+use crate::output::{Failure, stdout, text};
 use crate::runtime;
-use auth::{Subject, Token, TokenKey};
+use auth::{Permission, Service, Subject, Token, TokenDetails, TokenKey};
 use client::{Client, Options, Profile};
 use serde_json::json;
 use std::io::IsTerminal;
 use std::path::PathBuf;
 use std::time::Duration;
-use world::{Account, Millis, PlayerName};
+use tokio::time::timeout;
+use world::action::{Action, MAX_AMOUNT, MAX_LABEL, Note};
+use world::{Millis, PlayerName};
 
 /// The longest lifetime of a token that expires. It keeps the expiry, in milliseconds, below 2^53.
 const MAX_DAYS: i64 = 1_000_000;
 
-/// Tokens can be issued while the cluster is down, so it gets only this long to answer.
+/// Tokens can be issued while the cluster is down, so it gets only this long for each answer.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// `icefarm cluster token`.
@@ -29,9 +31,50 @@ pub struct TokenArgs {
     /// It may also copy the world, for `icefarm admin backup create`
     #[arg(long, conflicts_with_all = ["player", "operator"])]
     pub backup: bool,
+    /// It is for a studio's server, which the audit log calls NAME
+    #[arg(long, value_name = "NAME", conflicts_with_all = ["player", "operator", "backup"], requires = "may", value_parser = parse_label)]
+    pub service: Option<String>,
+    /// What the service may do: grant, charge, take, spoil, login, show, export, ban, unban, revoke, delete, audit
+    #[arg(long, value_name = "VERB,...", value_delimiter = ',', requires = "service")]
+    pub may: Vec<Permission>,
+    /// The most acorns in one grant or charge of the service [default: 1000000000]
+    #[arg(long, value_name = "ACORNS", requires = "service", value_parser = clap::value_parser!(u64).range(1..=MAX_AMOUNT.0))]
+    pub max_acorns: Option<u64>,
+    /// What the audit log calls the operator
+    #[arg(long, value_name = "NAME", requires = "operator", value_parser = parse_label)]
+    pub name: Option<String>,
     /// Days until it expires [default: never]
     #[arg(long, value_name = "DAYS", value_parser = clap::value_parser!(u32).range(1..=MAX_DAYS))]
     pub days: Option<u32>,
+}
+
+fn parse_label(text: &str) -> Result<String, String> {
+    let is_valid = (1..=MAX_LABEL).contains(&text.trim().len()) && !text.chars().any(char::is_control);
+    is_valid
+        .then(|| text.trim().to_owned())
+        .ok_or_else(|| format!("a name has 1 to {MAX_LABEL} bytes, and no control characters"))
+}
+
+impl TokenArgs {
+    /// The token's subject, and its description for the audit log.
+    fn subject(&self, player: Option<PlayerName>) -> (Subject, String) {
+        match (player, &self.service) {
+            (Some(player), _) => (Subject::Player(player), "a player".to_owned()),
+            (None, Some(name)) => {
+                let service = Service::new(name.clone(), &self.may, self.max_acorns.unwrap_or(MAX_AMOUNT.0));
+                (
+                    Subject::Service(Box::new(service)),
+                    format!("the service {name}, which may {}", text::list(&self.may)),
+                )
+            }
+            (None, None) if self.operator => (
+                Subject::LocalOperator,
+                self.name.as_ref().map_or_else(|| "an operator".to_owned(), |name| format!("the operator {name}")),
+            ),
+            (None, None) if self.backup => (Subject::Archiver, "backups".to_owned()),
+            (None, None) => (Subject::Observer, "monitoring".to_owned()),
+        }
+    }
 }
 
 /// Prints a token, and nothing else: it may go straight into a file.
@@ -42,40 +85,45 @@ pub fn run(globals: &Globals, args: &TokenArgs) -> Result<(), Failure> {
         Failure::machine(error)
             .hint("tokens are made where the cluster was founded, with its `ca` directory: name the profile there with --cluster")
     })?;
-    let issued = now();
-    let lasts = args.days.map(|days| u64::from(days) * 86_400_000);
-    let account = args.player.and_then(|player| account_of(&profile, player));
-    if let Some(player) = args.player.filter(|_| account.is_none() && std::io::stderr().is_terminal()) {
-        stdout::note(format!(
-            "no account of {player} was found: the token is for whoever has the name, and a restore voids it"
-        ));
-    }
-    let token = key.issue(&Token {
-        cluster: profile.cluster,
-        subject: match args.player {
-            Some(player) => Subject::Player(player),
-            None if args.operator => Subject::LocalOperator,
-            None if args.backup => Subject::Archiver,
-            None => Subject::Observer,
-        },
-        issued,
-        expires: lasts.map(|lasts| Millis(issued.0 + lasts)),
-        birth: account.and_then(|account| account.birth),
-    });
-    let text = token.to_hex();
-    if globals.json {
-        let player = args.player.map(|player| player.to_string());
-        stdout::json(&json!({ "outcome": "issued", "player": player, "token": text }))
-    } else {
-        stdout::text(&format!("{text}\n"))
-    }
+    runtime::block_on(async {
+        let client = promptly(Client::connect(profile.clone(), Options::default())).await;
+        let (player, details) = match (args.player, &client) {
+            (Some(typed), Some(client)) => look_up(client, typed).await,
+            (player, _) => (player, None),
+        };
+        if let Some(player) = player.filter(|_| details.is_none() && std::io::stderr().is_terminal()) {
+            stdout::note(format!(
+                "no account of {player} was found: the token is for whoever has the name, and a restore voids it"
+            ));
+        }
+        let (issued, (subject, holder)) = (now(), args.subject(player));
+        let expires = args.days.map(|days| Millis(issued.0 + u64::from(days) * 86_400_000));
+        let details = TokenDetails { holder: args.name.clone(), ..details.unwrap_or_default() };
+        let token = key.issue(&Token { expires, details, ..Token::new(profile.cluster, subject, issued) });
+        if let Some(client) = client {
+            let note = Note { verb: "token".to_owned(), detail: format!("{} for {holder}", token.id()), player };
+            promptly(client.service().because(globals.reason.as_deref().unwrap_or_default()).act(Action::Note(note)))
+                .await;
+        }
+        let text = token.to_hex();
+        if globals.json {
+            let (player, id) = (player.map(|player| player.to_string()), token.id().to_string());
+            stdout::json(&json!({ "outcome": "issued", "player": player, "token": text, "token_id": id }))
+        } else {
+            stdout::text(&format!("{text}\n"))
+        }
+    })
 }
 
-/// The player's account, if there is one and the cluster answers.
-fn account_of(profile: &Profile, player: PlayerName) -> Option<Account> {
-    let look_up = async {
-        let client = Client::connect(profile.clone(), Options::default()).await.ok()?;
-        client.account(player).await.ok()?
-    };
-    runtime::block_on(async { Ok(tokio::time::timeout(LOOKUP_TIMEOUT, look_up).await) }).ok()?.ok()?
+/// The player that `typed` means, with the account's birth number and generation if the cluster says.
+async fn look_up(client: &Client, typed: PlayerName) -> (Option<PlayerName>, Option<TokenDetails>) {
+    let player = promptly(names::resolve(client, typed)).await.unwrap_or(typed);
+    let service = client.service();
+    let (account, standing) = tokio::join!(promptly(client.account(player)), promptly(service.standing(player)));
+    let generation = standing.unwrap_or_default().generation;
+    (Some(player), account.flatten().map(|account| TokenDetails { birth: account.birth, generation, holder: None }))
+}
+
+async fn promptly<T, E>(answer: impl Future<Output = Result<T, E>>) -> Option<T> {
+    timeout(LOOKUP_TIMEOUT, answer).await.ok()?.ok()
 }

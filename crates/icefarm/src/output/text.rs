@@ -1,5 +1,6 @@
 //! Formats numbers, durations, lists and tables for people.
 
+use chrono::{DateTime, SecondsFormat};
 use std::fmt::Display;
 use world::rules::Effects;
 use world::{FieldId, Millis};
@@ -18,6 +19,12 @@ pub fn duration(ms: u64) -> String {
 /// `in 20 s`, or `now`.
 pub fn until(at: Millis, now: Millis) -> String {
     if at <= now { "now".into() } else { format!("in {}", duration(at.0 - now.0)) }
+}
+
+/// The time as in RFC 3339, which options such as `--at` accept.
+pub fn moment(time: Millis) -> String {
+    let time = DateTime::from_timestamp_millis(time.0.cast_signed()).unwrap_or_default();
+    time.to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
 /// `n1, n2 and n3`
@@ -80,6 +87,20 @@ pub fn bytes(number: u64) -> String {
 /// The north-west corner of a default view with `field` in its middle.
 pub fn around(field: FieldId) -> FieldId {
     FieldId::new(field.x().saturating_sub(32), field.y().saturating_sub(16)).expect("nearer to the corner than a field")
+}
+
+/// Text that somebody has typed, with escapes for whatever could move the cursor or reorder a line.
+pub fn printable(text: &str) -> String {
+    let is_bidi_control =
+        |letter| matches!(letter, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{2028}' | '\u{2029}');
+    let escape = |letter: char| {
+        if letter.is_control() || is_bidi_control(letter) {
+            letter.escape_default().collect()
+        } else {
+            letter.to_string()
+        }
+    };
+    text.chars().map(escape).collect()
 }
 
 /// Aligns `rows`, of which the first is the heading. Numeric columns are right-aligned. The last cell of a short row does not affect its

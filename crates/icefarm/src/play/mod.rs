@@ -87,7 +87,8 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Field { field } => show::field(session, *field).await,
         PlayVerb::View { corner, size } => show::view(session, *corner, *size).await,
         PlayVerb::Watch { corner, size } => watch::run(session, *corner, *size).await,
-        PlayVerb::Player { name } => show::player(session, *name).await,
+        PlayVerb::Player { name: None } => show::player(session, None).await,
+        PlayVerb::Player { name: Some(name) } => show::player(session, Some(session.resolve(*name).await)).await,
         PlayVerb::Rules => show::rules(session).await,
     })
 }

@@ -91,7 +91,8 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
         TradeVerb::List => return list(session).await,
         TradeVerb::Offer { give, want, with, stands } => {
             let for_ms = u64::try_from(stands.as_millis()).unwrap_or(u64::MAX);
-            let offer = Bargain::Offer { with: *with, gives: goods(give), wants: goods(want), for_ms };
+            let with = session.resolve(*with).await;
+            let offer = Bargain::Offer { with, gives: goods(give), wants: goods(want), for_ms };
             (format!("trade with {with}"), offer)
         }
         TradeVerb::Accept { trade } => (format!("accept {trade}"), Bargain::Accept(*trade)),

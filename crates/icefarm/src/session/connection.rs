@@ -5,7 +5,7 @@ use crate::args::Globals;
 use crate::cluster::wan;
 use crate::output::{Exit, Failure, text};
 use crate::runtime;
-use client::{Client, Consistency, Error, Far, Profile, ReadError, ReadOptions};
+use client::{ActionError, Applied, Client, Consistency, Error, Far, Profile, ReadError, ReadOptions, Service};
 use placement::ClusterId;
 use std::path::Path;
 use std::sync::Arc;
@@ -17,6 +17,9 @@ use world::{PlayerName, RuleBook};
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
 /// How long a read under an SLA waits for the connections to the other nodes.
 const DIAL_GRACE: Duration = Duration::from_millis(250);
+
+/// How long the look-up of a typed name may take.
+const NAME_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// A connection to the cluster, with the options and the player of this invocation.
 pub struct Session<'a> {
@@ -49,12 +52,14 @@ pub fn with_session(
         options.requests.request_timeout = globals.timeout;
         options.connect_timeout = options.connect_timeout.min(globals.timeout);
         let named = profile.clone();
-        let connected = match &globals.region {
-            Some(region) => Client::connect_from(emulated_region(globals, region)?, profile, options).await,
-            None => Client::connect(profile, options).await,
-        };
+        let site = globals.region.as_ref().map(|region| emulated_region(globals, region)).transpose()?;
+        let connected = Client::connect_with(profile, options, site, globals.reason.clone()).await;
         let client =
             connected.map_err(|error| errors::not_connected(&error, &globals.cluster.display().to_string()))?;
+        let player = match globals.player.filter(|_| needs_player) {
+            Some(typed) => Some(player_as(&client, typed).await?),
+            None => player,
+        };
         let session = Session { client, cluster, globals, player };
         if let Some(path) = &globals.session {
             load_session(&session.client, path, cluster).await?;
@@ -70,6 +75,24 @@ pub fn with_session(
         // A node that is down never acknowledges the close.
         let _ = tokio::time::timeout(CLOSE_TIMEOUT, session.client.close()).await;
         result
+    })
+}
+
+/// The player that `--as` means. A new name is reserved, as at a gateway.
+///
+/// A claim needs only its field's shard. So if the shards of the name do not answer at once, the name stands for itself.
+async fn player_as(client: &Client, typed: PlayerName) -> Result<PlayerName, Failure> {
+    let look_up = async {
+        match names::find(client, typed.as_str()).await? {
+            Some(player) => Ok(Some(player)),
+            None => names::reserve(client, typed).await.map(|is_free| is_free.then_some(typed)),
+        }
+    };
+    let found = tokio::time::timeout(NAME_TIMEOUT, look_up).await.ok().and_then(Result::<_, Error>::ok);
+    found.unwrap_or(Some(typed)).ok_or_else(|| {
+        Failure::new(Exit::Rejected, format!("--as {typed}: another player has a name that looks the same"))
+            .hint("choose another name")
+            .with_refusal(json::Refusal::name_taken(typed.as_str(), None))
     })
 }
 
@@ -160,6 +183,11 @@ impl Session<'_> {
             ReadError::SlaUnmet { cause, .. } => Failure::new(Exit::Unavailable, format!("{action}: {error}"))
                 .hint("end the SLA with a weaker or slower rank, like eventual@2s=0; `icefarm admin consistency` shows what each level costs")
                 .with_refusal(json::Refusal::sla_unmet(cause)),
+            ReadError::TooStale { bound_ms, cause } => {
+                let mut failure = self.explain_read(action, cause);
+                failure.message = format!("{} (the best bound was {bound_ms} ms)", failure.message);
+                failure
+            }
             _ => self.explain_read(action, &error.into()),
         }
     }
@@ -177,6 +205,32 @@ impl Session<'_> {
     fn explain_at(&self, action: &str, level: Option<Level>, error: &Error) -> Failure {
         let (now, player, rules) = (self.client.time(), self.player, self.rules());
         errors::failure(error, Context { action, rules: &rules, now, level, player, cluster: &self.globals.cluster })
+    }
+
+    /// The player that a typed name means. While that cannot be found out, the name stands for itself.
+    pub async fn resolve(&self, typed: PlayerName) -> PlayerName {
+        tokio::time::timeout(NAME_TIMEOUT, names::resolve(&self.client, typed))
+            .await
+            .ok()
+            .and_then(Result::ok)
+            .unwrap_or(typed)
+    }
+
+    /// The calls of an operator or a service, with the reason of `--reason`.
+    pub fn service(&self) -> Service {
+        self.client.service().because(self.globals.reason.as_deref().unwrap_or_default())
+    }
+
+    /// Like [`Session::explain`], for an action.
+    pub fn explain_action(&self, action: &str, error: ActionError) -> Failure {
+        match error {
+            ActionError::Rejected(rejection, receipt) => Failure::new(Exit::Rejected, format!("{action}: {rejection}"))
+                .with_refusal(json::Refusal::of_action(rejection, receipt.as_ref())),
+            ActionError::Other(error @ Error::Unavailable { applied: Applied::Unknown, .. }) => {
+                self.explain(action, &error).hint("run the same command again: it takes effect once")
+            }
+            other => self.explain(action, &other.into()),
+        }
     }
 
     pub fn require_player(&self) -> Result<PlayerName, Failure> {

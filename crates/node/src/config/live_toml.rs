@@ -1,5 +1,6 @@
 //! `live.toml`, beside `node.toml`: the settings that a running node reloads on SIGHUP. Each key that is present overrides `node.toml`.
 
+use super::accounts_table::AccountsTable;
 use super::bounds;
 use super::error::ConfigError;
 use super::node_toml::{Http, read_text};
@@ -32,6 +33,7 @@ struct LiveFile {
     replace_after_s: Option<u64>,
     audit_per_s: Option<u32>,
     http: LiveHttp,
+    accounts: AccountsTable,
 }
 
 #[derive(Clone, Debug, Default, Deserialize)]
@@ -108,12 +110,15 @@ impl ServingConfig {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             read => read.map_err(|source| ConfigError::Read { path: path.clone(), source })?,
         };
-        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live } = toml::from_str(&text)
+        let LiveFile { log, http_admin, replace_after_s, audit_per_s, http: live, accounts } = toml::from_str(&text)
             .map_err(|error| ConfigError::Malformed { path: path.clone(), detail: bounds::explain(&error) })?;
         let times =
             [("replace_after_s", replace_after_s), ("http: idle_s", live.idle_s), ("http: drain_s", live.drain_s)];
         bounds::check(&times.map(|(key, seconds)| (key, seconds.unwrap_or(0))))
             .map_err(|what| ConfigError::Invalid { path: path.clone(), what })?;
+        let accounts = accounts
+            .check(directory)
+            .map_err(|what| ConfigError::Invalid { path: path.clone(), what: format!("accounts: {what}") })?;
         let audit_per_s = audit_per_s.unwrap_or(DEFAULT_AUDITS_PER_S);
         if audit_per_s > MAX_AUDITS_PER_S {
             let what = format!(
@@ -170,6 +175,7 @@ impl ServingConfig {
                 trusted_proxies: live.trusted_proxies.into_iter().map(|Network(network)| network).collect(),
                 // A separate address for operators would be pointless if the public one showed the same.
                 operators_only: live.operators_only.unwrap_or(http_admin.is_some()),
+                accounts,
             },
             log,
             http_admin,

@@ -4,9 +4,11 @@
 //! |---|---|
 //! | `node_toml` | the schema of `node.toml` |
 //! | `live_toml` | the settings that a running node reloads |
+//! | `accounts_table` | the table `[accounts]` of `live.toml` |
 //! | `bounds` | the upper bound of numbers in both files |
 //! | `error` | errors in the files |
 
+mod accounts_table;
 mod bounds;
 mod error;
 mod live_toml;
@@ -16,7 +18,7 @@ pub use error::ConfigError;
 pub use live_toml::ServingConfig;
 pub use node_toml::{FormerRow, Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing, read_text};
 
-use auth::{FormerCluster, TokenKeys};
+use auth::{FormerCluster, PublicKeys, TokenKeys};
 use paxos::NodeId;
 use placement::PolicyBook;
 use std::io::ErrorKind;
@@ -54,7 +56,7 @@ pub struct NodeConfig {
     pub world_file: PathBuf,
     /// The file of an emulated network, if there is one.
     pub wan: Option<PathBuf>,
-    /// The public keys that verify clients' tokens.
+    /// The public keys that verify clients' tokens, unless a rotation has replaced them.
     pub tokens: TokenKeys,
     /// The gateway's settings. Paths are relative to the working directory.
     pub public: ServingConfig,
@@ -191,7 +193,12 @@ impl NodeConfig {
             keys: resolve(directory, &file.keys),
             world_file: resolve(directory, &file.world),
             wan: file.wan.map(|wan| resolve(directory, &wan)),
-            tokens: TokenKeys { cluster, operator: file.token_key, players: file.player_key, former },
+            tokens: TokenKeys {
+                cluster,
+                current: PublicKeys { operator: file.token_key, players: file.player_key },
+                retiring: None,
+                former,
+            },
             public: ServingConfig::load(file.http, directory)?,
             layout: file.layout,
             founders,

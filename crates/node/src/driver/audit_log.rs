@@ -1,8 +1,8 @@
-//! The audit trail in the node's log: operators' changes, and the jobs that the cluster starts by itself.
+//! Lines in the node's own log, at every feature level: operators' changes, and the jobs that the cluster starts by itself.
 
-use placement::JobId;
 use placement::directory::{JobOutcome, Reason};
 use placement::homes::HomeSource;
+use placement::{JobId, RotationStep};
 use tracing::info;
 use wire::{Order, RecoveryAsk, RequestBody, UpgradeOrder};
 
@@ -22,6 +22,10 @@ pub(super) fn applied(order: &Order, job: Option<JobId>) {
         Order::PolicyFiles(policy) => info!(policy = ?policy.to_string(), "the files of all nodes agree on a policy"),
         Order::Identify(world, _) => info!(%world, "the world has an id"),
         Order::Expel(nodes, _) => info!(?nodes, "lost nodes removed by a recovery"),
+        Order::Rotate(step) => match &**step {
+            RotationStep::Trust(kind, rotation) => info!(%kind, number = rotation.number, "a key rotation begins"),
+            RotationStep::Drop(kind, number) => info!(%kind, number, "a key rotation drops the old key"),
+        },
         Order::Moves(moves) => {
             for asked in moves.iter().filter(|next| next.reason == Reason::Asked) {
                 info!(shard = %asked.shard, from = %asked.from, to = %asked.to, "an operator moves a replica");
@@ -57,6 +61,9 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Shards
         | RequestBody::Checksums
         | RequestBody::Audit
+        | RequestBody::Action { .. }
+        | RequestBody::Token(_)
+        | RequestBody::Keys
         | RequestBody::Cheer(_)
         | RequestBody::Upgrade(_)
         | RequestBody::Directory(_)

@@ -2,12 +2,16 @@
 
 use super::{Node, audit_log};
 use crate::client_sessions::{Received, greet};
+use auth::Subject;
 use shard::ConnId;
 use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
 use world::FeatureLevel;
 
 /// Each answer counts as at least one field.
 const MAX_FIELDS_PER_FRAME: usize = 4_096;
+
+/// The most requests for tokens that wait for the gateway.
+const MAX_TOKEN_REQUESTS: usize = 1_024;
 
 impl Node {
     pub(super) fn received(&mut self, now: host::Now, conn: ConnId, received: Received) {
@@ -22,7 +26,7 @@ impl Node {
             }
             Received::CheckAccount(account, session) => {
                 let check = self.tap.check_account(account);
-                self.account_checks.spawn(async move { (conn, check.await.map(|()| session)) });
+                self.account_checks.spawn(async move { (conn, check.await.map(|()| *session)) });
             }
             Received::Requests(requests, _) if self.legacy_clients.must_reconnect(conn, &requests) => {
                 self.close_client(conn, "the shards have changed: connect again to learn of them");
@@ -44,6 +48,12 @@ impl Node {
                     requests = requests.into_iter().filter_map(intercept).collect();
                 }
                 self.answer_audits(conn, &mut requests);
+                self.answer_about_keys(conn, &mut requests);
+                if let Some(session) =
+                    self.clients.session(conn).filter(|session| session.token.subject == Subject::LocalOperator)
+                {
+                    requests.iter().for_each(|request| self.operator_changes.requested(conn, session, request));
+                }
                 for request in requests {
                     audit_log::requested(&request.body);
                     self.host.handle_request(now, conn, request);
@@ -73,6 +83,33 @@ impl Node {
         let audits = requests.extract_if(.., |request| matches!(request.body, RequestBody::Audit));
         let answers: Vec<Answer> = audits.enumerate().map(answer).collect();
         self.answer_in_frames(conn, &answers);
+    }
+
+    /// Removes the requests about keys and for tokens, which the host does not have, and answers them or has the gateway do so.
+    fn answer_about_keys(&mut self, conn: ConnId, requests: &mut Vec<Request>) {
+        for Request { id, body } in
+            requests.extract_if(.., |request| matches!(request.body, RequestBody::Keys | RequestBody::Token(_)))
+        {
+            match (body, self.clients.session(conn)) {
+                (RequestBody::Token(ask), Some(session)) if self.token_requests.len() < MAX_TOKEN_REQUESTS => {
+                    let answer = self.tap.ask_token(session.token.clone(), *ask);
+                    self.token_requests.spawn(async move { (conn, Answer::new(id, answer.await)) });
+                }
+                (RequestBody::Keys, _) => {
+                    self.answer(conn, &[Answer::new(id, AnswerBody::Keys(Box::new(self.keys.report())))])
+                }
+                _ => self
+                    .answer(conn, &[Answer::new(id, AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 }))]),
+            }
+        }
+    }
+
+    /// Closes the connections whose tokens are no longer valid, and has the gateway do the same.
+    pub(super) fn sweep_connections(&mut self, now: host::Now) {
+        self.tap.set_access(self.gate.version(), self.host.leads_directory());
+        for (conn, reason) in self.clients.invalidated(now.wall) {
+            self.received(now, conn, Received::Close(reason));
+        }
     }
 
     /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.

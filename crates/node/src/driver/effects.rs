@@ -66,6 +66,10 @@ impl Node {
             }
             Effect::StoreBoots(boots) => self.metadata.store_boots(boots),
             Effect::StoreCheers(cheers) => self.metadata.pending().cheers = Some(cheers),
+            Effect::StoreAccess(records) => {
+                self.gate.enforce(records.iter().copied());
+                self.metadata.pending().access.extend(records);
+            }
             Effect::Audit(sample) => self.tap.audit(sample),
             Effect::TrustDisk => {
                 tracing::info!(data = %self.data.path.display(), "this data was copied, and is the newest: no other node knows of more");
@@ -104,6 +108,7 @@ impl Node {
             for answer in &answers {
                 self.telemetry.answered(now, conn, answer);
             }
+            self.operator_changes.take_done(conn, &answers).for_each(|note| self.tap.note(note));
             self.answer_all(conn, &answers);
             self.host.reuse_answers(answers);
         }

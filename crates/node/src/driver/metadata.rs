@@ -15,7 +15,7 @@ use host::{Host, Now, StoredLevels};
 use paxos::NodeId;
 use placement::{KeyId, PeerBoots};
 use std::collections::{BTreeMap, BTreeSet};
-use storage::{DataDir, DataError};
+use storage::{AccessFile, DataDir, DataError};
 use wire::peer::{Frame, PeerMessage};
 use world::FeatureLevel;
 
@@ -85,9 +85,9 @@ impl BootReports {
 }
 
 impl MetadataWriter {
-    pub fn new(data: DataDir, marker: FoundingMarker) -> std::io::Result<Self> {
+    pub fn new(data: DataDir, marker: FoundingMarker, access: AccessFile) -> std::io::Result<Self> {
         let level = data.level();
-        Ok(Self::with_thread(MetadataThread::start(data, marker)?, level))
+        Ok(Self::with_thread(MetadataThread::start(data, marker, access)?, level))
     }
 
     pub fn with_thread((thread, done): (MetadataThread, MetadataResults), level: FeatureLevel) -> Self {
@@ -148,6 +148,9 @@ impl Node {
         *in_flight = false;
         if std::mem::take(cheers_in_flight) {
             self.host.handle_cheers_stored(durable.cheers.is_some());
+        }
+        if let Some(roster) = durable.roster {
+            self.keys.note_stored(roster.record.keyring);
         }
         for (node, incarnation) in durable.meetings {
             self.host.handle_met(node, incarnation);

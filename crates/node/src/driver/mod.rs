@@ -8,17 +8,19 @@
 //! | `effects` | carrying out a turn's effects |
 //! | `metadata` | metadata updates, and the work that waits for them |
 //! | `roster`, `peer_admission` | which nodes are peers, and which are refused |
-//! | `audit_log` | log lines for operators' changes |
+//! | `audit_log`, `operator_changes` | operators' changes: lines in the node's log, and entries in the cluster's audit log |
 
 use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
 use crate::embedded_gateway;
 use crate::error::NodeError;
+use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
 use crate::log_thread::{LogDone, LogThread};
 use crate::page_thread::{PageDone, PageThread};
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::telemetry::{Disk, Scrape, Telemetry};
+use auth::Gate;
 use gateway::NodeTap;
 use host::{Host, Mono};
 use shard::ConnId;
@@ -39,6 +41,7 @@ mod disk_io;
 mod effects;
 mod metadata;
 mod open;
+mod operator_changes;
 mod peer_admission;
 mod roster;
 #[cfg(test)]
@@ -50,6 +53,8 @@ const MAX_EVENTS_PER_TURN: usize = 1_024;
 const UPKEEP_INTERVAL: Duration = Duration::from_secs(5);
 /// The interval between readiness checks; each visits all shards.
 const READINESS_INTERVAL: Duration = Duration::from_millis(200);
+/// The interval between two checks of the tokens of all open connections.
+const SWEEP_INTERVAL: Duration = Duration::from_secs(1);
 /// How long a clean stop may write checkpoints.
 const CHECKPOINT_GRACE: Duration = Duration::from_secs(4);
 /// How long the gateway may take to end.
@@ -67,11 +72,16 @@ pub struct Node {
     pages: PageThread,
     page_done: mpsc::Receiver<PageDone>,
     clients: ClientSessions,
+    gate: Arc<Gate>,
+    keys: KeyKeeper,
+    operator_changes: operator_changes::OperatorChanges,
     legacy_clients: LegacyClients,
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// The players whose accounts the gateway is checking. Its queue bounds their number.
     account_checks: JoinSet<(ConnId, Result<Session, gateway::Unconfirmed>)>,
+    /// The requests for tokens that the gateway is answering.
+    token_requests: JoinSet<(ConnId, wire::Answer)>,
     /// The gateway, until it is started.
     gateway: Option<embedded_gateway::PendingGateway>,
     /// The channel to the gateway: subscriptions come in, changes go out.
@@ -91,6 +101,7 @@ pub struct Node {
     bad_frames: u64,
     upkeep_at: Mono,
     readiness_at: Mono,
+    sweep_at: Mono,
     reclaim_at: Mono,
     /// Requests for the metrics.
     scrapes: mpsc::Receiver<Scrape>,
@@ -127,7 +138,9 @@ impl Node {
                 Err(error) => break Err(error),
             }
         };
-        let Self { transport, log, pages, metadata, .. } = self;
+        let Self { transport, log, pages, metadata, keys, .. } = self;
+        // A rotation must not make the endpoint accept connections again.
+        drop(keys);
         transport.shutdown("the node is stopping", NETWORK_GRACE).await;
         if matches!(
             result,
@@ -173,6 +186,7 @@ impl Node {
                 let received = self.clients.admit(conn, checked);
                 self.received(clock::now(), conn, received);
             }
+            Some(Ok((conn, answer))) = self.token_requests.join_next() => self.answer_all(conn, &[answer]),
             () = sleep_until(tick) => {}
             () = stop => return Ok(false),
         }
@@ -210,6 +224,10 @@ impl Node {
             self.ready.update(now.mono, &self.host, &self.data);
             self.transport.note_cluster_level(self.host.cluster_level());
             self.check_refusals()?;
+        }
+        if now.mono >= self.sweep_at {
+            self.sweep_at = now.mono.plus(micros(SWEEP_INTERVAL));
+            self.sweep_connections(now);
         }
         if now.mono >= self.upkeep_at {
             self.upkeep_at = now.mono.plus(micros(UPKEEP_INTERVAL));

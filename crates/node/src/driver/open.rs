@@ -9,11 +9,13 @@ use crate::embedded_gateway::{self, PendingGateway};
 use crate::error::NodeError;
 use crate::founding;
 use crate::founding_marker::FoundingMarker;
+use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
 use crate::open_file_limit;
 use crate::page_thread::{self, PageThread};
 use crate::readiness::{DataInfo, NodeReadiness};
 use crate::telemetry::{self, Telemetry};
+use auth::Gate;
 use gateway::Listeners;
 use gateway::LocalNode;
 use host::{BootRecords, Host, HostConfig, Mono, RecoveredShard, UpgradeConfig};
@@ -26,7 +28,7 @@ use std::time::Duration;
 use storage::{DataDir, DataError, Incarnation, LogOptions, Pages, StoreOptions, Stores};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
-use transport::{Address, Limits, NodeIdentity, Transport, TransportConfig, Tuning, WanSite};
+use transport::{Address, Limits, Transport, TransportConfig, Tuning, WanSite};
 use wire::{Hold, NodeFigures, NodeReport, codec};
 use world::FeatureLevel;
 
@@ -56,7 +58,9 @@ impl Node {
         let system = |doing| move |source| NodeError::System { doing, source };
         let files = open_file_limit::raise();
         let mut world = config.world()?;
-        let identity = NodeIdentity::load(&config.keys, config.cluster, config.node)?;
+        let key_source =
+            KeySource { node: config.node, directory: config.keys.clone(), configured: config.tokens.clone() };
+        let key_files = key_source.load()?;
         // The directory comes first: if the node is running already, the error should say so instead of naming a port.
         let mut data = lock_data_dir(&config).await?;
         let roster: wire::Roster = data.roster();
@@ -117,6 +121,11 @@ impl Node {
         if is_certain {
             data.store_founding(&founding)?;
         }
+        let keyring = roster.record.keyring.clone();
+        let (identity, gate) = (key_files.identity(&keyring), Arc::new(Gate::new(key_files.token_keys(&keyring))));
+        let (access_file, access) = data.access()?;
+        gate.set_removed(roster.removed.clone());
+        gate.enforce(access.after(0));
         let key = identity.key_id();
         let peers: Vec<NodeId> = nodes.iter().copied().filter(|node| *node != config.node).collect();
         let left = memberships.iter().filter_map(|(shard, membership)| match membership {
@@ -203,6 +212,7 @@ impl Node {
             random_seed: random_seed()?,
             report: about,
             cheers: data.cheers()?,
+            access,
             audit_interval: config.public.audit_interval.map(micros),
             upgrade: upgrade_config(&data),
         };
@@ -217,9 +227,18 @@ impl Node {
         let (ready, telemetry) =
             (Arc::new(NodeReadiness::starting()), Telemetry::new(peers, config.public.live.certificate.is_some()));
         let (gateways_tap, tap) = gateway::tap(config.clock_drift_ppm);
+        let (secrets_sender, secrets) = watch::channel(key_files.secrets(&keyring));
+        let users = KeyUsers { transport: transport.clone(), gate: gate.clone(), gateway: secrets_sender };
+        let keys = KeyKeeper::start(key_source, key_files, keyring, users);
         let gateway = PendingGateway {
             listeners: Listeners { public: http, admin },
-            settings: embedded_gateway::settings(&config, far, live, open_file_limit::for_connections(files)),
+            settings: embedded_gateway::settings(
+                &config,
+                far,
+                live,
+                (gate.clone(), secrets),
+                open_file_limit::for_connections(files),
+            ),
             node: LocalNode {
                 readiness: ready.clone(),
                 metrics: Arc::new(figures),
@@ -234,7 +253,7 @@ impl Node {
             copied: data.is_copied(),
             marker: marker.path().to_owned(),
         };
-        let metadata = MetadataWriter::new(data, marker).map_err(system("start the metadata thread"))?;
+        let metadata = MetadataWriter::new(data, marker, access_file).map_err(system("start the metadata thread"))?;
         tracing::info!(node = %config.node, quic = %quic_addr, http = %http_addr, replicas, boot, "started");
         Ok(Self {
             host,
@@ -244,7 +263,12 @@ impl Node {
             log_done,
             pages,
             page_done,
-            clients: ClientSessions::new(config.tokens),
+            clients: ClientSessions::new(gate.clone()),
+            gate,
+            keys,
+            operator_changes: super::operator_changes::OperatorChanges::default(),
+            token_requests: tokio::task::JoinSet::new(),
+            sweep_at: Mono(0),
             legacy_clients: crate::legacy_clients::LegacyClients::default(),
             gateway: Some(gateway),
             tap,

@@ -26,9 +26,11 @@ impl Node {
             (roster.nodes.len(), roster.removed.len(), roster.rules.as_ref().map(|rules| rules.version));
         tracing::info!(version = roster.version, nodes, removed, rules, "the roster has changed");
         self.follow_recoveries();
+        self.gate.set_removed(roster.removed.clone());
+        self.keys.set_keyring(&roster.record.keyring);
         self.push_roster(&roster);
         self.push_read_levels(&self.clients.all().collect::<Vec<_>>());
-        // Nothing waits for this write: after a restart, the peers send the roster again.
+        // Only a key rotation waits for this write: after a restart, the peers send the roster again.
         self.metadata.pending().roster = Some(roster);
         if self.host.is_removed() {
             return Err(NodeError::Removed { node: self.data.node, data: self.data.path.clone() });

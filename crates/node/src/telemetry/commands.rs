@@ -44,6 +44,9 @@ impl Commands {
                 | RequestBody::Shards
                 | RequestBody::Checksums
                 | RequestBody::Audit
+                | RequestBody::Action { .. }
+                | RequestBody::Token(_)
+                | RequestBody::Keys
                 | RequestBody::Upgrade(_)
                 | RequestBody::Directory(_)
                 | RequestBody::Backup(_)

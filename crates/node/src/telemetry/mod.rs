@@ -239,6 +239,9 @@ impl Telemetry {
                 }
             }
             AnswerBody::Changed
+            | AnswerBody::Acted(..)
+            | AnswerBody::Token(_)
+            | AnswerBody::Keys(_)
             | AnswerBody::Node(_)
             | AnswerBody::Shards(_)
             | AnswerBody::Upgrade(_)

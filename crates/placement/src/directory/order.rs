@@ -3,6 +3,7 @@
 use super::{JobId, JobOutcome, Location, Move, Task};
 use crate::cluster_record::{ClusterPolicy, KeyId, WorldId};
 use crate::homes::HomeSource;
+use crate::keyring::{OtherRotation, RotationStep};
 use crate::map::ShardId;
 use crate::merged_shards::MergedShards;
 use paxos::NodeId;
@@ -49,6 +50,8 @@ pub enum Order<R> {
     AtRevision(u64, Box<Self>),
     /// Removes nodes that are lost for good, without draining them. It ends a recovery.
     Expel(Vec<NodeId>, MergedShards),
+    /// Takes a step of a key rotation.
+    Rotate(Box<RotationStep>),
 }
 
 impl<R> Order<R> {
@@ -70,6 +73,7 @@ impl<R> Order<R> {
             | Self::Policy(_)
             | Self::PolicyFiles(_)
             | Self::AtRevision(..)
+            | Self::Rotate(_)
             | Self::Expel(..) => FeatureLevel::THIRD,
         }
     }
@@ -87,6 +91,9 @@ pub enum OrderError<E> {
     /// The rule book is not a valid successor of the current one.
     #[error(transparent)]
     NotASuccessor(#[from] E),
+    /// The step does not belong to the current rotation.
+    #[error(transparent)]
+    Rotation(OtherRotation),
     /// Another order was applied after this one had been validated. A retry validates it again.
     #[error("another order came first")]
     Conflict,

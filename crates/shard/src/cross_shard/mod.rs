@@ -146,7 +146,12 @@ impl CrossShard {
                 Input::PaymentAck(bucket, player, seq) => self.payments.note_ack_chosen((bucket, *player), seq),
                 Input::Errand(errand) => self.errands.note_chosen(errand.id),
                 Input::Report(report, _) => self.errands.note_report_chosen(report.id),
-                Input::Command(_) | Input::Bargain(..) | Input::Purchase(..) | Input::Abort(_) | Input::Cheer(_) => {}
+                Input::Command(_)
+                | Input::Bargain(..)
+                | Input::Purchase(..)
+                | Input::Abort(_)
+                | Input::Cheer(_)
+                | Input::Action(_) => {}
             }
         }
     }
@@ -170,7 +175,7 @@ impl CrossShard {
         match output {
             Output::Received(payment) => self.outbox.acknowledge(sender, payment),
             Output::Ran(run) => self.outbox.report(sender, run.report, machine.strong_receipt()),
-            Output::Outcome(_) | Output::Cheered(..) | Output::Nothing => {}
+            Output::Outcome(_) | Output::Cheered(..) | Output::Acted(_) | Output::Nothing => {}
         }
     }
 

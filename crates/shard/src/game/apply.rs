@@ -5,6 +5,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, FieldId, Millis, PlayerName};
 use wire::{ClientId, RequestNo, Ticket};
+use world::action::Acted;
 use world::land::Payment;
 use world::{Asker, Concluded, Deed, ErrandId, Mark, Outcome, Run, Shift};
 
@@ -19,6 +20,8 @@ pub enum Output {
     Ran(Box<Run>),
     /// The cheer is applied, and its field has this count; `None` if its chunk has no room for it.
     Cheered(Cheer, Option<u32>),
+    /// The result of an action.
+    Acted(Box<Acted>),
     /// The sender needs no reply.
     Nothing,
 }
@@ -100,6 +103,14 @@ impl Game {
             Input::Errand(errand) => return land.run(now, errand).map_or(Output::Nothing, |run| ran(run, events)),
             Input::Report(report, at) => return concluded(land.conclude(report, mark(at)), events),
             Input::Abort(id) => return concluded(land.give_up(*id), events),
+            Input::Action(request) => {
+                let (acted, effects) = land.act(now, request);
+                events.extend(
+                    effects.fields.into_iter().map(|(field, shift)| Event::FieldChanged(FieldChange { field, shift })),
+                );
+                events.extend(effects.begun.map(Event::ErrandsBegun));
+                return Output::Acted(Box::new(acted));
+            }
             Input::Cheer(cheer) => {
                 events.push(Event::Cheered(cheer.field));
                 return Output::Cheered(*cheer, land.cheer(cheer));

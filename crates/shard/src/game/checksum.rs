@@ -1,6 +1,7 @@
 //! The game's part of the rolling checksum. Replicas of different releases compare checksums, so this calculation never changes.
 
 use super::{Game, Output};
+use world::action::ActionOutcome;
 use world::{FieldView, Outcome, PlayerName};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -14,6 +15,10 @@ impl Game {
             Output::Outcome(Outcome::Done { field, .. }) => add_field(sum, field),
             Output::Ran(run) => run.changes.iter().fold(sum, |sum, (field, _)| add_field(sum, &self.0.field(*field))),
             Output::Cheered(_, count) => (sum ^ u64::from(count.unwrap_or(0))).wrapping_mul(MIX),
+            Output::Acted(acted) => match &acted.outcome {
+                Ok(ActionOutcome::Field(field, _)) => add_field(sum, field),
+                outcome => (sum ^ self.0.access().version() ^ u64::from(outcome.is_ok())).wrapping_mul(MIX),
+            },
             Output::Outcome(_) | Output::Received(_) | Output::Nothing => sum,
         }
     }

@@ -42,6 +42,7 @@ impl<'a> Covered<'a> {
             | Query::Estate(_)
             | Query::Census(_)
             | Query::Trades(_)
+            | Query::Record(_)
             | Query::Account(_) => Self::Fields(&[]),
         }
     }

@@ -4,6 +4,7 @@ use paxos::Slot;
 use placement::ShardId;
 use primitives::{Bucket, Cheer, ChunkId, FeatureLevel, FieldId, PlayerName, WorldSeed};
 use wire::{Envelope, Ticket};
+use world::action::ActionRequest;
 use world::land::Payment;
 use world::trade::Odd;
 use world::{Acorns, Bargain, Errand, ErrandId, Purchase, Report};
@@ -32,10 +33,12 @@ pub enum Input<'a> {
     Abort(&'a ErrandId),
     /// A cheer from a node's outbox.
     Cheer(&'a Cheer),
+    /// An operator's, a service's or a gateway's action.
+    Action(&'a ActionRequest),
 }
 
 impl Input<'_> {
-    /// The ticket of a client's request; `None` for an input from a shard or an outbox, which the game deduplicates itself.
+    /// The ticket of a client's request; `None` for an action, or an input from a shard or an outbox, which the game deduplicates itself.
     pub fn ticket(self) -> Option<Ticket> {
         match self {
             Self::Command(envelope) => Some(envelope.ticket()),
@@ -45,6 +48,7 @@ impl Input<'_> {
             | Self::Errand(_)
             | Self::Report(..)
             | Self::Abort(_)
+            | Self::Action(_)
             | Self::Cheer(_) => None,
         }
     }
@@ -58,7 +62,7 @@ impl Input<'_> {
             Self::Report(report, _) => report.since(),
             Self::Payment(_) | Self::PaymentAck(..) => FeatureLevel::FIRST,
             Self::Bargain(..) | Self::Abort(_) => FeatureLevel::LEVELLED,
-            Self::Cheer(_) => FeatureLevel::THIRD,
+            Self::Cheer(_) | Self::Action(_) => FeatureLevel::THIRD,
         }
     }
 
@@ -75,6 +79,7 @@ impl Input<'_> {
             Self::Errand(errand) => errand.chore.site().bucket(seed),
             Self::Report(Report { id, .. }, _) | Self::Abort(id) => home(&id.player),
             Self::Cheer(cheer) => Bucket::of_chunk(seed, cheer.field.chunk()),
+            Self::Action(request) => request.action.bucket(seed),
         }
     }
 
@@ -84,6 +89,7 @@ impl Input<'_> {
             Self::Command(envelope) => envelope.command.chunk(),
             Self::Errand(errand) => errand.chore.chunk(),
             Self::Cheer(cheer) => Some(cheer.field.chunk()),
+            Self::Action(request) => request.action.chunk(),
             Self::Bargain(..)
             | Self::Purchase(..)
             | Self::Payment(_)
@@ -104,12 +110,16 @@ impl Input<'_> {
             | Self::PaymentAck(..)
             | Self::Report(..)
             | Self::Abort(_)
+            | Self::Action(_)
             | Self::Cheer(_) => None,
         }
     }
 
     /// Why the input must not enter the log, whatever the state is.
     pub(crate) fn defect(self) -> Option<String> {
+        if let Self::Action(request) = self {
+            return request.check().err().map(|invalid| invalid.to_string());
+        }
         let Self::Bargain(_, bargain) = self else { return None };
         if bargain.is_too_much() {
             // A few thousand such offers would not fit into the log.

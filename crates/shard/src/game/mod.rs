@@ -29,11 +29,12 @@ pub(crate) use pages::PageHome;
 pub(crate) use pending::Channel;
 pub(crate) use queries::{is_local, scanned_chunks};
 // The values that the engine stores or carries without interpreting them.
+pub use world::action::ActionRequest;
 pub use world::land::{PageError, Payment};
 pub use world::rules::version::check as check_rules_version;
 pub use world::{Bargain, Block, Errand, ErrandId, Outcome, Purchase, Report, RuleBook, Zoom};
 
-use primitives::{FeatureLevel, WorldSeed};
+use primitives::{AccessList, FeatureLevel, WorldSeed};
 use world::Land;
 
 /// The game state of one shard.
@@ -60,6 +61,21 @@ impl Game {
     /// Puts these rules into force.
     pub(crate) fn adopt(&mut self, rules: RuleBook) {
         self.0.adopt(rules);
+    }
+
+    /// Counts this many hours towards the age of what the game remembers.
+    pub(crate) fn tick(&mut self, hours: u64) {
+        self.0.tick(hours);
+    }
+
+    /// Whether anything in the game ages by ticks.
+    pub(crate) fn needs_ticks(&self) -> bool {
+        self.0.journal_len() > 0
+    }
+
+    /// The access list, if this is the directory's shard.
+    pub fn access(&self) -> &AccessList {
+        self.0.access()
     }
 
     /// The rules in force.

@@ -4,6 +4,7 @@ use super::Game;
 use paxos::Slot;
 use primitives::{Bucket, ChunkId, FieldId, Millis, PlayerName, WorldSeed};
 use std::collections::BTreeSet;
+use wire::accounts::{RecordQuery, RecordReply};
 use wire::{Holdings, Query, Reply};
 use world::{FieldView, Zoom};
 
@@ -16,6 +17,7 @@ pub(crate) fn is_local(query: &Query, seed: WorldSeed, holds: impl Fn(Bucket) ->
         Query::Player(player) | Query::Purse(player, _) | Query::Trades(player) | Query::Account(player) => {
             holds(Bucket::of_player(seed, player))
         }
+        Query::Record(query) => holds(query.bucket(seed)),
         Query::View(_)
         | Query::Changes { .. }
         | Query::Holdings(_)
@@ -40,6 +42,7 @@ pub(crate) fn scanned_chunks(query: &Query) -> usize {
         | Query::Estate(_)
         | Query::Trades(_)
         | Query::Account(_)
+        | Query::Record(_)
         | Query::Census(_) => 0,
     }
 }
@@ -64,14 +67,16 @@ impl Game {
             | Query::Estate(_)
             | Query::Census(_)
             | Query::Account(_)
+            | Query::Record(_)
             | Query::Trades(_) => BTreeSet::new(),
         }
     }
 
-    /// Answers `query` at log time `now`, for the chunks that this shard `holds`. `changed` is as for [`Game::missing_for`].
+    /// Answers `query` at log time `now`, for the chunks that this shard `holds`, whose range ends with `last`. `changed` is as for
+    /// [`Game::missing_for`].
     pub(crate) fn answer(
         &self,
-        now: Millis,
+        (now, last): (Millis, Bucket),
         query: &Query,
         changed: Option<BTreeSet<FieldId>>,
         holds: impl Fn(ChunkId) -> bool,
@@ -94,6 +99,14 @@ impl Game {
             Query::Estate(player) => Reply::Estate(land.estate(player).to_vec()),
             Query::Census(block) => Reply::Census(land.census(*block)),
             Query::Trades(player) => Reply::Trades(land.trades(player, now)),
+            Query::Record(query) => Reply::Record(Box::new(match **query {
+                RecordQuery::Standing(player) => RecordReply::Standing(land.access().standing(player)),
+                RecordQuery::Profile(player) => {
+                    RecordReply::Profile(land.account(&player), land.links(&player).to_vec())
+                }
+                RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
+                RecordQuery::Journal(_, filter) => RecordReply::Journal(land.journal(filter), last),
+            })),
         }
     }
 
@@ -114,6 +127,7 @@ impl Game {
             | Query::Player(_)
             | Query::Purse(..)
             | Query::Account(_)
+            | Query::Record(_)
             | Query::Cheers(_) => false,
         }
     }

@@ -1,6 +1,6 @@
 //! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
 
-use crate::game::{Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, RuleBook};
+use crate::game::{ActionRequest, Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, RuleBook};
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
@@ -65,6 +65,10 @@ pub enum Item {
     Causes(Causes),
     /// A cheer from a node's outbox.
     Cheer(Cheer),
+    /// An operator's, a service's or a gateway's action.
+    Action(Box<ActionRequest>),
+    /// The leader's monotonic clock has advanced by this many hours.
+    Tick(u64),
 }
 
 /// Who applies an item.
@@ -101,8 +105,9 @@ impl Item {
             Self::Report(report, shard, slot) => Kind::Game(Input::Report(report, (*shard, *slot))),
             Self::Abort(transaction) => Kind::Game(Input::Abort(transaction)),
             Self::Cheer(cheer) => Kind::Game(Input::Cheer(cheer)),
+            Self::Action(request) => Kind::Game(Input::Action(request)),
             Self::Genesis(_) => Kind::Engine { since: FeatureLevel::FIRST },
-            Self::Causes(_) => Kind::Engine { since: FeatureLevel::THIRD },
+            Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },
             Self::Order(order) => Kind::Engine { since: order.since() },
             Self::Rules(_) | Self::Split(..) | Self::Freeze | Self::Absorb(..) => {

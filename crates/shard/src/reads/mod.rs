@@ -333,7 +333,7 @@ impl Reads {
         if !missing.is_empty() {
             return Err(missing);
         }
-        let reply = game.answer(machine.state().log_time(), query, changed, holds);
+        let reply = game.answer((machine.state().log_time(), machine.buckets().1), query, changed, holds);
         let cheers = game.cheer_counts(query, &undecided);
         if let (Some(rect), Reply::View(rows)) = (cacheable, &reply) {
             self.views.offer(rect, rows, &cheers);

@@ -108,6 +108,9 @@ impl Replica {
                 }
                 self.answer(origin, outcome, &[]);
             }
+            ItemResult::Output(Output::Acted(acted)) => {
+                self.effects.answer(origin, AnswerBody::Acted(acted, self.machine.strong_receipt()));
+            }
             ItemResult::Repeated(outcome, decided_at) => self.answer(origin, outcome, &decided_at),
             ItemResult::Refused(refusal) => self.effects.refuse(origin, refusal),
             ItemResult::Ordered(Ok(job)) => {

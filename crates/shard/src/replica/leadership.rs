@@ -3,7 +3,7 @@
 use super::Replica;
 use crate::clock::{Micros, Mono};
 use crate::effect::Effect;
-use crate::game::RuleBook;
+use crate::game::{Game, RuleBook};
 use crate::log::proposals::Waiter;
 use crate::log::{Batch, Item};
 use crate::refusals::not_leader;
@@ -15,6 +15,9 @@ use wire::Refusal;
 /// After a handover has timed out, the leader does not stall for the same successor again for this long.
 const HANDOVER_BACKOFF: Micros = Micros::from_secs(10);
 
+/// The time that one [`Item::Tick`] counts.
+const TICK: Micros = Micros::from_secs(3_600);
+
 /// Volatile state that is reset whenever the leader's ballot changes.
 #[derive(Debug, Default)]
 pub(super) struct Leadership {
@@ -24,6 +27,8 @@ pub(super) struct Leadership {
     proposed_level: FeatureLevel,
     /// The version of the rules that this leader has proposed.
     proposed_rules: u32,
+    /// The time up to which this leader has proposed ticks.
+    ticked: Option<Mono>,
     /// The successor of a pending handover, and the handover's deadline.
     handover: Option<(NodeId, Mono)>,
     /// A successor whose handover timed out, and the end of its backoff. Until then, a handover to it succeeds at once or not at all.
@@ -182,6 +187,21 @@ impl Replica {
         {
             self.leadership.proposed_rules = rules.version;
             self.proposals.queue_first(Item::Rules(Box::new(rules.clone())));
+        }
+    }
+
+    /// Proposes the hours that have passed under this leadership. An idle shard needs no timer: it catches up before its next item.
+    pub(super) fn tick(&mut self, now: Mono) {
+        if !self.leadership.leads() {
+            return;
+        }
+        let ticked = self.leadership.ticked.get_or_insert(now);
+        let hours = now.since(*ticked).0 / TICK.0;
+        if hours > 0 {
+            *ticked = ticked.plus(Micros(hours * TICK.0));
+            if self.machine.game().is_some_and(Game::needs_ticks) {
+                self.proposals.queue_first(Item::Tick(hours));
+            }
         }
     }
 

@@ -1,10 +1,10 @@
-//! Admits clients' commands and reads, cheers, and orders for the directory: each is queued, answered at once, or refused.
+//! Admits clients' commands, actions and reads, cheers, and orders for the directory: each is queued, answered at once, or refused.
 
 use super::Replica;
 use crate::clock::Mono;
 use crate::effect::{Effect, Origin};
 use crate::exactly_once::Verdict;
-use crate::game::{Input, Outcome, ShardSlot};
+use crate::game::{ActionRequest, Input, Outcome, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{MAX_QUEUED, Waiter};
 use crate::reads::Read;
@@ -26,9 +26,17 @@ impl Replica {
         }
     }
 
-    fn admit(&mut self, origin: Origin, item: Item) -> Result<(), Refusal> {
-        let input = item.input().expect("a client's command is for the game");
-        let ticket = input.ticket().expect("a client's command has a ticket");
+    /// Takes an action. The game deduplicates it.
+    pub fn handle_action(&mut self, origin: Origin, request: ActionRequest) {
+        match self.check_input(Input::Action(&request)) {
+            Err(refusal) => self.effects.refuse(origin, refusal),
+            Ok(()) if !self.proposals.has_room() => self.effects.refuse(origin, OVERLOADED),
+            Ok(()) => self.proposals.queue(Item::Action(Box::new(request)), Waiter::Client(origin)),
+        }
+    }
+
+    /// Refuses a client's input that is invalid, or that this replica cannot propose.
+    fn check_input(&self, input: Input<'_>) -> Result<(), Refusal> {
         if let Some(reason) = input.defect() {
             return Err(Refusal::Invalid { reason });
         }
@@ -38,12 +46,20 @@ impl Replica {
         if !self.machine.owns(input) {
             return Err(MOVED);
         }
-        let state = self.machine.state();
-        let (needs, level, requests) = (input.since(), state.level(), state.requests());
+        let (needs, level) = (input.since(), self.state().level());
         if needs > level {
             let reason = format!("this takes feature level {needs}, the shard is at {level}: finish the upgrade first");
             return Err(Refusal::Invalid { reason });
         }
+        Ok(())
+    }
+
+    fn admit(&mut self, origin: Origin, item: Item) -> Result<(), Refusal> {
+        let input = item.input().expect("a client's command is for the game");
+        let ticket = input.ticket().expect("a client's command has a ticket");
+        self.check_input(input)?;
+        let state = self.machine.state();
+        let requests = state.requests();
         if let Verdict::Repeat(outcome) = requests.verdict(&ticket, state.log_time()) {
             self.answer(origin, outcome, &requests.decided_at(&ticket));
             return Ok(());

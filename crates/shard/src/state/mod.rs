@@ -230,6 +230,7 @@ impl State {
             }
             (Item::Split(first, configuration), ..) => self.schedule_split(*first, configuration),
             (Item::Causes(causes), ..) => self.causes.record(causes.iter().copied()),
+            (Item::Tick(hours), Some(game), _) => game.tick(*hours),
             (Item::Freeze, ..) => self.schedule_freeze(),
             (Item::Absorb(shard, _), ..) => self.schedule_merge(*shard),
             (
@@ -241,6 +242,7 @@ impl State {
                 | Item::Errand(_)
                 | Item::Report(..)
                 | Item::Cheer(_)
+                | Item::Action(_)
                 | Item::Abort(_),
                 ..,
             ) => unreachable!("`Item::input` passes it to the game"),

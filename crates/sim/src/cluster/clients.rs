@@ -64,6 +64,7 @@ impl Cluster {
         match operation {
             Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => self.stats.commands += 1,
             Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
+            Operation::Action(action) => self.oracle.on_action_begun(self.now, &action.request()),
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {}
         }
         self.digest.mix((number as u64) << 32 | op.slot() as u64);
@@ -93,6 +94,9 @@ impl Cluster {
         self.enqueue_op(number, operation, None);
         if self.plan.cheers {
             self.play_cheers(number);
+        }
+        if self.plan.actions {
+            self.play_actions(number);
         }
         if self.plan.sla_reads {
             self.play_sla_read(number);
@@ -163,6 +167,7 @@ impl Cluster {
         if let Ok(success) = &result {
             self.check_sla_read(&mut pending, success, &details);
             self.check_cheers(number, pending.operation, success, &details);
+            self.check_action(pending.operation, &details);
         }
         match &result {
             Ok(Success::Changed) => {}
@@ -219,6 +224,7 @@ impl Cluster {
         match pending.operation {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
+            Operation::Action(_) => self.stats.failed_actions += 1,
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
                 self.stats.failed_reads += 1;
                 self.oracle.on_not_applied(&pending.invocation);
@@ -402,6 +408,7 @@ fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)
         | Operation::SlaRead(..)
         | Operation::Trade(_)
         | Operation::Cheer(_)
+        | Operation::Action(_)
         | Operation::ReadCheers(..) => Vec::new(),
     }
 }

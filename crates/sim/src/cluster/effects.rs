@@ -65,6 +65,7 @@ impl Cluster {
                 Effect::StoreCheers(cheers) => {
                     queue.schedule(machine.disk().file_time(time, random), Event::OutboxDone(node, generation, cheers));
                 }
+                Effect::StoreAccess(records) => machine.store_access(records),
                 Effect::Audit(sample) => self.audit(node, *sample),
                 Effect::Diverged(shard, slot, other) => {
                     self.oracle.report(

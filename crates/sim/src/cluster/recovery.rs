@@ -180,7 +180,7 @@ impl Cluster {
                 }
             }
         }
-        if let Some(what) = self.pending_cheers() {
+        if let Some(what) = self.pending_cheers().or_else(|| self.stale_access_copy()) {
             return Some(what);
         }
         for (shard, probe) in self.recovery.probes.iter().enumerate() {

@@ -102,6 +102,7 @@ impl Machine {
             boots: self.metadata.remember(start, reads),
             departed: left,
             cheers: self.metadata.cheers.clone(),
+            access: self.metadata.access.clone(),
             founding,
             is_founding_final: self.founding.is_some(),
             first_map: map,

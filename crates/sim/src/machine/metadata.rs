@@ -47,6 +47,13 @@ impl Machine {
         durable
     }
 
+    /// Appends to the stored access list.
+    pub fn store_access(&mut self, records: Vec<world::access::AccessRecord>) {
+        for record in records {
+            self.metadata.access.insert(record);
+        }
+    }
+
     /// Stores the roster. Returns whether the node was removed, and so must stop.
     pub fn store_roster(&mut self, roster: Roster) -> bool {
         if roster.record.world.is_some() {

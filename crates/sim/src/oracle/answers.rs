@@ -14,7 +14,7 @@ impl Oracle {
     /// Checks an answer that a node sends.
     pub fn on_answer_sent(&mut self, time: Time, machine: &Machine, answer: &Answer) {
         let (receipt, level) = match &answer.body {
-            AnswerBody::Applied { receipt, .. } => (receipt, Some(Level::Strong)),
+            AnswerBody::Applied { receipt, .. } | AnswerBody::Acted(_, receipt) => (receipt, Some(Level::Strong)),
             AnswerBody::Read { receipt, .. } => (receipt, None),
             AnswerBody::Settled { receipts, .. } => {
                 // Each part was decided by another shard, perhaps on another machine.
@@ -40,6 +40,8 @@ impl Oracle {
             | AnswerBody::Backup(_)
             | AnswerBody::Cheered(_)
             | AnswerBody::Audit(_)
+            | AnswerBody::Token(_)
+            | AnswerBody::Keys(_)
             | AnswerBody::ReadLevels(..) => return,
         };
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);

@@ -1,6 +1,7 @@
 //! Each player's expected balance, computed from the decided outcomes independently of the wallets.
 
 use std::collections::BTreeMap;
+use world::action::{Acted, Action, KeyedCommand};
 use world::land::Due;
 use world::{Acorns, Deed, Goods, Land, Outcome, PlayerName, Run, Trade};
 
@@ -39,6 +40,16 @@ impl Balances {
             | Outcome::Trade(_)
             | Outcome::UnderWay(_)
             | Outcome::Agreed => {}
+        }
+    }
+
+    /// Records the result of an action.
+    pub fn acted(&mut self, action: &Action, acted: &Acted) {
+        let is_done = acted.outcome.is_ok() && !acted.repeated;
+        match *action {
+            Action::Keyed(KeyedCommand::Grant(player, amount)) if is_done => self.add(player, amount),
+            Action::Keyed(KeyedCommand::Charge(player, amount)) if is_done => self.take(player, amount),
+            _ => {}
         }
     }
 

@@ -68,6 +68,7 @@ impl Oracle {
         if let Some(what) = self.balances.compare(&firsts) {
             self.report(time, "conservation", what);
         }
+        self.check_actions(time);
         self.histories.resolve_open(&self.decided);
         if let Some(what) = self.histories.find_violation() {
             self.report(time, "linearizability", what);

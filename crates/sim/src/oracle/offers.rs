@@ -4,6 +4,7 @@ use checker::{ChangedGoods, Offers, goods};
 use shard::game::{Game, Input, Output};
 use shard::state::{ItemResult, State};
 use std::collections::BTreeMap;
+use world::action::ActionOutcome;
 use world::errand::Chore;
 use world::{Bargain, Errand, FeatureLevel, FieldId, Offer, Outcome, PlayerName, Purchase, TradeId};
 
@@ -30,6 +31,7 @@ impl OfferEvent {
             | Input::PaymentAck(..)
             | Input::Report(..)
             | Input::Abort(_)
+            | Input::Action(_)
             | Input::Cheer(_) => None,
         }
     }
@@ -56,6 +58,12 @@ impl OfferLog {
             let (outcome, changes) = match result {
                 ItemResult::Output(Output::Outcome(outcome)) => (Some(outcome), None),
                 ItemResult::Output(Output::Ran(run)) => (Some(&run.report.outcome), Some(&run.changes)),
+                ItemResult::Output(Output::Acted(acted)) => {
+                    if let Ok(ActionOutcome::Field(view, _)) = &acted.outcome {
+                        self.offers.changed((**view).clone());
+                    }
+                    (None, None)
+                }
                 ItemResult::Output(Output::Received(_) | Output::Cheered(..) | Output::Nothing)
                 | ItemResult::Repeated(..)
                 | ItemResult::Refused(_)

@@ -121,6 +121,12 @@ impl Oracle {
                     outcomes.push(((ticket.client, ticket.number), outcome));
                 }
                 (Output::Cheered(cheer, Some(_)), _) => self.cheers.on_decided(cheer, shard, slot),
+                (Output::Acted(acted), _) => {
+                    if let Item::Action(request) = item {
+                        self.balances.acted(&request.action, &acted);
+                        self.actions.on_decided(request, *acted);
+                    }
+                }
                 (Output::Ran(run), _) => self.balances.ran(&run),
             }
         }

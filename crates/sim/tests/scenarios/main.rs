@@ -1,5 +1,6 @@
 //! Scripted scenarios in the simulator. Each test injects specific faults, and the oracle checks the run as it does for random seeds.
 
+mod actions;
 mod audits;
 mod backups;
 mod cheers;

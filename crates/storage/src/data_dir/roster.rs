@@ -11,10 +11,10 @@
 //! ```
 //!
 //! Format 2, from feature level 3 on, also has the cluster record: `world ID`, `key n1 ID` for each node, `recoveries N`,
-//! `replace_after_s N`, and `policies` followed by the policies as TOML.
+//! `rotation KIND NUMBER NEW OLD n1=ID ...` (`-` for a key that was dropped), `replace_after_s N`, and `policies` followed by the policies as TOML.
 
 use super::text_file::TextFile;
-use placement::{ClusterRecord, Location, PolicyBook, Roster, ShardId};
+use placement::{ClusterRecord, KeyKind, Location, PolicyBook, Roster, Rotation, ShardId};
 use primitives::Bucket;
 use std::fmt::Write as _;
 
@@ -33,7 +33,7 @@ impl TextFile for Roster<()> {
             let ended: Vec<String> = self.ended.shards().map(|shard| shard.to_string()).collect();
             let _ = writeln!(text, "ended {}", ended.join(" "));
         }
-        let ClusterRecord { world, keys, policy, recoveries } = &self.record;
+        let ClusterRecord { world, keys, policy, recoveries, keyring } = &self.record;
         if let Some(world) = world {
             let _ = writeln!(text, "world {world}");
         }
@@ -42,6 +42,11 @@ impl TextFile for Roster<()> {
         }
         if *recoveries > 0 {
             let _ = writeln!(text, "recoveries {recoveries}");
+        }
+        for (kind, Rotation { number, new, old, nodes }) in &keyring.0 {
+            let _ = write!(text, "rotation {kind} {number} {new} {}", old.as_deref().unwrap_or("-"));
+            nodes.iter().for_each(|(node, key)| _ = write!(text, " {node}={key}"));
+            text.push('\n');
         }
         if let Some(seconds) = policy.replace_after_s {
             let _ = writeln!(text, "replace_after_s {seconds}");
@@ -67,6 +72,10 @@ impl TextFile for Roster<()> {
             }
             if let Some((node, key)) = line.strip_prefix("key ").and_then(|rest| rest.split_once(' ')) {
                 roster.record.keys.insert(node.parse().ok()?, key.parse().ok()?);
+                continue;
+            }
+            if let Some(rotation) = line.strip_prefix("rotation ") {
+                roster.record.keyring.0.extend([parse_rotation(rotation)?]);
                 continue;
             }
             if let Some(count) = line.strip_prefix("recoveries ") {
@@ -96,6 +105,16 @@ impl TextFile for Roster<()> {
     }
 }
 
+fn parse_rotation(line: &str) -> Option<(KeyKind, Rotation)> {
+    let mut words = line.split(' ');
+    let word = words.next()?;
+    let kind = KeyKind::ALL.into_iter().find(|kind| kind.word() == word)?;
+    let (number, new) = (words.next()?.parse().ok()?, words.next()?.to_owned());
+    let old = Some(words.next()?).filter(|old| *old != "-").map(str::to_owned);
+    let key = |word: &str| word.split_once('=').and_then(|(node, key)| Some((node.parse().ok()?, key.parse().ok()?)));
+    Some((kind, Rotation { number, new, old, nodes: words.map(key).collect::<Option<_>>()? }))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -118,6 +137,8 @@ mod tests {
 
     #[test]
     fn the_cluster_record_is_read_as_it_was_written() {
+        let nodes = [(paxos::NodeId(2), placement::KeyId(5))].into();
+        let rotation = placement::Rotation { number: 2, new: "0b".to_owned(), old: Some("0a".to_owned()), nodes };
         for policies in ["", "[[reads]]\nshards = [1, 2]\nlevel = 'eventual'\n[[policies]]\nhome = 'VA'\n"] {
             let book = Some(PolicyBook::parse("world.toml", policies, 4).unwrap());
             let record = ClusterRecord {
@@ -125,6 +146,7 @@ mod tests {
                 keys: [(paxos::NodeId(1), placement::KeyId(u64::MAX))].into(),
                 policy: placement::ClusterPolicy { book, replace_after_s: Some(0) },
                 recoveries: 2,
+                keyring: placement::Keyring([(placement::KeyKind::Authority, rotation.clone())].into()),
             };
             let roster = Roster { version: 3, record, ..Roster::default() };
             assert_eq!(Roster::parse(&roster.render()), Some(roster));

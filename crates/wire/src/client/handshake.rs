@@ -20,6 +20,9 @@ pub struct Hello {
     /// The node that was the first to welcome the client, and so is near it.
     #[serde(default)]
     pub near: Option<NodeId>,
+    /// For the audit log: why an operator makes the changes on this connection.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub reason: Option<String>,
 }
 
 impl Hello {

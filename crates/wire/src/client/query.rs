@@ -1,5 +1,6 @@
 //! Queries to a shard, and their replies.
 
+use crate::accounts::{RecordQuery, RecordReply};
 use crate::field_rows::Rows;
 use crate::{Holdings, field_rows};
 use paxos::Slot;
@@ -48,6 +49,8 @@ pub enum Query {
     Account(PlayerName),
     /// The cheers in this rectangle, without its fields.
     Cheers(Rect),
+    /// A record of an action; asked of the shard of its bucket.
+    Record(Box<RecordQuery>),
 }
 
 /// A shard's reply to a [`Query`].
@@ -79,6 +82,8 @@ pub enum Reply {
     Account(Option<Account>),
     /// The counts are in [`Answer::cheers`](crate::Answer::cheers).
     Cheers,
+    /// The record.
+    Record(Box<RecordReply>),
 }
 
 impl Reply {
@@ -90,6 +95,14 @@ impl Reply {
             Self::Estate(chunks) => chunks.len(),
             Self::Census(cells) => cells.len(),
             Self::Trades(trades) => trades.len(),
+            // An entry with the longest texts is as large as this many fields.
+            Self::Record(record) => {
+                if let RecordReply::Journal(entries, _) = &**record {
+                    16 * entries.len()
+                } else {
+                    0
+                }
+            }
             Self::Player(_)
             | Self::Purse(..)
             | Self::Holdings(_)
@@ -116,6 +129,7 @@ impl Query {
             | Self::Player(_)
             | Self::Purse(..)
             | Self::Trades(_)
+            | Self::Record(_)
             | Self::Account(_) => false,
         }
     }
@@ -135,6 +149,7 @@ impl Query {
             | Self::Estate(_)
             | Self::Census(_)
             | Self::Cheers(_)
+            | Self::Record(_)
             | Self::Changes { .. } => false,
         }
     }

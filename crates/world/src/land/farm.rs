@@ -193,11 +193,17 @@ impl Land {
 
     fn abandon(&mut self, context: Context) -> Result<Deed, Rejection> {
         owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
-        let chunk = self.chunks.get_mut(&context.field.chunk()).expect("found just now");
-        chunk.vacate(context.field.offset()).touch(self.version_floor);
-        self.estates.leave(&context.player, context.field.chunk());
-        self.estate_changed(context.player);
+        self.vacate(context.field, context.player);
         Ok(Deed::Abandoned)
+    }
+
+    /// Frees a field that belongs to `owner`.
+    pub(super) fn vacate(&mut self, field: FieldId, owner: PlayerName) {
+        let chunk = self.chunks.get_mut(&field.chunk()).expect("its owner was seen there");
+        chunk.vacate(field.offset()).touch(self.version_floor);
+        self.estates.leave(&owner, field.chunk());
+        self.estate_changed(owner);
+        self.changes.chunks.insert(field.chunk());
     }
 
     fn estate_changed(&mut self, player: PlayerName) {

@@ -17,6 +17,9 @@
 //! | `ledger` | wallets, and the outbox of payments to them |
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
 //! | `trades` | offers, and the atomic commit of trades |
+//! | `actions` | keyed commands and the access list |
+//! | `accounts` | registration, external identities and deletion |
+//! | `journal`, `bindings` | the record of audited actions; first-wins records |
 //! | `cheers` | the grow-only set of cheers |
 //! | `audit` | the conservation of acorns |
 //! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
@@ -28,13 +31,17 @@
 //! Invariants: a rejection changes nothing; a field's version counts its changes and never goes back, not even when the
 //! field is abandoned; loading and evicting chunks never changes an answer; [`Totals::check`] holds.
 
+mod accounts;
+mod actions;
 mod audit;
+mod bindings;
 mod cheers;
 mod chunk;
 mod errand_receiver;
 mod errand_sender;
 mod estate;
 mod farm;
+mod journal;
 mod ledger;
 mod page;
 mod plot;
@@ -43,27 +50,32 @@ mod residency;
 mod split;
 mod trades;
 
+use crate::action::BindingId;
 use crate::command::Route;
 use crate::errand::Chore;
+use crate::journal::EntryId;
 use crate::{
     Acorns, Asker, Block, Bucket, Census, ChunkId, Command, FeatureLevel, FieldId, FieldView, Millis, Outcome,
     PlayerName, PlayerView, Purchase, Rect, RuleBook, TerrainMap, WorldSeed, Zoom,
 };
+use accounts::Profile;
+pub use actions::ActionEffects;
 pub use audit::{Imbalance, Totals, audit};
+use bindings::Bindings;
 use chunk::Chunk;
 use errand_receiver::ErrandHistory;
 use errand_sender::{Activities, TIME_TO_LIVE};
 use estate::Estates;
+use journal::Journal;
 pub use ledger::{Due, Payment};
 use ledger::{Outbox, Wallet, Wallets, minus, plus};
 pub use page::{PageError, PageFault, PageKey};
-use primitives::{Account, Birth};
+use primitives::{AccessKey, AccessList};
 pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, reconcile};
 pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
 pub use trades::Decided;
 use trades::IntentIndex;
-use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 /// One shard's part of the world.
 #[derive(Clone, Debug)]
@@ -81,6 +93,10 @@ pub struct Land {
     hand: Option<ChunkId>,
     wallets: Wallets,
     outbox: Outbox,
+    profiles: BTreeMap<PlayerName, Profile>,
+    bindings: Bindings,
+    journal: Journal,
+    access: AccessList,
     /// The outgoing errands and the trades of this land's players.
     activities: Activities,
     /// The incoming errands, by the bucket in which they ran and the player who sent them.
@@ -112,13 +128,30 @@ struct Changes {
     estates: BTreeSet<PlayerName>,
     activities: BTreeSet<PlayerName>,
     histories: BTreeSet<(Bucket, PlayerName)>,
+    profiles: BTreeSet<PlayerName>,
+    bindings: BTreeSet<BindingId>,
+    journal: BTreeSet<EntryId>,
+    access: BTreeSet<AccessKey>,
 }
 
 impl Changes {
     fn is_empty(&self) -> bool {
-        let Self { head, chunks, players, channels, estates, activities, histories } = self;
+        let Self {
+            head,
+            chunks,
+            players,
+            channels,
+            estates,
+            activities,
+            histories,
+            profiles,
+            bindings,
+            journal,
+            access,
+        } = self;
         !head
             && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
+            && [profiles.len(), bindings.len(), journal.len(), access.len()] == [0; 4]
     }
 }
 
@@ -135,6 +168,10 @@ impl Land {
             hand: None,
             wallets: Wallets::default(),
             outbox: Outbox::default(),
+            profiles: BTreeMap::new(),
+            bindings: Bindings::default(),
+            journal: Journal::default(),
+            access: AccessList::default(),
             activities: Activities::default(),
             histories: BTreeMap::new(),
             intents: IntentIndex::default(),
@@ -240,9 +277,9 @@ impl Land {
         views
     }
 
-    /// A player whose bucket belongs to this land; `None` until it has registered.
+    /// A player whose bucket belongs to this land; `None` until it has registered, and once it is deleted.
     pub fn player(&self, name: &PlayerName) -> Option<PlayerView> {
-        let wallet = self.wallets.get(name).filter(|wallet| wallet.registered)?;
+        let wallet = self.wallets.get(name).filter(|wallet| wallet.registered && !self.is_deleted(name))?;
         Some(PlayerView { name: *name, acorns: wallet.balance })
     }
 
@@ -313,6 +350,9 @@ impl Land {
             self.totals = self.totals.rebased();
             self.changes.head = true;
             self.changes.players.insert(payment.player);
+            if self.is_deleted(&payment.player) {
+                self.burn(payment.player, payment.amount);
+            }
         }
     }
 
@@ -346,38 +386,10 @@ impl Land {
         self.totals
     }
 
-    /// The account of a registered player.
-    pub fn account(&self, name: &PlayerName) -> Option<Account> {
-        self.wallets.get(name).filter(|wallet| wallet.registered).map(|wallet| Account { birth: wallet.birth })
-    }
-
-    /// How many accounts there are. It visits every wallet.
-    pub fn accounts(&self) -> usize {
-        self.wallets.iter().filter(|(_, wallet)| wallet.registered).count()
-    }
-
     /// Gives every field that changes from now on a version above `floor`, so that no version of a lost history is used again.
     pub fn skip_versions(&mut self, floor: u32) {
         self.version_floor = self.version_floor.max(floor);
         self.changes.head = true;
-    }
-
-    /// Every replica must draw the same number, so its randomness comes from the client's id and the time.
-    fn draw_birth(&self, Asker(client, number): Asker, now: Millis) -> Option<Birth> {
-        (self.level >= FeatureLevel::THIRD)
-            .then(|| Birth(xxh3_64_with_seed(&client.to_le_bytes(), now.0 ^ number.rotate_right(16))))
-    }
-
-    fn register(&mut self, player: &PlayerName, birth: Option<Birth>) -> Outcome {
-        let grant = self.rules.starting_acorns;
-        let new = self.wallets.register(player, grant, birth);
-        if new {
-            self.totals.wallets = plus(self.totals.wallets, grant);
-            self.totals.granted = plus(self.totals.granted, grant);
-            self.changes.head = true;
-            self.changes.players.insert(*player);
-        }
-        Outcome::Registered { player: self.player(player).expect("it is registered now"), new }
     }
 
     /// Queues acorns that were harvested or paid here for a player's wallet.

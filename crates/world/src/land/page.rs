@@ -5,10 +5,13 @@
 
 use super::cheers::CheerSet;
 use super::plot::{OwnerIndex, Plot};
+use crate::action::BindingId;
+use crate::journal::EntryId;
 use crate::{Acorns, Bucket, BuildingId, CharacterId, ChunkId, CropId, Millis, PlayerName, RuleBook};
+use primitives::AccessKey;
 use serde::{Deserialize, Serialize, Serializer, de::DeserializeOwned};
 
-/// Which part of the land a page holds. Keys sort in the order of their bytes.
+/// Which part of the land a page holds. The kinds sort in the order of their tag bytes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub enum PageKey {
     /// The running totals.
@@ -26,6 +29,14 @@ pub enum PageKey {
     Affairs(PlayerName),
     /// The reports and intents of the errands that ran for a player in a bucket.
     Ran(Bucket, PlayerName),
+    /// A player's external identities, and whether the account is deleted. This kind and the following need feature level 3.
+    Profile(PlayerName),
+    /// A first-wins record.
+    Binding(BindingId),
+    /// An entry of the journal.
+    Journal(EntryId),
+    /// A record of the access list.
+    Access(AccessKey),
 }
 
 impl PageKey {
@@ -38,7 +49,7 @@ impl PageKey {
         (key.first() == Some(&Self::CHUNK_TAG)).then(|| Page::owner_prefix(page).len())
     }
 
-    /// A tag byte, then the key: integers big-endian, names as UTF-8.
+    /// A tag byte, then the key: integers big-endian, names as UTF-8, compound ids as MessagePack.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = Vec::new();
         self.write(&mut bytes);
@@ -55,6 +66,10 @@ impl PageKey {
             Self::Estate(name) => (4, &[][..], Some(name)),
             Self::Affairs(name) => (5, &[][..], Some(name)),
             Self::Ran(bucket, name) => (6, &bucket.0.to_be_bytes()[..], Some(name)),
+            Self::Profile(name) => (7, &[][..], Some(name)),
+            Self::Binding(id) => return write_compound(into, 8, id),
+            Self::Journal(id) => return write_compound(into, 9, id),
+            Self::Access(key) => return write_compound(into, 10, key),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -73,10 +88,21 @@ impl PageKey {
             [4, ref text @ ..] => name(text).map(Self::Estate),
             [5, ref text @ ..] => name(text).map(Self::Affairs),
             [6, a, b, ref text @ ..] => name(text).map(|name| Self::Ran(Bucket(u16::from_be_bytes([a, b])), name)),
+            [7, ref text @ ..] => name(text).map(Self::Profile),
+            [8, ref id @ ..] => decode_exact(id).ok().map(Self::Binding),
+            [9, ref id @ ..] => decode_exact(id).ok().map(Self::Journal),
+            [10, ref key @ ..] => decode_exact(key).ok().map(Self::Access),
             _ => None,
         };
-        key.ok_or_else(|| PageError::NotAKey(bytes.to_vec()))
+        // MessagePack has several encodings of a value, but a page has one key.
+        let is_canonical = |key: &Self| bytes[0] < 8 || key.to_bytes() == bytes;
+        key.filter(is_canonical).ok_or_else(|| PageError::NotAKey(bytes.to_vec()))
     }
+}
+
+fn write_compound(into: &mut Vec<u8>, tag: u8, id: &impl Serialize) {
+    into.push(tag);
+    rmp_serde::encode::write(into, id).expect("writing to memory, of types that have a length");
 }
 
 /// A name exactly as it was written: no key of ours holds a name that is not in normal form.

@@ -4,10 +4,12 @@ use super::{
     Changes, Chunk, ErrandHistory, Land, PageError, PageKey, Totals,
     errand_sender::PlayerActivity,
     estate::EstatesBuilder,
+    journal,
     ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
 };
 use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, RuleBook, WorldSeed};
+use primitives::AccessRecord;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -23,6 +25,11 @@ pub enum Readiness {
 
 /// What a map's node costs per entry beyond the entry itself, in bytes, when the node is three quarters full.
 pub(super) const BTREE_OVERHEAD: usize = 16;
+/// About the size of a profile, a binding or a record of the access list, with its index.
+const RECORD_BYTES: usize = 200;
+/// The same for an entry of the journal with a short key and reason.
+const JOURNAL_ENTRY_BYTES: usize = 700;
+
 /// The most chunks that one call of [`Land::evict_cold`] looks at.
 const MAX_SCANNED: usize = 4_096;
 
@@ -42,6 +49,9 @@ struct Head {
     /// `surplus`, `missing` and the version floor. Omitted until a recovery, which takes feature level 3.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     recovery: Option<(Acorns, Acorns, u32)>,
+    /// The journal's ticks. Omitted until the first.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ticks: Option<u64>,
 }
 
 /// What [`Land::audit_chunk`] has found.
@@ -135,6 +145,18 @@ impl Land {
                     }
                     land.histories.insert((from, player), history).is_none()
                 }
+                PageKey::Profile(player) => {
+                    land.profiles.insert(player, Page::decode(page).map_err(refused(key))?).is_none()
+                }
+                PageKey::Binding(id) => land.bindings.insert(id, Page::decode(page).map_err(refused(key))?),
+                PageKey::Journal(id) => {
+                    let stored: journal::Stored = Page::decode(page).map_err(refused(key))?;
+                    if stored.0.id != id {
+                        return Err(refused(key)(PageFault::Invalid("the entry of another key")));
+                    }
+                    land.journal.insert(stored)
+                }
+                PageKey::Access(_) => land.access.insert(Self::access_record(key, page)?),
                 PageKey::Estate(player) => {
                     let chunks: Vec<(ChunkId, u16)> = Page::decode(page).map_err(refused(key))?;
                     estates.insert(player, chunks).is_none()
@@ -162,6 +184,13 @@ impl Land {
         land.totals.check()?;
         land.changes = Changes::default();
         Ok(land)
+    }
+
+    /// Decodes the page of a [`PageKey::Access`].
+    pub fn access_record(key: PageKey, page: &[u8]) -> Result<AccessRecord, PageError> {
+        let record: AccessRecord = Page::decode(page).map_err(refused(key))?;
+        let is_own = PageKey::Access(record.entry.key()) == key;
+        is_own.then_some(record).ok_or_else(|| refused(key)(PageFault::Invalid("the record of another key")))
     }
 
     /// Sets the log's feature level. From level 2 on, checkpoints list the owners of each chunk instead of the land of each player. From
@@ -281,8 +310,19 @@ impl Land {
 
     /// Like [`Land::take_changes`], but passes each page in a buffer that is reused.
     pub fn drain_changes(&mut self, mut take: impl FnMut(PageKey, Option<&[u8]>)) {
-        let Changes { head, chunks, players, channels, estates, activities, histories } =
-            std::mem::take(&mut self.changes);
+        let Changes {
+            head,
+            chunks,
+            players,
+            channels,
+            estates,
+            activities,
+            histories,
+            profiles,
+            bindings,
+            journal,
+            access,
+        } = std::mem::take(&mut self.changes);
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
             page.clear();
@@ -294,12 +334,13 @@ impl Land {
         if head {
             let Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, .. } =
                 self.totals;
-            let recovery =
-                Some((surplus, missing, self.version_floor)).filter(|recovery| *recovery != Default::default());
             // Fields are encoded by position, so only trailing ones can be omitted.
+            let ticks = Some(self.journal.ticks).filter(|ticks| *ticks > 0);
+            let recovery = Some((surplus, missing, self.version_floor))
+                .filter(|recovery| ticks.is_some() || *recovery != Default::default());
             let spending =
                 Some((spent, brought, gone)).filter(|spending| recovery.is_some() || *spending != Default::default());
-            let head = Head { granted, received, harvested, settled, spending, recovery };
+            let head = Head { granted, received, harvested, settled, spending, recovery, ticks };
             take(PageKey::Head, Some(&|page| Page::encode(page, &head)));
         }
         for id in chunks {
@@ -308,16 +349,10 @@ impl Land {
             take(PageKey::Chunk(id), Some(&|page| chunk.to_page(self.lists_owners, page)));
         }
         for player in players {
-            match self.wallets.get(&player) {
-                Some(wallet) => take(PageKey::Player(player), Some(&|page| Page::encode(page, wallet))),
-                None => take(PageKey::Player(player), None),
-            }
+            take_page(&mut take, PageKey::Player(player), self.wallets.get(&player));
         }
         for (from, player) in channels {
-            match self.outbox.channel(from, player) {
-                Some(channel) => take(PageKey::Channel(from, player), Some(&|page| Page::encode(page, channel))),
-                None => take(PageKey::Channel(from, player), None),
-            }
+            take_page(&mut take, PageKey::Channel(from, player), self.outbox.channel(from, player));
         }
         for player in activities {
             if let Some(activity) = self.activities.get(&player) {
@@ -326,6 +361,18 @@ impl Land {
         }
         for (from, player) in histories {
             take(PageKey::Ran(from, player), Some(&|page| Page::encode(page, &self.histories[&(from, player)])));
+        }
+        for player in profiles {
+            take_page(&mut take, PageKey::Profile(player), self.profiles.get(&player));
+        }
+        for id in bindings {
+            take_page(&mut take, PageKey::Binding(id), self.bindings.get(&id));
+        }
+        for id in journal {
+            take_page(&mut take, PageKey::Journal(id), self.journal.get(&id));
+        }
+        for key in access {
+            take_page(&mut take, PageKey::Access(key), self.access.get(&key).as_ref());
         }
         self.lists_estates |= !estates.is_empty();
         for player in estates {
@@ -345,6 +392,8 @@ impl Land {
             + self.activities.entries() * (size_of::<(PlayerName, PlayerActivity)>() * 4 / 3 + BTREE_OVERHEAD)
             + self.histories.len()
                 * (size_of::<(PlayerName, ErrandHistory)>() * 4 / 3 + BTREE_OVERHEAD + ErrandHistory::USUAL_BYTES)
+            + (self.profiles.len() + self.bindings.len() + self.access.len()) * RECORD_BYTES
+            + self.journal.len() * JOURNAL_ENTRY_BYTES
             + self.estates.heap_bytes()
     }
 
@@ -356,13 +405,22 @@ impl Land {
     }
 
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {
-        let Head { granted, received, harvested, settled, spending, recovery } = Page::decode(page)?;
+        let Head { granted, received, harvested, settled, spending, recovery, ticks } = Page::decode(page)?;
+        self.journal.ticks = ticks.unwrap_or(0);
         let ((spent, brought, gone), (surplus, missing, version_floor)) =
             (spending.unwrap_or_default(), recovery.unwrap_or_default());
         self.totals =
             Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, ..self.totals };
         self.version_floor = version_floor;
         Ok(())
+    }
+}
+
+/// Passes the page of `value` to `take`, or its deletion.
+fn take_page(take: &mut impl FnMut(PageKey, Option<Write<'_>>), key: PageKey, value: Option<&impl Serialize>) {
+    match value {
+        Some(value) => take(key, Some(&|page| Page::encode(page, value))),
+        None => take(key, None),
     }
 }
 

@@ -10,6 +10,7 @@ use super::{
     ledger::{minus, plus},
     trades::Intent,
 };
+use crate::action::ACCESS_BUCKET;
 use crate::{Acorns, Bucket, WorldSeed};
 use std::collections::BTreeMap;
 
@@ -19,8 +20,13 @@ impl PageKey {
         match self {
             Self::Head | Self::Estate(_) => None,
             Self::Chunk(chunk) => Some(Bucket::of_chunk(seed, *chunk)),
-            Self::Player(player) | Self::Affairs(player) => Some(Bucket::of_player(seed, player)),
+            Self::Player(player) | Self::Affairs(player) | Self::Profile(player) => {
+                Some(Bucket::of_player(seed, player))
+            }
             Self::Channel(bucket, _) | Self::Ran(bucket, _) => Some(*bucket),
+            Self::Binding(id) => Some(id.bucket()),
+            Self::Journal(id) => Some(id.bucket),
+            Self::Access(_) => Some(ACCESS_BUCKET),
         }
     }
 }
@@ -40,6 +46,9 @@ impl Land {
             chunks,
             wallets: self.wallets.split_off(|player| moves(Bucket::of_player(seed, player))),
             outbox: self.outbox.split_off(moves),
+            profiles: self.profiles.extract_if(.., |player, _| moves(Bucket::of_player(seed, player))).collect(),
+            bindings: self.bindings.split_off(moves),
+            journal: self.journal.split_off(moves),
             activities: self.activities.split_off(|player| moves(Bucket::of_player(seed, player))),
             histories: self.histories.extract_if(.., |(bucket, _), _| moves(*bucket)).collect(),
             intents: self.intents.split_off(seed, moves),
@@ -73,6 +82,9 @@ impl Land {
         self.chunk_bytes += other.chunk_bytes;
         self.wallets.absorb(other.wallets);
         self.outbox.absorb(other.outbox);
+        self.profiles.extend(other.profiles);
+        self.bindings.absorb(other.bindings);
+        self.journal.absorb(other.journal);
         self.activities.absorb(other.activities);
         self.histories.extend(other.histories);
         self.intents.absorb(other.intents);

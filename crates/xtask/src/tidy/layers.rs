@@ -46,14 +46,15 @@ pub const LAYERS: &[Layer] = &[
     layer("auth", Io, "primitives paxos placement transport"),
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
     layer("icefarm-client", Io, "world paxos placement wire client"),
+    layer("names", Io, "world wire client"),
     layer("json", Io, "world paxos placement wire client"),
-    layer("gateway", Io, "world paxos placement wire audit transport auth client json"),
+    layer("gateway", Io, "world paxos placement wire audit transport auth client names json"),
     layer(
         "node",
         Io,
         "primitives world paxos placement wire shard host storage pool transport auth client json gateway",
     ),
-    layer("icefarm", Io, "world paxos placement wire storage archive transport auth client json node lab"),
+    layer("icefarm", Io, "world paxos placement wire storage archive transport auth client names json node lab"),
     layer(
         "sim",
         Deterministic,

@@ -75,9 +75,10 @@ async fn submit(
     let purchase = arguments.purchase(command);
     app.charge_commands(player, 1)?;
     let Detailed { value: Answered { result, receipts }, cheers, .. } = if let Some(purchase) = purchase {
-        commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase)?).await
+        commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase).await?).await
     } else {
-        commands::submit(&client, player, command, numbered(&app, player, key, &json::as_requested(command))?).await
+        commands::submit(&client, player, command, numbered(&app, player, key, &json::as_requested(command)).await?)
+            .await
     };
     let response = match result {
         Ok(done) => no_store(StatusCode::OK, &json::Done::new(&done, &cheers, &rules)),
@@ -87,16 +88,15 @@ async fn submit(
 }
 
 /// The number under which a request with an `Idempotency-Key` is sent. Fails if the key came with another request before.
-fn numbered(
+async fn numbered(
     app: &AppState,
     player: PlayerName,
     key: Option<String>,
-    request: &impl Serialize,
+    request: &(impl Serialize + Sync),
 ) -> Result<Option<(RequestNo, Given)>, Problem> {
-    key.map(|key| {
-        app.idempotency_keys.record(player, &key, request).map(|()| idempotency::for_key(player, &key, request))
-    })
-    .transpose()
+    let Some(key) = key else { return Ok(None) };
+    app.idempotency_keys.claim(&app.client()?, player, &key, request).await?;
+    Ok(Some(idempotency::for_key(player, &key, request)))
 }
 
 #[utoipa::path(
@@ -108,9 +108,9 @@ fn numbered(
         (status = 200, description = "What came of it on each field, in the order of the request: what the answer for a single field would hold, or `unavailable` with a `reason` where the cluster could not answer.", body = json::Each),
         (status = 400, description = "A field off the grid, too many fields, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
         (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "The token is not a player's.", body = Details, content_type = "application/problem+json"),
+        (status = 403, description = "The token is not a player's, or the player is banned.", body = Details, content_type = "application/problem+json"),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
-        (status = 422, description = "The same key came to this node with another command.", body = Details, content_type = "application/problem+json"),
+        (status = 422, description = "The same key came with another command.", body = Details, content_type = "application/problem+json"),
         CommonErrors,
     ),
     security(("token" = []))
@@ -131,7 +131,7 @@ async fn submit_each(
     let commands = commands.collect::<Result<Vec<_>, _>>()?;
     app.charge_commands(player, commands.len())?;
     if let Some(key) = &key {
-        app.idempotency_keys.record(player, key, &idempotency::all_as_requested(&commands))?;
+        app.idempotency_keys.claim(&client, player, key, &idempotency::all_as_requested(&commands)).await?;
     }
     let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?;
     let receipts: Vec<_> = answers.iter().flat_map(|answer| answer.receipts.iter().copied()).collect();

@@ -141,14 +141,27 @@ impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
 
     async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
         let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
-        let key = value.to_str().unwrap_or_default();
+        let key = unquoted(value.to_str().unwrap_or_default());
         let good = (1..=64).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
         if good {
-            Ok(Self(Some(key.to_owned())))
+            Ok(Self(Some(key)))
         } else {
             Err(Problem::bad_request("`Idempotency-Key` must be 1 to 64 printable ASCII characters"))
         }
     }
+}
+
+/// The header's specification makes the key a quoted string (RFC 8941, section 3.3.3), and most clients send it bare. Both mean the same.
+fn unquoted(value: &str) -> String {
+    let Some(quoted) = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|key| !key.is_empty())
+    else {
+        return value.to_owned();
+    };
+    let mut letters = quoted.chars();
+    std::iter::from_fn(|| {
+        letters.next().map(|letter| if letter == '\\' { letters.next().unwrap_or(letter) } else { letter })
+    })
+    .collect()
 }
 
 /// The consistency level or the SLA of a read.

@@ -3,6 +3,8 @@
 //! | module | contents |
 //! |---|---|
 //! | `players` | registration, wallets and land holdings |
+//! | `logins` | external identities, and signing out everywhere |
+//! | `keyed`, `moderation`, `service_auth` | keyed commands; accounts and the audit log; their callers |
 //! | `fields`, `view` | reading one field, or a rectangle |
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
@@ -18,9 +20,13 @@ mod cheers;
 mod commands;
 mod extract;
 mod fields;
+mod keyed;
+mod logins;
+mod moderation;
 mod openapi;
 mod players;
 mod responses;
+mod service_auth;
 mod session;
 mod trades;
 mod view;
@@ -50,6 +56,21 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/players", post(players::enter))
         .route("/v1/players/{name}", get(players::player))
         .route("/v1/players/{name}/land", get(players::land))
+        .route("/v1/players/{name}/sign-out", post(logins::sign_out))
+        .route("/v1/logins", get(logins::options).post(logins::enter))
+        .route("/v1/logins/start", post(logins::start))
+        .route("/v1/players/{name}/grant", post(keyed::grant))
+        .route("/v1/players/{name}/charge", post(keyed::charge))
+        .route("/v1/fields/{x}/{y}/take", post(keyed::take))
+        .route("/v1/fields/{x}/{y}/spoil", post(keyed::spoil))
+        .route("/v1/players/{name}/account", get(moderation::account))
+        .route("/v1/players/{name}/export", get(moderation::export))
+        .route("/v1/players/{name}/ban", post(moderation::ban))
+        .route("/v1/players/{name}/unban", post(moderation::unban))
+        .route("/v1/players/{name}/revoke", post(moderation::revoke))
+        .route("/v1/players/{name}/delete", post(moderation::delete))
+        .route("/v1/tokens/revoke", post(moderation::revoke_token))
+        .route("/v1/audit", get(moderation::audit))
         .route("/v1/fields/{x}/{y}", get(fields::field))
         .route("/v1/view", get(view::view))
         .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))

@@ -1,12 +1,12 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
-use super::{admin, cheers, fields, players, trades, view, world};
+use super::{admin, cheers, fields, keyed, logins, moderation, players, trades, view, world};
 use axum::http::header;
 use axum::response::IntoResponse;
 use std::sync::LazyLock;
 use utoipa::openapi::header::HeaderBuilder;
-use utoipa::openapi::path::{ParameterBuilder, ParameterIn};
+use utoipa::openapi::path::{Operation, ParameterBuilder, ParameterIn};
 use utoipa::openapi::schema::{ObjectBuilder, Type};
 use utoipa::openapi::security::{HttpAuthScheme, HttpBuilder, SecurityScheme};
 use utoipa::openapi::{self, RefOr};
@@ -28,6 +28,7 @@ use utoipa::{Modify, OpenApi};
         (name = "commands", description = "What a player may do with a field"),
         (name = "trades", description = "Fields and acorns that change hands between players"),
         (name = "world", description = "The rule book; nodes and shards"),
+        (name = "services", description = "For a studio's own servers and its moderators: keyed commands, accounts, the audit log"),
         (name = "operators", description = "Draining, removing and evening out nodes"),
     ),
     paths(
@@ -35,6 +36,9 @@ use utoipa::{Modify, OpenApi};
         fields::field, commands::submit, commands::submit_each, view::view, world::rules, world::cluster,
         admin::list, admin::begin, admin::pause, admin::resume, admin::plan, admin::undrain, admin::why, admin::lead, admin::regions,
         admin::place, admin::consistency, cheers::cheer, cheers::cheers, trades::list, trades::offer, trades::accept, trades::decline,
+        logins::options, logins::start, logins::enter, logins::sign_out, keyed::grant, keyed::charge, keyed::take, keyed::spoil,
+        moderation::account, moderation::export, moderation::ban, moderation::unban, moderation::revoke, moderation::delete,
+        moderation::revoke_token, moderation::audit,
     ),
     modifiers(&Tokens, &Verbs, &Sessions)
 )]
@@ -74,7 +78,11 @@ impl Modify for Sessions {
         let has_session =
             |path: &str| SESSION_PATHS.iter().any(|begin| path.starts_with(begin)) && !path.ends_with("/cheer");
         for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| has_session(path)) {
-            for operation in [&mut item.get, &mut item.post].into_iter().flatten() {
+            let is_for_players = |operation: &&mut Operation| {
+                operation.operation_id.as_deref() != Some("signOut")
+                    && operation.tags.iter().flatten().all(|tag| tag != "services")
+            };
+            for operation in [&mut item.get, &mut item.post].into_iter().flatten().filter(is_for_players) {
                 operation.parameters.get_or_insert_default().push(RefOr::T(parameter.clone()));
                 let answers = operation.responses.responses.iter_mut().filter(|(status, _)| status.starts_with('2'));
                 for (_, answer) in answers {

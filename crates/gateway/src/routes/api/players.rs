@@ -3,22 +3,23 @@
 use super::extract::{Body, IdempotencyKey, PathParam, QueryParams, ReadParams, level};
 use super::responses::{CommonErrors, no_store, refused};
 use super::session::ClientSession;
-use crate::access::{player_names, tokens};
-use crate::cluster::idempotency;
+use crate::access::tokens;
+use crate::accounts::registration::{self, NameTaken};
+use crate::accounts::{credentials, notes};
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
-use auth::Subject;
+use auth::{Subject, Verified};
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
-use client::{Applied, Client, Consistency, Error, Given, Registered};
+use client::{Consistency, Error};
 use serde::Deserialize;
 use std::sync::Arc;
 use utoipa::{IntoParams, ToSchema};
-use wire::RequestNo;
-use world::{Account, Command, PlayerName};
+use wire::accounts::Issued;
+use world::PlayerName;
 
 /// What a query to all shards adds to a request's cost in the rate limit.
 const FAN_OUT_COST: u32 = 4;
@@ -56,7 +57,7 @@ pub struct PageParams {
 ///
 /// A name that is taken is refused, unless the caller can prove to be that player: with the same `Idempotency-Key` as the first time, for
 /// ten minutes, with the player's token, sent as for commands, or with the recovery code. The caller then gets a token again. So does an
-/// operator, for a player who has lost everything.
+/// operator, for a player who has lost everything. A token that expires gets no recovery code, and only a token that expires no later.
 #[utoipa::path(
     post, path = "/v1/players", tag = "players", request_body = NewPlayer,
     params(("Idempotency-Key" = Option<String>, Header, pattern = "^[!-~]([ -~]{0,62}[!-~])?$", description = "1 to 64 printable ASCII characters, drawn at random: anyone who knows it gets the token")),
@@ -64,7 +65,7 @@ pub struct PageParams {
         (status = 201, description = "The player is in the world.", body = json::Registered),
         (status = 400, description = "This cannot be a player's name.", body = Details, content_type = "application/problem+json"),
         (status = 401, description = "The token is not valid.", body = Details, content_type = "application/problem+json"),
-        (status = 403, description = "This is not the player's recovery code, or the token is neither a player's nor an operator's.", body = Details, content_type = "application/problem+json"),
+        (status = 403, description = "This is not the player's recovery code, the token is neither a player's nor an operator's, the player is banned, or registration is closed.", body = Details, content_type = "application/problem+json"),
         (status = 409, description = "`name_taken`: somebody else has this name, or one that looks the same.", body = json::Rejected),
         (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
         CommonErrors,
@@ -72,127 +73,71 @@ pub struct PageParams {
 )]
 pub async fn enter(
     State(app): State<Arc<AppState>>,
+    Extension(from): Extension<ClientAddr>,
     headers: HeaderMap,
     IdempotencyKey(key): IdempotencyKey,
     Body(body): Body<NewPlayer>,
 ) -> Result<Response, Problem> {
-    let client = app.client()?;
-    // A player that exists already keeps its name.
-    let existing = authenticated_player(&app, &client, &headers, &body).await?;
-    let name = existing.map_or_else(|| player_names::validate(&body.name), Ok)?;
-    if existing.is_none() && is_name_taken(&client, name).await? {
-        return Ok(no_store(StatusCode::CONFLICT, &json::Refusal::name_taken(name.as_str(), None)));
-    }
-    match register(&client, name, key.as_deref()).await {
-        Ok(entered) if entered.new || existing.is_some() => {
-            let account = (name, account_of(&client, name).await?);
-            let (token, code) = (app.auth.issue(account).to_hex(), app.auth.recovery_code(account));
-            Ok(no_store(StatusCode::CREATED, &json::Registered::new(&entered, token, code)))
-        }
-        Ok(entered) => {
-            Ok(no_store(StatusCode::CONFLICT, &json::Refusal::name_taken(name.as_str(), Some(&entered.receipt))))
-        }
-        Err(error) => Ok(refused(error, |error| json::Refusal::of(error, &client.rules()))),
-    }
-}
-
-/// The account that a registration has made or found. A failure must not claim that the registration had no effect.
-async fn account_of(client: &Client, name: PlayerName) -> Result<Account, Problem> {
-    let mut found = client.account(name).await;
-    if let Err(Error::Unavailable { applied, .. }) = &mut found {
-        *applied = Applied::Unknown;
-    }
-    found?.ok_or_else(Problem::unexpected_answer)
-}
-
-/// The existing player named in `body`, if the request proves the right to act as that player.
-async fn authenticated_player(
-    app: &AppState,
-    client: &Client,
-    headers: &HeaderMap,
-    body: &NewPlayer,
-) -> Result<Option<PlayerName>, Problem> {
-    let subject = match tokens::bearer(headers)? {
-        Some(token) => Some(app.subject(token).await?),
+    let caller = match tokens::bearer(&headers)? {
+        Some(token) => Some(app.verify(token).await?),
         None => None,
     };
-    // The input may differ from the registered name until it is normalized, for example by full-width letters.
-    let mut names: Vec<PlayerName> = [PlayerName::new(body.name.trim()).ok(), player_names::validate(&body.name).ok()]
-        .into_iter()
-        .flatten()
-        .collect();
-    names.dedup();
+    let issued = match existing_player(&app, caller.as_ref(), &body).await? {
+        Some(issued) => Ok(issued),
+        None => {
+            let name = names::validate(&body.name).map_err(Problem::bad_request)?;
+            let operator = caller.filter(|caller| caller.subject == Subject::LocalOperator);
+            let limits = operator.map_or((Some(from), None), |operator| (None, operator.expires));
+            registration::register(&app, name, key.as_deref(), limits).await?.map_err(|taken| (name, taken))
+        }
+    };
+    Ok(match issued {
+        Ok(issued) => no_store(StatusCode::CREATED, &json::Registered::from(issued)),
+        Err((name, NameTaken(receipt))) => {
+            no_store(StatusCode::CONFLICT, &json::Refusal::name_taken(name.as_str(), receipt.as_ref()))
+        }
+    })
+}
+
+/// Credentials for the existing player named in `body`, if the request proves the right to act as that player.
+async fn existing_player(
+    app: &AppState,
+    caller: Option<&Verified>,
+    body: &NewPlayer,
+) -> Result<Option<Issued>, Problem> {
+    let client = app.client()?;
+    let find = async || names::find(&client, &body.name).await;
     if let Some(code) = &body.recovery_code {
-        for &name in &names {
-            if client.account(name).await?.is_some_and(|account| app.auth.recovers((name, account), code)) {
-                return Ok(Some(name));
-            }
-        }
-        if names.is_empty() {
-            return Ok(None);
-        }
-        let hint = if first_player(client, &names).await?.is_some() {
-            "find it under \"Play on another device\" where this player usually plays, or ask an operator"
-        } else {
-            "nobody has this name here: enter without a recovery code"
+        let Some(player) = find().await? else {
+            names::validate(&body.name).map_err(Problem::bad_request)?;
+            return Err(Problem::new(
+                Kind::WrongRecoveryCode,
+                "nobody has this name here: enter without a recovery code",
+            ));
         };
-        return Err(Problem::new(Kind::WrongRecoveryCode, hint));
+        let Some(holder) = credentials::holder(app, player).await?.filter(|holder| app.auth.recovers(*holder, code))
+        else {
+            let hint = "find it under \"Play on another device\" where this player usually plays, or ask an operator";
+            return Err(Problem::new(Kind::WrongRecoveryCode, hint));
+        };
+        return credentials::issue(app, holder, false, None).await.map(Some);
     }
-    match subject {
-        Some(Subject::Player(player)) => Ok(names.contains(&player).then_some(player)),
-        Some(Subject::LocalOperator) => first_player(client, &names).await,
-        Some(Subject::Observer | Subject::Archiver | Subject::Gateway(_)) if !names.is_empty() => {
+    let Some(caller) = caller else { return Ok(None) };
+    match caller.subject {
+        Subject::Player(player) if body.name.trim() == player.as_str() || find().await? == Some(player) => {
+            credentials::renew(app, player, caller).await.map(Some)
+        }
+        Subject::Player(_) => Ok(None),
+        Subject::LocalOperator => {
+            let Some(player) = find().await? else { return Ok(None) };
+            let Some(holder) = credentials::holder(app, player).await? else { return Ok(None) };
+            notes::record(app, caller, "token", player).await?;
+            credentials::issue(app, holder, false, caller.expires).await.map(Some)
+        }
+        Subject::Observer | Subject::Archiver | Subject::Gateway(_) | Subject::Service(_) => {
             Err(Problem::new(Kind::NotAllowed, "this is neither a player's token nor an operator's"))
         }
-        Some(Subject::Observer | Subject::Archiver | Subject::Gateway(_)) | None => Ok(None),
     }
-}
-
-/// The first of `names` that is registered.
-async fn first_player(client: &Client, names: &[PlayerName]) -> Result<Option<PlayerName>, Problem> {
-    for name in names {
-        if is_player(client, *name).await? {
-            return Ok(Some(*name));
-        }
-    }
-    Ok(None)
-}
-
-async fn register(client: &Client, name: PlayerName, key: Option<&str>) -> Result<Registered, Error> {
-    let player = client.player(name.as_str())?;
-    match key {
-        Some(key) => {
-            let (number, given) = idempotency::for_key(name, key, &Command::Register);
-            player.register_given(number, given).await
-        }
-        None => player.register().await,
-    }
-}
-
-/// Whether a lookalike of `name` is taken. If not, this reserves the name's placeholder.
-async fn is_name_taken(client: &Client, name: PlayerName) -> Result<bool, Problem> {
-    for lookalike in player_names::lookalikes(name) {
-        if is_player(client, lookalike).await? {
-            return Ok(true);
-        }
-    }
-    // Ask the name's own shard first: if it is unavailable, the registration fails, and must not reserve the placeholder.
-    let is_known = is_player(client, name).await?;
-    let (placeholder, (number, given)) = reservation(name);
-    let reserved = client.player(placeholder.as_str())?.register_given(number, given).await?;
-    // If exactly this name exists, the registration in its own shard decides.
-    Ok(!reserved.new && !is_known)
-}
-
-async fn is_player(client: &Client, name: PlayerName) -> Result<bool, Problem> {
-    Ok(client.player(name.as_str())?.wallet(client::ReadOptions::strong()).await?.0.is_some())
-}
-
-/// The placeholder of `name`, and the request number that registers it. The number is the same for all who ask for exactly this name, so
-/// that a failed registration can be retried.
-fn reservation(name: PlayerName) -> (PlayerName, (RequestNo, Given)) {
-    let placeholder = player_names::placeholder(name);
-    (placeholder, idempotency::for_key(placeholder, name.as_str(), &Command::Register))
 }
 
 /// A player: its wallet, what is on its way there, and how many fields it has.
@@ -217,9 +162,18 @@ pub async fn player(
     let level = if let Consistency::Options(options) = consistency { options.level } else { None };
     let client = app.fan_out_client(level)?;
     app.charge(peer, FAN_OUT_COST)?;
-    let query = client::Read::Player(parse_name(&name)?);
-    let read =
-        session.read_with(&app, &client, query, consistency, |asked| client.player_summary_with(&name, asked)).await?;
+    let read_as = async |player: PlayerName| {
+        let summary = |asked| client.player_summary_with(player.as_str(), asked);
+        session.read_with(&app, &client, client::Read::Player(player), consistency.clone(), summary).await
+    };
+    let typed = parse_name(&name)?;
+    let mut read = read_as(typed).await?;
+    if read.player.is_none()
+        && let Ok(Some(player)) = names::find(&client, &name).await
+        && player != typed
+    {
+        read = read_as(player).await?;
+    }
     match json::PlayerAnswer::new(&read) {
         Some(answer) => Ok(session.attach(no_store(StatusCode::OK, &answer), &read.receipts)),
         None => Err(no_such_player(&name)),
@@ -258,24 +212,10 @@ pub async fn land(
     }
 }
 
-fn parse_name(name: &str) -> Result<PlayerName, Problem> {
+pub fn parse_name(name: &str) -> Result<PlayerName, Problem> {
     PlayerName::new(name).map_err(|error| Error::from(error).into())
 }
 
-fn no_such_player(name: &str) -> Problem {
+pub fn no_such_player(name: &str) -> Problem {
     Problem::new(Kind::NoSuchPlayer, format!("there is no player called '{name}': `POST /v1/players` creates one"))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_retry_repeats_the_reservation_and_a_lookalike_does_not() {
-        let of = |name: &str| reservation(name.parse().unwrap());
-        let (placeholder, number) = of("scrat");
-        assert_eq!(of("scrat"), (placeholder, number));
-        let (same, other) = of("Scrat");
-        assert!(same == placeholder && other != number, "the placeholder already exists for the second name");
-    }
 }

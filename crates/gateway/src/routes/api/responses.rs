@@ -4,9 +4,10 @@ use crate::protocol::problem::{Details, Problem};
 use axum::Json;
 use axum::http::{StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::Error;
+use client::{ActionError, Error};
 use serde::Serialize;
 use utoipa::IntoResponses;
+use world::action::ActionRejection;
 
 /// Errors of every route.
 #[derive(IntoResponses)]
@@ -36,13 +37,17 @@ pub enum PlayerErrors {
         content_type = "application/problem+json"
     )]
     Unknown(Details),
-    #[response(status = 403, description = "The token is not a player's.", content_type = "application/problem+json")]
+    #[response(
+        status = 403,
+        description = "The token is not a player's, or the player is banned.",
+        content_type = "application/problem+json"
+    )]
     Other(Details),
     #[response(status = 409, description = "Rejected by the rules; nothing has changed.")]
     Rejected(json::Rejected),
     #[response(
         status = 422,
-        description = "The same key came to this node with another command.",
+        description = "The same key came with another command.",
         content_type = "application/problem+json"
     )]
     KeyReused(Details),
@@ -80,6 +85,61 @@ pub enum AdminWriteErrors {
     Other(Details),
 }
 
+/// Errors of the routes for operators and services.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum ServiceErrors {
+    #[response(
+        status = 400,
+        description = "A value is missing or out of range, or the cluster is below feature level 3.",
+        content_type = "application/problem+json"
+    )]
+    Invalid(Details),
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token does not allow this, or its player is banned.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+}
+
+/// Errors of keyed commands.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum KeyedErrors {
+    #[response(
+        status = 409,
+        description = "Rejected; nothing has changed. A repeat gets the same answer, except after `being_traded` and `journal_full`."
+    )]
+    Rejected(json::Rejected),
+    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    TooLarge(Details),
+    #[response(
+        status = 422,
+        description = "The same key came with other arguments.",
+        content_type = "application/problem+json"
+    )]
+    KeyReused(Details),
+}
+
+/// Errors of changes to an account.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum ModerationErrors {
+    #[response(status = 404, description = "Nobody ever had this name.", content_type = "application/problem+json")]
+    Unknown(Details),
+    #[response(status = 409, description = "The account was deleted.")]
+    Rejected(json::Rejected),
+    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    TooLarge(Details),
+}
+
 /// A JSON response that must not be cached.
 pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
     (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
@@ -91,5 +151,15 @@ pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> json::Refusal) -> R
         no_store(StatusCode::CONFLICT, &refusal(&error))
     } else {
         Problem::from(error).into_response()
+    }
+}
+
+/// The response to a failed action: 409 if the world rejected it, and otherwise a problem.
+pub fn rejected(error: ActionError) -> Result<Response, Problem> {
+    match error {
+        ActionError::Rejected(rejection, receipt) if rejection != ActionRejection::KeyReused => {
+            Ok(no_store(StatusCode::CONFLICT, &json::Refusal::of_action(rejection, receipt.as_ref())))
+        }
+        other => Err(other.into()),
     }
 }

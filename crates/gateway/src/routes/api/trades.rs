@@ -65,6 +65,7 @@ pub async fn offer(
     if for_ms > LONGEST_MS {
         return Err(Problem::bad_request("`for_ms`: an offer stands for at most 7 days"));
     }
+    let with = names::resolve(&app.client()?, with).await?;
     let offer = Bargain::Offer { with, gives: body.give.to_world(), wants: body.want.to_world(), for_ms };
     bargain(&app, player, key.as_deref(), session, offer).await
 }
@@ -157,7 +158,7 @@ async fn bargain(
     }
     app.charge_commands(player, TRADE_COST)?;
     if let Some(key) = key {
-        app.idempotency_keys.record(player, key, &wanted)?;
+        app.idempotency_keys.claim(&client, player, key, &wanted).await?;
     }
     let numbered = key.map(|key| idempotency::for_key(player, key, &wanted));
     let who = client.player(player.as_str())?;

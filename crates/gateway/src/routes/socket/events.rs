@@ -8,8 +8,9 @@ use crate::protocol::problem::Problem;
 use futures_util::future::BoxFuture;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
-use tokio::sync::oneshot;
+use tokio::sync::{oneshot, watch};
 use wire::Receipt;
+use wire::accounts::Issued;
 
 /// How many commands and reads of one client may be in progress at a time.
 const MAX_IN_FLIGHT: usize = 512;
@@ -30,6 +31,10 @@ pub enum Event {
     IdleCheck,
     /// The client's next message is within its rate limit.
     Unthrottled,
+    /// The session's token may have become invalid.
+    TokenCheck(watch::Receiver<u64>),
+    /// The session's token has a successor.
+    Renewed(Box<Issued>),
     /// A recovery has begun or ended.
     Recovery,
     Stopping,

@@ -1,6 +1,7 @@
 //! The WebSocket route: checks and upgrades a connection. `docs/protocol.md` describes the messages.
 
 mod command_batch;
+mod credential;
 mod events;
 mod requests;
 mod seen_slots;

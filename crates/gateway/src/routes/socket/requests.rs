@@ -32,8 +32,8 @@ pub fn field(
         let seen = read.iter().map(|read| read.receipt).collect();
         let result = match read {
             Ok(read) => Outcome::Field(json::FieldAnswer::new(&read, &client.rules())),
-            Err(ReadError::Other(error)) => Outcome::Refused(json::Refusal::of(&error, &client.rules())),
-            Err(unmet) => return completion(id, Err(unmet.into())),
+            Err(unmet @ ReadError::SlaUnmet { .. }) => return completion(id, Err(unmet.into())),
+            Err(error) => Outcome::Refused(json::Refusal::of(&error.into(), &client.rules())),
         };
         Completion { answer: FromGateway::Answer { id, number: None, result }, seen }
     })

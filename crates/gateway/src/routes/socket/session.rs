@@ -4,6 +4,7 @@
 //! blocks, the task does not read, which applies backpressure to the client.
 
 use super::command_batch::CommandBatch;
+use super::credential::Credential;
 use super::events::{Completion, Event, Events};
 use super::seen_slots::SeenSlots;
 use super::{requests, viewport};
@@ -34,8 +35,6 @@ use world::FieldId;
 const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
 /// The connection is closed when a write blocks for this long.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
-/// A silent client is disconnected after this long, so clients must ping. Browsers let a background tab do so only once a minute.
-const IDLE_TIMEOUT: Duration = Duration::from_mins(3);
 /// How many messages of a client are handled in a second; twice as many in a burst.
 const MESSAGES_PER_S: u32 = 256;
 /// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
@@ -65,6 +64,19 @@ impl Close {
     /// A client whose account cannot be read just now must try again, and keep its token.
     fn unauthenticated(problem: Problem) -> Self {
         if problem.status().is_server_error() { Self::with(close_code::AGAIN, problem) } else { Self::refused(problem) }
+    }
+
+    /// The close codes of RFC 6455, section 7.4.1.
+    fn broken(error: &tungstenite::Error) -> Self {
+        match error {
+            tungstenite::Error::Capacity(_) => Self::with(
+                close_code::SIZE,
+                Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes")),
+            ),
+            tungstenite::Error::Protocol(_) => Self::with(close_code::PROTOCOL, Problem::bad_request(error)),
+            tungstenite::Error::Utf8(_) => Self::with(close_code::INVALID, Problem::bad_request(error)),
+            _ => Self::gone(),
+        }
     }
 
     fn with(code: u16, problem: Problem) -> Self {
@@ -104,6 +116,7 @@ struct Session {
     client: Client,
     /// The player, and the client id under which its commands are numbered. `None` without a token.
     player: Option<(Player, ClientId)>,
+    credential: Option<Credential>,
     viewer: ViewerId,
     seen: SeenSlots,
     seen_at_hello: Arc<wire::Session>,
@@ -120,7 +133,7 @@ struct Session {
 
 /// Reads `hello`, and answers with `welcome`.
 async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Session, Close> {
-    let first = timeout(HELLO_TIMEOUT, next(socket)).await.map_err(|_| {
+    let first = timeout(HELLO_TIMEOUT, next_message(socket)).await.map_err(|_| {
         let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
         Close::refused(Problem::new(Kind::Late, late))
     })??;
@@ -129,7 +142,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
         Err(problem) => return Err(Close::with(close_code::PROTOCOL, problem)),
     };
-    let Hello { protocol, client: instance, token, mut seen } = hello;
+    let Hello { protocol, client: instance, token, mut seen, renews } = hello;
     if protocol != PROTOCOL {
         let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
         return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
@@ -140,16 +153,18 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
         return Err(Close::refused(Problem::bad_request(what)));
     }
-    let mut recoveries = app.accounts.recoveries().clone();
+    let mut recoveries = app.births.recoveries().clone();
     // Clients drop what they hold when this name changes.
     let cluster = match *recoveries.borrow_and_update() {
         0 => app.cluster.clone(),
         count => format!("{}+{count}", app.cluster),
     };
-    let player = match &token {
-        Some(token) => Some(app.player(token).await.map_err(Close::unauthenticated)?),
+    let mut events = interruptions(app.stopping.clone(), recoveries);
+    let credential = match &token {
+        Some(token) => Some(Credential::verify(app, token, renews, &mut events).await.map_err(Close::unauthenticated)?),
         None => None,
     };
+    let player = credential.as_ref().map(Credential::player);
     let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
     let rules = client.rules();
     let welcome = Welcome {
@@ -185,7 +200,8 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         seen_at_hello: Arc::new(seen_at_hello),
         rules: rules.version,
         mailbox: Arc::default(),
-        events: interruptions(app.stopping.clone(), recoveries),
+        credential,
+        events,
         messages: RateLimit::new(MESSAGES_PER_S),
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
         is_throttled: false,
@@ -228,16 +244,17 @@ impl Session {
     }
 
     fn await_idle(&self) {
-        self.events.add(sleep_until(self.last_received + IDLE_TIMEOUT).map(|()| Event::IdleCheck));
+        self.events.add(sleep_until(self.last_received + self.app.socket_idle).map(|()| Event::IdleCheck));
     }
 
-    async fn receive(&mut self, socket: &mut WebSocket, bytes: Result<Bytes, Close>) -> Result<(), Close> {
+    async fn receive(&mut self, socket: &mut WebSocket, bytes: Result<Option<Bytes>, Close>) -> Result<(), Close> {
         let bytes = bytes?;
         self.last_received = Instant::now();
         if let Err(wait_ms) = self.messages.take(1) {
             self.is_throttled = true;
             self.events.add(sleep(Duration::from_millis(wait_ms)).map(|()| Event::Unthrottled));
         }
+        let Some(bytes) = bytes else { return Ok(()) };
         let reply = match decode(&bytes) {
             Ok(decoded) => self.handle(decoded).await,
             Err(problem) => {
@@ -262,11 +279,21 @@ impl Session {
             }
             Event::Completed(None) => {}
             Event::Frames(Some(delivery)) => return self.deliver(socket, delivery).await,
-            Event::IdleCheck if self.last_received.elapsed() >= IDLE_TIMEOUT => {
-                let silent = format!("silent for {} s: clients must ping", IDLE_TIMEOUT.as_secs());
+            Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
+                let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
                 return Err(Close::refused(Problem::new(Kind::Late, silent)));
             }
             Event::IdleCheck => self.await_idle(),
+            Event::TokenCheck(gate_version) => {
+                if let Some(credential) = &mut self.credential {
+                    credential.check(gate_version, &self.events).map_err(Close::refused)?;
+                }
+            }
+            Event::Renewed(issued) => {
+                if let Some(credential) = &mut self.credential {
+                    return send(socket, encode(&credential.adopt(*issued).map_err(Close::refused)?)).await;
+                }
+            }
             Event::Unthrottled => self.is_throttled = false,
             Event::Recovery => return Err(Close::with(close_code::AGAIN, Problem::starting())),
             Event::Frames(None) | Event::Stopping => return Err(Close::with(close_code::AWAY, Problem::stopping())),
@@ -412,25 +439,26 @@ fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
     begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
 }
 
-async fn next(socket: &mut WebSocket) -> Result<Bytes, Close> {
+async fn next_message(socket: &mut WebSocket) -> Result<Bytes, Close> {
     loop {
-        match socket.recv().await {
-            Some(Ok(Message::Binary(bytes))) => return Ok(bytes),
-            Some(Ok(Message::Text(_))) => {
-                let text = Problem::bad_request("messages are binary: MessagePack, not text");
-                return Err(Close::with(close_code::UNSUPPORTED, text));
-            }
-            // The library answers pings itself.
-            Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
-            Some(Ok(Message::Close(_))) | None => return Err(Close::gone()),
-            Some(Err(error)) => {
-                let too_large = error.to_string().contains("too long");
-                if too_large {
-                    let large = Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes"));
-                    return Err(Close::with(close_code::SIZE, large));
-                }
-                return Err(Close::gone());
-            }
+        if let Some(bytes) = next(socket).await? {
+            return Ok(bytes);
+        }
+    }
+}
+
+/// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive. The library answers pings itself.
+async fn next(socket: &mut WebSocket) -> Result<Option<Bytes>, Close> {
+    match socket.recv().await {
+        Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
+        Some(Ok(Message::Text(_))) => Err(Close::with(
+            close_code::UNSUPPORTED,
+            Problem::bad_request("messages are binary: MessagePack, not text"),
+        )),
+        Some(Ok(Message::Ping(_) | Message::Pong(_))) => Ok(None),
+        Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
+        Some(Err(error)) => {
+            Err(error.into_inner().downcast().map_or_else(|_| Close::gone(), |error| Close::broken(&error)))
         }
     }
 }

@@ -1,10 +1,11 @@
 //! `icefarm admin backup create`: adds one restore point to an archive, or follows the cluster until it is stopped.
 
 use super::cluster_nodes::ClusterNodes;
-use super::present::{self, moment, point_json};
+use super::present::{self, point_json};
 use super::scratch::random;
 use super::target::Target;
 use crate::args::Globals;
+use crate::output::text::moment;
 use crate::output::{Failure, text};
 use crate::runtime::StopSignals;
 use crate::session::with_session;

@@ -1,10 +1,11 @@
 //! `icefarm admin backup list`, `verify` and `prune`. They need no cluster.
 
-use super::present::{self, audit_json, audit_text, moment, point_json};
+use super::present::{self, audit_json, audit_text, point_json};
 use super::scratch;
 use super::target::Target;
 use crate::args::Globals;
 use crate::cluster::init::now;
+use crate::output::text::moment;
 use crate::output::{Failure, text};
 use archive::{Catalog, Generation, Point, Pruned};
 use serde_json::{Value, json};

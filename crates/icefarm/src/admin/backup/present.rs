@@ -2,9 +2,10 @@
 
 use super::target::Target;
 use crate::args::Globals;
+use crate::output::text::moment;
 use crate::output::{Exit, Failure, stdout, text};
 use archive::{Audit, Error, Point};
-use chrono::{DateTime, SecondsFormat};
+use chrono::DateTime;
 use serde_json::{Value, json};
 use world::Millis;
 
@@ -19,12 +20,6 @@ pub fn parse_moment(text: &str) -> Result<Millis, String> {
     let expected =
         "write a time with its zone, such as 2026-12-24T18:00:00Z or 2026-12-24T19:00:00+01:00, or seconds since 1970";
     seconds.map(|seconds| seconds * 1_000).or_else(written).map(Millis).ok_or_else(|| expected.to_owned())
-}
-
-/// The time in a form that [`parse_moment`] reads.
-pub fn moment(time: Millis) -> String {
-    let time = DateTime::from_timestamp_millis(time.0.cast_signed()).unwrap_or_default();
-    time.to_rfc3339_opts(SecondsFormat::Millis, true)
 }
 
 pub fn point_json(point: &Point) -> Value {

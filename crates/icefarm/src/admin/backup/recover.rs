@@ -1,10 +1,11 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
 use super::cluster_nodes::ClusterNodes;
-use super::present::{self, cluster_failure, moment, parse_moment, point_json};
+use super::present::{self, cluster_failure, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
 use crate::args::Globals;
+use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use crate::session::with_session;

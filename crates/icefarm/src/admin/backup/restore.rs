@@ -3,7 +3,7 @@
 //! The nodes' data is written first, and their keys and configurations last. So an interrupted restore leaves nothing that can start.
 
 use super::destination::Destination;
-use super::present::{self, audit_json, audit_text, moment, parse_moment, point_json};
+use super::present::{self, audit_json, audit_text, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
 use crate::args::Globals;
@@ -11,6 +11,7 @@ use crate::cluster::files::NodeAddress;
 use crate::cluster::inheritance::Inheritance;
 use crate::cluster::init::{self, Plan, WorldText};
 use crate::cluster::up::local_addresses;
+use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
 use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source};
@@ -121,6 +122,14 @@ async fn restore(
             text::count(players as u64, "player")
         );
         present::step(globals, &json!({ "outcome": "settled", "players": players, "difference": difference }), &text);
+    }
+    let later = archive::apply_later_access(&store, &catalog, &point, &mut world).await.map_err(failed)?;
+    if later.changed > 0 {
+        let text = format!("applied the later bans, revocations and deletions of {} players and tokens", later.changed);
+        present::step(globals, &json!({ "outcome": "reapplied", "entries": later.changed }), &text);
+    }
+    if let Some(damage) = later.damage {
+        stdout::note(format!("bans, revocations and deletions after this point may be missing: {damage}"));
     }
     let audit = archive::audit(&mut world).map_err(failed)?;
     plan.world = world_file(&world, catalog.source).map_err(failed)?;

@@ -92,7 +92,7 @@ fn keys_become_bytes_that_sort_as_they_do_and_come_back() {
 #[test]
 fn bytes_that_are_no_key_are_refused() {
     let bad: [&[u8]; 9] =
-        [&[], &[0, 0], &[1, 0, 0, 0], &[1, 255, 255, 255, 255], &[2], &[2, 0xff], b"\x02a\xcc\x88", &[3, 0], &[7, 97]];
+        [&[], &[0, 0], &[1, 0, 0, 0], &[1, 255, 255, 255, 255], &[2], &[2, 0xff], b"\x02a\xcc\x88", &[3, 0], &[99, 97]];
     for bytes in bad {
         assert_eq!(PageKey::from_bytes(bytes), Err(PageError::NotAKey(bytes.to_vec())));
     }

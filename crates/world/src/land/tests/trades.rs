@@ -1,5 +1,6 @@
 //! Trades are atomic: all goods change hands, or none.
 
+mod actions;
 mod appraisals;
 
 use super::*;

@@ -82,6 +82,11 @@ impl TradeBook {
         self.trades.values()
     }
 
+    /// Forgets all trades, none of which may be active. The offers' numbers go on.
+    pub fn clear(&mut self) {
+        *self = Self { offers: self.offers, ..Self::default() };
+    }
+
     /// Adds an open offer that this book has forgotten.
     pub fn recall(&mut self, offer: &Offer) {
         self.trades.entry(offer.id).or_insert_with(|| Trade { offer: offer.clone(), state: TradeState::Open });

@@ -26,6 +26,23 @@ impl Land {
         trades.any(|trade| trade.state == TradeState::UnderWay)
     }
 
+    /// Withdraws or declines all open offers of a player, as far as the limit on errands allows. Returns the first notification.
+    pub(in crate::land) fn decline_all(&mut self, now: Millis, player: PlayerName) -> Option<ErrandId> {
+        let open = self.trades(&player, now).into_iter().filter(|trade| trade.state == TradeState::Open);
+        let begun: Vec<ErrandId> =
+            open.filter_map(|trade| self.decline(now, player, trade.offer.id, Asker::default()).ok()).collect();
+        begun.first().copied()
+    }
+
+    /// Whether a player has an errand without a report, or a trade that has not ended.
+    pub(in crate::land) fn is_busy(&self, now: Millis, player: &PlayerName) -> bool {
+        let is_active = |trade: &Trade| matches!(trade.state_at(now), TradeState::Open | TradeState::UnderWay);
+        let activity = self.activities.get(player);
+        activity.is_some_and(|activity| {
+            activity.floor() <= activity.last_number() || activity.book().trades().any(is_active)
+        })
+    }
+
     /// Begins a player's request about a trade. [`Land::conclude`] later returns its outcome together with `asker`.
     pub fn bargain(&mut self, asker: Asker, now: Millis, player: PlayerName, bargain: &Bargain) -> Outcome {
         let begun = match bargain {

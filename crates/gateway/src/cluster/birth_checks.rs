@@ -13,13 +13,13 @@ const MAX_CONFIRMED: usize = 262_144;
 type Confirmed = (PlayerName, Option<u64>, u32);
 
 #[derive(Debug)]
-pub struct Accounts {
+pub struct BirthChecks {
     link: Link,
     recoveries: watch::Receiver<u32>,
     confirmed: Cache<Confirmed, ()>,
 }
 
-impl Accounts {
+impl BirthChecks {
     pub fn new(link: Link, recoveries: watch::Receiver<u32>) -> Self {
         Self { link, recoveries, confirmed: Cache::new(MAX_CONFIRMED) }
     }

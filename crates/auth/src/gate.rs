@@ -1,0 +1,279 @@
+//! One node's verdict on tokens, for its QUIC connections and its gateway alike.
+//!
+//! Verifying a signature costs several times as much as the rest of a request, so its result is cached. Whatever can change (expiry, the
+//! trusted keys, revocations and bans) is checked at every use, from memory.
+
+use crate::token::check_expiry;
+use crate::{SignedToken, Subject, TokenError, TokenKeys, Verified};
+use paxos::NodeId;
+use primitives::{AccessEntry, AccessRecord, AccountStatus, Millis, PlayerName, Standing, TokenId};
+use quick_cache::sync::Cache;
+use ring::digest::{Context, SHA256, SHA256_OUTPUT_LEN};
+use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::{PoisonError, RwLock, RwLockReadGuard};
+
+/// An entry takes about 200 bytes. Beyond this number, the tokens that are used least are verified again.
+const MAX_CACHED: usize = 262_144;
+
+/// Verifies tokens. The node updates it, and all threads of the gateway read it.
+#[derive(Debug)]
+pub struct Gate {
+    rules: RwLock<Rules>,
+    /// Keyed by a digest, so that the cache holds no secret and the time of a lookup reveals none. Invalid tokens are not cached, so they
+    /// cannot evict valid ones.
+    verified: Cache<[u8; SHA256_OUTPUT_LEN], Verified>,
+}
+
+#[derive(Debug)]
+struct Rules {
+    version: u64,
+    keys: TokenKeys,
+    removed: BTreeSet<NodeId>,
+    standings: HashMap<PlayerName, Standing>,
+    revoked: HashSet<TokenId>,
+    deleting: BTreeSet<PlayerName>,
+}
+
+impl Rules {
+    fn check_player(&self, player: PlayerName) -> Result<(), TokenError> {
+        check_status(player, self.standings.get(&player).copied().unwrap_or_default())
+    }
+}
+
+fn check_status(player: PlayerName, standing: Standing) -> Result<(), TokenError> {
+    match standing.status {
+        AccountStatus::Active => Ok(()),
+        status if status.is_deleted() => Err(TokenError::Deleted(player)),
+        _ => Err(TokenError::Banned(player)),
+    }
+}
+
+impl TokenError {
+    /// Why a credential of this `generation` does not let `player` play; `Ok` if it does.
+    pub fn check_standing(player: PlayerName, generation: u64, standing: Standing) -> Result<(), Self> {
+        // A higher generation comes from a node whose copy of the access list is ahead.
+        if generation < standing.generation { Err(Self::Revoked) } else { check_status(player, standing) }
+    }
+}
+
+impl Gate {
+    /// A gate that trusts `keys`, and knows of no revocation.
+    pub fn new(keys: TokenKeys) -> Self {
+        let (removed, standings, revoked, deleting) = Default::default();
+        let rules = Rules { version: 0, keys, removed, standings, revoked, deleting };
+        Self { rules: RwLock::new(rules), verified: Cache::new(MAX_CACHED) }
+    }
+
+    /// Checks a token completely.
+    pub fn verify(&self, token: &[u8], now: Millis) -> Result<Verified, TokenError> {
+        let verified = self.cached(b"bytes", token, |keys| keys.verify(token, now))?;
+        self.check(&verified, now).map(|()| verified)
+    }
+
+    /// Checks only the signature of a token that is given as text. [`Gate::check`] does the rest.
+    pub fn authenticate(&self, token: &str, now: Millis) -> Result<Verified, TokenError> {
+        self.cached(b"text", token.as_bytes(), |keys| keys.verify(token.parse::<SignedToken>()?.as_bytes(), now))
+    }
+
+    fn cached(
+        &self,
+        form: &[u8],
+        token: &[u8],
+        verify: impl FnOnce(&TokenKeys) -> Result<Verified, TokenError>,
+    ) -> Result<Verified, TokenError> {
+        let mut digest = Context::new(&SHA256);
+        digest.update(form);
+        digest.update(token);
+        let key = digest.finish().as_ref().try_into().expect("the length of a SHA-256 digest");
+        if let Some(verified) = self.verified.get(&key) {
+            return Ok(verified);
+        }
+        // The keys are copied, so that the node's updates do not wait for a signature check.
+        let verified = verify(&self.keys())?;
+        self.verified.insert(key, verified.clone());
+        Ok(verified)
+    }
+
+    /// Checks that a token with a valid signature is valid now. Open connections repeat this whenever [`Gate::version`] has changed.
+    pub fn check(&self, token: &Verified, now: Millis) -> Result<(), TokenError> {
+        let rules = self.read();
+        Self::check_token(&rules, token, now)?;
+        match token.subject {
+            Subject::Player(player) => TokenError::check_standing(
+                player,
+                token.generation,
+                rules.standings.get(&player).copied().unwrap_or_default(),
+            ),
+            Subject::Gateway(node) if rules.removed.contains(&node) => Err(TokenError::NodeRemoved(node)),
+            Subject::Gateway(_)
+            | Subject::LocalOperator
+            | Subject::Observer
+            | Subject::Archiver
+            | Subject::Service(_) => Ok(()),
+        }
+    }
+
+    /// Like [`Gate::check`], but ignores a player's generation. It serves the retry of the request that has raised the generation.
+    pub fn check_any_generation(&self, token: &Verified, now: Millis) -> Result<(), TokenError> {
+        let rules = self.read();
+        Self::check_token(&rules, token, now)?;
+        if let Subject::Player(player) = token.subject { rules.check_player(player) } else { Ok(()) }
+    }
+
+    fn check_token(rules: &Rules, token: &Verified, now: Millis) -> Result<(), TokenError> {
+        check_expiry(token.expires, now)?;
+        if !rules.keys.trusts(token) {
+            return Err(TokenError::KeyDropped);
+        }
+        if rules.revoked.contains(&token.id) { Err(TokenError::Revoked) } else { Ok(()) }
+    }
+
+    /// Fails if `player` is banned or deleted.
+    pub fn check_player(&self, player: PlayerName) -> Result<(), TokenError> {
+        self.read().check_player(player)
+    }
+
+    /// The standing of `player`, as far as this node knows.
+    pub fn standing(&self, player: PlayerName) -> Standing {
+        self.read().standings.get(&player).copied().unwrap_or_default()
+    }
+
+    /// At most `limit` of the players whose deletion has not ended.
+    pub fn deleting(&self, limit: usize) -> Vec<PlayerName> {
+        self.read().deleting.iter().copied().take(limit).collect()
+    }
+
+    /// Whether the end of the current rotation will void `token`.
+    pub fn is_retiring(&self, token: &Verified) -> bool {
+        self.read().keys.is_retiring(token)
+    }
+
+    /// The trusted keys.
+    pub fn keys(&self) -> TokenKeys {
+        self.read().keys.clone()
+    }
+
+    /// Counts the updates.
+    pub fn version(&self) -> u64 {
+        self.read().version
+    }
+
+    /// Replaces the trusted keys.
+    pub fn set_keys(&self, keys: TokenKeys) {
+        self.update(|rules| rules.keys = keys);
+    }
+
+    /// Replaces the set of removed nodes.
+    pub fn set_removed(&self, removed: BTreeSet<NodeId>) {
+        self.update(|rules| rules.removed = removed);
+    }
+
+    /// Enforces these records of the access list, which must come in order.
+    pub fn enforce(&self, records: impl IntoIterator<Item = AccessRecord>) {
+        self.update(|rules| {
+            for AccessRecord { entry, .. } in records {
+                match entry {
+                    AccessEntry::Token(token) => _ = rules.revoked.insert(token),
+                    AccessEntry::Player(player, standing) => {
+                        rules.standings.insert(player, standing);
+                        if standing.status == AccountStatus::Deleting {
+                            rules.deleting.insert(player);
+                        } else {
+                            rules.deleting.remove(&player);
+                        }
+                    }
+                }
+            }
+        });
+    }
+
+    fn read(&self) -> RwLockReadGuard<'_, Rules> {
+        self.rules.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn update(&self, change: impl FnOnce(&mut Rules)) {
+        let mut rules = self.rules.write().unwrap_or_else(PoisonError::into_inner);
+        change(&mut rules);
+        rules.version += 1;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{PublicKeys, Token, TokenDetails, TokenKey};
+    use placement::ClusterId;
+
+    const CLUSTER: ClusterId = ClusterId(7);
+    const NOW: Millis = Millis(2);
+
+    fn scrat() -> PlayerName {
+        "scrat".parse().unwrap()
+    }
+
+    fn public(key: &TokenKey) -> PublicKeys {
+        PublicKeys { operator: key.public(), players: TokenKey::create().unwrap().public() }
+    }
+
+    /// A gate, its operator's key, and a player's token that expires at time 1,000 and is already cached.
+    fn gate_and_token() -> (Gate, TokenKey, SignedToken) {
+        let key = TokenKey::create().unwrap();
+        let gate = Gate::new(TokenKeys { cluster: CLUSTER, current: public(&key), retiring: None, former: Vec::new() });
+        let token =
+            key.issue(&Token { expires: Some(Millis(1_000)), ..Token::new(CLUSTER, Subject::Player(scrat()), NOW) });
+        gate.verify(token.as_bytes(), NOW).unwrap();
+        (gate, key, token)
+    }
+
+    #[test]
+    fn a_cached_token_still_expires() {
+        let (gate, _, token) = gate_and_token();
+        assert!(gate.verify(token.as_bytes(), Millis(999)).is_ok());
+        let expired = TokenError::Expired { expired: Millis(1_000), now: Millis(1_000) };
+        assert_eq!(gate.verify(token.as_bytes(), Millis(1_000)), Err(expired));
+    }
+
+    #[test]
+    fn a_token_that_differs_from_a_cached_one_in_any_digit_is_refused_and_not_cached() {
+        let (gate, _, token) = gate_and_token();
+        let token = token.to_hex();
+        gate.authenticate(&token, NOW).unwrap();
+        for at in 0..token.len() {
+            let mut forged = token.clone();
+            forged.replace_range(at..=at, if &token[at..=at] == "0" { "1" } else { "0" });
+            assert_eq!(gate.authenticate(&forged, NOW), Err(TokenError::Signature), "digit {at}");
+        }
+        assert_eq!(gate.verified.len(), 2);
+    }
+
+    #[test]
+    fn a_cached_token_follows_the_access_list() {
+        let (gate, key, token) = gate_and_token();
+        let enforce = |entry| gate.enforce([AccessRecord { seq: 1, entry }]);
+        let stand =
+            |status, generation| enforce(AccessEntry::Player(scrat(), Standing { status, generation, request: 0 }));
+        let verdict = |token: &SignedToken| gate.verify(token.as_bytes(), NOW).err();
+        stand(AccountStatus::Banned, 0);
+        assert_eq!(verdict(&token), Some(TokenError::Banned(scrat())));
+        stand(AccountStatus::Active, 0);
+        assert_eq!(verdict(&token), None);
+        stand(AccountStatus::Active, 5);
+        let details = TokenDetails { generation: 5, ..TokenDetails::default() };
+        let next = key.issue(&Token { details, ..Token::new(CLUSTER, Subject::Player(scrat()), NOW) });
+        assert_eq!((verdict(&token), verdict(&next)), (Some(TokenError::Revoked), None));
+        enforce(AccessEntry::Token(next.id()));
+        assert_eq!(verdict(&next), Some(TokenError::Revoked));
+        let in_capitals = gate.authenticate(&next.to_hex().to_uppercase(), NOW).unwrap();
+        assert_eq!(gate.check(&in_capitals, NOW), Err(TokenError::Revoked), "another spelling is the same token");
+    }
+
+    #[test]
+    fn a_cached_token_lasts_until_its_key_is_dropped() {
+        let (gate, _, token) = gate_and_token();
+        let (old, current) = (gate.keys(), public(&TokenKey::create().unwrap()));
+        gate.set_keys(TokenKeys { current, retiring: Some(old.current), ..old.clone() });
+        assert!(gate.verify(token.as_bytes(), NOW).is_ok_and(|token| gate.is_retiring(&token)));
+        gate.set_keys(TokenKeys { current, ..old });
+        assert_eq!(gate.verify(token.as_bytes(), NOW), Err(TokenError::KeyDropped));
+    }
+}

@@ -1,0 +1,92 @@
+//! A client's credentials: replacing them while it runs, and asking the nodes for a player's token.
+
+use super::Client;
+use crate::direct::Unanswered;
+use crate::error::{ActionError, ConnectError, Error};
+use crate::player::mismatched_answer;
+use crate::profile::Profile;
+use auth::SignedToken;
+use client_proto::{Applied, Reason};
+use std::time::Duration;
+use tokio::time::{Instant, sleep};
+use transport::ClusterCert;
+use wire::accounts::{Issued, TokenAnswer, TokenAsk};
+use wire::{AnswerBody, Refusal, RequestBody};
+
+/// How long one node gets to answer a request for a token.
+const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
+/// No attempt begins after this time.
+const RETRY_PERIOD: Duration = Duration::from_secs(10);
+const RETRY_PAUSE: Duration = Duration::from_millis(100);
+
+impl Client {
+    /// Goes on with the token and the authority of `profile`, as after a key rotation. No operation is interrupted.
+    pub fn renew(&self, profile: &Profile) -> Result<(), ConnectError> {
+        self.set_credentials(&ClusterCert::load(&profile.ca, profile.cluster)?, &profile.token)
+    }
+
+    /// Like [`Client::renew`], without files.
+    #[doc(hidden)]
+    pub fn set_credentials(&self, authority: &ClusterCert, token: &SignedToken) -> Result<(), ConnectError> {
+        if let Some(dialer) = self.inner.dialer.upgrade() {
+            dialer.endpoint.trust(authority)?;
+        }
+        self.set_token(token);
+        Ok(())
+    }
+
+    fn set_token(&self, token: &SignedToken) {
+        if let Some(dialer) = self.inner.dialer.upgrade() {
+            dialer.token.send_if_modified(|known| std::mem::replace(known, token.as_bytes().to_vec()) != *known);
+        }
+    }
+
+    /// For a player's client: exchanges its token for one that the cluster's current key has signed, and goes on with that. Store the
+    /// new token.
+    pub async fn renew_token(&self) -> Result<Issued, ActionError> {
+        self.adopt_token(TokenAsk::Renew).await
+    }
+
+    /// For a player's client: revokes all of the player's tokens and the recovery code, and goes on with a new token. Store it and the new
+    /// code. A token that expires needs the current `recovery_code` as well.
+    ///
+    /// Draw `key` at random. If the answer is lost, `POST /v1/players/{name}/sign-out` with the same key and the old token repeats it.
+    pub async fn sign_out_everywhere(&self, key: &str, recovery_code: Option<&str>) -> Result<Issued, ActionError> {
+        self.adopt_token(TokenAsk::SignOut { key: key.to_owned(), recovery_code: recovery_code.map(str::to_owned) })
+            .await
+    }
+
+    async fn adopt_token(&self, ask: TokenAsk) -> Result<Issued, ActionError> {
+        let issued = self.ask_token(ask).await?;
+        self.set_token(&issued.token.parse().map_err(|_| mismatched_answer())?);
+        Ok(issued)
+    }
+
+    /// Asks one node after the other. Every such request is idempotent.
+    pub(crate) async fn ask_token(&self, ask: TokenAsk) -> Result<Issued, ActionError> {
+        let (began, mut reason) = (Instant::now(), Reason::NotConnected);
+        for node in self.known_nodes().into_iter().cycle().take_while(|_| began.elapsed() < RETRY_PERIOD) {
+            match self.ask_node(node.id, RequestBody::Token(Box::new(ask.clone())), ATTEMPT_TIMEOUT).await {
+                Ok(AnswerBody::Token(answer)) => {
+                    return match *answer {
+                        TokenAnswer::Issued(issued) => Ok(issued),
+                        TokenAnswer::NotLinked => Err(ActionError::NotLinked),
+                        TokenAnswer::LinkedElsewhere => Err(ActionError::LinkedElsewhere),
+                        TokenAnswer::Rejected(rejection) => Err(ActionError::Rejected(rejection, None)),
+                    };
+                }
+                Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => {
+                    return Err(Error::NotAllowed { reason }.into());
+                }
+                Ok(AnswerBody::Refused(Refusal::Invalid { reason })) => return Err(Error::Invalid { reason }.into()),
+                Err(too_old @ Unanswered::TooOld) => {
+                    return Err(Error::Invalid { reason: format!("{}: {too_old}", node.id) }.into());
+                }
+                Ok(_) => reason = Reason::Timeout,
+                Err(Unanswered::Unreachable(_)) => {}
+            }
+            sleep(RETRY_PAUSE).await;
+        }
+        Err(Error::Unavailable { applied: Applied::Unknown, reason, missing: Vec::new(), retry_after_ms: 1_000 }.into())
+    }
+}

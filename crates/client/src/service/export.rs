@@ -1,0 +1,123 @@
+//! Reads an account's status, and everything that the world holds about a player.
+
+use super::{AuditEntry, Service};
+use crate::client::ReadOptions;
+use crate::error::Error;
+use crate::player::mismatched_answer;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use wire::accounts::{RecordQuery, RecordReply};
+use world::action::{Action, Link, Note};
+use world::grid::CHUNK;
+use world::journal::{JournalFilter, MAX_PAGE};
+use world::{Account, AccountStatus, Acorns, ChunkId, FieldView, PlayerName, Rect, Standing, Trade};
+
+/// How many chunks of a player's land are read at a time.
+const CONCURRENT_CHUNKS: usize = 16;
+
+/// A player's account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct AccountInfo {
+    /// The player.
+    pub name: PlayerName,
+    /// Whether the player may play.
+    pub status: AccountStatus,
+    /// The acorns in the wallet.
+    pub acorns: Acorns,
+    /// The acorns on their way to the wallet.
+    pub pending: Acorns,
+    /// The number of the player's fields.
+    pub fields: u64,
+    /// The providers of the player's external identities; `studio` for an external id.
+    pub logins: Vec<String>,
+}
+
+/// Everything that the world holds about a player. It is no snapshot: a player who plays meanwhile may change it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Export {
+    /// The account.
+    pub account: AccountInfo,
+    /// The player's fields.
+    pub fields: Vec<FieldView>,
+    /// The player's open trades, and the last ones that have ended.
+    pub trades: Vec<Trade>,
+    /// The audit log's entries about the player, the latest first, without actors' names, keys and reasons.
+    pub actions: Vec<AuditEntry>,
+}
+
+impl Service {
+    /// A player's account; `None` if nobody ever had this name.
+    pub async fn account(&self, name: PlayerName) -> Result<Option<AccountInfo>, Error> {
+        let summary = self.client.player_summary(name.as_str(), ReadOptions::strong());
+        let ((account, links), standing, summary) = tokio::try_join!(self.profile(name), self.standing(name), summary)?;
+        // An operator's program can claim land for a name without registering it.
+        let exists = account.is_some() || summary.holdings.fields > 0 || standing != Standing::default();
+        Ok(exists.then(|| AccountInfo {
+            name,
+            status: standing.status,
+            acorns: summary.player.map_or(Acorns::ZERO, |player| player.acorns),
+            pending: summary.holdings.pending,
+            fields: summary.holdings.fields,
+            logins: links.into_iter().map(|link| link.provider).collect(),
+        }))
+    }
+
+    /// Everything about a player; `None` if nobody ever had this name. The audit log records the export.
+    pub async fn export(&self, name: PlayerName) -> Result<Option<Export>, Error> {
+        let export = self.export_unaudited(name).await?;
+        if export.is_some() {
+            let note = Note { verb: "export".to_owned(), detail: String::new(), player: Some(name) };
+            self.act(Action::Note(note)).await.map_err(Error::from)?;
+        }
+        Ok(export)
+    }
+
+    pub(crate) async fn export_unaudited(&self, name: PlayerName) -> Result<Option<Export>, Error> {
+        let Some(account) = self.account(name).await? else { return Ok(None) };
+        let chunks = self.client.estate(name.as_str(), ReadOptions::strong()).await?.chunks;
+        let fields = stream::iter(chunks)
+            .map(|(chunk, _)| self.fields_of(name, chunk))
+            .buffered(CONCURRENT_CHUNKS)
+            .try_concat()
+            .await?;
+        let (trades, _) = self.client.player(name.as_str())?.trades().await?;
+        let mut actions: Vec<AuditEntry> = Vec::new();
+        loop {
+            let before = actions.last().map(|entry| entry.id);
+            let page =
+                self.journals(JournalFilter { before, player: Some(name), limit: MAX_PAGE, redacted: true }).await?;
+            let is_last = page.len() < MAX_PAGE as usize;
+            actions.extend(page);
+            if is_last {
+                return Ok(Some(Export { account, fields, trades, actions }));
+            }
+        }
+    }
+
+    async fn fields_of(&self, name: PlayerName, chunk: ChunkId) -> Result<Vec<FieldView>, Error> {
+        let corner = chunk.field(0).expect("the first field of a chunk is on the grid");
+        let rect = Rect::new(corner, CHUNK, CHUNK).expect("the grid is a whole number of chunks");
+        let mut fields = self.client.view(rect, ReadOptions::strong()).await?.fields;
+        fields.retain(|field| field.owner == Some(name));
+        Ok(fields)
+    }
+
+    /// A player's entry in the access list.
+    #[doc(hidden)]
+    pub async fn standing(&self, name: PlayerName) -> Result<Standing, Error> {
+        let RecordReply::Standing(standing) = self.record(RecordQuery::Standing(name)).await? else {
+            return Err(mismatched_answer());
+        };
+        Ok(standing)
+    }
+
+    /// A player's account, if there ever was one, and its external identities.
+    #[doc(hidden)]
+    pub async fn profile(&self, name: PlayerName) -> Result<(Option<Account>, Vec<Link>), Error> {
+        let RecordReply::Profile(account, links) = self.record(RecordQuery::Profile(name)).await? else {
+            return Err(mismatched_answer());
+        };
+        Ok((account, links))
+    }
+}

@@ -1,0 +1,225 @@
+//! [`Service`]: the SDK's calls for operators and for a studio's own servers.
+
+mod audit_log;
+mod export;
+
+pub use audit_log::{AuditEntry, AuditQuery};
+pub use export::{AccountInfo, Export};
+
+use crate::client::Client;
+use crate::driver::Operation;
+use crate::error::{ActionError, Error};
+use crate::player::mismatched_answer;
+use auth::SignedToken;
+use wire::Receipt;
+use wire::accounts::{ActionCall, FirstLogin, Issued, RecordQuery, RecordReply, TokenAsk};
+use world::action::{AccessChange, Action, ActionOutcome, ActionRequest, Actor, Binding, BindingId, KeyedCommand};
+use world::{AccountStatus, Acorns, FieldId, FieldView, PlayerName, PlayerView, Standing, TokenId};
+
+/// Keyed commands, moderation, logins and the audit log. Cheap to clone. The client's token decides what is allowed.
+///
+/// A keyed command takes effect once for its key and its target, which is a wallet or a field. For at least 90 days, a repeat gets the first
+/// outcome, even if that was a rejection, and the same key with other arguments is rejected.
+///
+/// ```no_run
+/// # async fn sell(client: client::Client) -> Result<(), Box<dyn std::error::Error>> {
+/// let shop = client.service().because("order 1017");
+/// let granted = shop.grant("scrat".parse()?, world::Acorns(500), "order/1017").await?;
+/// println!("repeated: {}", granted.repeated);
+/// # Ok(())
+/// # }
+/// ```
+#[derive(Clone, Debug)]
+pub struct Service {
+    client: Client,
+    reason: String,
+    actor: Actor,
+    token: Option<SignedToken>,
+}
+
+/// A keyed command that has taken effect.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Keyed {
+    /// Whether an earlier request with this key had done it.
+    pub repeated: bool,
+    /// After a grant or a charge: the wallet as it was right afterwards.
+    pub wallet: Option<PlayerView>,
+    /// After a take or a spoil: the field as it was right afterwards.
+    pub field: Option<FieldView>,
+    /// The wallet's player, or the player who owned the field.
+    pub player: PlayerName,
+    /// Where it was decided.
+    pub receipt: Receipt,
+}
+
+impl Service {
+    pub(crate) fn new(client: Client) -> Self {
+        Self { client, reason: String::new(), actor: Actor::default(), token: None }
+    }
+
+    /// Gives this reason in the audit log.
+    #[must_use]
+    pub fn because(self, reason: &str) -> Self {
+        Self { reason: reason.to_owned(), ..self }
+    }
+
+    /// For a gateway: forwards actions for the holder of `token`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn on_behalf_of(self, token: SignedToken) -> Self {
+        Self { token: Some(token), ..self }
+    }
+
+    /// For a gateway: names the actor whom it has authorized itself.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn naming(self, actor: Actor) -> Self {
+        Self { actor, ..self }
+    }
+
+    /// Adds acorns to a wallet.
+    pub async fn grant(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, ActionError> {
+        self.keyed(KeyedCommand::Grant(player, acorns), key).await
+    }
+
+    /// Removes acorns from a wallet that has them.
+    pub async fn charge(&self, player: PlayerName, acorns: Acorns, key: &str) -> Result<Keyed, ActionError> {
+        self.keyed(KeyedCommand::Charge(player, acorns), key).await
+    }
+
+    /// Frees a field with all that is on it; if `version` is given, only at that version.
+    pub async fn take(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, ActionError> {
+        self.keyed(KeyedCommand::Take(field, version), key).await
+    }
+
+    /// Destroys a field's crop; if `version` is given, only at that version.
+    pub async fn spoil(&self, field: FieldId, version: Option<u32>, key: &str) -> Result<Keyed, ActionError> {
+        self.keyed(KeyedCommand::Spoil(field, version), key).await
+    }
+
+    /// Sends any keyed command.
+    #[doc(hidden)]
+    pub async fn keyed(&self, command: KeyedCommand, key: &str) -> Result<Keyed, ActionError> {
+        let (outcome, repeated, receipt) = self.act_with_key(Action::Keyed(command), key.to_owned()).await?;
+        match outcome {
+            ActionOutcome::Wallet(wallet) => {
+                Ok(Keyed { repeated, wallet: Some(wallet), field: None, player: wallet.name, receipt })
+            }
+            ActionOutcome::Field(field, player) => {
+                Ok(Keyed { repeated, wallet: None, field: Some(*field), player, receipt })
+            }
+            _ => Err(mismatched_answer().into()),
+        }
+    }
+
+    /// Bans a player. Within five seconds, every reachable node refuses the player.
+    pub async fn ban(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+        Ok(self.change_access(AccessChange::Ban(player)).await?.status)
+    }
+
+    /// Lifts a ban.
+    pub async fn unban(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+        Ok(self.change_access(AccessChange::Unban(player)).await?.status)
+    }
+
+    /// Revokes all of a player's tokens, and the recovery code.
+    pub async fn revoke(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+        Ok(self.change_access(AccessChange::Revoke(player)).await?.status)
+    }
+
+    /// Begins to delete an account, which cannot be undone. The cluster carries it out; [`Service::account`] shows when it has ended.
+    pub async fn delete(&self, player: PlayerName) -> Result<AccountStatus, ActionError> {
+        Ok(self.change_access(AccessChange::Delete(player)).await?.status)
+    }
+
+    /// Revokes one token. Only an operator may.
+    pub async fn revoke_token(&self, token: TokenId) -> Result<(), ActionError> {
+        self.act(Action::Access(AccessChange::RevokeToken(token))).await.map(drop)
+    }
+
+    /// Changes a player's entry in the access list.
+    #[doc(hidden)]
+    pub async fn change_access(&self, change: AccessChange) -> Result<Standing, ActionError> {
+        match self.act(Action::Access(change)).await? {
+            ActionOutcome::Standing(standing) => Ok(standing),
+            _ => Err(mismatched_answer().into()),
+        }
+    }
+
+    /// The token of the player who has this id at the studio; [`ActionError::NotLinked`] if there is none.
+    pub async fn login(&self, external_id: &str) -> Result<Issued, ActionError> {
+        self.login_with(external_id, None).await
+    }
+
+    /// Like [`Service::login`], and registers a player called `name` if the id is new.
+    pub async fn login_or_register(&self, external_id: &str, name: &str) -> Result<Issued, ActionError> {
+        self.login_with(external_id, Some(FirstLogin::Register(name.to_owned()))).await
+    }
+
+    /// Gives the id to the existing player whose `token` this is. A token that expires needs the player's `recovery_code` as well.
+    pub async fn link(
+        &self,
+        external_id: &str,
+        token: &str,
+        recovery_code: Option<&str>,
+    ) -> Result<Issued, ActionError> {
+        let first = FirstLogin::Link { token: token.to_owned(), recovery_code: recovery_code.map(str::to_owned) };
+        self.login_with(external_id, Some(first)).await
+    }
+
+    async fn login_with(&self, external_id: &str, first: Option<FirstLogin>) -> Result<Issued, ActionError> {
+        self.client.ask_token(TokenAsk::Login { external_id: external_id.to_owned(), first }).await
+    }
+
+    /// Sends any action, under a random key.
+    #[doc(hidden)]
+    pub async fn act(&self, action: Action) -> Result<ActionOutcome, ActionError> {
+        let mut key = [0; 16];
+        getrandom::fill(&mut key).map_err(|error| Error::Invalid { reason: format!("no random key: {error}") })?;
+        Ok(self.act_with_key(action, format!("{:032x}", u128::from_le_bytes(key))).await?.0)
+    }
+
+    /// Returns the outcome, whether it is a repeat, and the receipt.
+    #[doc(hidden)]
+    pub async fn act_with_key(
+        &self,
+        action: Action,
+        key: String,
+    ) -> Result<(ActionOutcome, bool, Receipt), ActionError> {
+        let request = ActionRequest { action, key, actor: self.actor.clone(), reason: self.reason.clone() };
+        // A request that is too long would not fit into a frame.
+        request.check().map_err(|invalid| Error::Invalid { reason: invalid.to_string() })?;
+        let token = self.token.as_ref().map(|token| token.as_bytes().to_vec()).unwrap_or_default();
+        let (result, details) =
+            self.client.ask_detailed(Operation::Action(Box::new(ActionCall { request, token }))).await;
+        result?;
+        let (acted, receipt) = *details.acted.ok_or_else(mismatched_answer)?;
+        let outcome = acted.outcome.map_err(|rejection| ActionError::Rejected(rejection, Some(receipt)))?;
+        Ok((outcome, acted.repeated, receipt))
+    }
+
+    /// Binds `id` unless it is bound, and returns the binding in force.
+    #[doc(hidden)]
+    pub async fn bind(&self, id: BindingId, binding: Binding) -> Result<Binding, Error> {
+        let ActionOutcome::Bound(first) = self.act(Action::Bind(id, binding)).await? else {
+            return Err(mismatched_answer());
+        };
+        Ok(first)
+    }
+
+    /// Whom `id` belongs to.
+    #[doc(hidden)]
+    pub async fn binding(&self, id: BindingId) -> Result<Option<Binding>, Error> {
+        let RecordReply::Binding(binding) = self.record(RecordQuery::Binding(id)).await? else {
+            return Err(mismatched_answer());
+        };
+        Ok(binding)
+    }
+
+    async fn record(&self, query: RecordQuery) -> Result<RecordReply, Error> {
+        let (result, details) = self.client.ask_detailed(Operation::Record(Box::new(query))).await;
+        result?;
+        details.record.map(|record| *record).ok_or_else(mismatched_answer)
+    }
+}

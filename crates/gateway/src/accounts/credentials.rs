@@ -1,0 +1,111 @@
+//! Issues players' tokens and recovery codes.
+//!
+//! A credential never yields more than it has: a token that expires gets only tokens that expire no later, and no recovery code.
+
+use crate::access::tokens::{Holder, now};
+use crate::protocol::problem::{Kind, Problem};
+use crate::state::AppState;
+use auth::{TokenError, Verified};
+use client::{Applied, Error, ReadOptions};
+use std::time::Duration;
+use tokio::time::timeout;
+use wire::Receipt;
+use wire::accounts::Issued;
+use world::action::AccessChange;
+use world::{Account, Millis, PlayerName, PlayerView, Standing};
+use xxhash_rust::xxh3::xxh3_64;
+
+/// After this time, this node's copy of the access list serves. Logins thereby go on while the list's shard is unavailable.
+const STANDING_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// A player's standing. A stale one is safe: it only yields credentials that are revoked once this node has caught up.
+pub async fn standing(app: &AppState, player: PlayerName) -> Result<Standing, Problem> {
+    let read = timeout(STANDING_TIMEOUT, app.client()?.service().standing(player)).await;
+    let local = app.auth.gate.standing(player);
+    // After a recovery, the copy may have a revocation that the shard has lost.
+    Ok(read
+        .ok()
+        .and_then(Result::ok)
+        .map_or(local, |read| Standing { generation: read.generation.max(local.generation), ..read }))
+}
+
+/// The holder of the current credentials of a registered player who may play.
+pub async fn holder(app: &AppState, player: PlayerName) -> Result<Option<Holder>, Problem> {
+    let client = app.client()?;
+    let (account, standing) = tokio::join!(client.account(player), standing(app, player));
+    let standing = standing?;
+    TokenError::check_standing(player, standing.generation, standing)?;
+    Ok(account?.map(|account| (player, account, standing.generation)))
+}
+
+/// The account that a registration has made or found. A failure must not claim that the registration had no effect.
+pub async fn account_after_write(app: &AppState, player: PlayerName) -> Result<Account, Problem> {
+    let mut found = app.client()?.account(player).await;
+    if let Err(Error::Unavailable { applied, .. }) = &mut found {
+        *applied = Applied::Unknown;
+    }
+    found?.ok_or_else(Problem::unexpected_answer)
+}
+
+/// Signs credentials for a caller whose own credential is valid until `limit`.
+pub fn sign(app: &AppState, holder: Holder, wallet: (PlayerView, Receipt), new: bool, limit: Option<Millis>) -> Issued {
+    let lifetime = app.settings.borrow().accounts.token_lifetime;
+    let usual = lifetime.map(|lifetime| now().plus(u64::try_from(lifetime.as_millis()).unwrap_or(u64::MAX)));
+    let token = app.auth.issue(holder, usual.into_iter().chain(limit).min()).to_hex();
+    Issued::new(wallet, new, token, limit.is_none().then(|| app.auth.recovery_code(holder)))
+}
+
+/// Like [`sign`], and reads the wallet.
+pub async fn issue(app: &AppState, holder: Holder, new: bool, limit: Option<Millis>) -> Result<Issued, Problem> {
+    let (wallet, receipt) = app.client()?.player(holder.0.as_str())?.wallet(ReadOptions::strong()).await?;
+    Ok(sign(app, holder, (wallet.ok_or(TokenError::Deleted(holder.0))?, receipt), new, limit))
+}
+
+/// A successor of a player's `token`. An operator's token may be for a player who has yet to register.
+pub async fn renew(app: &AppState, player: PlayerName, token: &Verified) -> Result<Issued, Problem> {
+    let (client, standing) = (app.client()?, standing(app, player).await?);
+    // This node may have accepted the token only because its copy of the access list lags.
+    TokenError::check_standing(player, token.generation, standing)?;
+    let registered = client.player(player.as_str())?.register().await?;
+    let holder = (player, account_after_write(app, player).await?, token.generation);
+    Ok(sign(app, holder, (registered.player, registered.receipt), registered.new, token.expires))
+}
+
+/// Checks that the holder of `token` owns the account for good, as one must to change its credentials or to delete it.
+pub async fn require_owner(
+    app: &AppState,
+    player: PlayerName,
+    token: &Verified,
+    code: Option<&str>,
+) -> Result<(), Problem> {
+    if token.expires.is_none() {
+        return Ok(());
+    }
+    let code =
+        code.ok_or_else(|| Problem::new(Kind::NotAllowed, "this token expires, so `recovery_code` is needed too"))?;
+    match app.client()?.account(player).await? {
+        Some(account) if app.auth.recovers((player, account, token.generation), code) => Ok(()),
+        Some(_) | None => Err(Kind::WrongRecoveryCode.into()),
+    }
+}
+
+/// Revokes all of a player's credentials, and issues new ones. A retry has the same token and the same `key`.
+pub async fn sign_out(
+    app: &AppState,
+    player: PlayerName,
+    token: &Verified,
+    key: &str,
+    code: Option<&str>,
+) -> Result<Issued, Problem> {
+    require_owner(app, player, token, code).await?;
+    app.charge_commands(player, SIGN_OUT_COST)?;
+    let client = app.client()?;
+    let account = client.account(player).await?.ok_or_else(|| Problem::new(Kind::NoSuchPlayer, player))?;
+    let request = xxh3_64(format!("{} {key}", token.id).as_bytes()).max(1);
+    let standing =
+        client.service().change_access(AccessChange::SignOut { player, generation: token.generation, request }).await?;
+    issue(app, (player, account, standing.generation), false, None).await
+}
+
+/// Every node stores each sign-out, so one counts as this many commands in the rate limit.
+const SIGN_OUT_COST: usize = 50;

@@ -1,0 +1,69 @@
+//! Answers the node's requests on behalf of its QUIC clients.
+
+use super::{credentials, logins};
+use crate::live::{NodeCall, Unconfirmed};
+use crate::protocol::problem::{Kind, Problem};
+use crate::state::AppState;
+use auth::{Subject, Verified};
+use axum::http::StatusCode;
+use futures_util::StreamExt;
+use std::sync::Arc;
+use tokio::sync::mpsc;
+use wire::accounts::{TokenAnswer, TokenAsk};
+use wire::{AnswerBody, Refusal};
+
+const CONCURRENCY: usize = 256;
+
+pub async fn serve(app: Arc<AppState>, mut calls: mpsc::Receiver<NodeCall>) {
+    futures_util::stream::poll_fn(|cx| calls.poll_recv(cx))
+        .for_each_concurrent(CONCURRENCY, |call| answer(&app, call))
+        .await;
+}
+
+/// The connection that waits for the answer may have closed meanwhile.
+async fn answer(app: &AppState, call: NodeCall) {
+    match call {
+        NodeCall::CheckAccount(account, done) => {
+            _ = done.send(app.births.check(account).await.map_err(|problem| unconfirmed(&problem)))
+        }
+        NodeCall::Token(request, done) => {
+            let answer = token(app, &request.0, request.1).await;
+            _ =
+                done.send(answer.map_or_else(
+                    |problem| AnswerBody::Refused(refusal(&problem)),
+                    |it| AnswerBody::Token(Box::new(it)),
+                ));
+        }
+    }
+}
+
+async fn token(app: &AppState, caller: &Verified, ask: TokenAsk) -> Result<TokenAnswer, Problem> {
+    match (ask, &caller.subject) {
+        (TokenAsk::Login { external_id, first }, _) => logins::for_service(app, caller, &external_id, first).await,
+        (TokenAsk::Renew, &Subject::Player(player)) => {
+            app.charge_commands(player, 1)?;
+            credentials::renew(app, player, caller).await.map(TokenAnswer::Issued)
+        }
+        (TokenAsk::SignOut { key, recovery_code }, &Subject::Player(player)) => {
+            credentials::sign_out(app, player, caller, &key, recovery_code.as_deref()).await.map(TokenAnswer::Issued)
+        }
+        (TokenAsk::Renew | TokenAsk::SignOut { .. }, _) => Err(Problem::new(
+            Kind::NotAllowed,
+            "only a player's token is renewed here: `icefarm cluster token` makes the others",
+        )),
+    }
+}
+
+fn unconfirmed(problem: &Problem) -> Unconfirmed {
+    let kind = if problem.status().is_server_error() { Unconfirmed::Unavailable } else { Unconfirmed::Lost };
+    kind(problem.details().sentence())
+}
+
+fn refusal(problem: &Problem) -> Refusal {
+    let reason = problem.details().sentence();
+    match problem.status() {
+        StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => Refusal::NotAllowed { reason },
+        StatusCode::TOO_MANY_REQUESTS | StatusCode::SERVICE_UNAVAILABLE => Refusal::Overloaded { retry_after_ms: 100 },
+        _ => Refusal::Invalid { reason },
+    }
+}

@@ -1,0 +1,40 @@
+//! Writes entries into the audit log for what no action records: changes of the cluster, and credentials that operators and services get.
+
+use crate::live::OperatorNote;
+use crate::protocol::problem::Problem;
+use crate::state::AppState;
+use auth::Verified;
+use client::{ActionError, Error};
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::mpsc;
+use tokio::time::sleep;
+use world::PlayerName;
+use world::action::{Action, Note};
+
+const RETRY_PAUSE: Duration = Duration::from_millis(500);
+
+/// Records that `caller` has done `verb` to a player. Below feature level 3 there is no audit log, which is no error.
+pub async fn record(app: &AppState, caller: &Verified, verb: &str, player: PlayerName) -> Result<(), Problem> {
+    let note = Note { verb: verb.to_owned(), detail: String::new(), player: Some(player) };
+    match app.client()?.service().naming(caller.actor()).act(Action::Note(note)).await {
+        Ok(_) | Err(ActionError::Other(Error::Invalid { .. })) => Ok(()),
+        Err(error) => Err(error.into()),
+    }
+}
+
+/// Records the node's notes in order. Each is retried under one key until its shard answers.
+pub async fn record_all(app: Arc<AppState>, mut notes: mpsc::Receiver<OperatorNote>) {
+    let Some(client) = app.link.client().await else { return };
+    let run = getrandom::u64().unwrap_or(0);
+    for number in 0_u64.. {
+        let Some(OperatorNote { actor, reason, note }) = notes.recv().await else { return };
+        let (service, key) =
+            (client.service().naming(actor).because(&reason), format!("{}/{run:x}/{number}", app.node));
+        while let Err(ActionError::Other(Error::Unavailable { .. })) =
+            service.act_with_key(Action::Note(note.clone()), key.clone()).await
+        {
+            sleep(RETRY_PAUSE).await;
+        }
+    }
+}

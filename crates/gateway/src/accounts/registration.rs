@@ -1,0 +1,59 @@
+//! Registers new players.
+
+use super::credentials;
+use crate::access::tokens::now;
+use crate::cluster::idempotency;
+use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
+use auth::TokenError;
+use wire::Receipt;
+use wire::accounts::Issued;
+use world::{Command, PlayerName};
+
+/// For this long, a registration is answered again when it is repeated with its key.
+const REPLAY_WINDOW_MS: u64 = 600_000;
+
+/// The name belongs to another player. The receipt is that of the name's own shard, if that has decided.
+#[derive(Clone, Copy, Debug)]
+pub struct NameTaken(pub Option<Receipt>);
+
+/// Reserves `name` for a new player, and charges the address `from` unless the name is known to be taken.
+pub async fn reserve(app: &AppState, name: PlayerName, from: Option<ClientAddr>) -> Result<bool, Problem> {
+    let client = app.client()?;
+    if let Some(ClientAddr(from)) = from.filter(|_| app.limits.limits_registrations())
+        && !names::is_taken(&client, name).await?
+    {
+        app.limits.registration(from).inspect_err(|_| app.meters.limited.increment(1))?;
+    }
+    let is_barred = app.auth.gate.check_player(name).is_err();
+    Ok(!is_barred && names::reserve(&client, name).await?)
+}
+
+/// Registers a player who has no login. `from` is `None` for an operator, whom no setting restricts.
+pub async fn register(
+    app: &AppState,
+    name: PlayerName,
+    key: Option<&str>,
+    (from, limit): (Option<ClientAddr>, Option<world::Millis>),
+) -> Result<Result<Issued, NameTaken>, Problem> {
+    if from.is_some() && app.settings.borrow().accounts.is_registration_closed {
+        return Err(Problem::new(Kind::RegistrationClosed, "`GET /v1/logins` lists the ways to enter"));
+    }
+    if !reserve(app, name, from).await? {
+        return Ok(Err(NameTaken(None)));
+    }
+    let player = app.client()?.player(name.as_str())?;
+    let registered = match key.map(|key| idempotency::for_key(name, key, &Command::Register)) {
+        Some((number, given)) => player.register_given(number, given).await?,
+        None => player.register().await?,
+    };
+    // A name can have an older generation from before a restore. A recent one has revoked this very registration, which is being replayed.
+    let standing = app.auth.gate.standing(name);
+    if !registered.new || standing.generation / 1_000 + REPLAY_WINDOW_MS > now().0 {
+        return Ok(Err(NameTaken(Some(registered.receipt))));
+    }
+    TokenError::check_standing(name, standing.generation, standing)?;
+    let holder = (name, credentials::account_after_write(app, name).await?, standing.generation);
+    Ok(Ok(credentials::sign(app, holder, (registered.player, registered.receipt), true, limit)))
+}

@@ -1,0 +1,46 @@
+//! The caller of a route for operators and services.
+
+use crate::protocol::problem::{Kind, Problem};
+use crate::state::AppState;
+use auth::{Permission, SignedToken, Subject, Verified};
+use axum::extract::FromRequestParts;
+use axum::http::request::Parts;
+use client::{Client, Service};
+use std::sync::Arc;
+use world::PlayerName;
+
+/// The valid token of a request.
+#[derive(Debug)]
+pub struct Caller {
+    pub verified: Verified,
+    token: SignedToken,
+}
+
+impl FromRequestParts<Arc<AppState>> for Caller {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, app: &Arc<AppState>) -> Result<Self, Problem> {
+        let hint = "send `Authorization: Bearer TOKEN`; `icefarm cluster token --service NAME --may VERB` makes a service's token";
+        let (verified, token) =
+            app.auth.signed_token(&parts.headers)?.ok_or_else(|| Problem::new(Kind::OperatorsOnly, hint))?;
+        app.check_birth(&verified).await?;
+        Ok(Self { verified, token })
+    }
+}
+
+impl Caller {
+    /// Fails unless the token allows this verb for all players.
+    pub fn require(&self, permission: Permission) -> Result<(), Problem> {
+        self.verified.require(permission).map_err(|why| Problem::new(Kind::NotAllowed, why))
+    }
+
+    /// Whether the token is that of `player`.
+    pub fn is(&self, player: PlayerName) -> bool {
+        self.verified.subject == Subject::Player(player)
+    }
+
+    /// Forwards actions with the caller's token, which the shard's leader checks again.
+    pub fn service(&self, client: &Client, reason: &str) -> Service {
+        client.service().on_behalf_of(self.token.clone()).because(reason)
+    }
+}

@@ -1,0 +1,204 @@
+//! The files of a rotation, in the cluster's own folder.
+//!
+//! | in `ca/rotating-KIND` | purpose |
+//! |---|---|
+//! | `rotation.json` | the public keys, as the directory gets them; written last, so the others are complete if it exists |
+//! | `ca.crt`, `ca.key`, `nI/` | a new authority, and each node's identity |
+//! | `token.key`, `players.key`, ... | new token keys |
+//! | `installed` | the nodes' folders have the secrets, which must no longer change |
+
+use crate::cluster::files::{newest_node_keys, rotation_dir, write};
+use crate::cluster::init::now;
+use crate::output::{Exit, Failure};
+use auth::secrets::{PlayerKeys, rotation_folder};
+use auth::{PublicKeys, Subject, Token, TokenKey};
+use client::Profile;
+use paxos::NodeId;
+use placement::{ClusterId, KeyKind, Rotation};
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::{Path, PathBuf};
+use transport::{ClusterCa, NodeIdentity};
+
+const ROTATION: &str = "rotation.json";
+const INSTALLED: &str = "installed";
+const TOKEN_KEY: &str = "token.key";
+
+pub struct KeyFiles {
+    kind: KeyKind,
+    cluster: ClusterId,
+    profile: PathBuf,
+    /// The cluster's folder, its `ca`, and the rotation's folder in that.
+    dir: PathBuf,
+    ca: PathBuf,
+    next: PathBuf,
+}
+
+fn failed(error: impl std::fmt::Display) -> Failure {
+    Failure::machine(error)
+}
+
+impl KeyFiles {
+    /// Finds the cluster's folder from the profile's certificate.
+    pub fn locate(profile: &Path, kind: KeyKind) -> Result<Self, Failure> {
+        let Profile { cluster, ca, .. } = Profile::load(profile).map_err(Failure::usage)?;
+        let ca = ca.with_file_name("");
+        if !ca.join("ca.key").exists() {
+            return Err(Failure::usage(format!("there is no ca.key in {}", ca.display()))
+                .hint("keys are rotated where the cluster was founded: name the profile there with --cluster"));
+        }
+        let dir = ca.parent().map_or_else(|| "..".into(), |parent| Path::new(".").join(parent));
+        Ok(Self { kind, cluster, profile: profile.to_owned(), dir, next: rotation_dir(&ca, kind), ca })
+    }
+
+    pub fn is_prepared(&self) -> bool {
+        self.next.join(ROTATION).exists()
+    }
+
+    pub fn is_installed(&self) -> bool {
+        self.next.join(INSTALLED).exists()
+    }
+
+    pub fn rotation(&self) -> Result<Rotation, Failure> {
+        let path = self.next.join(ROTATION);
+        let text = fs::read(&path).map_err(|error| Failure::io("read", &path, &error))?;
+        serde_json::from_slice(&text).map_err(|error| failed(format!("{} is damaged: {error}", path.display())))
+    }
+
+    /// The public key that this folder has in use, as a [`Rotation`] names it.
+    pub fn current_public(&self) -> Result<String, Failure> {
+        Ok(match self.kind {
+            KeyKind::Authority => ClusterCa::load(&self.ca, self.cluster).map_err(failed)?.cert().to_hex(),
+            KeyKind::Tokens => {
+                let operator = TokenKey::load(&self.ca.join(TOKEN_KEY)).map_err(failed)?.public();
+                PublicKeys { operator, players: self.current_player_keys()?.signing.public() }.to_string()
+            }
+        })
+    }
+
+    fn current_player_keys(&self) -> Result<PlayerKeys, Failure> {
+        Ok(PlayerKeys::load_latest(&newest_node_keys(&self.dir)?).map_err(failed)?.0)
+    }
+
+    fn keys_of(&self, node: NodeId) -> PathBuf {
+        self.dir.join(node.to_string()).join("keys")
+    }
+
+    /// Creates the new keys. No node gets them yet.
+    pub fn prepare(&self, number: u32, nodes: &[NodeId]) -> Result<(), Failure> {
+        let (old, mut node_keys) = (Some(self.current_public()?), BTreeMap::new());
+        let new = match self.kind {
+            KeyKind::Authority => {
+                let previous = ClusterCa::load(&self.ca, self.cluster).map_err(failed)?;
+                let authority = ClusterCa::create(self.cluster).map_err(failed)?;
+                authority.save(&self.next).map_err(failed)?;
+                for &node in nodes {
+                    let identity = authority.issue_successor(node, &previous).map_err(failed)?;
+                    identity.save(&self.next.join(node.to_string())).map_err(failed)?;
+                    node_keys.insert(node, identity.key_id());
+                }
+                authority.cert().to_hex()
+            }
+            KeyKind::Tokens => {
+                let (operator, signing) = (TokenKey::create().map_err(failed)?, TokenKey::create().map_err(failed)?);
+                operator.save(&self.next.join(TOKEN_KEY)).map_err(failed)?;
+                let public = PublicKeys { operator: operator.public(), players: signing.public() };
+                let keys = PlayerKeys {
+                    signing,
+                    recovery: self.current_player_keys()?.recovery,
+                    operator: Some(public.operator),
+                };
+                keys.save(&self.next, None).map_err(failed)?;
+                public.to_string()
+            }
+        };
+        let rotation = Rotation { number, new, old, nodes: node_keys };
+        write(&self.next.join(ROTATION), &serde_json::to_string(&rotation).expect("a rotation has a JSON form"))
+    }
+
+    /// Derives recovery codes from the new key.
+    pub fn mark_leaked(&self) -> Result<(), Failure> {
+        if self.kind == KeyKind::Authority {
+            return Ok(());
+        }
+        let keys = PlayerKeys::load_complete(&self.next).map_err(failed)?;
+        if keys.recovery.public() == keys.signing.public() {
+            return Ok(());
+        }
+        if self.is_installed() {
+            return Err(Failure::new(
+                Exit::Rejected,
+                "this rotation was begun without --leaked, and keeps the recovery codes",
+            )
+            .hint("end it with --finish, and begin another with --leaked"));
+        }
+        PlayerKeys { recovery: keys.signing.clone(), ..keys }.save(&self.next, None).map_err(failed)
+    }
+
+    /// Writes the secrets into the folders of `nodes`, and returns the name of the new folder there.
+    pub fn install(&self, nodes: &[NodeId]) -> Result<String, Failure> {
+        let name = rotation_folder(Path::new(""), self.kind, self.rotation()?.number);
+        write(&self.next.join(INSTALLED), "")?;
+        for &node in nodes {
+            let folder = self.keys_of(node).join(&name);
+            if folder.exists() {
+                continue;
+            }
+            // A node must never start from half a folder.
+            let partial = self.keys_of(node).join(".partial");
+            match self.kind {
+                KeyKind::Authority => {
+                    NodeIdentity::load(&self.next.join(node.to_string()), self.cluster, node)
+                        .and_then(|it| it.save(&partial))
+                        .map_err(failed)?;
+                }
+                KeyKind::Tokens => {
+                    let token = self.next_token_key()?.issue(&Token::new(self.cluster, Subject::Gateway(node), now()));
+                    PlayerKeys::load_complete(&self.next)
+                        .and_then(|keys| keys.save(&partial, Some(&token)))
+                        .map_err(failed)?;
+                }
+            }
+            let renamed = fs::rename(&partial, &folder).and_then(|()| fs::File::open(self.keys_of(node))?.sync_all());
+            renamed.map_err(|error| Failure::io("create", &folder, &error))?;
+        }
+        Ok(name.display().to_string())
+    }
+
+    fn next_token_key(&self) -> Result<TokenKey, Failure> {
+        TokenKey::load(&self.next.join(TOKEN_KEY)).map_err(failed)
+    }
+
+    /// Makes the new keys those of `ca`, and renews the operator's profile. Returns that.
+    pub fn switch(&self) -> Result<Profile, Failure> {
+        let Rotation { old, .. } = self.rotation()?;
+        match self.kind {
+            KeyKind::Authority => {
+                ClusterCa::load(&self.next, self.cluster)
+                    .and_then(|authority| authority.save(&self.ca))
+                    .map_err(failed)?;
+            }
+            KeyKind::Tokens => {
+                let key = self.next_token_key()?;
+                self.renew_profile(&key, old.and_then(|old| old.parse().ok()))?;
+                key.save(&self.ca.join(TOKEN_KEY)).map_err(failed)?;
+            }
+        }
+        Profile::load(&self.profile).map_err(failed)
+    }
+
+    /// Signs the claims of the profile's token anew, unless that was done before.
+    fn renew_profile(&self, key: &TokenKey, old: Option<PublicKeys>) -> Result<(), Failure> {
+        let profile = Profile::load(&self.profile).map_err(failed)?;
+        let claims = old.and_then(|old| old.operator.verify(profile.token.as_bytes(), now(), self.cluster).ok());
+        let Some(Token { subject, expires, details, .. }) = claims else { return Ok(()) };
+        let token = key.issue(&Token { expires, details, ..Token::new(self.cluster, subject, now()) });
+        Profile { token, ..profile }.save(&self.profile).map_err(failed)
+    }
+
+    /// Removes the rotation's folder.
+    pub fn conclude(&self) -> Result<(), Failure> {
+        let removed = fs::remove_file(self.next.join(ROTATION)).and_then(|()| fs::remove_dir_all(&self.next));
+        removed.map_err(|error| Failure::io("remove", &self.next, &error))
+    }
+}

@@ -1,0 +1,236 @@
+//! `icefarm admin rotate`: replaces the authority or the token keys of a running cluster.
+//!
+//! 1. **Trust both.** The directory records the new public key beside the old one.
+//! 2. **Use the new.** The secrets are written into each node's folder, and the node picks them up.
+//! 3. **Drop the old**, when the operator repeats the command with `--finish`.
+//!
+//! Each step begins only when every node has confirmed the one before. The state is in the keyring and in `ca/rotating-KIND`, so the
+//! command can be interrupted and repeated.
+
+mod key_files;
+
+use super::query::{POLL_INTERVAL, query_directory};
+use crate::args::Globals;
+use crate::output::{Exit, Failure, stdout, text};
+use crate::session::{Session, with_session};
+use key_files::KeyFiles;
+use paxos::NodeId;
+use placement::{KeyKind, Rotation, RotationStep};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::time::{Duration, Instant};
+use wire::accounts::KeyReport;
+use wire::{AnswerBody, DirectoryAsk, Refusal, RequestBody};
+
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "\
+Run it where the cluster was founded. \"Rotating keys\" in docs/security.md says what clients do during the overlap.
+
+Example:
+  icefarm admin rotate token-key            # begins the overlap: old and new tokens both work
+  icefarm admin rotate token-key --finish   # days later: old tokens stop working")]
+pub struct RotateArgs {
+    /// What to replace
+    #[arg(value_name = "KEY")]
+    kind: Kind,
+    /// End the overlap: drop the old key, and close the connections that rest on it
+    #[arg(long)]
+    finish: bool,
+    /// The old token key has leaked: replace all recovery codes too
+    #[arg(long, conflicts_with = "finish")]
+    leaked: bool,
+}
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+enum Kind {
+    /// The certificate authority, and the nodes' own keys
+    Authority,
+    /// The keys that sign all tokens
+    TokenKey,
+}
+
+type Reports = BTreeMap<NodeId, Result<KeyReport, String>>;
+
+pub fn run(globals: &Globals, args: &RotateArgs) -> Result<(), Failure> {
+    let kind = match args.kind {
+        Kind::Authority => KeyKind::Authority,
+        Kind::TokenKey => KeyKind::Tokens,
+    };
+    let files = KeyFiles::locate(&globals.cluster, kind)?;
+    with_session(globals, false, async |session| {
+        let job = Job { session, files: &files, kind, action: format!("admin rotate {kind}") };
+        if args.finish { job.finish().await } else { job.begin(args.leaked).await }
+    })
+}
+
+struct Job<'a> {
+    session: &'a Session<'a>,
+    files: &'a KeyFiles,
+    kind: KeyKind,
+    action: String,
+}
+
+impl Job<'_> {
+    async fn begin(&self, leaked: bool) -> Result<(), Failure> {
+        let reports = self.wait("answer", |_| true).await?;
+        let nodes: Vec<NodeId> = reports.keys().copied().collect();
+        if !self.files.is_prepared() {
+            let last = reports
+                .values()
+                .flatten()
+                .filter_map(|report| report.keyring.get(self.kind))
+                .max_by_key(|last| last.number);
+            let old = self.files.current_public()?;
+            if last.is_some_and(|last| last.old.is_some())
+                || !reports.values().flatten().all(|report| self.uses(report, &old))
+            {
+                return Err(Failure::new(
+                    Exit::Rejected,
+                    format!("{}: the nodes use other keys than this folder has", self.action),
+                )
+                .hint("use the folder from which the last rotation was begun"));
+            }
+            self.files.prepare(last.map_or(1, |last| last.number + 1), &nodes)?;
+        }
+        if leaked {
+            self.files.mark_leaked()?;
+        }
+        let rotation = self.files.rotation()?;
+        self.order(RotationStep::Trust(self.kind, rotation.clone())).await?;
+        self.wait("trust the new key", |report| self.stored(report, &rotation).is_some()).await?;
+        self.step("trusted", "every node trusts the old and the new key")?;
+        let folder = self.files.install(&nodes)?;
+        self.step(
+            "installed",
+            &format!("wrote NODE/keys/{folder} for every node: copy each to its machine, if that is another one"),
+        )?;
+        self.wait("use the new key", |report| self.uses(report, &rotation.new)).await?;
+        self.files.switch()?;
+        let renew = match self.kind {
+            KeyKind::Authority => "give ca/ca.crt to every client",
+            KeyKind::Tokens => "give services and operators new tokens, and let players come by",
+        };
+        let text =
+            format!("every node uses the new {}. Now {renew}; then run `icefarm {} --finish`", self.kind, self.action);
+        self.result("overlapping", &rotation, &text)
+    }
+
+    async fn finish(&self) -> Result<(), Failure> {
+        if !self.files.is_prepared() {
+            return self.confirm_finished().await;
+        }
+        let rotation = self.files.rotation()?;
+        if !self.files.is_installed() {
+            return Err(self.not_begun());
+        }
+        self.wait("use the new key", |report| self.uses(report, &rotation.new)).await?;
+        // This client's own credentials must not be those that it is about to drop.
+        let profile = self.files.switch()?;
+        self.session.client.renew(&profile).map_err(Failure::machine)?;
+        self.order(RotationStep::Drop(self.kind, rotation.number)).await?;
+        self.wait("drop the old key", |report| {
+            self.stored(report, &rotation).is_some_and(|stored| stored.old.is_none())
+        })
+        .await?;
+        self.files.conclude()?;
+        self.result("rotated", &rotation, &format!("every node has dropped the old {}", self.kind))
+    }
+
+    /// A repeat of `--finish` succeeds too.
+    async fn confirm_finished(&self) -> Result<(), Failure> {
+        let reports = self.wait("answer", |_| true).await?;
+        let last = reports.values().flatten().find_map(|report| report.keyring.get(self.kind));
+        let last = last.filter(|last| last.old.is_none()).ok_or_else(|| self.not_begun())?;
+        self.result("rotated", last, &format!("the last rotation of the {} has ended", self.kind))
+    }
+
+    fn not_begun(&self) -> Failure {
+        Failure::new(Exit::Rejected, format!("{}: no overlap was begun from this folder", self.action))
+            .hint("run it without --finish first")
+    }
+
+    fn uses(&self, report: &KeyReport, key: &str) -> bool {
+        report.in_use.get(&self.kind).is_some_and(|used| used == key)
+    }
+
+    fn stored<'r>(&self, report: &'r KeyReport, rotation: &Rotation) -> Option<&'r Rotation> {
+        report.keyring.get(self.kind).filter(|stored| stored.new == rotation.new)
+    }
+
+    async fn order(&self, step: RotationStep) -> Result<(), Failure> {
+        query_directory(self.session, &self.action, DirectoryAsk::Rotate(Box::new(step))).await.map(drop)
+    }
+
+    /// Waits until every node's report `is_done`. The time-out restarts on progress.
+    async fn wait(&self, what: &str, is_done: impl Fn(&KeyReport) -> bool) -> Result<Reports, Failure> {
+        let (mut fewest, mut since) = (usize::MAX, Instant::now());
+        loop {
+            let reports = self.reports().await?;
+            let late: Vec<_> = reports.iter().filter(|(_, report)| !report.as_ref().is_ok_and(&is_done)).collect();
+            if late.is_empty() {
+                return Ok(reports);
+            }
+            if late.len() < fewest {
+                (fewest, since) = (late.len(), Instant::now());
+            } else if since.elapsed() >= self.session.globals.timeout {
+                let why = |(node, report): &(&NodeId, &Result<KeyReport, String>)| match report {
+                    Err(why) | Ok(KeyReport { trouble: Some(why), .. }) => format!("{node} ({why})"),
+                    Ok(_) => node.to_string(),
+                };
+                let missing: Vec<NodeId> = late.iter().map(|(node, _)| **node).collect();
+                let message = format!("{}: waiting for {} to {what}", self.action, text::list(late.iter().map(why)));
+                return Err(Failure::unavailable(message, client::Reason::Timeout, &missing).hint(
+                    "start or remove a node that is down, and copy the new folder in NODE/keys to a node on another machine; then run this again",
+                ));
+            }
+            tokio::time::sleep(POLL_INTERVAL).await;
+        }
+    }
+
+    async fn reports(&self) -> Result<Reports, Failure> {
+        let client = &self.session.client;
+        client.try_all_nodes().await;
+        let mut reports = Reports::new();
+        for node in self.members().await? {
+            let report = match client.ask_node(node, RequestBody::Keys, REPORT_TIMEOUT).await {
+                Ok(AnswerBody::Keys(report)) => Ok(*report),
+                Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => Err(reason),
+                Ok(_) => Err("it is overloaded".to_owned()),
+                Err(why) => Err(why.to_string()),
+            };
+            reports.insert(node, report);
+        }
+        Ok(reports)
+    }
+
+    /// The nodes according to the directory, which also lists those that are down.
+    async fn members(&self) -> Result<Vec<NodeId>, Failure> {
+        let wire::DirectoryAnswer::Regions(regions) =
+            query_directory(self.session, &self.action, DirectoryAsk::Regions).await?
+        else {
+            return Err(super::query::unexpected_answer(&self.action));
+        };
+        // The directory lists a node only once it has answered, so one that was never up is known from the profile alone.
+        let known = self.session.client.known_nodes().into_iter().map(|node| node.id);
+        let members: std::collections::BTreeSet<NodeId> =
+            regions.into_iter().flat_map(|region| region.nodes).chain(known).collect();
+        Ok(members.into_iter().collect())
+    }
+
+    fn step(&self, outcome: &str, text: &str) -> Result<(), Failure> {
+        if self.session.globals.json {
+            return stdout::json(&json!({ "outcome": outcome, "key": self.kind.word() }));
+        }
+        stdout::note(text);
+        Ok(())
+    }
+
+    fn result(&self, outcome: &str, rotation: &Rotation, text: &str) -> Result<(), Failure> {
+        if self.session.globals.json {
+            return stdout::json(&json!({ "outcome": outcome, "key": self.kind.word(), "rotation": rotation.number }));
+        }
+        stdout::text(&format!("{text}\n"))
+    }
+}

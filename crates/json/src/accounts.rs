@@ -1,0 +1,272 @@
+//! Keyed commands, accounts, logins and the audit log.
+
+use crate::trade::Trade;
+use crate::{Field, Receipt, schemas};
+use serde::Serialize;
+use ts_rs::TS;
+use utoipa::ToSchema;
+use world::action::KeyedCommand;
+use world::{AccountStatus, PlayerName, RuleBook, TokenId};
+
+/// A keyed command that has taken effect.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Keyed {
+    #[ts(type = "\"granted\" | \"charged\" | \"taken\" | \"spoiled\"")]
+    #[schema(schema_with = schemas::keyed)]
+    outcome: &'static str,
+    /// Whether an earlier request with this key had done it. The other members are then as they were at that time.
+    repeated: bool,
+    player: KeyedPlayer,
+    /// After `take` and `spoil`: the field.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    field: Option<Field>,
+    receipt: Receipt,
+}
+
+/// The player whose wallet or field a keyed command has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct KeyedPlayer {
+    name: String,
+    /// After `grant` and `charge`: the wallet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional, type = "number")]
+    acorns: Option<u64>,
+}
+
+impl Keyed {
+    /// Converts the SDK's result for `command`.
+    pub fn new(command: KeyedCommand, keyed: &client::Keyed, rules: &RuleBook) -> Self {
+        Self {
+            outcome: command.done(),
+            repeated: keyed.repeated,
+            player: KeyedPlayer { name: keyed.player.to_string(), acorns: keyed.wallet.map(|wallet| wallet.acorns.0) },
+            field: keyed.field.as_ref().map(|field| Field::new(field, rules)),
+            receipt: (&keyed.receipt).into(),
+        }
+    }
+}
+
+/// A player's account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct Account {
+    name: String,
+    #[ts(type = "\"active\" | \"banned\" | \"deleting\" | \"deleted\"")]
+    #[schema(schema_with = schemas::account_status)]
+    status: &'static str,
+    #[ts(type = "number")]
+    acorns: u64,
+    /// The acorns on their way to the wallet.
+    #[ts(type = "number")]
+    pending: u64,
+    /// The number of the player's fields.
+    #[ts(type = "number")]
+    fields: u64,
+    /// The providers of the player's external identities; `studio` for an external id.
+    logins: Vec<String>,
+}
+
+impl From<&client::AccountInfo> for Account {
+    fn from(account: &client::AccountInfo) -> Self {
+        Self {
+            name: account.name.to_string(),
+            status: account.status.word(),
+            acorns: account.acorns.0,
+            pending: account.pending.0,
+            fields: account.fields,
+            logins: account.logins.clone(),
+        }
+    }
+}
+
+/// The answer to a request for an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct AccountAnswer {
+    #[ts(type = "\"ok\"")]
+    #[schema(schema_with = schemas::ok)]
+    outcome: &'static str,
+    player: Account,
+}
+
+impl From<&client::AccountInfo> for AccountAnswer {
+    fn from(account: &client::AccountInfo) -> Self {
+        Self { outcome: "ok", player: account.into() }
+    }
+}
+
+/// Everything that the world holds about a player.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct PlayerExport {
+    #[ts(type = "\"ok\"")]
+    #[schema(schema_with = schemas::ok)]
+    outcome: &'static str,
+    player: Account,
+    fields: Vec<Field>,
+    /// The open trades, and the last ones that have ended.
+    trades: Vec<Trade>,
+    /// What operators and services have done to the player, the latest first.
+    actions: Vec<PlayerAction>,
+}
+
+/// An entry of the audit log, as the player concerned may see it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct PlayerAction {
+    #[ts(type = "number")]
+    time_ms: u64,
+    action: String,
+    detail: String,
+    /// Why it had no effect; `null` if it was done.
+    rejected: Option<&'static str>,
+}
+
+impl PlayerExport {
+    /// Converts the SDK's result, with names from `rules`.
+    pub fn new(export: &client::Export, rules: &RuleBook) -> Self {
+        let action = |entry: &client::AuditEntry| PlayerAction {
+            time_ms: entry.time.0,
+            action: entry.verb.clone(),
+            detail: entry.detail.clone(),
+            rejected: entry.rejected,
+        };
+        Self {
+            outcome: "ok",
+            player: (&export.account).into(),
+            fields: export.fields.iter().map(|field| Field::new(field, rules)).collect(),
+            trades: export.trades.iter().map(Trade::from).collect(),
+            actions: export.actions.iter().map(action).collect(),
+        }
+    }
+}
+
+/// A change of a player's standing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Moderated {
+    #[ts(type = "\"banned\" | \"unbanned\" | \"revoked\" | \"deleting\" | \"deleted\"")]
+    #[schema(schema_with = schemas::moderated)]
+    outcome: &'static str,
+    player: ModeratedPlayer,
+}
+
+/// The player whose standing has changed.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct ModeratedPlayer {
+    name: String,
+    #[ts(type = "\"active\" | \"banned\" | \"deleting\" | \"deleted\"")]
+    #[schema(schema_with = schemas::account_status)]
+    status: &'static str,
+}
+
+impl Moderated {
+    /// `player` has this status after the change that `outcome` names.
+    pub fn new(outcome: &'static str, player: PlayerName, status: AccountStatus) -> Self {
+        Self { outcome, player: ModeratedPlayer { name: player.to_string(), status: status.word() } }
+    }
+}
+
+/// A token that was revoked.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct TokenRevoked {
+    #[ts(type = "\"revoked\"")]
+    #[schema(schema_with = schemas::revoked)]
+    outcome: &'static str,
+    /// The token's id.
+    token_id: String,
+}
+
+impl From<TokenId> for TokenRevoked {
+    fn from(token: TokenId) -> Self {
+        Self { outcome: "revoked", token_id: token.to_string() }
+    }
+}
+
+/// A page of the audit log.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct AuditLog {
+    #[ts(type = "\"ok\"")]
+    #[schema(schema_with = schemas::ok)]
+    outcome: &'static str,
+    /// The latest first.
+    entries: Vec<AuditEntry>,
+    /// For earlier entries, ask again with this as `before`; `null` if there are none.
+    next: Option<String>,
+}
+
+/// One action of an operator or a service.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+struct AuditEntry {
+    id: String,
+    #[ts(type = "number")]
+    time_ms: u64,
+    /// `operator`, `service`, or `player` for one who has deleted their own account.
+    role: &'static str,
+    /// The name in the actor's token.
+    actor: Option<String>,
+    /// The id of the actor's token, by which it can be revoked.
+    token_id: String,
+    /// Such as `grant`, `ban` or `drain`.
+    action: String,
+    /// The action's arguments, for people.
+    detail: String,
+    /// The player concerned.
+    player: Option<String>,
+    /// The key of a keyed command.
+    key: Option<String>,
+    /// Why, in the actor's words.
+    reason: Option<String>,
+    /// Why it had no effect; `null` if it was done.
+    rejected: Option<&'static str>,
+}
+
+impl AuditLog {
+    /// Converts the SDK's result for a query with this `limit`.
+    pub fn new(entries: &[client::AuditEntry], limit: u32) -> Self {
+        let text = |text: &String| Some(text.clone()).filter(|text| !text.is_empty());
+        let entry = |entry: &client::AuditEntry| AuditEntry {
+            id: entry.id.to_string(),
+            time_ms: entry.time.0,
+            role: entry.role,
+            actor: text(&entry.actor),
+            token_id: entry.token.to_string(),
+            action: entry.verb.clone(),
+            detail: entry.detail.clone(),
+            player: entry.player.map(|player| player.to_string()),
+            key: entry.key.clone(),
+            reason: text(&entry.reason),
+            rejected: entry.rejected,
+        };
+        let next = entries.last().filter(|_| entries.len() >= limit as usize).map(|last| last.id.to_string());
+        Self { outcome: "ok", entries: entries.iter().map(entry).collect(), next }
+    }
+}
+
+/// How players can enter.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct LoginOptions {
+    #[ts(type = "\"ok\"")]
+    #[schema(schema_with = schemas::ok)]
+    outcome: &'static str,
+    /// Whether anyone may register with only a name.
+    registration_open: bool,
+    /// The names of the `OpenID` Connect providers.
+    providers: Vec<String>,
+}
+
+impl LoginOptions {
+    /// The options of one node.
+    pub fn new(registration_open: bool, providers: Vec<String>) -> Self {
+        Self { outcome: "ok", registration_open, providers }
+    }
+}
+
+/// The beginning of a login at a provider. Keep `state`, `nonce` and `verifier` until the player returns.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct LoginStart {
+    /// Where to send the player.
+    pub url: String,
+    /// The provider returns it beside `code`. Drop a return with any other value.
+    pub state: String,
+    /// The ID token must have it.
+    pub nonce: String,
+    /// The PKCE code verifier.
+    pub verifier: String,
+}

@@ -1,0 +1,17 @@
+//! The one rule for players' names, which the gateway and the command line share.
+//!
+//! A new name follows RFC 8265, and must not look like another in any letter case. A name that is typed finds its player in any letter
+//! case. Players who registered before a rule existed keep their names, and the exact spelling always wins.
+//!
+//! | module | content |
+//! |---|---|
+//! | `syntax` | which names are allowed |
+//! | `lookalikes` | which names look alike |
+//! | `registry` | finding a name's player, and reserving a name, in a cluster |
+
+mod lookalikes;
+mod registry;
+mod syntax;
+
+pub use registry::{find, find_account, is_taken, reserve, resolve};
+pub use syntax::{InvalidName, validate};

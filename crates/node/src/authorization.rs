@@ -1,0 +1,179 @@
+//! What each kind of token may request. `docs/security.md` has the same as a table.
+
+use auth::{Gate, Permission, Subject, Verified};
+use wire::accounts::{ActionCall, RecordQuery};
+use wire::client::FIRST_INTERNAL_ID;
+use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
+use world::action::{AccessChange, Action, BindingId, KeyedCommand};
+use world::{Cheer, Millis, PlayerName};
+
+/// Checks that the holder of `token` may make this request, and names the actor of an action. The error is for people.
+pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Millis) -> Result<(), String> {
+    let subject = &token.subject;
+    // Such requests are missing from the metrics and from the consistency audit. One for a token appears in neither anyway.
+    if matches!(subject, Subject::Player(_))
+        && request.id >= FIRST_INTERNAL_ID
+        && !matches!(request.body, RequestBody::Token(_))
+    {
+        return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
+    }
+    match &mut request.body {
+        RequestBody::Command { envelope: Envelope { player, .. }, .. }
+        | RequestBody::Bargain { ticket: Ticket { player, .. }, .. }
+        | RequestBody::Purchase { ticket: Ticket { player, .. }, .. }
+        | RequestBody::Cheer(Cheer { player, .. }) => {
+            play(subject, *player)?;
+            // This also stops a banned player behind a gateway that has yet to learn of the ban.
+            gate.check_player(*player).map_err(|error| error.to_string())
+        }
+        RequestBody::Action { call, .. } => act(gate, token, call, now),
+        RequestBody::Read { query: Query::Record(query), .. }
+        | RequestBody::Gather { query: Query::Record(query), .. } => read_record(token, query),
+        // The gateway authorizes a request for a token.
+        RequestBody::Read { .. }
+        | RequestBody::Gather { .. }
+        | RequestBody::Holdings(_)
+        | RequestBody::Locate(_)
+        | RequestBody::Token(_) => Ok(()),
+        RequestBody::Node
+        | RequestBody::Shards
+        | RequestBody::Checksums
+        | RequestBody::Audit
+        | RequestBody::Keys
+        | RequestBody::Upgrade(UpgradeOrder::Status)
+        | RequestBody::Directory(
+            DirectoryAsk::Jobs
+            | DirectoryAsk::Plan
+            | DirectoryAsk::Why(_)
+            | DirectoryAsk::Regions
+            | DirectoryAsk::Rules
+            | DirectoryAsk::Policy
+            | DirectoryAsk::ApplyPolicy { dry_run: true, .. },
+        ) => match subject {
+            Subject::LocalOperator | Subject::Gateway(_) | Subject::Observer | Subject::Archiver => Ok(()),
+            Subject::Player(_) | Subject::Service(_) => operator_only(subject, "ask for reports"),
+        },
+        RequestBody::Backup(_) if matches!(subject, Subject::LocalOperator | Subject::Archiver) => Ok(()),
+        RequestBody::Backup(_) => {
+            Err("this token may not copy the world: `icefarm cluster token --backup` makes one that may".to_owned())
+        }
+        RequestBody::Recovery(_) => operator_only(subject, "recover a cluster"),
+        RequestBody::Upgrade(_) => operator_only(subject, "change the feature level"),
+        RequestBody::Change { .. } => operator_only(subject, "change who takes part in a shard"),
+        RequestBody::Directory(_) => operator_only(subject, "change the cluster"),
+    }
+}
+
+fn operator_only(subject: &Subject, what: &str) -> Result<(), String> {
+    Err(match subject {
+        Subject::LocalOperator => return Ok(()),
+        Subject::Observer | Subject::Archiver => {
+            "this token can read everything and change nothing: ask the cluster's operator for another".to_owned()
+        }
+        Subject::Gateway(node) => format!("this token belongs to the gateway of {node}: only an operator may {what}"),
+        Subject::Player(name) => format!("this token is {name}'s: only an operator may {what}"),
+        Subject::Service(service) => {
+            format!("this token belongs to the service {}: only an operator may {what}", service.name)
+        }
+    })
+}
+
+fn play(subject: &Subject, player: PlayerName) -> Result<(), String> {
+    match subject {
+        Subject::Gateway(_) => Ok(()),
+        Subject::Player(name) if *name == player => Ok(()),
+        Subject::Player(name) => Err(format!("this token is {name}'s: it cannot give commands as {player}")),
+        Subject::LocalOperator | Subject::Observer | Subject::Archiver | Subject::Service(_) => {
+            operator_only(subject, "play as any player")
+        }
+    }
+}
+
+fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -> Result<(), String> {
+    let forwarded = match std::mem::take(&mut call.token) {
+        token if token.is_empty() => None,
+        token => Some(gate.verify(&token, now).map_err(|error| error.to_string())?),
+    };
+    let (token, request) = (forwarded.as_ref().unwrap_or(connection), &mut call.request);
+    match (&token.subject, &request.action) {
+        // A gateway holds the players' key, so it can do for a player whatever the player can. It names the actor that it has authorized.
+        (Subject::Gateway(_), Action::Note(_) | Action::Access(AccessChange::Delete(_))) => return Ok(()),
+        (
+            Subject::Gateway(_),
+            Action::Enrol(..)
+            | Action::Link(..)
+            | Action::Unlink(..)
+            | Action::Bind(..)
+            | Action::Unbind(..)
+            | Action::Access(AccessChange::SignOut { .. } | AccessChange::Deleted(_)),
+        ) => {}
+        (Subject::Gateway(_), Action::Close(player) | Action::Release(player, _))
+            if gate.standing(*player).status.is_deleted() => {}
+        (Subject::Player(name), Action::Access(AccessChange::Delete(player)))
+            if name == player && token.expires.is_none() => {}
+        (_, Action::Keyed(command)) => keyed(token, *command)?,
+        (_, Action::Access(AccessChange::Ban(_))) => token.require(Permission::Ban)?,
+        (_, Action::Access(AccessChange::Unban(_))) => token.require(Permission::Unban)?,
+        (_, Action::Access(AccessChange::Revoke(_))) => token.require(Permission::Revoke)?,
+        (_, Action::Access(AccessChange::Delete(_))) => token.require(Permission::Delete)?,
+        (_, Action::Note(note)) if note.verb == "export" => token.require(Permission::Export)?,
+        (subject, Action::Access(AccessChange::RevokeToken(_))) => operator_only(subject, "revoke a single token")?,
+        (
+            subject,
+            Action::Access(AccessChange::SignOut { .. } | AccessChange::Deleted(_))
+            | Action::Note(_)
+            | Action::Enrol(..)
+            | Action::Link(..)
+            | Action::Unlink(..)
+            | Action::Bind(..)
+            | Action::Unbind(..)
+            | Action::Close(_)
+            | Action::Release(..),
+        ) => operator_only(subject, "change the records of accounts")?,
+    }
+    request.actor = token.actor();
+    Ok(())
+}
+
+fn keyed(token: &Verified, command: KeyedCommand) -> Result<(), String> {
+    token.require(match command {
+        KeyedCommand::Grant(..) => Permission::Grant,
+        KeyedCommand::Charge(..) => Permission::Charge,
+        KeyedCommand::Take(..) => Permission::Take,
+        KeyedCommand::Spoil(..) => Permission::Spoil,
+    })?;
+    match (&token.subject, command.wallet()) {
+        (Subject::Service(service), Some((_, acorns))) if acorns.0 > service.max_acorns => Err(format!(
+            "this token may {} at most {} acorns at a time, not {acorns}",
+            command.verb(),
+            service.max_acorns
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
+    let is_own = |player: PlayerName| token.subject == Subject::Player(player);
+    let may = |permission| token.require(permission).is_ok();
+    let moderates = || {
+        [Permission::Export, Permission::Ban, Permission::Unban, Permission::Revoke, Permission::Delete]
+            .into_iter()
+            .any(may)
+    };
+    match *query {
+        _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
+        RecordQuery::Binding(BindingId::Name(_)) => Ok(()),
+        RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
+        RecordQuery::Standing(player) | RecordQuery::Profile(player) if is_own(player) || moderates() => Ok(()),
+        RecordQuery::Standing(_) | RecordQuery::Profile(_) => token.require(Permission::Show),
+        RecordQuery::Journal(_, filter)
+            if filter.redacted && filter.player.is_some_and(|it| is_own(it) || may(Permission::Export)) =>
+        {
+            Ok(())
+        }
+        RecordQuery::Journal(..) => token.require(Permission::Audit),
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,108 @@
+//! Operators' changes of the cluster, on their way into the audit log.
+//!
+//! These changes are no log items of the journal's kind, and some touch no shard at all. So the node that has carried one out notes it
+//! afterwards, through its gateway. A crash in between loses the entry.
+
+use crate::client_sessions::Session;
+use gateway::OperatorNote;
+use placement::RotationStep;
+use placement::directory::Task;
+use shard::ConnId;
+use std::collections::HashMap;
+use wire::{Answer, AnswerBody, Change, DirectoryAsk, RecoveryAsk, Request, RequestBody, UpgradeOrder};
+use world::action::{MAX_REASON, Note};
+
+/// The changes without an answer. The host's limit on operators' requests bounds them, and it answers every one, even if the operator has
+/// disconnected.
+#[derive(Debug, Default)]
+pub(super) struct OperatorChanges(HashMap<(ConnId, u64), OperatorNote>);
+
+impl OperatorChanges {
+    /// Remembers `request` if it changes the cluster.
+    pub fn requested(&mut self, conn: ConnId, session: &Session, request: &Request) {
+        let Some((verb, mut detail)) = describe(&request.body) else { return };
+        detail.truncate(detail.floor_char_boundary(MAX_REASON));
+        let note = Note { verb: verb.to_owned(), detail, player: None };
+        self.0.insert(
+            (conn, request.id),
+            OperatorNote { actor: session.token.actor(), reason: session.reason.clone(), note },
+        );
+    }
+
+    /// The notes of the changes that these answers confirm.
+    pub fn take_done(&mut self, conn: ConnId, answers: &[Answer]) -> impl Iterator<Item = OperatorNote> {
+        let answers = if self.0.is_empty() { &[] } else { answers };
+        answers.iter().filter_map(move |answer| {
+            self.0.remove(&(conn, answer.id)).filter(|_| !matches!(answer.body, AnswerBody::Refused(_)))
+        })
+    }
+}
+
+/// The verb of the command line that makes this request, and its arguments.
+fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
+    match request {
+        RequestBody::Directory(ask) => describe_order(ask),
+        RequestBody::Change { shard, change } => Some(match change {
+            Change::Add(node) => ("replica", format!("add {node} to shard {shard}")),
+            Change::Promote(node) => ("replica", format!("promote {node} in shard {shard}")),
+            Change::Remove(node) => ("replica", format!("remove {node} from shard {shard}")),
+            Change::Replace { old, new } => ("replica", format!("replace {old} by {new} in shard {shard}")),
+            Change::Lead(node) => ("transfer-leader", format!("shard {shard} to {node}")),
+        }),
+        RequestBody::Upgrade(UpgradeOrder::Finalize) => Some(("upgrade", "finalize".to_owned())),
+        RequestBody::Upgrade(UpgradeOrder::Hold(on)) => {
+            Some(("upgrade", if *on { "hold" } else { "release" }.to_owned()))
+        }
+        RequestBody::Recovery(ask) => {
+            let RecoveryAsk::Expel(lost, _) = &**ask else { return None };
+            Some((
+                "recover",
+                format!("without {}", lost.iter().map(ToString::to_string).collect::<Vec<_>>().join(", ")),
+            ))
+        }
+        RequestBody::Upgrade(UpgradeOrder::Status)
+        | RequestBody::Command { .. }
+        | RequestBody::Purchase { .. }
+        | RequestBody::Bargain { .. }
+        | RequestBody::Cheer(_)
+        | RequestBody::Action { .. }
+        | RequestBody::Read { .. }
+        | RequestBody::Gather { .. }
+        | RequestBody::Holdings(_)
+        | RequestBody::Locate(_)
+        | RequestBody::Node
+        | RequestBody::Shards
+        | RequestBody::Checksums
+        | RequestBody::Audit
+        | RequestBody::Backup(_)
+        | RequestBody::Token(_)
+        | RequestBody::Keys => None,
+    }
+}
+
+fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
+    Some(match ask {
+        DirectoryAsk::Split(shard) | DirectoryAsk::Begin(Task::Split { shard, .. }) => {
+            ("split", format!("shard {shard}"))
+        }
+        DirectoryAsk::Merge(one, other) => ("merge", format!("shards {one} and {other}")),
+        DirectoryAsk::Begin(task) => (task.kind(), task.node().map(|node| node.to_string()).unwrap_or_default()),
+        DirectoryAsk::Undrain(node) => ("undrain", node.to_string()),
+        DirectoryAsk::Pause(job, paused) => (if *paused { "pause" } else { "resume" }, format!("job {job}")),
+        DirectoryAsk::Move(shard, from, to) => ("replica", format!("move shard {shard} from {from} to {to}")),
+        DirectoryAsk::Home(shard, node) => ("move-home", format!("shard {shard} to the region of {node}")),
+        DirectoryAsk::Adopt(rules) => ("rules", format!("apply version {} of {}", rules.version, rules.name)),
+        DirectoryAsk::ApplyPolicy { policy, dry_run: false } => ("policy", format!("apply {policy}")),
+        DirectoryAsk::Rotate(step) => match &**step {
+            RotationStep::Trust(kind, rotation) => ("rotate", format!("{kind}: begin rotation {}", rotation.number)),
+            RotationStep::Drop(kind, number) => ("rotate", format!("{kind}: finish rotation {number}")),
+        },
+        DirectoryAsk::ApplyPolicy { dry_run: true, .. }
+        | DirectoryAsk::Jobs
+        | DirectoryAsk::Plan
+        | DirectoryAsk::Why(_)
+        | DirectoryAsk::Regions
+        | DirectoryAsk::Rules
+        | DirectoryAsk::Policy => return None,
+    })
+}

@@ -1,0 +1,200 @@
+//! The keys that the node uses and trusts: its files, combined with the keyring in the roster.
+//!
+//! During a rotation a task watches the key directory. Once the operator has installed the new secrets there, it passes them to the
+//! transport and the gateway.
+
+use crate::error::NodeError;
+use auth::secrets::{GATEWAY_TOKEN, PlayerKeys, latest_folder};
+use auth::{FormerCluster, Gate, PublicKeys, SignedToken, TokenKeys};
+use gateway::Secrets;
+use paxos::NodeId;
+use placement::{KeyKind, Keyring};
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::watch;
+use tokio::time::timeout;
+use transport::{NodeIdentity, Transport};
+use wire::accounts::KeyReport;
+
+/// How often the key directory is read while a rotation waits for this node.
+const POLL_INTERVAL: Duration = Duration::from_millis(250);
+
+/// Where a node's keys come from.
+#[derive(Clone, Debug)]
+pub struct KeySource {
+    pub node: NodeId,
+    pub directory: PathBuf,
+    /// The token keys according to `node.toml`.
+    pub configured: TokenKeys,
+}
+
+/// The latest secrets in the key directory.
+#[derive(Clone, Debug)]
+pub struct KeyFiles {
+    identity: NodeIdentity,
+    authority_file: PathBuf,
+    players: PlayerKeys,
+    token: SignedToken,
+    /// The token keys that belong to these secrets.
+    own: TokenKeys,
+}
+
+impl KeySource {
+    pub fn load(&self) -> Result<KeyFiles, NodeError> {
+        let folder = latest_folder(&self.directory, KeyKind::Authority);
+        let identity = NodeIdentity::load(&folder, self.configured.cluster, self.node)?;
+        let (players, tokens) = PlayerKeys::load_latest(&self.directory)?;
+        let own = match players.operator {
+            Some(operator) => TokenKeys {
+                current: PublicKeys { operator, players: players.signing.public() },
+                ..self.configured.clone()
+            },
+            None => self.configured.clone(),
+        };
+        Ok(KeyFiles {
+            identity,
+            authority_file: folder.join("ca.crt"),
+            token: SignedToken::load(&tokens.join(GATEWAY_TOKEN))?,
+            players,
+            own,
+        })
+    }
+}
+
+impl KeyFiles {
+    pub fn identity(&self, keyring: &Keyring) -> NodeIdentity {
+        self.identity.clone().under(keyring.get(KeyKind::Authority))
+    }
+
+    /// The keys whose tokens are accepted.
+    pub fn token_keys(&self, keyring: &Keyring) -> TokenKeys {
+        let mut keys = self.own.clone();
+        let rotation = keyring.get(KeyKind::Tokens);
+        if let Some((rotation, current)) = rotation.and_then(|rotation| Some((rotation, rotation.new.parse().ok()?))) {
+            (keys.current, keys.retiring) = (current, rotation.old.as_ref().and_then(|old| old.parse().ok()));
+        }
+        // The first rotation also drops the operators' keys of the clusters that this one was restored from.
+        if rotation.map_or(self.players.operator.is_some(), |rotation| rotation.number > 1 || rotation.old.is_none()) {
+            keys.former = keys.former.iter().map(|former| FormerCluster { operator: None, ..*former }).collect();
+        }
+        keys
+    }
+
+    pub fn secrets(&self, keyring: &Keyring) -> Secrets {
+        let authority = self.identity(keyring).authority().clone();
+        Secrets {
+            players: self.players.clone(),
+            token: self.token.clone(),
+            authority,
+            authority_file: self.authority_file.clone(),
+        }
+    }
+
+    fn in_use(&self) -> BTreeMap<KeyKind, String> {
+        BTreeMap::from([
+            (KeyKind::Authority, self.identity.authority().to_hex()),
+            (KeyKind::Tokens, self.own.current.to_string()),
+        ])
+    }
+}
+
+/// The parts of the node that use keys.
+pub struct KeyUsers {
+    pub transport: Transport,
+    pub gate: Arc<Gate>,
+    pub gateway: watch::Sender<Secrets>,
+}
+
+/// The driver's handle to the task that follows the keyring. Dropping it ends the task.
+#[derive(Debug)]
+pub struct KeyKeeper {
+    keyring: watch::Sender<Keyring>,
+    /// The keyring that the task has applied, and the keys in use.
+    applied: watch::Receiver<KeyReport>,
+    stored: Keyring,
+    task: tokio::task::AbortHandle,
+}
+
+impl KeyKeeper {
+    /// `users` have got their keys from `files` and from `keyring`, which is durable.
+    pub fn start(source: KeySource, files: KeyFiles, keyring: Keyring, users: KeyUsers) -> Self {
+        let (report, applied) =
+            watch::channel(KeyReport { keyring: keyring.clone(), in_use: files.in_use(), trouble: None });
+        let (sender, receiver) = watch::channel(keyring.clone());
+        let task = tokio::spawn(follow(source, files, receiver, users, report)).abort_handle();
+        Self { keyring: sender, applied, stored: keyring, task }
+    }
+
+    /// The roster has this keyring.
+    pub fn set_keyring(&self, keyring: &Keyring) {
+        self.keyring.send_if_modified(|known| std::mem::replace(known, keyring.clone()) != *keyring);
+    }
+
+    /// A roster with this keyring is durable.
+    pub fn note_stored(&mut self, keyring: Keyring) {
+        self.stored = keyring;
+    }
+
+    /// Confirms only the rotations that are both applied and durable.
+    pub fn report(&self) -> KeyReport {
+        let mut report = self.applied.borrow().clone();
+        report.keyring.0.retain(|kind, applied| self.stored.get(*kind) == Some(applied));
+        report
+    }
+}
+
+impl Drop for KeyKeeper {
+    fn drop(&mut self) {
+        self.task.abort();
+    }
+}
+
+async fn follow(
+    source: KeySource,
+    mut files: KeyFiles,
+    mut keyrings: watch::Receiver<Keyring>,
+    users: KeyUsers,
+    report: watch::Sender<KeyReport>,
+) {
+    loop {
+        let keyring = keyrings.borrow_and_update().clone();
+        let is_current =
+            |files: &KeyFiles| keyring.0.iter().all(|(kind, rotation)| files.in_use().get(kind) == Some(&rotation.new));
+        let mut trouble = None;
+        if !is_current(&files) {
+            let source = source.clone();
+            match tokio::task::spawn_blocking(move || source.load()).await {
+                Ok(Ok(loaded)) if is_trusted(&loaded, &files, &keyring) => files = loaded,
+                Ok(Ok(_)) => trouble = Some("its latest folder of keys belongs to another rotation".to_owned()),
+                // The operator may still be copying the files.
+                Ok(Err(error)) => trouble = Some(error.to_string()),
+                Err(_) => return,
+            }
+        }
+        let next = KeyReport { keyring: keyring.clone(), in_use: files.in_use(), trouble };
+        let before = report.borrow().clone();
+        if (&before.keyring, &before.in_use) != (&next.keyring, &next.in_use) {
+            tracing::info!(is_current = is_current(&files), "a key rotation has taken a step");
+            users.gate.set_keys(files.token_keys(&keyring));
+            users.gateway.send_replace(files.secrets(&keyring));
+            if let Err(error) = users.transport.set_identity(files.identity(&keyring)) {
+                tracing::error!(%error, "cannot use the new identity");
+            }
+        }
+        report.send_replace(next);
+        let wait = if is_current(&files) { Duration::MAX } else { POLL_INTERVAL };
+        if let Ok(Err(_)) = timeout(wait, keyrings.changed()).await {
+            return;
+        }
+    }
+}
+
+/// Whether each key in `loaded` is the one in use, or the one that the keyring introduces.
+fn is_trusted(loaded: &KeyFiles, current: &KeyFiles, keyring: &Keyring) -> bool {
+    let is_known = |(kind, key): (&KeyKind, &String)| {
+        current.in_use().get(kind) == Some(key) || keyring.get(*kind).is_some_and(|rotation| rotation.new == *key)
+    };
+    loaded.in_use().iter().all(is_known)
+}

@@ -1,0 +1,146 @@
+//! The file `ACCESS`: this node's copy of the access list, from feature level 3 on. It is appended to, because it may be large.
+//!
+//! ```text
+//! icefarm access 1
+//! 89abcdef01234567 1798315200000000 banned 0 0 Sid the Sloth
+//! 0123456789abcdef 1798315260000000 token 5d41402abc4b2a76
+//! ```
+//!
+//! A line has its checksum and its sequence number; then a status, a generation, a request and a name, or a token's id. The first invalid
+//! line ends the file. That is safe, because the node fetches the later records from its peers.
+
+use super::DataError;
+use crate::fsops;
+use primitives::{AccessEntry, AccessList, AccessRecord, AccountStatus, PlayerName, Standing};
+use std::fs::OpenOptions;
+use std::io::{self, Seek, SeekFrom, Write as _};
+use std::path::PathBuf;
+use xxhash_rust::xxh3::xxh3_64;
+
+const HEADER: &str = "icefarm access 1\n";
+const STATUSES: [AccountStatus; 4] =
+    [AccountStatus::Active, AccountStatus::Banned, AccountStatus::Deleting, AccountStatus::Deleted];
+
+/// The writer of the file.
+#[derive(Debug)]
+pub struct AccessFile {
+    path: PathBuf,
+    /// The length of the valid, durable prefix.
+    length: u64,
+    /// The lines that a failed write has left over. They must precede any later ones.
+    unwritten: String,
+}
+
+impl AccessFile {
+    /// Reads the file, and compacts it if most of its records are superseded.
+    pub(super) fn open(path: PathBuf) -> Result<(Self, AccessList), DataError> {
+        let bytes = match std::fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            read => read.map_err(|source| DataError::Io { doing: "read", path: path.clone(), source })?,
+        };
+        let (mut list, mut length, mut lines) = (AccessList::default(), 0, 0);
+        if let Some(body) = bytes.strip_prefix(HEADER.as_bytes()) {
+            length = HEADER.len();
+            for (record, line) in
+                body.split_inclusive(|byte| *byte == b'\n').map_while(|line| Some((parse(line)?, line)))
+            {
+                list.insert(record);
+                (length, lines) = (length + line.len(), lines + 1);
+            }
+        }
+        if lines > 2 * list.len() {
+            let text: String = std::iter::once(HEADER.to_owned()).chain(list.after(0).map(render)).collect();
+            // On a full disk the long file serves as well.
+            if fsops::replace_durably(&path, text.as_bytes()).is_ok() {
+                length = text.len();
+            }
+        }
+        let unwritten = if length == 0 { HEADER.to_owned() } else { String::new() };
+        Ok((Self { path, length: length as u64, unwritten }, list))
+    }
+
+    /// Appends records durably. If that fails, the next call writes them too.
+    pub fn append(&mut self, records: &[AccessRecord]) -> Result<(), DataError> {
+        self.unwritten.extend(records.iter().copied().map(render));
+        self.write().map_err(|source| DataError::Io { doing: "write", path: self.path.clone(), source })?;
+        self.length += std::mem::take(&mut self.unwritten).len() as u64;
+        Ok(())
+    }
+
+    fn write(&self) -> io::Result<()> {
+        let mut file = OpenOptions::new().write(true).create(true).truncate(false).open(&self.path)?;
+        file.set_len(self.length)?;
+        file.seek(SeekFrom::Start(self.length))?;
+        file.write_all(self.unwritten.as_bytes())?;
+        file.sync_data()?;
+        self.path.parent().filter(|_| self.length == 0).map_or(Ok(()), fsops::sync_dir)
+    }
+}
+
+fn render(AccessRecord { seq, entry }: AccessRecord) -> String {
+    let text = match entry {
+        AccessEntry::Player(player, Standing { status, generation, request }) => {
+            format!("{seq} {} {generation} {request} {player}", status.word())
+        }
+        AccessEntry::Token(token) => format!("{seq} token {token}"),
+    };
+    format!("{:016x} {text}\n", xxh3_64(text.as_bytes()))
+}
+
+fn parse(line: &[u8]) -> Option<AccessRecord> {
+    let line = std::str::from_utf8(line).ok()?;
+    let mut words = line.strip_suffix('\n')?.splitn(6, ' ').skip(1);
+    let seq = words.next()?.parse().ok()?;
+    let entry = match words.next()? {
+        "token" => AccessEntry::Token(words.next()?.parse().ok()?),
+        word => {
+            let status = STATUSES.into_iter().find(|status| status.word() == word)?;
+            let (generation, request) = (words.next()?.parse().ok()?, words.next()?.parse().ok()?);
+            AccessEntry::Player(PlayerName::new(words.next()?).ok()?, Standing { status, generation, request })
+        }
+    };
+    // This also verifies the checksum.
+    Some(AccessRecord { seq, entry }).filter(|record| render(*record) == line)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scratch::Scratch;
+    use primitives::TokenId;
+
+    fn ban(seq: u64, player: &str) -> AccessRecord {
+        let standing = Standing { status: AccountStatus::Banned, generation: 7, request: 9 };
+        AccessRecord { seq, entry: AccessEntry::Player(player.parse().expect("a name"), standing) }
+    }
+
+    #[test]
+    fn a_file_that_is_cut_anywhere_yields_a_prefix_and_can_be_appended_to() {
+        let scratch = Scratch::new();
+        let path = scratch.path().join("ACCESS");
+        let records =
+            [ban(1, " Sid the Sloth "), AccessRecord { seq: 5, entry: AccessEntry::Token(TokenId(3)) }, ban(6, "雪豹")];
+        AccessFile::open(path.clone()).expect("no file").0.append(&records).expect("written");
+        let whole = std::fs::read(&path).expect("the file");
+        for cut in 0..=whole.len() {
+            std::fs::write(&path, &whole[..cut]).expect("cut");
+            let (mut file, list) = AccessFile::open(path.clone()).expect("readable");
+            assert_eq!(list.after(0).collect::<Vec<_>>(), records[..list.len()]);
+            file.append(&records[list.len()..]).expect("written");
+            assert_eq!(std::fs::read(&path).expect("the file"), whole, "cut at {cut}");
+        }
+    }
+
+    #[test]
+    fn superseded_records_are_dropped_at_the_next_start() {
+        let scratch = Scratch::new();
+        let path = scratch.path().join("ACCESS");
+        let records: Vec<_> = (1..=10).map(|seq| ban(seq, "sid")).collect();
+        AccessFile::open(path.clone()).expect("no file").0.append(&records).expect("written");
+        AccessFile::open(path.clone()).expect("readable").0.append(&[ban(11, "scrat")]).expect("written");
+        assert_eq!(
+            std::fs::read_to_string(&path).expect("text"),
+            [HEADER, &render(records[9]), &render(ban(11, "scrat"))].concat()
+        );
+    }
+}

@@ -1,0 +1,432 @@
+//! Actions: the writes of operators, services and gateways, as opposed to the commands of players.
+//!
+//! One shard decides an action. Every action is idempotent, so a request needs no number and no deadline: an audited action is remembered
+//! under its key in the [journal](crate::journal), and any other has no further effect when it is repeated.
+
+use crate::{Acorns, Bucket, ChunkId, FieldId, FieldView, PlayerName, PlayerView, WorldSeed};
+use primitives::{Account, Standing, TokenId};
+pub use primitives::{Actor, Role};
+use serde::{Deserialize, Serialize};
+
+/// The bucket of the access list.
+pub const ACCESS_BUCKET: Bucket = Bucket(0);
+/// The longest key, in bytes.
+pub const MAX_KEY: usize = 128;
+/// The longest reason, and the longest note, in bytes.
+pub const MAX_REASON: usize = 512;
+/// The longest name of an actor or a login provider, in bytes.
+pub const MAX_LABEL: usize = 64;
+/// The most acorns in one grant or charge. With the journal's limit, it keeps the world's totals from overflowing for millennia.
+pub const MAX_AMOUNT: Acorns = Acorns(1_000_000_000);
+
+/// An action, with who asks for it and why.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ActionRequest {
+    /// What to do.
+    pub action: Action,
+    /// The idempotency key: the caller's for a keyed command, and otherwise a random one.
+    pub key: String,
+    /// Who asks. The node sets it from the caller's token.
+    pub actor: Actor,
+    /// Why, in the caller's words.
+    pub reason: String,
+}
+
+/// A write that is not a player's command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Action {
+    /// Changes a wallet or a field.
+    Keyed(KeyedCommand),
+    /// Changes the access list.
+    Access(AccessChange),
+    /// Records in the journal something that happened outside the game state.
+    Note(Note),
+    /// Registers a player who has this external identity.
+    Enrol(PlayerName, Link),
+    /// Lists an external identity with an account.
+    Link(PlayerName, Link),
+    /// Takes an external identity off an account's list.
+    Unlink(PlayerName, BindingId),
+    /// Binds an id, unless it is bound.
+    Bind(BindingId, Binding),
+    /// Removes an id's binding, if it is this one.
+    Unbind(BindingId, Binding),
+    /// A step of a deletion: ends the player's offers and, once nothing is under way, burns the wallet.
+    Close(PlayerName),
+    /// A step of a deletion: frees the player's fields in one chunk.
+    Release(PlayerName, ChunkId),
+}
+
+/// A command that takes effect once for its key.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum KeyedCommand {
+    /// Adds acorns to a wallet.
+    Grant(PlayerName, Acorns),
+    /// Removes acorns from a wallet that has them.
+    Charge(PlayerName, Acorns),
+    /// Frees a field, with all that is on it; perhaps only at this version.
+    Take(FieldId, Option<u32>),
+    /// Destroys a field's crop; perhaps only at this version.
+    Spoil(FieldId, Option<u32>),
+}
+
+impl KeyedCommand {
+    /// The word that callers type.
+    pub fn verb(self) -> &'static str {
+        match self {
+            Self::Grant(..) => "grant",
+            Self::Charge(..) => "charge",
+            Self::Take(..) => "take",
+            Self::Spoil(..) => "spoil",
+        }
+    }
+
+    /// The `outcome` that scripts see.
+    pub fn done(self) -> &'static str {
+        match self {
+            Self::Grant(..) => "granted",
+            Self::Charge(..) => "charged",
+            Self::Take(..) => "taken",
+            Self::Spoil(..) => "spoiled",
+        }
+    }
+
+    /// The wallet that the command changes, and by how much.
+    pub fn wallet(self) -> Option<(PlayerName, Acorns)> {
+        match self {
+            Self::Grant(player, acorns) | Self::Charge(player, acorns) => Some((player, acorns)),
+            Self::Take(..) | Self::Spoil(..) => None,
+        }
+    }
+
+    /// The field that the command changes.
+    pub fn field(self) -> Option<FieldId> {
+        match self {
+            Self::Take(field, _) | Self::Spoil(field, _) => Some(field),
+            Self::Grant(..) | Self::Charge(..) => None,
+        }
+    }
+}
+
+/// A change of the access list.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AccessChange {
+    /// Bans a player.
+    Ban(PlayerName),
+    /// Lifts a ban.
+    Unban(PlayerName),
+    /// Revokes all of a player's tokens, and the recovery code.
+    Revoke(PlayerName),
+    /// The same at the player's own request. Players could flood the journal, so the standing remembers the request instead.
+    SignOut {
+        /// The player.
+        player: PlayerName,
+        /// The generation of the token that asks.
+        generation: u64,
+        /// Identifies the request; not 0.
+        request: u64,
+    },
+    /// Begins a deletion.
+    Delete(PlayerName),
+    /// Ends a deletion.
+    Deleted(PlayerName),
+    /// Revokes one token.
+    RevokeToken(TokenId),
+}
+
+impl AccessChange {
+    /// The player concerned.
+    pub fn player(self) -> Option<PlayerName> {
+        match self {
+            Self::Ban(player)
+            | Self::Unban(player)
+            | Self::Revoke(player)
+            | Self::SignOut { player, .. }
+            | Self::Delete(player)
+            | Self::Deleted(player) => Some(player),
+            Self::RevokeToken(_) => None,
+        }
+    }
+
+    /// The label in the audit log.
+    pub fn verb(self) -> &'static str {
+        match self {
+            Self::Ban(_) => "ban",
+            Self::Unban(_) => "unban",
+            Self::Revoke(_) => "revoke",
+            Self::SignOut { .. } => "sign-out",
+            Self::Delete(_) | Self::Deleted(_) => "delete",
+            Self::RevokeToken(_) => "revoke-token",
+        }
+    }
+}
+
+/// An entry for the journal about something that the game state does not show, such as a drain or an export.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Note {
+    /// The label in the audit log.
+    pub verb: String,
+    /// The arguments, for people.
+    pub detail: String,
+    /// The player concerned.
+    pub player: Option<PlayerName>,
+}
+
+/// Something that only one player may have. The id is a hash, which also selects the bucket.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub enum BindingId {
+    /// All names that look alike.
+    Name(u128),
+    /// An identity at a login provider or a studio.
+    Identity(u128),
+    /// A player's idempotency key. Its binding expires.
+    Request(u128),
+}
+
+impl BindingId {
+    /// The bucket that holds the binding.
+    pub fn bucket(self) -> Bucket {
+        let (Self::Name(hash) | Self::Identity(hash) | Self::Request(hash)) = self;
+        Bucket(u16::try_from(hash >> 112).expect("16 bits remain"))
+    }
+}
+
+/// Whom a [`BindingId`] belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Binding {
+    /// The player.
+    pub player: PlayerName,
+    /// For an identity, the account's birth number; for a request, a hash of its command; otherwise 0.
+    pub tag: u64,
+}
+
+impl Binding {
+    /// The binding of an identity to this account.
+    pub fn to_account(player: PlayerName, account: Account) -> Self {
+        Self { player, tag: account.birth.map_or(0, |birth| birth.0) }
+    }
+}
+
+/// An external identity, as its account lists it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Link {
+    /// The hash of the identity. The identity itself is not stored.
+    pub id: BindingId,
+    /// The name of the provider.
+    pub provider: String,
+}
+
+impl Action {
+    /// The bucket whose shard decides the action.
+    pub fn bucket(&self, seed: WorldSeed) -> Bucket {
+        let of_player = |player| Bucket::of_player(seed, player);
+        match self {
+            Self::Keyed(KeyedCommand::Grant(player, _) | KeyedCommand::Charge(player, _))
+            | Self::Enrol(player, _)
+            | Self::Link(player, _)
+            | Self::Unlink(player, _)
+            | Self::Close(player)
+            | Self::Note(Note { player: Some(player), .. }) => of_player(player),
+            Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
+                Bucket::of_chunk(seed, field.chunk())
+            }
+            Self::Release(_, chunk) => Bucket::of_chunk(seed, *chunk),
+            Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
+            Self::Bind(id, _) | Self::Unbind(id, _) => id.bucket(),
+        }
+    }
+
+    /// The chunk that must be in memory.
+    pub fn chunk(&self) -> Option<ChunkId> {
+        match self {
+            Self::Keyed(command) => command.field().map(FieldId::chunk),
+            Self::Release(_, chunk) => Some(*chunk),
+            Self::Access(_)
+            | Self::Note(_)
+            | Self::Enrol(..)
+            | Self::Link(..)
+            | Self::Unlink(..)
+            | Self::Bind(..)
+            | Self::Unbind(..)
+            | Self::Close(_) => None,
+        }
+    }
+
+    /// Whether the journal records the action.
+    pub fn is_audited(&self) -> bool {
+        match self {
+            Self::Access(change) => !matches!(change, AccessChange::SignOut { .. } | AccessChange::Deleted(_)),
+            Self::Keyed(_) | Self::Note(_) => true,
+            Self::Enrol(..)
+            | Self::Link(..)
+            | Self::Unlink(..)
+            | Self::Bind(..)
+            | Self::Unbind(..)
+            | Self::Close(_)
+            | Self::Release(..) => false,
+        }
+    }
+}
+
+/// Why a request is invalid in any state of the world.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum InvalidAction {
+    /// The key is empty or too long, or would spoil a log line.
+    #[error("a key has 1 to {MAX_KEY} bytes, and no control characters")]
+    Key,
+    /// A text is too long.
+    #[error("the {what} has {bytes} bytes: at most {max} are allowed")]
+    TooLong {
+        /// Which text.
+        what: &'static str,
+        /// Its length.
+        bytes: usize,
+        /// The limit.
+        max: usize,
+    },
+    /// The amount is out of range.
+    #[error("{0} acorns: an amount is from 1 to {MAX_AMOUNT}")]
+    Amount(Acorns),
+}
+
+impl ActionRequest {
+    /// Checks the limits on texts and amounts.
+    pub fn check(&self) -> Result<(), InvalidAction> {
+        let fits = |what, text: &str, max| {
+            if text.len() <= max { Ok(()) } else { Err(InvalidAction::TooLong { what, bytes: text.len(), max }) }
+        };
+        if !(1..=MAX_KEY).contains(&self.key.len()) || self.key.chars().any(char::is_control) {
+            return Err(InvalidAction::Key);
+        }
+        fits("reason", &self.reason, MAX_REASON)?;
+        fits("actor's name", &self.actor.name, MAX_LABEL)?;
+        match &self.action {
+            Action::Keyed(command) => match command.wallet() {
+                Some((_, acorns)) if acorns == Acorns::ZERO || acorns > MAX_AMOUNT => {
+                    Err(InvalidAction::Amount(acorns))
+                }
+                Some(_) | None => Ok(()),
+            },
+            Action::Note(note) => fits("verb", &note.verb, MAX_LABEL).and(fits("note", &note.detail, MAX_REASON)),
+            Action::Enrol(_, link) | Action::Link(_, link) => fits("provider's name", &link.provider, MAX_LABEL),
+            Action::Access(_)
+            | Action::Unlink(..)
+            | Action::Bind(..)
+            | Action::Unbind(..)
+            | Action::Close(_)
+            | Action::Release(..) => Ok(()),
+        }
+    }
+}
+
+/// The result of an action.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Acted {
+    /// What happened, or why nothing did.
+    pub outcome: Result<ActionOutcome, ActionRejection>,
+    /// Whether this is the remembered outcome of an earlier request with the same key.
+    pub repeated: bool,
+}
+
+/// What an action has done.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum ActionOutcome {
+    /// The wallet afterwards.
+    Wallet(PlayerView),
+    /// The field afterwards, and the player who owned it before.
+    Field(Box<FieldView>, PlayerName),
+    /// The player's standing afterwards.
+    Standing(Standing),
+    /// The player is registered, with this account.
+    Enrolled(Account),
+    /// The binding in force, which is the first.
+    Bound(Binding),
+    /// A step of a deletion must be repeated, because a purchase or a trade is under way.
+    Pending,
+    /// There is nothing more to report.
+    Done,
+}
+
+/// Why an action was rejected. Nothing has changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[non_exhaustive]
+pub enum ActionRejection {
+    /// The key was used for the same target with other arguments.
+    #[error("this key was used before with other arguments: use a key for one command only")]
+    KeyReused,
+    /// Nobody has this name.
+    #[error("nobody called {0} has entered the world")]
+    NoSuchPlayer(PlayerName),
+    /// The account was deleted.
+    #[error("the account of {0} was deleted")]
+    Deleted(PlayerName),
+    /// The wallet holds less than the charge.
+    #[error("{} has only {} acorns", .0.name, .0.acorns)]
+    TooFewAcorns(PlayerView),
+    /// The wallet would hold more than every API can show.
+    #[error("{} has {} acorns, and no wallet is granted more than {}", .0.name, .0.acorns, Acorns::MAX_TRADED)]
+    WalletFull(PlayerView),
+    /// The field is free.
+    #[error("nobody owns {0}")]
+    NotOwned(FieldId),
+    /// The field has no crop.
+    #[error("nothing grows on {0}")]
+    NothingPlanted(FieldId),
+    /// The field is not at the version that the caller named, but at this one.
+    #[error("{0} has changed: it is at version {1}")]
+    FieldChanged(FieldId, u32),
+    /// The field is locked by a trade. The key is not used up.
+    #[error("{0} is being traded at this moment: try again with the same key")]
+    BeingTraded(FieldId),
+    /// The shard remembers as many keys as it may. The key is not used up.
+    #[error("this shard remembers as many keys as it may: split it (`icefarm admin split`), and try again")]
+    JournalFull,
+    /// Another player has this name, or one that looks like it.
+    #[error("another player is called {0}, or has a name that looks the same")]
+    NameTaken(PlayerName),
+    /// The account lists as many external identities as it may.
+    #[error("{0} has as many logins as an account may have")]
+    TooManyLinks(PlayerName),
+    /// The token that asks was revoked meanwhile.
+    #[error("this token was revoked")]
+    Revoked,
+}
+
+impl ActionRejection {
+    /// The stable word that scripts see as `reason`.
+    pub fn reason(self) -> &'static str {
+        match self {
+            Self::KeyReused => "key_reused",
+            Self::NoSuchPlayer(_) => "no_such_player",
+            Self::Deleted(_) => "deleted",
+            Self::TooFewAcorns(_) => "too_few_acorns",
+            Self::WalletFull(_) => "wallet_full",
+            Self::NotOwned(_) => "not_owned",
+            Self::NothingPlanted(_) => "nothing_planted",
+            Self::FieldChanged(..) => "field_changed",
+            Self::BeingTraded(_) => "being_traded",
+            Self::JournalFull => "journal_full",
+            Self::NameTaken(_) => "name_taken",
+            Self::TooManyLinks(_) => "too_many_links",
+            Self::Revoked => "revoked",
+        }
+    }
+
+    /// The player concerned, and the acorns in the wallet if they matter.
+    pub fn player(self) -> Option<(PlayerName, Option<Acorns>)> {
+        match self {
+            Self::NoSuchPlayer(player)
+            | Self::Deleted(player)
+            | Self::NameTaken(player)
+            | Self::TooManyLinks(player) => Some((player, None)),
+            Self::TooFewAcorns(wallet) | Self::WalletFull(wallet) => Some((wallet.name, Some(wallet.acorns))),
+            Self::KeyReused
+            | Self::NotOwned(_)
+            | Self::NothingPlanted(_)
+            | Self::FieldChanged(..)
+            | Self::BeingTraded(_)
+            | Self::JournalFull
+            | Self::Revoked => None,
+        }
+    }
+}

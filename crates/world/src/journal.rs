@@ -1,0 +1,100 @@
+//! The journal: each shard's record of its audited [actions](crate::action). It is both the table of idempotency keys and the audit log, so
+//! neither can have an entry that the other lacks.
+
+use crate::action::{Action, ActionOutcome, ActionRejection, ActionRequest};
+use crate::{Bucket, Millis, PlayerName};
+use serde::{Deserialize, Serialize};
+use std::fmt;
+use std::str::FromStr;
+
+/// The most entries in the reply to one query.
+pub const MAX_PAGE: u32 = 200;
+
+/// The position of an entry in the audit log of the whole world. As text it is `TIME-BUCKET-NUMBER`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct EntryId {
+    /// The log time of the action.
+    pub time: Millis,
+    /// The action's bucket.
+    pub bucket: Bucket,
+    /// Counts the actions with the same time and bucket.
+    pub number: u32,
+}
+
+impl EntryId {
+    pub(crate) const FIRST: Self = Self { time: Millis(0), bucket: Bucket(0), number: 0 };
+    pub(crate) const LAST: Self = Self { time: Millis(u64::MAX), bucket: Bucket(u16::MAX), number: u32::MAX };
+}
+
+impl fmt::Display for EntryId {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}-{}", self.time.0, self.bucket.0, self.number)
+    }
+}
+
+/// The text is not an [`EntryId`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("this is not the id of an entry in the audit log, like 1798315200000-512-0")]
+pub struct NotAnEntryId;
+
+impl FromStr for EntryId {
+    type Err = NotAnEntryId;
+
+    fn from_str(text: &str) -> Result<Self, NotAnEntryId> {
+        let parse = || {
+            let (time, rest) = text.split_once('-')?;
+            let (bucket, number) = rest.split_once('-')?;
+            Some(Self {
+                time: Millis(time.parse().ok()?),
+                bucket: Bucket(bucket.parse().ok()?),
+                number: number.parse().ok()?,
+            })
+        };
+        parse().ok_or(NotAnEntryId)
+    }
+}
+
+/// An audited action, and what came of it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalEntry {
+    /// When it happened.
+    pub id: EntryId,
+    /// Who asked for what, and why.
+    pub request: ActionRequest,
+    /// The result.
+    pub outcome: Result<ActionOutcome, ActionRejection>,
+}
+
+impl JournalEntry {
+    /// The player concerned; for a field, its owner at that time.
+    pub fn player(&self) -> Option<PlayerName> {
+        match (&self.request.action, &self.outcome) {
+            (_, Ok(ActionOutcome::Field(_, owner))) => Some(*owner),
+            (Action::Keyed(command), _) => command.wallet().map(|(player, _)| player),
+            (Action::Access(change), _) => change.player(),
+            (Action::Note(note), _) => note.player,
+            (
+                Action::Enrol(player, _)
+                | Action::Link(player, _)
+                | Action::Unlink(player, _)
+                | Action::Close(player)
+                | Action::Release(player, _),
+                _,
+            ) => Some(*player),
+            (Action::Bind(_, binding) | Action::Unbind(_, binding), _) => Some(binding.player),
+        }
+    }
+}
+
+/// Selects the latest entries of a journal.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JournalFilter {
+    /// Only entries before this one.
+    pub before: Option<EntryId>,
+    /// Only entries about this player.
+    pub player: Option<PlayerName>,
+    /// At most this many, and never more than [`MAX_PAGE`].
+    pub limit: u32,
+    /// Whether actors' names and tokens, keys and reasons are left out, as they are for the player concerned.
+    pub redacted: bool,
+}

@@ -1,0 +1,207 @@
+//! Applies [actions](crate::action): deduplicates the audited ones, and holds the rules of keyed commands and of the access list.
+
+use super::Land;
+use super::ledger::{minus, plus};
+use crate::action::{
+    AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, Binding, BindingId, KeyedCommand,
+};
+use crate::journal::{JournalEntry, JournalFilter};
+use crate::{Acorns, ErrandId, FieldId, Millis, PlayerName, PlayerView, Shift};
+use primitives::{AccessEntry, AccessList, AccessRecord, AccountStatus, Standing};
+
+pub(super) type Outcome = Result<ActionOutcome, ActionRejection>;
+
+/// What an action has changed that others follow.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ActionEffects {
+    /// The fields that have changed, each with its change of owner.
+    pub fields: Vec<(FieldId, Option<Shift>)>,
+    /// The first of the errands that have begun.
+    pub begun: Option<ErrandId>,
+}
+
+impl Land {
+    /// Applies an action at log time `now`. Its chunk must be [`Readiness::Ready`](super::Readiness::Ready).
+    pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
+        let mut effects = ActionEffects::default();
+        let is_audited = request.action.is_audited();
+        if is_audited && let Some(earlier) = self.journal.earlier(request) {
+            let repeated = earlier.request.action == request.action;
+            let outcome = if repeated { earlier.outcome.clone() } else { Err(ActionRejection::KeyReused) };
+            return (Acted { outcome, repeated }, effects);
+        }
+        let outcome = match &request.action {
+            Action::Keyed(_) if self.journal.is_full() => Err(ActionRejection::JournalFull),
+            Action::Keyed(command) => self.apply_keyed(*command, &mut effects),
+            Action::Access(change) => self.change_access(now, *change),
+            Action::Note(_) => Ok(ActionOutcome::Done),
+            Action::Enrol(player, link) => self.enrol(now, *player, link, &request.key),
+            Action::Link(player, link) => self.link(*player, link),
+            Action::Unlink(player, id) => Ok(self.unlink(*player, *id)),
+            Action::Bind(id, binding) => Ok(ActionOutcome::Bound(self.bind(now, *id, *binding))),
+            Action::Unbind(id, binding) => Ok(self.unbind(*id, *binding)),
+            Action::Close(player) => Ok(self.close_account(now, *player, &mut effects)),
+            Action::Release(player, chunk) => Ok(self.release_land(*player, *chunk, &mut effects)),
+        };
+        // These two say nothing about the command itself, so a retry may succeed.
+        let is_transient = matches!(outcome, Err(ActionRejection::BeingTraded(_) | ActionRejection::JournalFull));
+        if is_audited && !is_transient {
+            let id = self.journal.record((now, request.action.bucket(self.seed)), request.clone(), outcome.clone());
+            self.changes.journal.insert(id);
+        }
+        (Acted { outcome, repeated: false }, effects)
+    }
+
+    /// Counts `ticks` more hours, and forgets the journal's expired entries.
+    pub fn tick(&mut self, ticks: u64) {
+        self.changes.journal.extend(self.journal.advance(ticks));
+        self.changes.head = true;
+    }
+
+    /// The number of entries in the journal. While there are none, nothing needs ticks.
+    pub fn journal_len(&self) -> usize {
+        self.journal.len()
+    }
+
+    /// The journal's entries that `filter` selects, the latest first.
+    pub fn journal(&self, filter: JournalFilter) -> Vec<JournalEntry> {
+        self.journal.latest(filter)
+    }
+
+    /// The access list; empty unless this land has [its bucket](crate::action::ACCESS_BUCKET).
+    pub fn access(&self) -> &AccessList {
+        &self.access
+    }
+
+    /// Adds a record to the access list, unless a later one supersedes it.
+    pub fn insert_access(&mut self, record: AccessRecord) {
+        if self.access.insert(record) {
+            self.changes.access.insert(record.entry.key());
+        }
+    }
+
+    /// The binding of `id`.
+    pub fn binding(&self, id: BindingId) -> Option<Binding> {
+        self.bindings.get(&id).map(|(binding, _)| *binding)
+    }
+
+    fn bind(&mut self, now: Millis, id: BindingId, binding: Binding) -> Binding {
+        while let Some(expired) = self.bindings.expire_one(now) {
+            self.changes.bindings.insert(expired);
+        }
+        self.binding(id).unwrap_or_else(|| {
+            self.bindings.insert(id, (binding, now));
+            self.changes.bindings.insert(id);
+            binding
+        })
+    }
+
+    fn unbind(&mut self, id: BindingId, binding: Binding) -> ActionOutcome {
+        if self.binding(id) == Some(binding) {
+            self.bindings.remove(id);
+            self.changes.bindings.insert(id);
+        }
+        ActionOutcome::Done
+    }
+
+    fn apply_keyed(&mut self, command: KeyedCommand, effects: &mut ActionEffects) -> Outcome {
+        match command {
+            KeyedCommand::Grant(name, amount) => {
+                let wallet = self.open_wallet(name)?;
+                let acorns = plus(wallet.acorns, amount);
+                if acorns > Acorns::MAX_TRADED {
+                    return Err(ActionRejection::WalletFull(wallet));
+                }
+                self.wallets.credit(&name, amount);
+                self.totals.wallets = plus(self.totals.wallets, amount);
+                self.totals.granted = plus(self.totals.granted, amount);
+                self.changes.head = true;
+                self.changes.players.insert(name);
+                Ok(ActionOutcome::Wallet(PlayerView { name, acorns }))
+            }
+            KeyedCommand::Charge(name, amount) => {
+                let wallet = self.open_wallet(name)?;
+                if wallet.acorns < amount {
+                    return Err(ActionRejection::TooFewAcorns(wallet));
+                }
+                self.burn(name, amount);
+                Ok(ActionOutcome::Wallet(PlayerView { name, acorns: minus(wallet.acorns, amount) }))
+            }
+            KeyedCommand::Take(field, version) => {
+                let owner = self.unlocked_owner(field, version)?;
+                self.vacate(field, owner);
+                effects.fields.push((field, Shift::between(Some(&owner), None)));
+                Ok(ActionOutcome::Field(Box::new(self.field(field)), owner))
+            }
+            KeyedCommand::Spoil(field, version) => {
+                let owner = self.unlocked_owner(field, version)?;
+                let chunk = self.chunks.get_mut(&field.chunk());
+                let plot = chunk.and_then(|chunk| chunk.owned_plot(field.offset(), &owner).ok());
+                let plot = plot.filter(|plot| plot.sown().is_some()).ok_or(ActionRejection::NothingPlanted(field))?;
+                plot.clear_crop();
+                plot.touch(self.version_floor);
+                self.changes.chunks.insert(field.chunk());
+                effects.fields.push((field, None));
+                Ok(ActionOutcome::Field(Box::new(self.field(field)), owner))
+            }
+        }
+    }
+
+    /// The owner of a field that no trade has locked, and that is at the `expected` version.
+    fn unlocked_owner(&self, field: FieldId, expected: Option<u32>) -> Result<PlayerName, ActionRejection> {
+        if self.is_being_traded(field) {
+            return Err(ActionRejection::BeingTraded(field));
+        }
+        let view = self.field(field);
+        if expected.is_some_and(|expected| expected != view.version) {
+            return Err(ActionRejection::FieldChanged(field, view.version));
+        }
+        view.owner.ok_or(ActionRejection::NotOwned(field))
+    }
+
+    /// Takes acorns out of a wallet and out of the world. The totals book them like the price of a building.
+    pub(super) fn burn(&mut self, player: PlayerName, amount: Acorns) {
+        self.wallets.debit(&player, amount);
+        let totals = &mut self.totals;
+        totals.wallets = minus(totals.wallets, amount);
+        for total in [&mut totals.spent, &mut totals.brought, &mut totals.gone] {
+            *total = plus(*total, amount);
+        }
+        self.changes.head = true;
+        self.changes.players.insert(player);
+    }
+
+    fn change_access(&mut self, now: Millis, change: AccessChange) -> Outcome {
+        let seq = self.access.next_seq(now);
+        let before = change.player().map(|player| self.access.standing(player)).unwrap_or_default();
+        let (player, after) = match change {
+            AccessChange::RevokeToken(token) => {
+                self.insert_access(AccessRecord { seq, entry: AccessEntry::Token(token) });
+                return Ok(ActionOutcome::Done);
+            }
+            AccessChange::Ban(player) | AccessChange::Unban(player) | AccessChange::SignOut { player, .. }
+                if before.status.is_deleted() =>
+            {
+                return Err(ActionRejection::Deleted(player));
+            }
+            AccessChange::Ban(player) => (player, Standing { status: AccountStatus::Banned, ..before }),
+            AccessChange::Unban(player) => (player, Standing { status: AccountStatus::Active, ..before }),
+            AccessChange::Revoke(player) => (player, Standing { generation: seq, request: 0, ..before }),
+            AccessChange::SignOut { player, generation, request } if generation >= before.generation => {
+                (player, Standing { generation: seq, request, ..before })
+            }
+            AccessChange::SignOut { request, .. } if request == before.request && request != 0 => {
+                return Ok(ActionOutcome::Standing(before));
+            }
+            AccessChange::SignOut { .. } => return Err(ActionRejection::Revoked),
+            AccessChange::Delete(player) => (player, Standing { status: AccountStatus::Deleting, ..before }),
+            AccessChange::Deleted(player) if before.status == AccountStatus::Deleting => {
+                (player, Standing { status: AccountStatus::Deleted, ..before })
+            }
+            AccessChange::Deleted(_) => return Ok(ActionOutcome::Standing(before)),
+        };
+        // Recorded even if nothing changes: after a recovery, the nodes' copies may have a record that this list has lost.
+        self.insert_access(AccessRecord { seq, entry: AccessEntry::Player(player, after) });
+        Ok(ActionOutcome::Standing(after))
+    }
+}
