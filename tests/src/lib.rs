@@ -9,6 +9,7 @@
 //! | `monitoring` | a node's `/readyz`, metrics and log |
 //! | `operator` | a blocking SDK client: shard reports, and what each replica holds |
 //! | [`workload`] | many concurrent clients that claim fields, and checks of their history |
+//! | `api` | one node's HTTP API, used with one token |
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
 //! | `network` | a private network whose links can be cut |
@@ -16,6 +17,7 @@
 //! | `small_disk` | a small file system that can be filled up |
 
 mod admission;
+mod api;
 pub mod cli;
 mod cluster;
 pub mod http;
@@ -30,6 +32,7 @@ mod small_disk;
 pub mod viewer;
 pub mod workload;
 
+pub use api::Api;
 pub use cli::{Answer, Cli};
 pub use cluster::Cluster;
 pub use harness::{Signal, Size, TempDir};

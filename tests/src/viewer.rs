@@ -109,6 +109,11 @@ impl Viewer {
         unreachable!("a cycle has no end")
     }
 
+    /// Writes bytes to the socket, outside any frame.
+    pub fn send_unframed(&mut self, bytes: &[u8]) {
+        std::io::Write::write_all(self.socket.get_mut(), bytes).expect("the connection is open");
+    }
+
     /// Sends a text message.
     pub fn send_text(&mut self, text: &str) {
         self.socket.send(Message::Text(text.into())).expect("the connection is open");

@@ -30,7 +30,7 @@ pub fn await_point(archiver: &Program) -> String {
 }
 
 /// Stops the cluster, moves its files to `old`, and starts a restored one of `nodes` nodes on the same ports.
-fn restore(cluster: &mut Cluster, cli: &Cli, words: &str, nodes: u32) -> Value {
+pub fn restore(cluster: &mut Cluster, cli: &Cli, words: &str, nodes: u32) -> Value {
     cluster.down();
     must(fs::rename(cluster.data(), cluster.folder().join("old")));
     cluster.set_nodes(nodes);

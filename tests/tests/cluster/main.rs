@@ -5,6 +5,7 @@
 //! | `cli_contract`, `cli_market` | the command line as scripts use it: exit statuses, JSON, messages |
 //! | `stale_offers` | offers whose field has changed |
 //! | `gateway` | HTTP and WebSocket |
+//! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
@@ -21,6 +22,7 @@
 //! | `lab` | `icefarm lab`, which needs no cluster |
 //! | `releases` | compatibility with earlier releases |
 
+mod accounts;
 mod backups;
 mod cli_contract;
 mod cli_market;

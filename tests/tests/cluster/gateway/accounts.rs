@@ -48,7 +48,8 @@ fn a_player_returns_with_a_recovery_code_or_an_operators_help_and_nobody_else_do
     // An operator helps a player who has lost both the token and the code.
     let operator = cluster.profile().token.to_hex();
     assert_eq!(ask(&operator, "Scrat").expect(201)["recovery_code"], code);
-    assert_eq!(ask(&operator, "SCRAT").expect(409)["reason"], "name_taken", "it looks like somebody's");
+    assert_eq!(ask(&operator, "SCRAT").expect(201)["player"]["name"], "Scrat");
+    assert_eq!(ask(&operator, "Scr\u{430}t").expect(409)["reason"], "name_taken", "it looks like somebody's");
     let issued = cluster.cli().json("cluster token Scrat", 0);
     let helped = Api { token: issued["token"].as_str().map(str::to_owned), ..Api::of(&cluster, N3) };
     assert_eq!(helped.command(field(0), "plant", &json!({"crop": "lichen"})).expect(200)["outcome"], "planted");
@@ -80,7 +81,9 @@ fn addresses_and_paths_are_for_everybody_until_the_operator_says_otherwise() {
         assert_eq!(n1.get(path).problem(401), "operators-only");
         assert_eq!(ask(&player).problem(403), "not-allowed");
         assert_eq!((ask(&observer).status, ask(&operator).status), (200, 200), "{path}");
-        let own = cluster_tests::http::ask(&admin, &format!("GET {path}"), &[], None).expect("it answers");
+        let origin = [("Origin", "https://elsewhere.example")];
+        let own = cluster_tests::http::ask(&admin, &format!("GET {path}"), &origin, None).expect("it answers");
+        assert_eq!(own.header("access-control-allow-origin"), None, "any page could read {path}");
         assert_eq!(own.status, 200, "{path} at the operators' own address");
     }
     assert_eq!((n1.get("/v1/rules").status, n1.get("/console").status, n1.get("/readyz").status), (200, 200, 200));

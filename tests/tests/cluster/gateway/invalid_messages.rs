@@ -18,6 +18,7 @@ fn an_invalid_message_closes_only_its_socket_with_a_reason() {
     };
     closes(&|viewer| viewer.send(&json!({"type": "ping", "id": 1})), 1008, "hello");
     closes(&|viewer| viewer.send_bytes(vec![0xc1; 40]), 1002, "not a message");
+    closes(&|viewer| viewer.send_unframed(&[0x83, 0x80, 0, 0, 0, 0]), 1002, "opcode");
     closes(&|viewer| viewer.send_text("hello"), 1003, "text");
     closes(&|viewer| viewer.send(&json!({"type": "hello", "protocol": 2, "client": "x".repeat(20)})), 1008, "protocol");
     closes(&|viewer| viewer.send(&json!({"type": "hello", "protocol": 1, "client": "x"})), 1008, "client");

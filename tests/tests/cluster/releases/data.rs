@@ -3,7 +3,7 @@
 use super::{assert_includes, kept, kept_json};
 use cluster_tests::program::run_to_end;
 use cluster_tests::viewer::Viewer;
-use cluster_tests::{Cli, Cluster, LONG, SMALL, http, until};
+use cluster_tests::{Api, Cli, Cluster, LONG, SMALL, http, until};
 use paxos::NodeId;
 use serde_json::{Map, Value, json};
 use std::fs;
@@ -36,7 +36,22 @@ fn the_data_of_release_2_opens_whole_with_trades_rules_splits_and_accounts() {
     assert_eq!(Value::Object(buckets), facts["buckets"]);
     assert_account(&cluster.http(NodeId(1)), &facts["account"]);
     assert_a_page_can_buy(&cluster);
+    assert_its_token_can_be_revoked(&cluster, &facts["account"]);
     cluster.end();
+}
+
+fn assert_its_token_can_be_revoked(cluster: &Cluster, account: &Value) {
+    let (cli, revoke) = (cluster.cli(), format!("admin token revoke {}", account["token"].as_str().expect("a token")));
+    let _ = cli.words(&revoke).expect(2).mentions(&["feature level 3"]);
+    let _ = cli.words("admin upgrade finalize").expect(0);
+    let player = Api::holding(cluster, NodeId(2), account);
+    assert_eq!(player.get("/v1/trades").status, 200);
+    assert_eq!(Api::of(cluster, NodeId(2)).post("/v1/players", &json!({"name": "DIEGO"})).status, 409);
+    cli.retry(&revoke);
+    until("the token is refused", LONG, || match player.get("/v1/trades").status {
+        401 => Ok(()),
+        status => Err(status.to_string()),
+    });
 }
 
 /// A cluster at level 2 cannot check the version that a buyer names. The command line says so; the page, which always names one, goes on.

@@ -1,0 +1,54 @@
+//! Accounts, moderation, and what a studio's servers do.
+//!
+//! | module | what it tests |
+//! |---|---|
+//! | `logins` | external ids, closed and limited registration, what a token may yield |
+//! | `names` | one rule for names in HTTP and on the command line |
+//! | `revocation` | bans, revoked tokens and sign-outs, on open connections and across restarts |
+//! | `keyed` | keyed commands, service tokens and the audit log |
+//! | `deletion` | export and deletion, and what a restore does with accounts |
+//! | `rotation` | new keys while players play |
+
+mod deletion;
+mod keyed;
+mod logins;
+mod names;
+mod revocation;
+mod rotation;
+
+use client::Profile;
+use cluster_tests::{Api, Cluster, LONG, N1, N2, N3, SMALL, THREE, must, until};
+use serde_json::{Value, json};
+use std::time::Duration;
+
+/// The time within which every reachable node must enforce a ban or a revocation.
+const ENFORCED: Duration = Duration::from_secs(5);
+
+/// A claimable field.
+fn field(nth: u32) -> (u32, u32) {
+    (30_930 + nth, 8_190)
+}
+
+fn register(cluster: &Cluster, name: &str) -> Value {
+    Api::of(cluster, N1).post("/v1/players", &json!({ "name": name })).expect(201)
+}
+
+/// The status of a sign-in with the recovery code of `issued`.
+fn recover(cluster: &Cluster, issued: &Value) -> u16 {
+    let body = json!({ "name": issued["player"]["name"], "recovery_code": issued["recovery_code"] });
+    Api::of(cluster, N2).post("/v1/players", &body).status
+}
+
+/// The cluster's profile, with the token of `issued`.
+fn profile_of(cluster: &Cluster, issued: &Value) -> Profile {
+    Profile { token: must(issued["token"].as_str().expect("a token").parse()), ..cluster.profile() }
+}
+
+/// Waits until a request with the token of the player in `issued` has this status on all three nodes.
+#[track_caller]
+fn await_status(cluster: &Cluster, issued: &Value, status: u16) {
+    until(&format!("every node answers {status}"), ENFORCED, || {
+        let statuses = THREE.map(|node| Api::holding(cluster, node, issued).get("/v1/trades").status);
+        if statuses == [status; 3] { Ok(()) } else { Err(format!("{statuses:?}")) }
+    });
+}
