@@ -20,25 +20,30 @@ impl de::Error for Declined {
     }
 }
 
-/// Decodes a value that takes all of `bytes`. `T` must not be recursive, because the depth is not limited.
+/// Decodes a value that takes all of `bytes`.
 pub(super) fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Declined> {
-    let mut reader = Reader(bytes);
+    let mut reader = Reader { rest: bytes, depth: 0 };
     let value = T::deserialize(&mut reader)?;
-    if reader.0.is_empty() { Ok(value) } else { Err(Declined) }
+    if reader.rest.is_empty() { Ok(value) } else { Err(Declined) }
 }
 
 const NIL: u8 = 0xc0;
 /// A map of one entry, which holds a variant's name and its content.
 const VARIANT: u8 = 0x81;
+/// Deeper nesting of arrays is left to `rmp-serde`, which has a limit too. Without one, a recursive type could overflow the stack.
+const MAX_DEPTH: u32 = 32;
 
-/// The bytes that are left.
-struct Reader<'de>(&'de [u8]);
+struct Reader<'de> {
+    rest: &'de [u8],
+    /// The number of open arrays.
+    depth: u32,
+}
 
 impl<'de> Reader<'de> {
     #[inline]
     fn fixed<const N: usize>(&mut self) -> Result<[u8; N], Declined> {
-        let (bytes, rest) = self.0.split_first_chunk().ok_or(Declined)?;
-        self.0 = rest;
+        let (bytes, rest) = self.rest.split_first_chunk().ok_or(Declined)?;
+        self.rest = rest;
         Ok(*bytes)
     }
 
@@ -50,12 +55,12 @@ impl<'de> Reader<'de> {
     /// Consumes `marker` if it comes next.
     #[inline]
     fn skip(&mut self, marker: u8) -> bool {
-        self.0.strip_prefix(&[marker]).map(|rest| self.0 = rest).is_some()
+        self.rest.strip_prefix(&[marker]).map(|rest| self.rest = rest).is_some()
     }
 
     #[inline]
     fn take(&mut self, len: u32) -> Result<&'de [u8], Declined> {
-        self.0.split_off(..len as usize).ok_or(Declined)
+        self.rest.split_off(..len as usize).ok_or(Declined)
     }
 
     #[inline]
@@ -122,8 +127,13 @@ impl<'de> Reader<'de> {
 
     #[inline]
     fn array<V: Visitor<'de>>(&mut self, visitor: V) -> Result<V::Value, Declined> {
+        if self.depth == MAX_DEPTH {
+            return Err(Declined);
+        }
+        self.depth += 1;
         let mut elements = Elements { left: self.count(0x90, 0xdc)?, reader: self };
         let value = visitor.visit_seq(&mut elements);
+        elements.reader.depth -= 1;
         if elements.left == 0 { value } else { Err(Declined) }
     }
 }
@@ -201,7 +211,7 @@ impl<'de> de::SeqAccess<'de> for Elements<'_, 'de> {
 
     #[inline]
     fn size_hint(&self) -> Option<usize> {
-        Some(self.reader.0.len().min(self.left as usize))
+        Some(self.reader.rest.len().min(self.left as usize))
     }
 }
 
@@ -332,5 +342,17 @@ mod tests {
             }
         }
         assert!(accepted > 10_000, "{accepted}");
+    }
+
+    #[test]
+    fn deep_nesting_is_an_error_and_does_not_overflow_the_stack() {
+        #[derive(Debug, PartialEq, Deserialize)]
+        enum Nested {
+            End,
+            In(u8, Box<Self>),
+        }
+        let nested = |levels| [&b"\x81\xa2In\x92\x01".repeat(levels)[..], b"\xa3End"].concat();
+        assert!(decode::<Nested>(&nested(100_000)).is_err());
+        assert!(codec::decode_hot::<Nested>("value", &nested(100)).is_ok(), "the library decides what is valid");
     }
 }
