@@ -254,6 +254,18 @@ fn read_whole(segment: &Segment, bytes: &mut Vec<u8>) -> Result<(), LogError> {
     segment.file.read_at(bytes, 0).map_err(failed)
 }
 
+/// Whether a log can have written this record into `segment`.
+fn is_in_range(content: Content<'_>, segment: u32) -> bool {
+    /// No log gets this far, and the index can add to such a slot without overflow.
+    const MAX_SLOT: Slot = Slot(u64::MAX / 2);
+    match content {
+        Content::Accept { slot, .. } | Content::Learn { slot, .. } => slot <= MAX_SLOT,
+        // The record must outlive the segments that it drops.
+        Content::Dropped { through } => through < segment,
+        Content::Promise(_) | Content::Keep { .. } | Content::Retire => true,
+    }
+}
+
 /// Folds records into the shards' states, and remembers where they are.
 struct Reader<'a> {
     applied: &'a BTreeMap<ShardId, Slot>,
@@ -270,6 +282,9 @@ impl Reader<'_> {
             let Some(found) = record::decode(records) else {
                 return Err(Damage { offset: at, what: "a valid frame holds a record of an unknown kind" });
             };
+            if !is_in_range(found.content, segment) {
+                return Err(Damage { offset: at, what: "a valid frame holds a record with an impossible number" });
+            }
             let within = |bytes: usize| u32::try_from(bytes).expect("within a segment");
             self.contents.records += 1;
             self.record(segment, found.shard, found.content, (within(at), within(found.len)));

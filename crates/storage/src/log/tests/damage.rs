@@ -285,3 +285,20 @@ fn a_record_too_large_for_a_segment_is_refused_and_a_large_turn_is_split() {
     assert_eq!(found[&ShardId(1)].promised, ballot(1), "nothing of the refused turn was taken");
     assert!(log.stats().segments > 3);
 }
+
+#[test]
+fn an_impossible_number_under_a_valid_checksum_is_damage() {
+    use record::{Content, Payload};
+    let last_slot = Content::Learn { slot: Slot(u64::MAX), value: Payload::Noop };
+    for content in [last_slot, Content::Dropped { through: 1 }, Content::Dropped { through: u32::MAX }] {
+        let (dir, mut log) = new_log();
+        let write = |buffer: &mut Vec<u8>, _| {
+            record::encode_content(buffer, ShardId(1), content);
+            Vec::new()
+        };
+        log.push_frame(record::MAX_OVERHEAD, false, write).expect("there is room");
+        log.flush().expect("writable");
+        drop(log);
+        assert!(matches!(open(dir.path(), &applied(&[])), Err(LogError::Damaged { .. })), "{content:?}");
+    }
+}
