@@ -53,8 +53,12 @@ impl Head {
 
     pub fn decode(bytes: &[u8]) -> Result<Self, RestoreError> {
         let head: Self = codec::decode("checkpoint's head", bytes)?;
-        let is_known = [FIRST_FORMAT, LEVELLED_FORMAT].contains(&head.version);
-        if is_known { Ok(head) } else { Err(RestoreError::Version { found: head.version }) }
+        if ![FIRST_FORMAT, LEVELLED_FORMAT].contains(&head.version) {
+            return Err(RestoreError::Version { found: head.version });
+        }
+        // Fields are encoded by position. If one is omitted and a later one is not, the next checkpoint is unreadable.
+        let is_omitted = [is_default(&head.level), head.checksum.is_none(), is_default(&head.history)];
+        if is_omitted.is_sorted() { Ok(head) } else { Err(RestoreError::InconsistentHead) }
     }
 }
 
@@ -73,4 +77,20 @@ pub fn stored_genesis(
     let Some(first) = first else { return Ok(None) };
     let genesis = |item| if let Item::Genesis(genesis) = item { Some((*genesis, false)) } else { None };
     Ok(Batch::decode(first)?.items.into_iter().find_map(genesis))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_head_that_could_not_be_written_back_is_refused() {
+        let decode = |level: u32, checksum: Option<u64>, split| {
+            let history = RangeHistory { split, ..RangeHistory::default() };
+            Head::decode(&codec::encode(&(LEVELLED_FORMAT, 0, (), (), 0, level, checksum, history)))
+        };
+        assert!(decode(1, None, false).is_ok() && decode(2, Some(7), true).is_ok());
+        assert!(matches!(decode(1, Some(7), false), Err(RestoreError::InconsistentHead)));
+        assert!(matches!(decode(2, None, true), Err(RestoreError::InconsistentHead)));
+    }
 }

@@ -116,6 +116,9 @@ pub enum RestoreError {
         /// The format found.
         found: u32,
     },
+    /// The head has a checksum at the first feature level, or splits and merges without a checksum.
+    #[error("the checkpoint's head has fields that contradict its feature level")]
+    InconsistentHead,
     /// The key of a client's page has the wrong length.
     #[error("a client's page has a key of {0} bytes")]
     ClientKey(usize),
