@@ -67,8 +67,17 @@ pub(crate) fn compress(value: &impl Serialize) -> Vec<u8> {
 
 /// Decodes what [`compress`] wrote into the file at `path`.
 pub(crate) fn decompress<T: DeserializeOwned>(path: &str, bytes: &[u8]) -> Result<T, Error> {
-    let plain = lz4_flex::decompress_size_prepended(bytes).ok();
+    let plain = sized_block(bytes).and_then(|(size, block)| lz4_flex::decompress(block, size).ok());
     plain.and_then(|plain| codec::decode("file", &plain).ok()).ok_or_else(|| Error::damaged(path, "cannot be decoded"))
+}
+
+/// The announced size and the block, if the block can be of that size. The decompressor allocates the size before it reads anything.
+fn sized_block(bytes: &[u8]) -> Option<(usize, &[u8])> {
+    /// One byte of an LZ4 block adds at most this much to a match.
+    const MAX_RATIO: usize = 255;
+    lz4_flex::block::uncompressed_size(bytes)
+        .ok()
+        .filter(|(size, block)| *size <= block.len().saturating_mul(MAX_RATIO))
 }
 
 #[cfg(test)]
@@ -102,5 +111,15 @@ mod tests {
         let mut file = b"icefarm archive 2\nanything".to_vec();
         file.extend(checksum("a", &file).to_le_bytes());
         assert!(matches!(read_as("a", file), Err(Error::LaterFormat { found: 2, .. })));
+    }
+
+    #[test]
+    fn a_size_that_the_block_cannot_reach_is_refused_before_it_is_allocated() {
+        let zeros = Bytes::from(vec![0; 4 << 20]);
+        assert!(decompress::<Bytes>("a", &compress(&zeros)).expect("the best ratio is accepted") == zeros);
+        let mut bytes = compress(&7);
+        bytes[..4].fill(0xff);
+        assert_eq!(sized_block(&bytes), None);
+        assert!(decompress::<u8>("a", &bytes).is_err_and(|error| error.is_damage()));
     }
 }
