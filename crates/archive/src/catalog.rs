@@ -90,7 +90,7 @@ impl Catalog {
         let starts = || self.generations.iter().filter_map(|generation| Some((generation, generation.first.as_ref()?)));
         let earliest = starts().next().map(|(_, first)| first.ended);
         let (generation, first) = starts().rfind(|(_, first)| first.ended <= at).ok_or(Error::NoPoint { earliest })?;
-        let (mut found, mut low, mut high) = (first.clone(), first.record + 1, *generation.records.end());
+        let (mut found, mut low, mut high) = (first.clone(), first.record.saturating_add(1), *generation.records.end());
         while low <= high {
             let middle = low.midpoint(high);
             match last_intact(store, low..=middle)
@@ -103,5 +103,47 @@ impl Catalog {
             }
         }
         Ok(found)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::envelope::{Sealed, compress};
+    use crate::layout::{Body, Record};
+    use crate::{MemoryStore, check_files};
+    use futures_util::FutureExt;
+    use placement::{ClusterId, WorldId};
+    use world::WorldSeed;
+
+    /// An archive of one record with this summary.
+    fn archive(summary: Summary) -> MemoryStore {
+        let source = Source { cluster: ClusterId(1), world: WorldId(1), seed: WorldSeed(1), founding_shards: 1 };
+        let record =
+            Record { previous: 0, writer: 1, is_following: false, source, summary, body: Body::Base(Vec::new()) };
+        let (store, file) = (MemoryStore::default(), Sealed::new(record_path(1), &compress(&record)));
+        store.files.borrow_mut().insert(file.path, file.bytes);
+        store
+    }
+
+    fn ready<T>(future: impl Future<Output = Result<T, Error>>) -> T {
+        future.now_or_never().expect("ready").expect("readable")
+    }
+
+    #[test]
+    fn a_stray_file_whose_number_overflows_is_ignored() {
+        let store = archive(Summary { base: 1, ..Summary::default() });
+        store.files.borrow_mut().insert(format!("records/{}/0/0", u64::MAX), bytes::Bytes::new());
+        assert_eq!(ready(Catalog::read(&store)).records, 1..=1);
+    }
+
+    #[test]
+    fn extreme_record_numbers_in_a_summary_do_not_overflow() {
+        let point = Point { base: 0, record: u64::MAX, began: Millis(0), ended: Millis(0), silent: Vec::new() };
+        let store = archive(Summary { base: 0, first: Some(point.clone()), ..Summary::default() });
+        let mut catalog = ready(Catalog::read(&store));
+        assert_eq!(ready(catalog.find(&store, Some(Millis(1)))), point);
+        catalog.generations.push(catalog.generations[0].clone());
+        assert_eq!(ready(check_files(&store, &catalog)), 1);
     }
 }

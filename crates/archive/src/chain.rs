@@ -61,8 +61,11 @@ pub(crate) async fn first(store: &dyn Store) -> Result<u64, Error> {
 pub(crate) async fn last(store: &dyn Store) -> Result<Option<u64>, Error> {
     for (high, folder) in numbered(store, RECORDS).await?.iter().rev() {
         for (middle, folder) in numbered(store, folder).await?.iter().rev() {
-            if let Some((low, _)) = numbered(store, folder).await?.last() {
-                return Ok(Some((high * FOLDER_SIZE + middle) * FOLDER_SIZE + low));
+            // A stray file may have any name.
+            let number =
+                |low| high.checked_mul(FOLDER_SIZE)?.checked_add(*middle)?.checked_mul(FOLDER_SIZE)?.checked_add(low);
+            if let Some(last) = numbered(store, folder).await?.iter().rev().find_map(|(low, _)| number(*low)) {
+                return Ok(Some(last));
             }
         }
     }

@@ -79,8 +79,12 @@ fn apply(&Run { shard, after, ref values }: &Run, world: &mut Replay) -> Result<
 pub async fn check_files(store: &dyn Store, catalog: &Catalog) -> Result<u64, Error> {
     let (mut next, mut packs) = (*catalog.records.start(), BTreeSet::new());
     // A generation may follow damaged records, and then does not continue their checksums.
-    let ends =
-        catalog.generations.iter().skip(1).map(|later| later.records.start() - 1).chain([*catalog.records.end()]);
+    let ends = catalog
+        .generations
+        .iter()
+        .skip(1)
+        .map(|later| later.records.start().saturating_sub(1))
+        .chain([*catalog.records.end()]);
     for end in ends {
         let mut records = pin!(chain::read_all(store, next..=end));
         while let Some(record) = records.try_next().await? {
