@@ -41,6 +41,14 @@ pub fn seeds(workspace: &Workspace, count: &str) -> Result<(), Failure> {
     succeed(Command::new(workspace.tested_program("sim")).args(["--seeds", count]))
 }
 
+/// `fuzz ARGS`: the tests' build, in which an arithmetic overflow panics.
+pub fn fuzz(arguments: &[String]) -> Result<(), Failure> {
+    let workspace = Workspace::find()?;
+    succeed(&mut workspace.cargo_for_all("build", &["--bin=fuzz"]))?;
+    let source = Command::new(workspace.tested_program("fuzz")).args(arguments).exec();
+    Err(Failure::Start { program: "fuzz".to_owned(), source })
+}
+
 /// `bench WHAT [--json] ...`, and also `soak`.
 pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     let Some((what, rest)) = arguments.split_first() else {

@@ -48,7 +48,7 @@ const BUILD: &str = "build";
 
 /// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
-static STEPS: [Step; 15] = [
+static STEPS: [Step; 16] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
     Step { name: "fmt", about: "formatting", phase: Prepare, targets: &[], work: |run| lint::format(&run.workspace) },
     Step { name: "tidy", about: "house rules", phase: Prepare, targets: &[], work: |_| tidy::run() },
@@ -73,6 +73,8 @@ static STEPS: [Step; 15] = [
         work: |run| lint::doc(&run.workspace) },
     Step { name: "paths", about: "instruction counts of the hot paths", phase: Background, targets: &["--bin=icefarm-load"],
         work: paths },
+    Step { name: "fuzz", about: "the parsers, with a fixed set of mutated inputs", phase: Background, targets: &["--bin=fuzz"],
+        work: |run| succeed(&mut Command::new(run.workspace.tested_program("fuzz"))) },
     Step { name: "sim", about: "1,000 simulated clusters under faults", phase: Background, targets: &["--bin=sim"],
         work: |run| run::seeds(&run.workspace, SEEDS) },
 ];

@@ -60,6 +60,7 @@ pub const LAYERS: &[Layer] = &[
         Deterministic,
         "primitives world paxos placement wire shard host client-proto audit checker storage pool archive",
     ),
+    layer("fuzz", Io, "world paxos placement wire shard storage archive auth"),
     layer("harness", Io, "paxos"),
     layer(
         "icefarm-load",
