@@ -1,6 +1,6 @@
 //! Every admin command on a cluster of one node.
 
-use cluster_tests::{Cluster, Size};
+use cluster_tests::{Api, Cluster, Size};
 use paxos::NodeId;
 use std::fs;
 
@@ -79,4 +79,14 @@ fn every_verb_of_an_operator_ends_on_a_cluster_of_one_node_with_its_result_or_th
     cluster.wipe(node);
     cluster.restart(node);
     cluster.wait_unready(node, "To begin a new world on purpose");
+}
+
+#[test]
+fn every_shard_of_one_node_reaches_the_newest_level_without_a_command() {
+    let cluster = Cluster::start("one-node-levels", Size { nodes: 1, shards: 16 });
+    // A new name is bound in a shard that has seen no command, and a binding needs level 3.
+    for name in ["eddie", "crash", "ellie", "manny", "diego", "sid", "scrat", "buck"] {
+        Api::enter(&cluster, NodeId(1), name);
+    }
+    cluster.end();
 }

@@ -138,6 +138,10 @@ impl Replica {
         self.collect_paxos_effects();
         self.apply();
         self.unblock(now);
+        // The genesis may have been applied just now, and a single voter gets no message that would cause another step.
+        if may_propose && self.state().frozen().is_none() {
+            self.raise(context.cluster);
+        }
         // Applying has made room in the proposal window.
         if may_propose && self.has_queued() {
             self.propose(now, wall, context.cluster);
