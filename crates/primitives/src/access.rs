@@ -69,6 +69,7 @@ impl AccountStatus {
 
 /// A player's entry in the access list. A player without an entry has the default.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename = "AccountStanding")]
 pub struct Standing {
     /// Whether the player may play.
     pub status: AccountStatus,

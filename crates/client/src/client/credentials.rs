@@ -8,7 +8,7 @@ use crate::profile::Profile;
 use auth::SignedToken;
 use client_proto::{Applied, Reason};
 use std::time::Duration;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 use transport::ClusterCert;
 use wire::accounts::{Issued, TokenAnswer, TokenAsk};
 use wire::{AnswerBody, Refusal, RequestBody};
@@ -18,6 +18,8 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// No attempt begins after this time.
 const RETRY_PERIOD: Duration = Duration::from_secs(10);
 const RETRY_PAUSE: Duration = Duration::from_millis(100);
+/// How long a new token waits for the connections to be made anew. A node may be down.
+const REGREETING_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Client {
     /// Goes on with the token and the authority of `profile`, as after a key rotation. No operation is interrupted.
@@ -58,7 +60,13 @@ impl Client {
 
     async fn adopt_token(&self, ask: TokenAsk) -> Result<Issued, ActionError> {
         let issued = self.ask_token(ask).await?;
+        let welcomes = self.inner.dialer.upgrade().map(|dialer| dialer.welcomes.subscribe());
         self.set_token(&issued.token.parse().map_err(|_| mismatched_answer())?);
+        // After a sign-out, the nodes refuse requests on the connections that have greeted with the old token.
+        if let Some(mut welcomes) = welcomes {
+            let all = *welcomes.borrow() + self.known_nodes().len() as u64;
+            let _ = timeout(REGREETING_TIMEOUT, welcomes.wait_for(|count| *count >= all)).await;
+        }
         Ok(issued)
     }
 

@@ -3,7 +3,9 @@
 use crate::mutate::{mostly_mutated, mutate};
 use crate::random::Random;
 use crate::scratch;
-use auth::{SignedToken, Subject, Token, TokenKey, TokenKeys, TokenPublic};
+use auth::{
+    Permission, PublicKeys, Service, SignedToken, Subject, Token, TokenDetails, TokenKey, TokenKeys, TokenPublic,
+};
 use paxos::NodeId;
 use placement::ClusterId;
 use ring::signature::{Ed25519KeyPair, KeyPair};
@@ -22,22 +24,25 @@ static OPERATOR: LazyLock<Signer> = LazyLock::new(|| Signer::new(1));
 static GATEWAY: LazyLock<Signer> = LazyLock::new(|| Signer::new(2));
 /// The only tokens of the target `token-forged` that may be accepted.
 static ISSUED: LazyLock<Vec<SignedToken>> = LazyLock::new(|| {
-    let others = [Subject::LocalOperator, Subject::Observer, Subject::Gateway(NodeId(3)), Subject::Archiver];
+    let service = Subject::Service(Box::new(Service::new("shop".to_owned(), &[Permission::Grant], 500)));
+    let others = [service, Subject::LocalOperator, Subject::Observer, Subject::Gateway(NodeId(3)), Subject::Archiver];
     let by_operator = others.into_iter().map(|subject| OPERATOR.key.issue(&token(subject, None)));
     let by_gateway = [None, Some(Birth(7))].map(|birth| GATEWAY.key.issue(&token(Subject::Player(player().0), birth)));
     by_operator.chain(by_gateway).collect()
 });
 
 fn token(subject: Subject, birth: Option<Birth>) -> Token {
-    Token { cluster: CLUSTER, subject, issued: Millis(5), expires: Some(Millis(NOW.0 + 1)), birth }
+    let details = TokenDetails { birth, ..TokenDetails::default() };
+    Token { expires: Some(Millis(NOW.0 + 1)), details, ..Token::new(CLUSTER, subject, Millis(5)) }
 }
 
 fn keys() -> TokenKeys {
-    TokenKeys { cluster: CLUSTER, operator: OPERATOR.key.public(), players: GATEWAY.key.public(), former: Vec::new() }
+    let current = PublicKeys { operator: OPERATOR.key.public(), players: GATEWAY.key.public() };
+    TokenKeys { cluster: CLUSTER, current, retiring: None, former: Vec::new() }
 }
 
-fn player() -> (PlayerName, Account) {
-    ("scrat".parse().expect("a valid name"), Account { birth: Some(Birth(7)) })
+fn player() -> (PlayerName, Account, u64) {
+    ("scrat".parse().expect("a valid name"), Account { birth: Some(Birth(7)) }, 0)
 }
 
 /// A fixed key, so that saved inputs replay. Unlike a [`TokenKey`], it signs any bytes.

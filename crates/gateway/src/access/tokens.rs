@@ -67,14 +67,21 @@ impl Authenticator {
 
 impl From<TokenError> for Problem {
     fn from(error: TokenError) -> Self {
-        match error {
+        let reason = match error {
+            TokenError::Revoked | TokenError::NodeRemoved(_) => Some("revoked"),
+            TokenError::Deleted(_) => Some("deleted"),
+            TokenError::Expired { .. } => Some("expired"),
+            _ => None,
+        };
+        let problem = match error {
             TokenError::Banned(_) => Self::new(Kind::Banned, error),
             TokenError::Deleted(_) | TokenError::NodeRemoved(_) => Self::new(Kind::BadToken, error),
             _ => Self::new(
                 Kind::BadToken,
                 format!("{error}. `POST /v1/players` gives a player another token for `name` and `recovery_code`"),
             ),
-        }
+        };
+        problem.with_reason(reason)
     }
 }
 

@@ -42,7 +42,7 @@ pub async fn for_service(
     }
     let (answer, is_first) = enter(app, &identity(STUDIO, STUDIO, external_id), first, (None, caller.expires)).await?;
     if let (TokenAnswer::Issued(issued), true) = (&answer, is_first) {
-        notes::record(app, caller, "link", issued.player.name).await?;
+        notes::record(app, caller, ("link", issued.player.name), "").await?;
     }
     Ok(answer)
 }

@@ -15,9 +15,14 @@ use world::action::{Action, Note};
 const RETRY_PAUSE: Duration = Duration::from_millis(500);
 
 /// Records that `caller` has done `verb` to a player. Below feature level 3 there is no audit log, which is no error.
-pub async fn record(app: &AppState, caller: &Verified, verb: &str, player: PlayerName) -> Result<(), Problem> {
+pub async fn record(
+    app: &AppState,
+    caller: &Verified,
+    (verb, player): (&str, PlayerName),
+    reason: &str,
+) -> Result<(), Problem> {
     let note = Note { verb: verb.to_owned(), detail: String::new(), player: Some(player) };
-    match app.client()?.service().naming(caller.actor()).act(Action::Note(note)).await {
+    match app.client()?.service().naming(caller.actor()).because(reason).act(Action::Note(note)).await {
         Ok(_) | Err(ActionError::Other(Error::Invalid { .. })) => Ok(()),
         Err(error) => Err(error.into()),
     }

@@ -183,6 +183,12 @@ impl Problem {
         Self { extension: Some(Box::new((member, value))), ..self }
     }
 
+    /// Sets the word by which programs tell the causes of one kind apart.
+    #[must_use]
+    pub fn with_reason(self, reason: Option<&'static str>) -> Self {
+        Self { reason, ..self }
+    }
+
     pub fn status(&self) -> StatusCode {
         StatusCode::from_u16(self.kind.describe().0).expect("every kind has a valid status")
     }

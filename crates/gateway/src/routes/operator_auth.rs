@@ -64,7 +64,8 @@ pub async fn client(app: &AppState, headers: &HeaderMap) -> Result<Client, Probl
     }
 }
 
-fn reason(headers: &HeaderMap) -> Result<Option<String>, Problem> {
+/// The text of the header [`REASON`].
+pub fn reason(headers: &HeaderMap) -> Result<Option<String>, Problem> {
     let Some(value) = headers.get(&REASON) else { return Ok(None) };
     let text = percent_decode(value.as_bytes()).decode_utf8_lossy().into_owned();
     if text.len() > MAX_REASON {

@@ -105,6 +105,7 @@ fn config(world: World, shards: u32, workers: Option<Arc<dyn Workers>>) -> Resul
         boots: BootRecords::default(),
         departed: [].into(),
         cheers: Vec::new(),
+        access: world::access::AccessList::default(),
         founding,
         is_founding_final: true,
         first_map: map.clone(),

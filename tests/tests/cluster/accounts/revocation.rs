@@ -41,7 +41,12 @@ fn a_ban_closes_open_connections_reaches_a_node_that_was_down_and_survives_resta
     cluster.restart(N3);
     let refused = until("n3 serves HTTP", LONG, || {
         let bearer = format!("Bearer {}", scrat["token"].as_str().unwrap());
-        cluster_tests::http::ask(&cluster.http(N3), "GET /v1/trades", &[("Authorization", &bearer)], None)
+        cluster_tests::http::ask(
+            &cluster.http(N3),
+            "GET /v1/players/scrat/account",
+            &[("Authorization", &bearer)],
+            None,
+        )
     });
     assert_eq!(refused.problem(403), "banned");
     cluster.run_nodes(&[N1, N2]);

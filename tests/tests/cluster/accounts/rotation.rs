@@ -139,6 +139,7 @@ fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connection
     assert!(connect_with_old().is_err(), "the old authority is no longer trusted");
     let added = cluster.add_node();
     cluster.wait_ready(&[added], LONG);
+    cluster.stop(added);
     cluster.down();
     cluster.up();
     cli.retry("admin verify --cluster");

@@ -7,12 +7,13 @@ use super::responses::{CommonErrors, ModerationErrors, ServiceErrors, no_store, 
 use super::service_auth::Caller;
 use crate::accounts::{credentials, notes};
 use crate::protocol::problem::{Details, Problem};
+use crate::routes::operator_auth;
 use crate::server::http::ClientAddr;
 use crate::state::AppState;
 use auth::{Permission, SignedToken};
 use axum::Extension;
 use axum::extract::State;
-use axum::http::StatusCode;
+use axum::http::{HeaderMap, StatusCode};
 use axum::response::Response;
 use client::AuditQuery;
 use serde::Deserialize;
@@ -98,6 +99,8 @@ pub async fn account(
 }
 
 /// Everything that the world holds about a player.
+///
+/// The header `Icefarm-Reason` gives a reason for the audit log, percent-encoded.
 #[utoipa::path(
     get, path = "/v1/players/{name}/export", tag = "services", security(("token" = [])), params(PlayerPath),
     responses(
@@ -108,16 +111,17 @@ pub async fn account(
 )]
 pub async fn export(
     State(app): State<Arc<AppState>>,
-    Extension(from): Extension<ClientAddr>,
+    (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
     caller: Caller,
     PathParam(name): PathParam,
 ) -> Result<Response, Problem> {
     let player = own_or_permitted(&app, &caller, Permission::Export, &name).await?;
+    let reason = operator_auth::reason(&headers)?.unwrap_or_default();
     app.charge(from, EXPORT_COST)?;
     let client = app.fan_out_client(None)?;
     let export = client.player(player.as_str())?.export().await?.ok_or_else(|| no_such_player(&name))?;
     if !caller.is(player) {
-        notes::record(&app, &caller.verified, "export", player).await?;
+        notes::record(&app, &caller.verified, ("export", player), &reason).await?;
     }
     Ok(no_store(StatusCode::OK, &json::PlayerExport::new(&export, &client.rules())))
 }

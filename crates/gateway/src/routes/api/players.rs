@@ -131,7 +131,7 @@ async fn existing_player(
         Subject::LocalOperator => {
             let Some(player) = find().await? else { return Ok(None) };
             let Some(holder) = credentials::holder(app, player).await? else { return Ok(None) };
-            notes::record(app, caller, "token", player).await?;
+            notes::record(app, caller, ("token", player), "").await?;
             credentials::issue(app, holder, false, caller.expires).await.map(Some)
         }
         Subject::Observer | Subject::Archiver | Subject::Gateway(_) | Subject::Service(_) => {
