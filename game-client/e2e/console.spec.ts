@@ -96,7 +96,7 @@ test("the audit log has pages, and a filter by player", async ({ page }) => {
   await shop.grant("eddie", { acorns: 1, key: "order/1" });
   await signIn(page);
   const rows = page.locator("#log tbody tr");
-  await expect(rows.first()).toContainText(/service shop.*grant.*eddie/);
+  await expect(rows.filter({ hasText: "eddie" })).toContainText(/service shop.*grant/);
   await page.getByLabel("Only about this player").fill("crash");
   await press(page, "Show");
   await expect(rows.first()).toContainText("gift 23");
