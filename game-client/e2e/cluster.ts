@@ -19,7 +19,7 @@ export const NAMED = "farm.example";
 export class Cluster {
   readonly #up: ChildProcess;
   readonly #data: string;
-  /** The nodes that were started again, which `icefarm up` does not stop. */
+  /** The processes that were started again, which `icefarm up` does not stop. */
   readonly #restarted: ChildProcess[] = [];
   /** The addresses of the gateways, n1 first. */
   readonly http: readonly string[];
@@ -112,6 +112,26 @@ export class Cluster {
     await expect(async () => expect((await fetch(`http://${address}/readyz`)).ok).toBe(true)).toPass({
       intervals: [100],
     });
+  }
+
+  /** Kills the history service that `--history` has started, and waits until it is gone. */
+  async killHistory(): Promise<void> {
+    const pid = Number(readFileSync(join(this.#data, "world", "history", "pid"), "utf8").trim());
+    process.kill(pid, "SIGKILL");
+    await expect(() => expect(() => process.kill(pid, 0)).toThrow()).toPass({ intervals: [50] });
+  }
+
+  /** Starts the history service again. */
+  startHistory(): void {
+    const words = ["history", "--data", "world/history", "--cluster", "world/client.toml"];
+    this.#restarted.push(spawn(PROGRAM, words, { cwd: this.#data, stdio: "ignore" }));
+  }
+
+  /** Replaces the history service's `webhooks.toml`. */
+  setWebhooks(text: string): void {
+    const file = join(this.#data, "world", "history", "webhooks.toml");
+    writeFileSync(`${file}.new`, text);
+    renameSync(`${file}.new`, file);
   }
 
   /** The token of a studio's server that may do these verbs. */

@@ -21,7 +21,9 @@ import {
   onGrid,
   type Rect,
 } from "./grid.ts";
+import { History } from "./history.ts";
 import { Api, ApiError, type Feature } from "./http.ts";
+import { HttpClient } from "./http-client.ts";
 import { Land } from "./land.ts";
 import {
   type Cheered,
@@ -226,6 +228,18 @@ export class Game extends Emitter<Events> {
       () => this.#connection.gateway,
       undefined,
       (token) => this.#connection.renewed(token),
+    );
+  }
+
+  /** Events and rankings, as the game's player may read them. Following uses the game's connection, and throws once the game is closed. */
+  get history(): History {
+    return new History(
+      new HttpClient(() => this.#connection.gateway),
+      () => this.token,
+      (request) => {
+        this.#check([]);
+        return this.supports("events") ? this.#requests.ask({ type: "events", ...request }, "events") : undefined;
+      },
     );
   }
 

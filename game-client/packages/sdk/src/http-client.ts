@@ -17,7 +17,8 @@ const ANSWERED_WITHIN_MS = 20_000;
 /** The gateway refused a request, or could not be reached. */
 export class ApiError extends Error {
   override name = "ApiError";
-  readonly problem: ProblemDetails;
+  /** With `cursor-gone`, `oldest` is the earliest cursor that works. */
+  readonly problem: ProblemDetails & { readonly oldest?: string };
   /** If the world's rules rejected a command: the reason, and the values that it concerns. */
   readonly rejected: Rejected | undefined;
 
@@ -31,6 +32,15 @@ export class ApiError extends Error {
   get kind(): string {
     return this.problem.type.replace(/^.*:/, "");
   }
+}
+
+/** What a gateway of an earlier release may lack. */
+export type Feature = "cheers" | "slas" | "events";
+
+/** The problem with a request that the gateway is too old for. */
+export function unsupported(feature: Feature): ProblemDetails {
+  const title = `The gateway does not support ${feature}: upgrade its node`;
+  return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
 }
 
 /** The URL of a gateway whose address was typed without `http://`, like `localhost:8080`. Other addresses stay as they are. */
@@ -56,6 +66,8 @@ export interface Call {
   /** For the audit log, where a request has no body to carry it. */
   readonly reason?: string | undefined;
   readonly body?: object | undefined;
+  /** Ends a request of `ask` early. */
+  readonly signal?: AbortSignal | undefined;
 }
 
 /** Sends HTTP requests to gateways. */
@@ -78,7 +90,7 @@ export class HttpClient {
 
   /** Sends a request once. */
   async ask<T>(path: string, call: Call = {}): Promise<T> {
-    return this.#fetchJson(path, this.#request(call));
+    return this.#fetchJson(path, this.#request(call), call.signal);
   }
 
   /** Sends a request that is safe to repeat, until it has an answer. */
@@ -122,7 +134,7 @@ export class HttpClient {
     return { method: "POST", headers, body: JSON.stringify(body, jsonAmount) };
   }
 
-  async #fetchJson<T>(path: string, request: RequestInit): Promise<T> {
+  async #fetchJson<T>(path: string, request: RequestInit, signal?: AbortSignal): Promise<T> {
     const [gateways, current] = [this.#gateways, this.#current];
     const gateway = typeof gateways === "function" ? gateways() : gateways[current % gateways.length];
     const base = urlOf(gateway ?? "").replace(/\/$/, "");
@@ -132,6 +144,8 @@ export class HttpClient {
     };
     const patience = new AbortController();
     const timer = setTimeout(() => patience.abort(new Error("it does not answer")), ANSWERED_WITHIN_MS);
+    const abort = () => patience.abort();
+    signal?.addEventListener("abort", abort);
     let response: Response;
     let body: unknown;
     try {
@@ -141,10 +155,11 @@ export class HttpClient {
         if (response.ok) throw error;
       });
     } catch (error) {
-      failOver();
+      if (!signal?.aborted) failOver();
       throw new ApiError(unreachable(base, error));
     } finally {
       clearTimeout(timer);
+      signal?.removeEventListener("abort", abort);
     }
     if (response.ok) return body as T;
     if (isUnanswered(response.status)) failOver();
@@ -157,8 +172,14 @@ export function playerPath(name: string): string {
   return `/v1/players/${encodeURIComponent(name)}`;
 }
 
+/** A path with those of `keys` that have a value. */
+export function withQuery(path: string, keys: object): string {
+  const query = String(new URLSearchParams(Object.entries(keys).filter(([, value]) => value !== undefined)));
+  return query ? `${path}?${query}` : path;
+}
+
 /** A proxy answers with 502 or 504 for a node that has died. */
-function isUnanswered(status: number): boolean {
+export function isUnanswered(status: number): boolean {
   return status === 0 || status >= 500;
 }
 

@@ -2,7 +2,16 @@
 
 import type { Amount } from "./amounts.ts";
 import type { Rect } from "./grid.ts";
-import { ApiError, type Gateways, HttpClient, playerPath, type Renewed } from "./http-client.ts";
+import { History } from "./history.ts";
+import {
+  ApiError,
+  type Feature,
+  type Gateways,
+  HttpClient,
+  playerPath,
+  type Renewed,
+  unsupported,
+} from "./http-client.ts";
 import type {
   Cheered,
   CheersAnswer,
@@ -13,7 +22,6 @@ import type {
   Goods,
   Player,
   PlayerAnswer,
-  ProblemDetails,
   Receipt,
   Registered,
   Trade,
@@ -23,16 +31,7 @@ import type {
 import { drawId } from "./random.ts";
 import { type Ranked, type ReadOptions, ranked, readKeys } from "./sla.ts";
 
-export { ApiError };
-
-/** What a gateway of an earlier release may lack. */
-export type Feature = "cheers" | "slas";
-
-/** The problem with a request that the gateway is too old for. */
-export function unsupported(feature: Feature): ProblemDetails {
-  const title = `The gateway does not support ${feature}: upgrade its node`;
-  return { type: "urn:icefarm:problem:unsupported", title, status: 501 };
-}
+export { ApiError, type Feature, unsupported };
 
 /** The fields of a rectangle that have an owner, with a receipt from each shard involved. */
 export interface ViewAnswer {
@@ -150,6 +149,11 @@ export class Api {
   /** Declines a trade, or takes an offer of one's own back. */
   declineTrade(token: string, trade: string): Promise<TradeAnswer> {
     return this.#command(`/v1/trades/${encodeURIComponent(trade)}/decline`, token, {});
+  }
+
+  /** The public events and the rankings; with a player's token, also the events that name the player. */
+  history(token?: string): History {
+    return new History(this.#http, () => token);
   }
 
   async #read<T extends { receipt: Receipt } | { receipts: Receipt[] }>(

@@ -10,6 +10,15 @@ export { Connection, type ConnectionOptions, type Renewal, type Socket, type Sta
 export { Emitter } from "./emitter.ts";
 export { Game, type Settled, type Shown } from "./game.ts";
 export * from "./grid.ts";
+export {
+  type Board,
+  type EventFilter,
+  type EventQuery,
+  type FollowOptions,
+  History,
+  type PastQuery,
+  type RankingQuery,
+} from "./history.ts";
 export { Api, ApiError, type Feature, type NewGoods, type NewTrade, type Proof, type ViewAnswer } from "./http.ts";
 export type { Gateways } from "./http-client.ts";
 export { Land } from "./land.ts";

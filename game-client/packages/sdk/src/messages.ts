@@ -490,6 +490,36 @@ x: number, y: number,
 fields: number, };
 
 /**
+ * Who has caused an event.
+ */
+export type EventOrigin = { 
+/**
+ * `service`, `operator`, `gateway` or `player`.
+ */
+role: string, 
+/**
+ * The name in the token. Players do not see it.
+ */
+name?: string, 
+/**
+ * The key of a keyed command. Players do not see it.
+ */
+key?: string, };
+
+/**
+ * A page of events. It may be short, or empty, although there are more.
+ */
+export type EventsAnswer = { outcome: "ok", events: Array<WorldEvent>, 
+/**
+ * The cursor for the next page in the same direction.
+ */
+next: string, 
+/**
+ * Whether the feed has events beyond `next`, which may or may not match.
+ */
+has_more: boolean, };
+
+/**
  * A field.
  */
 export type Field = { x: number, y: number, terrain: string, claimable: boolean, owner: string | null, character: string | null, crop: Crop | null, structures: Array<string>, price: number | null, version: number, 
@@ -593,7 +623,15 @@ id: number,
 /**
  * The counts.
  */
-result: CheersAnswer, } | { "type": "pong", 
+result: CheersAnswer, } | { "type": "events", 
+/**
+ * The `id` of the request.
+ */
+id: number, 
+/**
+ * The page.
+ */
+result: EventsAnswer, } | { "type": "pong", 
 /**
  * The `id` of the `ping`.
  */
@@ -990,6 +1028,77 @@ reason?: string,
 retry_after_ms?: number, };
 
 /**
+ * A part of a ranking.
+ */
+export type RankingAnswer = { outcome: "ok", 
+/**
+ * `land`, `harvest` or `cheers`.
+ */
+board: string, 
+/**
+ * `all` or `week`.
+ */
+period: string, 
+/**
+ * The best first. There are none around a player who has no score.
+ */
+entries: Array<RankingEntry>, 
+/**
+ * How many players have a score.
+ */
+players: number, 
+/**
+ * The ranking counts exactly the events before this position.
+ */
+cursor: string, };
+
+/**
+ * A player in a ranking.
+ */
+export type RankingEntry = { 
+/**
+ * One more than the number of players with a higher score.
+ */
+rank: number, player: string, score: number, };
+
+/**
+ * A request for a page of events. The client sends the next request when it has handled the page, which is the flow control.
+ */
+export type ReadEvents = { 
+/**
+ * Repeated in the answer.
+ */
+id: number, 
+/**
+ * A cursor, or `now`. By default, the oldest event comes first.
+ */
+after?: string, 
+/**
+ * Only events that name this player.
+ */
+player?: string, 
+/**
+ * Only these types.
+ */
+types?: Array<string>, 
+/**
+ * Only events in the rectangle `[x, y, w, h]`.
+ */
+area?: [number, number, number, number], 
+/**
+ * The most events, up to 1,000; 100 by default.
+ */
+limit?: number, 
+/**
+ * How long to wait for an event if there is none yet; at most 10,000.
+ */
+wait_ms?: number, 
+/**
+ * A service's or an operator's token, in place of the connection's.
+ */
+token?: string, };
+
+/**
  * A read of one field.
  */
 export type ReadField = { 
@@ -1277,7 +1386,7 @@ w: number,
 /**
  * How many fields.
  */
-h: number, } | { "type": "ping", 
+h: number, } | { "type": "events" } & ReadEvents | { "type": "ping", 
 /**
  * Repeated in the answer.
  */
@@ -1416,7 +1525,7 @@ rules: Rules,
  */
 each?: number, 
 /**
- * The additions to the protocol that the gateway supports: `cheers`, `slas`. Gateways without any leave it out.
+ * The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`. Gateways without any leave it out.
  */
 features?: Array<string>, 
 /**
@@ -1448,3 +1557,60 @@ moving: ReplicaMove | null,
  * Its last moves, the latest first.
  */
 past: Array<Moved>, };
+
+/**
+ * One change of the world.
+ */
+export type WorldEvent = { 
+/**
+ * The version of this shape. New members and new types do not change it.
+ */
+v: number, 
+/**
+ * The same whenever this event is delivered.
+ */
+id: string, 
+/**
+ * The position after this event.
+ */
+cursor: string, 
+/**
+ * What has happened, like `claimed`. Skip the types that you do not know.
+ */
+type: string, 
+/**
+ * The clock of the shard that decided it.
+ */
+time_ms: number, 
+/**
+ * The player who has acted, or whom a service's action concerns.
+ */
+player: string | null, 
+/**
+ * The field, as `[x, y]`.
+ */
+field: [number, number] | null, 
+/**
+ * The second player.
+ */
+other?: string, 
+/**
+ * The field afterwards, if it has changed.
+ */
+state?: Field, 
+/**
+ * The crop.
+ */
+crop?: string, 
+/**
+ * The acorns that were earned or paid.
+ */
+acorns?: number, 
+/**
+ * The trade.
+ */
+trade?: Trade, 
+/**
+ * Who has caused it, unless that was a player's command.
+ */
+origin?: EventOrigin, };

@@ -17,7 +17,7 @@ const UNANSWERED: ProblemDetails = {
 };
 
 type WithoutId<Message> = Message extends unknown ? Omit<Message, "id"> : never;
-type Request = WithoutId<Extract<ToGateway, { type: "cheer" | "cheers" | "field" }>>;
+type Request = WithoutId<Extract<ToGateway, { type: "cheer" | "cheers" | "field" | "events" }>>;
 
 interface Open {
   readonly request: Request;

@@ -2,7 +2,8 @@
 
 import { type FirstLogin, firstLoginKeys } from "./accounts.ts";
 import type { Amount } from "./amounts.ts";
-import { type Gateways, HttpClient, playerPath } from "./http-client.ts";
+import { History } from "./history.ts";
+import { type Gateways, HttpClient, playerPath, withQuery } from "./http-client.ts";
 import type {
   Account,
   AccountAnswer,
@@ -62,6 +63,11 @@ export class Service {
   constructor({ gateways, token, fetch }: ServiceOptions) {
     this.#http = new HttpClient(gateways, fetch);
     this.#token = token;
+  }
+
+  /** All events, and the rankings. Events need the verb `events`. */
+  get history(): History {
+    return new History(this.#http, () => this.#token);
   }
 
   /** Adds acorns to a wallet. */
@@ -130,8 +136,7 @@ export class Service {
   }
 
   #get<T>(path: string, keys: object = {}): Promise<T> {
-    const query = String(new URLSearchParams(Object.entries(keys).filter(([, value]) => value !== undefined)));
-    return this.#http.send(query ? `${path}?${query}` : path, { token: this.#token });
+    return this.#http.send(withQuery(path, keys), { token: this.#token });
   }
 
   #post<T>(path: string, body: object): Promise<T> {

@@ -1,0 +1,189 @@
+/** What the history service keeps: the event feed, rankings, inboxes and the history of an area. */
+
+import type { Rect } from "./grid.ts";
+import { ApiError, type HttpClient, isUnanswered, playerPath, unsupported, withQuery } from "./http-client.ts";
+import type { EventsAnswer, RankingAnswer, ReadEvents, WorldEvent } from "./messages.ts";
+
+/** The longest wait for an event that a gateway allows, in milliseconds. */
+const WAIT_MS = 10_000;
+/** The first and the longest pause between attempts, unless the gateway asks for more; in milliseconds. */
+const FIRST_PAUSE_MS = 250;
+const LONGEST_PAUSE_MS = 5_000;
+
+/** Which events, and from where. */
+export interface EventFilter {
+  /** The `cursor` of the last event that was handled, `next` of the previous page, or `now`. By default, the oldest event comes first. */
+  readonly after?: string | undefined;
+  /** Only events that name this player. */
+  readonly player?: string | undefined;
+  /** Only these types. A `gap` passes every filter. */
+  readonly types?: readonly string[] | undefined;
+  /** Only events in this rectangle of at most 65,536 fields. */
+  readonly area?: Rect | undefined;
+  /** The most events in a page: 1 to 1,000; 100 by default. */
+  readonly limit?: number | undefined;
+}
+
+/** A page of the feed. */
+export interface EventQuery extends EventFilter {
+  /** How long to wait for an event if there is none yet: at most 10,000 ms. */
+  readonly waitMs?: number | undefined;
+  /** Whether the answer must include everything that was acknowledged before the request. */
+  readonly sync?: boolean | undefined;
+}
+
+/** What to follow, and until when. */
+export interface FollowOptions extends EventFilter {
+  /** Ends the loop, without an error. */
+  readonly signal?: AbortSignal | undefined;
+  /** Hears why an attempt has failed and will be repeated. Without it, a cluster that has no history service looks like a quiet one. */
+  readonly onRetry?: ((error: ApiError) => void) | undefined;
+}
+
+/** A page of past events, the latest first. */
+export interface PastQuery extends Pick<EventQuery, "limit" | "sync"> {
+  /** `next` of the previous page. */
+  readonly before?: string | undefined;
+}
+
+/** What a ranking counts. */
+export type Board = "land" | "harvest" | "cheers";
+
+/** A part of a ranking. */
+export interface RankingQuery extends Pick<EventQuery, "sync"> {
+  /** `all` by default. A week begins on Monday, 00:00 UTC. */
+  readonly period?: "all" | "week" | undefined;
+  /** 1 to 100; 10 by default. */
+  readonly limit?: number | undefined;
+}
+
+/** Reads a page over a WebSocket; returns `undefined` if HTTP must do it. */
+type SocketRead = (request: Omit<ReadEvents, "id">) => Promise<EventsAnswer> | undefined;
+
+/** The history as the holder of a token may read it. `service.history`, `game.history` and `api.history()` make it. */
+export class History {
+  readonly #http: HttpClient;
+  readonly #token: () => string | undefined;
+  readonly #socket: SocketRead | undefined;
+
+  constructor(http: HttpClient, token: () => string | undefined, socket?: SocketRead) {
+    this.#http = http;
+    this.#token = token;
+    this.#socket = socket;
+  }
+
+  /** One page, the oldest event first. It may be short or empty although `has_more` is true. */
+  events(query: EventQuery = {}): Promise<EventsAnswer> {
+    return this.#get(eventsPath(query));
+  }
+
+  /**
+   * Every event once, in order, for as long as the loop runs. It waits while gateways or the history service are down. It throws what
+   * waiting cannot mend, such as `cursor-gone` or a token that is refused.
+   */
+  async *follow(options: FollowOptions = {}): AsyncGenerator<WorldEvent, void> {
+    for await (const page of this.pages(options)) {
+      for (const event of page.events) {
+        if (options.signal?.aborted) return;
+        yield event;
+      }
+    }
+  }
+
+  /** Like `follow`, by pages. Empty ones come too: a program that saves their `next` keeps a fresh cursor while nothing matches. */
+  async *pages({ signal, onRetry, ...filter }: FollowOptions = {}): AsyncGenerator<EventsAnswer, void> {
+    let { after } = filter;
+    let pause = FIRST_PAUSE_MS;
+    while (!signal?.aborted) {
+      let page: EventsAnswer | undefined;
+      try {
+        // `now` becomes a cursor without a wait: if a long poll failed, its retry would begin at a later end and miss events.
+        page = await unlessAborted(
+          this.#poll({ ...filter, after, waitMs: after === "now" ? 0 : WAIT_MS }, signal),
+          signal,
+        );
+      } catch (error) {
+        if (!(error instanceof ApiError && isTransient(error))) throw explained(error);
+        onRetry?.(error);
+        // Spread the attempts out: when a node dies, all of its followers fail at the same time.
+        await sleep(Math.max(error.problem.retry_after_ms ?? 0, pause * (0.5 + Math.random() / 2)), signal);
+        pause = Math.min(pause * 2, LONGEST_PAUSE_MS);
+      }
+      if (!page) continue;
+      [after, pause] = [page.next, FIRST_PAUSE_MS];
+      yield page;
+    }
+  }
+
+  /** What other players and services have done to a player, the latest first. Players read only their own. */
+  inbox(player: string, query: PastQuery = {}): Promise<EventsAnswer> {
+    return this.#get(withQuery(`${playerPath(player)}/inbox`, query));
+  }
+
+  /** What has happened in a rectangle of at most 65,536 fields, the latest first. */
+  area({ x, y, w, h }: Rect, { types, ...query }: PastQuery & Pick<EventFilter, "types"> = {}): Promise<EventsAnswer> {
+    return this.#get(withQuery("/v1/history", { x, y, w, h, type: types?.join(), ...query }));
+  }
+
+  /** The best players. */
+  top(board: Board, query: RankingQuery = {}): Promise<RankingAnswer> {
+    return this.#get(withQuery(`/v1/rankings/${board}`, query));
+  }
+
+  /** The part of a ranking that has `player` in its middle. It is empty if the player has no score. */
+  around(board: Board, player: string, query: RankingQuery = {}): Promise<RankingAnswer> {
+    return this.#get(withQuery(`/v1/rankings/${board}`, { around: player, ...query }));
+  }
+
+  #poll(query: EventQuery, signal: AbortSignal | undefined): Promise<EventsAnswer> {
+    const { after, player, types, area, limit, waitMs } = query;
+    const keys = { after, player, types, area: area && [area.x, area.y, area.w, area.h], limit, wait_ms: waitMs };
+    const request = Object.fromEntries(Object.entries(keys).filter(([, value]) => value !== undefined));
+    return this.#socket?.(request) ?? this.#http.ask(eventsPath(query), { token: this.#token(), signal });
+  }
+
+  async #get<T>(path: string): Promise<T> {
+    try {
+      return await this.#http.send(path, { token: this.#token() });
+    } catch (error) {
+      throw explained(error);
+    }
+  }
+}
+
+function eventsPath({ after, player, types, area, limit, waitMs, sync }: EventQuery): string {
+  const { x, y, w, h } = area ?? {};
+  return withQuery("/v1/events", { after, player, type: types?.join(), x, y, w, h, limit, wait_ms: waitMs, sync });
+}
+
+/** A game that was closed, or that has another player now, gives no answer either, but never will. */
+function isTransient({ kind, problem: { status } }: ApiError): boolean {
+  return kind !== "closed" && kind !== "replaced" && (status === 429 || isUnanswered(status));
+}
+
+/** Explains the answer of a gateway that has no routes for events. */
+function explained(error: unknown): unknown {
+  return error instanceof ApiError && error.kind === "no-such-path" ? new ApiError(unsupported("events")) : error;
+}
+
+/** The outcome of `work`, or `undefined` as soon as `signal` aborts. */
+function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T | undefined> {
+  return new Promise((settle, fail) => {
+    const abort = () => settle(undefined);
+    if (signal?.aborted) abort();
+    signal?.addEventListener("abort", abort);
+    work.then(settle, fail).finally(() => signal?.removeEventListener("abort", abort));
+  });
+}
+
+function sleep(ms: number, signal: AbortSignal | undefined): Promise<void> {
+  return new Promise((settle) => {
+    const end = () => {
+      clearTimeout(timer);
+      signal?.removeEventListener("abort", end);
+      settle();
+    };
+    const timer = setTimeout(end, signal?.aborted ? 0 : ms);
+    signal?.addEventListener("abort", end);
+  });
+}
