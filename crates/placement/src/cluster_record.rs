@@ -58,6 +58,7 @@ pub struct ClusterRecord {
     /// a node that has been fenced for a recovery which has not ended.
     pub recoveries: u32,
     /// The public keys that rotations have introduced.
+    #[serde(default)]
     pub keyring: Keyring,
 }
 
