@@ -72,6 +72,8 @@ pub enum Verb {
     BenchRestart(RestartArgs),
     /// What a continuous backup costs, and the time and memory of a backup and a restore
     BenchBackup(BackupArgs),
+    /// How late events arrive, and what the history service and its queries cost
+    BenchEvents(EventsArgs),
     /// Move a large replica to another node under load
     BenchRebuild(RebuildArgs),
     /// Exchange all nodes under load: three join, and the first three leave
@@ -376,6 +378,21 @@ pub struct BackupArgs {
     /// Pairs of runs with and without an archiver
     #[arg(long, default_value_t = 5)]
     pub rounds: u32,
+}
+
+#[derive(Debug, Args)]
+pub struct EventsArgs {
+    #[command(flatten)]
+    pub common: Common,
+    /// Players who own land in the end
+    #[arg(long, default_value_t = 1_000_000, value_parser = clap::value_parser!(u32).range(1..))]
+    pub players: u32,
+    /// Claims a second while the delay is measured
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(1..))]
+    pub rate: u32,
+    /// For how long the delay is measured
+    #[arg(long, default_value_t = 40)]
+    pub seconds: u64,
 }
 
 #[derive(Debug, Args)]

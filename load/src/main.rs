@@ -129,6 +129,7 @@ async fn run(verb: Verb) -> Result<(), Failure> {
         Verb::BenchFailover(args) => bench::failover::bench(&args).await,
         Verb::BenchRestart(args) => bench::restart::bench(&args).await,
         Verb::BenchBackup(args) => bench::backup::bench(&args).await,
+        Verb::BenchEvents(args) => bench::events::bench(&args).await,
         Verb::BenchRebuild(args) => bench::rebuild::bench(&args).await,
         Verb::BenchGrowth(args) => bench::growth::bench(&args).await,
         Verb::BenchRegions(args) => bench::regions::bench(&args).await,

@@ -24,7 +24,7 @@ fn main() -> ExitCode {
         // Otherwise the rate limit would refuse many of the requests.
         cluster.configure(node, &["requests_per_s = 100000", "commands_per_s = 100000"]);
     }
-    cluster.up();
+    cluster.up_with(&["--history"]);
     let addr = cluster.http(NodeId(1));
     let entered = ask(&addr, "POST /v1/players", &[], Some(r#"{"name": "scrat"}"#)).expect("it answers").expect(201);
     let bearer = format!("Authorization: Bearer {}", entered["token"].as_str().expect("a token"));

@@ -15,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use wire::{AnswerBody, Level, Query, RequestBody};
 
 /// Each fetch returns up to 256 KiB, and a node disconnects a client for which 16 MiB are waiting.
-const CONCURRENT_FETCHES: usize = 32;
+pub(crate) const CONCURRENT_FETCHES: usize = 32;
 const CONCURRENT_CONFIRMATIONS: usize = 1_024;
 /// A split or a merge during a round costs another pass.
 const MAX_PASSES: usize = 4;
@@ -57,8 +57,9 @@ pub(crate) async fn advance(
     }
 }
 
+/// What a round must fetch.
 #[derive(Default)]
-struct Round {
+pub(crate) struct Round {
     confirmed: BTreeSet<ShardId>,
     /// The slot that each shard must reach.
     targets: BTreeMap<ShardId, Slot>,
@@ -67,22 +68,28 @@ struct Round {
 }
 
 /// The shards whose logs go on, each with its last slot. Nothing changes in a frozen shard.
-fn unfrozen(world: &Replay) -> impl Iterator<Item = (ShardId, Slot)> {
+pub(crate) fn unfrozen(world: &Replay) -> impl Iterator<Item = (ShardId, Slot)> {
     world.shards().filter(|(.., state)| state.frozen().is_none()).map(|(shard, slot, _)| (shard, slot))
 }
 
 impl Round {
-    fn raise(&mut self, shard: ShardId, slot: Slot) {
+    pub fn raise(&mut self, shard: ShardId, slot: Slot) {
         let target = self.targets.entry(shard).or_default();
         *target = slot.max(*target);
     }
 
-    fn lacks(&self, shard: ShardId, slot: Slot) -> Option<Slot> {
+    /// The next batch of `shard` merges in `source`, which must reach its freeze first.
+    pub fn await_merge(&mut self, shard: ShardId, (source, freeze): (ShardId, Slot)) {
+        self.merging.insert(shard, source);
+        self.raise(source, freeze);
+    }
+
+    pub fn lacks(&self, shard: ShardId, slot: Slot) -> Option<Slot> {
         self.targets.get(&shard).copied().filter(|target| *target > slot)
     }
 
     /// Confirms the shards that are not confirmed yet. Returns all shards that it has tried.
-    async fn confirm(&mut self, nodes: &dyn Nodes, survey: &ClusterSurvey, world: &Replay) -> BTreeSet<ShardId> {
+    pub async fn confirm(&mut self, nodes: &dyn Nodes, survey: &ClusterSurvey, world: &Replay) -> BTreeSet<ShardId> {
         let open: BTreeSet<ShardId> =
             unfrozen(world).map(|(shard, _)| shard).filter(|shard| !self.confirmed.contains(shard)).collect();
         let confirm = async |&shard| (shard, confirmed_slot(nodes, survey, shard).await);
@@ -140,15 +147,14 @@ impl Round {
                 return Ok(applied);
             }
             if let Some((source, at)) = world.apply(shard, value)? {
-                self.merging.insert(shard, source);
-                self.raise(source, at);
+                self.await_merge(shard, (source, at));
                 return Ok(applied);
             }
         }
         Ok(values.len())
     }
 
-    fn incomplete(&self, world: &Replay) -> BTreeSet<ShardId> {
+    pub fn incomplete(&self, world: &Replay) -> BTreeSet<ShardId> {
         let is_incomplete =
             |&(shard, slot): &(ShardId, Slot)| !self.confirmed.contains(&shard) || self.lacks(shard, slot).is_some();
         unfrozen(world).filter(is_incomplete).map(|(shard, _)| shard).collect()
@@ -161,7 +167,7 @@ impl Round {
         unborn.filter_map(|shard| holder(shard.begins()?)).collect()
     }
 
-    fn has_gap(&self, shard: ShardId, survey: &ClusterSurvey, world: &Replay) -> bool {
+    pub fn has_gap(&self, shard: ShardId, survey: &ClusterSurvey, world: &Replay) -> bool {
         let slot = world.get(shard).map_or(Slot::ZERO, |it| it.slot);
         let is_merged_away = self.merging.values().any(|source| *source == shard) && survey.chosen(shard) <= slot;
         is_merged_away || survey.is_truncated(shard, slot)

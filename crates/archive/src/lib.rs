@@ -17,6 +17,7 @@
 //! | `replay`, `audit` | a world outside any node; the check of its owners and acorns |
 //! | `nodes`, `survey`, `checkpoints`, `cut` | requests to a cluster; what its nodes hold; fetching checkpoints, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
+//! | `follower` | a whole world that follows a cluster, for the history service |
 //! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
 //! | `recovery` | recovery without a majority |
 //!
@@ -34,6 +35,7 @@ mod checkpoints;
 mod cut;
 mod envelope;
 mod error;
+mod follower;
 mod founding;
 mod later_access;
 mod layers;
@@ -51,6 +53,7 @@ pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
 pub use error::Error;
+pub use follower::{EventSink, Followed, Follower};
 pub use founding::NewCluster;
 pub use later_access::{LaterAccess, apply_later_access};
 pub use layout::{Point, Source};

@@ -121,6 +121,16 @@ impl Replay {
         self.queue(storage::CheckpointDelta { shard, slot, head, pages })
     }
 
+    /// Restores every shard that the store has a checkpoint of.
+    pub(crate) fn open_all(&mut self) -> Result<(), Error> {
+        self.pages.shards()?.into_iter().try_for_each(|(shard, _)| self.open(shard))
+    }
+
+    /// The store, without what is not written yet.
+    pub fn into_pages(self) -> Box<dyn Pages> {
+        self.pages
+    }
+
     /// Restores the state of a shard whose pages are all written.
     pub(crate) fn open(&mut self, shard: ShardId) -> Result<(), Error> {
         self.commit()?;
@@ -137,52 +147,72 @@ impl Replay {
     /// Applies the value of the shard's next slot. If it merges in a shard that is not frozen here yet, nothing is applied, and that shard
     /// is returned with the slot of its freeze.
     pub(crate) fn apply(&mut self, shard: ShardId, value: &Value) -> Result<Option<(ShardId, Slot)>, Error> {
-        let slot = self.get_mut(shard)?.slot.next();
-        match value {
-            Value::Noop => {}
-            Value::Reconfigure(next) => self.get_mut(shard)?.state.configure(slot, next.clone()),
-            Value::Command(bytes) => {
-                let mut batch =
-                    Batch::decode(bytes).map_err(|error| inconsistent(shard, format_args!("slot {slot}: {error}")))?;
-                if self.memory_bytes.is_none() {
-                    batch.items.retain(|item| item.input().is_none() && !matches!(item, Item::Order(_)));
-                }
-                if let Some(awaited) = self.awaited_merge(shard, &batch) {
-                    return Ok(Some(awaited));
-                }
-                self.apply_batch(shard, slot, &batch)?;
-                self.log_bytes += bytes.len();
-            }
+        let mut batch = self.decode(shard, value)?;
+        if let Some(batch) = batch.as_mut().filter(|_| self.memory_bytes.is_none()) {
+            batch.items.retain(|item| item.input().is_none() && !matches!(item, Item::Order(_)));
         }
-        self.get_mut(shard)?.slot = slot;
-        if self.log_bytes >= CHECKPOINT_BYTES {
-            self.checkpoint()?;
+        if let Some(awaited) = batch.as_ref().and_then(|batch| self.awaited_merge(shard, batch)) {
+            return Ok(Some(awaited));
         }
-        Ok(None)
+        let due = self.apply_in_memory(shard, value, batch.as_ref())?;
+        self.finish_slot(shard, due).map(|()| None)
     }
 
-    fn awaited_merge(&self, shard: ShardId, batch: &Batch) -> Option<(ShardId, Slot)> {
+    /// The batch in a value of `shard`, if it has one.
+    pub(crate) fn decode(&self, shard: ShardId, value: &Value) -> Result<Option<Batch>, Error> {
+        let Value::Command(bytes) = value else { return Ok(None) };
+        let after = self.get(shard).map_or(Slot::ZERO, |it| it.slot);
+        Batch::decode(bytes).map(Some).map_err(|error| inconsistent(shard, format_args!("after slot {after}: {error}")))
+    }
+
+    /// The first half of [`Replay::apply`], which writes nothing to the store. `batch` is that of `value`.
+    pub(crate) fn apply_in_memory(
+        &mut self,
+        shard: ShardId,
+        value: &Value,
+        batch: Option<&Batch>,
+    ) -> Result<Option<RangeOperation>, Error> {
+        let slot = self.get_mut(shard)?.slot.next();
+        if let Value::Reconfigure(next) = value {
+            self.get_mut(shard)?.state.configure(slot, next.clone());
+        }
+        if let Some(batch) = batch {
+            for chunk in self.get_mut(shard)?.state.missing(batch) {
+                self.load_chunk(shard, chunk)?;
+            }
+            self.get_mut(shard)?.state.apply(slot, batch);
+            self.log_bytes += value.len();
+        }
+        let applied = self.get_mut(shard)?;
+        applied.slot = slot;
+        Ok(applied.state.take_due())
+    }
+
+    /// Whether [`Replay::finish_slot`] will write a checkpoint.
+    pub(crate) fn is_checkpoint_due(&self) -> bool {
+        self.log_bytes >= CHECKPOINT_BYTES
+    }
+
+    /// The second half of [`Replay::apply`]: the split, freeze or merge that is `due`, and a checkpoint if there is enough log.
+    pub(crate) fn finish_slot(&mut self, shard: ShardId, due: Option<RangeOperation>) -> Result<(), Error> {
+        let slot = self.get_mut(shard)?.slot;
+        match due {
+            None => {}
+            Some(RangeOperation::Freeze) => self.get_mut(shard)?.state.freeze(slot),
+            Some(RangeOperation::Split(first, configuration)) => _ = self.split(shard, slot, first, *configuration)?,
+            Some(RangeOperation::Absorb(source)) => self.absorb(shard, slot, source)?,
+        }
+        if self.is_checkpoint_due() { self.checkpoint() } else { Ok(()) }
+    }
+
+    /// The shard that `batch` merges in and the slot of its freeze, unless it is frozen here.
+    pub(crate) fn awaited_merge(&self, shard: ShardId, batch: &Batch) -> Option<(ShardId, Slot)> {
         let is_frozen = |source: &ShardId| self.get(*source).is_some_and(|source| source.state.frozen().is_some());
         let source = self.get(shard)?.state.merge_source(batch).filter(|source| !is_frozen(source))?;
         batch.items.iter().find_map(|item| match item {
             Item::Absorb(absorbed, at) if *absorbed == source => Some((source, *at)),
             _ => None,
         })
-    }
-
-    fn apply_batch(&mut self, shard: ShardId, slot: Slot, batch: &Batch) -> Result<(), Error> {
-        for chunk in self.get_mut(shard)?.state.missing(batch) {
-            self.load_chunk(shard, chunk)?;
-        }
-        let state = &mut self.get_mut(shard)?.state;
-        state.apply(slot, batch);
-        match state.take_due() {
-            None => {}
-            Some(RangeOperation::Freeze) => state.freeze(slot),
-            Some(RangeOperation::Split(first, configuration)) => _ = self.split(shard, slot, first, *configuration)?,
-            Some(RangeOperation::Absorb(source)) => self.absorb(shard, slot, source)?,
-        }
-        Ok(())
     }
 
     /// Brings a chunk into memory, unless it is there.

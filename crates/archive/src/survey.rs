@@ -67,6 +67,11 @@ impl ClusterSurvey {
         &self.nodes
     }
 
+    /// Whether every node has answered.
+    pub fn is_complete(&self) -> bool {
+        self.silent.is_empty()
+    }
+
     /// The world that the cluster serves.
     pub fn source(&self, cluster: ClusterId) -> Result<Source, Error> {
         let ready = self.nodes.values().filter(|survey| survey.level >= FeatureLevel::THIRD);

@@ -31,10 +31,12 @@ pub enum Permission {
     Delete = 10,
     /// Read the audit log.
     Audit = 11,
+    /// Read all events.
+    Events = 12,
 }
 
 impl Permission {
-    const WORDS: [(Self, &str); 12] = [
+    const WORDS: [(Self, &str); 13] = [
         (Self::Grant, "grant"),
         (Self::Charge, "charge"),
         (Self::Take, "take"),
@@ -47,6 +49,7 @@ impl Permission {
         (Self::Revoke, "revoke"),
         (Self::Delete, "delete"),
         (Self::Audit, "audit"),
+        (Self::Events, "events"),
     ];
 
     fn bit(self) -> u32 {

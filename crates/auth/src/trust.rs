@@ -109,7 +109,9 @@ impl Verified {
         match &self.subject {
             Subject::LocalOperator => Ok(()),
             Subject::Service(service) if service.may(permission) => Ok(()),
-            Subject::Observer | Subject::Archiver if matches!(permission, Permission::Show | Permission::Audit) => {
+            Subject::Observer | Subject::Archiver
+                if matches!(permission, Permission::Show | Permission::Audit | Permission::Events) =>
+            {
                 Ok(())
             }
             Subject::Service(_) | Subject::Observer | Subject::Archiver | Subject::Player(_) | Subject::Gateway(_) => {

@@ -200,6 +200,11 @@ impl Client {
         Service::new(self.clone())
     }
 
+    /// The event feed, the rankings and the inboxes. They need the cluster's history service.
+    pub fn history(&self) -> crate::History {
+        crate::History::new(self.clone())
+    }
+
     /// Returns a guard if the next command must register `player`: it is the first through this client, or it `needs_wallet` and the first
     /// registration has not finished.
     pub(crate) fn begin_registration(&self, player: PlayerName, needs_wallet: bool) -> Option<Registration<'_>> {

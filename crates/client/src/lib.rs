@@ -35,6 +35,7 @@ mod connection;
 mod direct;
 mod driver;
 mod error;
+mod history;
 mod node_cache;
 mod pipeline;
 mod player;
@@ -55,6 +56,7 @@ pub use client_proto::{
 #[doc(hidden)]
 pub use direct::Unanswered;
 pub use error::{ActionError, ConnectError, Error, PurchaseError, ReadError, Tried, WhyNot};
+pub use history::{History, HistoryError, Subscription};
 pub use pipeline::{Completion, Completions, Job, Submitter};
 pub use player::{Answered, Done, Player, Registered, Traded};
 pub use profile::{NodeEntry, Profile, ProfileError};

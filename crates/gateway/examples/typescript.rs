@@ -60,6 +60,7 @@ fn main() {
     declarations.visit::<json::Moderated>();
     declarations.visit::<json::TokenRevoked>();
     declarations.visit::<json::AuditLog>();
+    declarations.visit::<json::RankingAnswer>();
     declarations.visit::<json::LoginOptions>();
     declarations.visit::<json::LoginStart>();
     declarations.visit::<json::TradeAnswer>();

@@ -1,11 +1,16 @@
 //! The only crate that programs of game teams and operators need: the SDK, together with the types of the game.
 #![doc = include_str!("../README.md")]
 
+pub use ::world::event::{EventKind, EventOrigin, NotAnEventKind, WorldEvent};
 pub use client::*;
 pub use paxos::{NodeId, Slot};
 pub use placement::ShardId;
 pub use tokio;
 pub use wire::accounts::Issued;
+pub use wire::history::{
+    Board, Cursor, EventFilter, EventId, EventPage, FeedEvent, HistoryFailure, NotABoard, NotACursor, PageStart,
+    Period, Ranking, RankingEntry,
+};
 pub use wire::{
     Change, CheerCounts, Cheered, ClientId, Durability, Holdings, Level, NotAnSla, Rank, Receipt, RequestNo, Session,
     Sla,

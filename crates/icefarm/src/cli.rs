@@ -3,6 +3,7 @@
 use crate::admin::AdminVerb;
 use crate::args::{DEFAULT_PROFILE, Globals};
 use crate::cluster::{ClusterVerb, node::NodeArgs, up::UpArgs, wan::WanVerb};
+use crate::history::HistoryVerb;
 use crate::lab::LabArgs;
 use crate::play::PlayVerb;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
@@ -51,6 +52,8 @@ pub enum Verb {
     Cluster(ClusterVerb),
     #[command(flatten)]
     Play(PlayVerb),
+    #[command(flatten)]
+    History(HistoryVerb),
     /// Inspect and manage a cluster
     #[command(subcommand)]
     Admin(AdminVerb),

@@ -13,6 +13,7 @@
 //! | `session` | the connection to a running cluster |
 //! | `play` | the players' subcommands |
 //! | `admin` | `admin`: the operators' subcommands |
+//! | `history` | `history`, the service; `events` and `ranking`, which query it |
 //! | `lab` | `lab`: compares textbook protocols |
 //! | `cli` | the tree of subcommands |
 
@@ -20,6 +21,7 @@ mod admin;
 mod args;
 mod cli;
 mod cluster;
+mod history;
 mod lab;
 mod output;
 mod play;
@@ -71,6 +73,7 @@ fn run(cli: Cli) -> Result<(), Failure> {
         Verb::Cluster(verb) => cluster::run(&cli.globals, &verb),
         Verb::Wan(verb) => cluster::wan::run(&cli.globals, verb),
         Verb::Play(verb) => play::run(&cli.globals, &verb),
+        Verb::History(verb) => history::run(&cli.globals, &verb),
         Verb::Admin(verb) => admin::run(&cli.globals, verb),
         Verb::Lab(args) => lab::run(&args, cli.globals.json),
         Verb::Completions { shell } => {

@@ -1,6 +1,7 @@
 //! The single-threaded tokio runtime of a subcommand, and its signal handlers.
 
 use crate::output::Failure;
+use std::io::Read;
 use std::pin::{Pin, pin};
 use tokio::signal::unix::{self, Signal, SignalKind};
 
@@ -34,4 +35,24 @@ impl StopSignals {
             _ = interrupt.recv() => {}
         }
     }
+}
+
+/// Completes when the process is told to stop.
+pub fn stop_signal(until_stdin_closes: bool) -> Result<impl Future<Output = ()>, Failure> {
+    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let (closed, stdin_closed) = tokio::sync::oneshot::channel();
+    if until_stdin_closes {
+        std::thread::spawn(move || {
+            let mut byte = [0];
+            while matches!(std::io::stdin().read(&mut byte), Ok(1..)) {}
+            let _ = closed.send(());
+        });
+    }
+    Ok(async move {
+        tokio::select! {
+            _ = terminate.recv() => tracing::info!("SIGTERM: stopping"),
+            _ = interrupt.recv() => tracing::info!("interrupted: stopping"),
+            Ok(()) = stdin_closed => tracing::info!("the process that started this one has ended: stopping"),
+        }
+    })
 }

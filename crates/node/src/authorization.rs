@@ -3,17 +3,18 @@
 use auth::{Gate, Permission, Subject, Verified};
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
+use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
 use world::action::{AccessChange, Action, BindingId, KeyedCommand};
-use world::{Cheer, Millis, PlayerName};
+use world::{Cheer, EventKind, Millis, PlayerName};
 
 /// Checks that the holder of `token` may make this request, and names the actor of an action. The error is for people.
 pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Millis) -> Result<(), String> {
     let subject = &token.subject;
-    // Such requests are missing from the metrics and from the consistency audit. One for a token appears in neither anyway.
+    // Such requests are missing from the metrics and from the consistency audit. Those for tokens and events appear in neither anyway.
     if matches!(subject, Subject::Player(_))
         && request.id >= FIRST_INTERNAL_ID
-        && !matches!(request.body, RequestBody::Token(_))
+        && !matches!(request.body, RequestBody::Token(_) | RequestBody::History(_))
     {
         return Err(format!("request ids from {FIRST_INTERNAL_ID} on are reserved for the cluster's tools"));
     }
@@ -57,6 +58,14 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         RequestBody::Backup(_) => {
             Err("this token may not copy the world: `icefarm cluster token --backup` makes one that may".to_owned())
         }
+        RequestBody::History(ask) => match (&mut **ask, subject) {
+            (HistoryAsk::Call(call), _) => read_history(token, call),
+            (HistoryAsk::Poll(_) | HistoryAsk::Reply(..), Subject::LocalOperator | Subject::Archiver) => Ok(()),
+            (HistoryAsk::Poll(_) | HistoryAsk::Reply(..), _) => {
+                Err("this token may not serve the history: `icefarm cluster token --backup` makes one that may"
+                    .to_owned())
+            }
+        },
         RequestBody::Recovery(_) => operator_only(subject, "recover a cluster"),
         RequestBody::Upgrade(_) => operator_only(subject, "change the feature level"),
         RequestBody::Change { .. } => operator_only(subject, "change who takes part in a shard"),
@@ -92,6 +101,10 @@ fn play(subject: &Subject, player: PlayerName) -> Result<(), String> {
 fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -> Result<(), String> {
     let forwarded = match std::mem::take(&mut call.token) {
         token if token.is_empty() => None,
+        // Only a gateway checks that a token is for the account that has the name now.
+        _ if !matches!(connection.subject, Subject::Gateway(_)) => {
+            return Err("only a gateway may forward a token".to_owned());
+        }
         token => Some(gate.verify(&token, now).map_err(|error| error.to_string())?),
     };
     let (token, request) = (forwarded.as_ref().unwrap_or(connection), &mut call.request);
@@ -150,6 +163,20 @@ fn keyed(token: &Verified, command: KeyedCommand) -> Result<(), String> {
         )),
         _ => Ok(()),
     }
+}
+
+/// Sets the call's audience, by which the history service selects the events.
+fn read_history(token: &Verified, call: &mut HistoryCall) -> Result<(), String> {
+    let HistoryQuery::Events(query) = &call.query else { return Ok(()) };
+    if query.filter.kinds.len() > EventKind::ALL.len() {
+        return Err("the filter repeats a type of event".to_owned());
+    }
+    call.audience = match token.subject {
+        Subject::Gateway(_) => call.audience,
+        Subject::Player(player) => Audience::Player(player),
+        _ => token.require(Permission::Events).map(|()| Audience::Trusted)?,
+    };
+    Ok(())
 }
 
 fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {

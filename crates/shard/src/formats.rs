@@ -10,7 +10,7 @@ use crate::exactly_once::ClientRecord;
 use crate::log::{Batch, Item};
 use serde_reflection::{ContainerFormat, Format, Named, Samples, Tracer, TracerConfig, VariantFormat};
 use std::collections::BTreeSet;
-use wire::accounts;
+use wire::{accounts, history};
 use world::FeatureLevel;
 use world::action;
 
@@ -86,6 +86,8 @@ fn lines() -> BTreeSet<String> {
         action::KeyedCommand, action::AccessChange, action::BindingId, action::Action, action::ActionOutcome,
         action::ActionRejection, Result<action::ActionOutcome, action::ActionRejection>, accounts::RecordQuery,
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
+        world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
+        history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
     }

@@ -12,6 +12,7 @@
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
+//! | `feed` | the history service, and a consumer of its events |
 //! | `disaster` | the loss of a majority, and the recovery from it |
 //! | `injection` | applies faults and admin requests |
 //! | `lifecycle` | boots, crashes, pauses and disk faults |
@@ -33,6 +34,7 @@ mod connections;
 mod disaster;
 mod driver;
 mod effects;
+mod feed;
 mod health_check;
 mod injection;
 mod lifecycle;
@@ -167,6 +169,7 @@ pub struct Cluster {
     recovery: Recovery,
     tools: Tools,
     backups: Rc<Backups>,
+    feed: Option<Rc<feed::FeedService>>,
     salvage: Salvage,
 
     oracle: Oracle,
@@ -218,6 +221,7 @@ impl Cluster {
             backups: Rc::new(Backups::new(tools.environment(), plan.seed)),
             tools,
             salvage: Salvage::default(),
+            feed: None,
             oracle: Oracle::new(map.clone()),
             stats: Stats::default(),
             elections: BTreeMap::new(),
@@ -230,13 +234,15 @@ impl Cluster {
         };
         cluster.digest.mix(cluster.plan.seed);
         cluster.start_all();
+        // A feed whose base is empty lets the oracle check the wallets too.
+        let quiet_start = if cluster.plan.feed.is_some_and(|feed| feed.begins_early) { 2 * SECOND } else { 100 * MS };
         for player in 0..cluster.players.len() {
             for node in cluster.plan.node_ids() {
                 cluster.queue.schedule(Time(MS), Event::Connect(player, node));
             }
             if cluster.plan.act_every > Micros(0) {
                 let first = cluster.random.duration(cluster.plan.act_every);
-                cluster.queue.schedule(Time(100 * MS + first), Event::Act(player));
+                cluster.queue.schedule(Time(quiet_start + first), Event::Act(player));
             }
         }
         for (at, fault) in std::mem::take(&mut cluster.plan.script) {
@@ -244,6 +250,9 @@ impl Cluster {
         }
         if let Some(backups) = cluster.plan.backups {
             cluster.start_backups(backups);
+        }
+        if let Some(feed) = cluster.plan.feed {
+            cluster.start_feed(feed);
         }
         cluster
     }
@@ -383,6 +392,7 @@ impl Cluster {
     pub fn into_results(self) -> (Stats, Vec<String>) {
         let OracleStats { reconfigurations, raised_logs, whole_trades, receipts, reads } = self.oracle.stats();
         let stats = Stats { reconfigurations, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
+        let stats = self.feed.iter().fold(stats, |sum, service| sum.plus(&service.stats.borrow()));
         (stats.plus(&self.backups.stats.borrow()), self.trace.into_lines())
     }
 

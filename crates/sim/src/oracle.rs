@@ -13,6 +13,7 @@
 //! | `slas` | the rank that a read reports |
 //! | `audits` | the auditors' verdicts and alarms |
 //! | `restore_points` | restored worlds against the log and the acknowledgements |
+//! | `feed` | the event feed against the final state and the acknowledgements |
 //! | `final_state` | convergence and conservation at the end of a run |
 
 mod actions;
@@ -20,6 +21,7 @@ mod answers;
 mod audits;
 mod balances;
 mod cheers;
+mod feed;
 mod final_state;
 mod histories;
 mod offers;
@@ -37,6 +39,7 @@ use balances::Balances;
 use checker::sessions::Reached;
 use checker::{Acknowledged, Agreement, At, Ownership, Sessions, Watches};
 use cheers::CheerLog;
+pub use feed::Base;
 pub use final_state::Lands;
 use histories::{Entry, Histories};
 use offers::OfferLog;

@@ -95,6 +95,8 @@ pub struct Plan {
     pub releases: Releases,
     /// The backups that run from the start.
     pub backups: Option<BackupPlan>,
+    /// The history service, which runs from the start.
+    pub feed: Option<FeedPlan>,
     /// The node beside which the operator's tools run.
     pub tools_at: NodeId,
     /// The faults, in order of time.
@@ -150,6 +152,29 @@ impl BackupPlan {
     }
 }
 
+/// How the history service runs.
+#[derive(Clone, Copy, Debug)]
+pub struct FeedPlan {
+    /// The time between two checkpoints of its world.
+    pub checkpoint_interval: Duration,
+    /// The service is killed after a random time below this.
+    pub max_lifetime: Option<Micros>,
+    /// Whether the players leave the service time to load an empty base.
+    pub begins_early: bool,
+}
+
+impl FeedPlan {
+    fn draw(random: &mut Random) -> Self {
+        Self {
+            checkpoint_interval: Duration::from_secs(*random.pick(&[0, 2, 30])),
+            max_lifetime: *random.pick(&[None, Some(4 * SECOND), Some(12 * SECOND)]),
+            begins_early: random.chance(700_000),
+        }
+    }
+}
+
+/// One seed in this many has a history service.
+const FEED_EVERY: u64 = 5;
 /// One seed in this many has backups.
 const BACKUPS_EVERY: u64 = 3;
 /// One seed in this many loses a majority of its nodes.
@@ -253,6 +278,10 @@ impl Plan {
             // Most clusters of mixed releases would stay below the level that backups need.
             plan.releases = if random.chance(800_000) { Releases::Newest } else { plan.releases };
         }
+        if !large && seed % FEED_EVERY == FEED_EVERY - 2 && plan.releases == Releases::Newest {
+            // It has a generator of its own, so that `plain` restores the seed's earlier run.
+            plan.feed = Some(FeedPlan::draw(&mut Random::new(seed)));
+        }
         if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 { plan.with_disaster(&mut random) } else { plan }
     }
 
@@ -296,10 +325,10 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, SLAs and the audit, whose traffic would change the run of a seed that a test has picked without them.
+    /// Turns off cheers, actions, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
-        Self { cheers: false, actions: false, sla_reads: false, audit_interval: None, ..self }
+        Self { cheers: false, actions: false, sla_reads: false, audit_interval: None, feed: None, ..self }
     }
 
     /// A cluster on a fast local network, without faults and without a random workload.
@@ -343,6 +372,7 @@ impl Plan {
             encode: false,
             releases: Releases::OnHold,
             backups: None,
+            feed: None,
             tools_at: NodeId(1),
             script: Vec::new(),
             min_duration: Time::ZERO,

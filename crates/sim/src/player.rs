@@ -256,6 +256,7 @@ impl Player {
                 | RequestBody::Audit
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
+                | RequestBody::History(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => {}
             }

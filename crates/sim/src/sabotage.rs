@@ -4,10 +4,11 @@
 use bytes::Bytes;
 use paxos::{Message, Slot};
 use placement::PeerBoots;
+use wire::history::{EventId, FeedEvent};
 use wire::peer::{Frame, PeerMessage};
 use wire::{Answer, AnswerBody, CheerCounts, Reply, Request, RequestBody};
 use world::errand::Chore;
-use world::{Acorns, FieldView, Outcome, PlayerName, Rejection};
+use world::{Acorns, EventKind, FieldView, Outcome, PlayerName, Rejection};
 
 /// A deliberate bug.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -59,6 +60,10 @@ pub enum Sabotage {
     DoubledCheers,
     /// Answers lose their counts of cheers.
     HiddenCheers,
+    /// The feed lacks its first claim.
+    LostEvents,
+    /// The feed has its last event twice, under two ids.
+    RepeatedEvents,
 }
 
 impl Sabotage {
@@ -122,6 +127,15 @@ impl Sabotage {
                 }
                 _ => {}
             }
+        }
+    }
+
+    /// Alters the events on their way to a consumer.
+    pub(crate) fn alter_events(self, events: &mut Vec<FeedEvent>) {
+        match (self, events.iter().position(|it| it.event.kind == EventKind::Claimed), events.last()) {
+            (Self::LostEvents, Some(first), _) => _ = events.remove(first),
+            (Self::RepeatedEvents, _, Some(last)) => events.push(FeedEvent { id: EventId(0), ..last.clone() }),
+            _ => {}
         }
     }
 

@@ -261,6 +261,12 @@ counters! {
     /// Steps of a backup that failed.
     archiver_retries = "backup retries",
     killed_archivers = "archivers killed",
+    /// Bases that the history service has loaded. Each but the first of a run is a gap.
+    feed_bases = "bases of feeds",
+    /// Feeds that began in an empty world and had no gap.
+    whole_feeds = "whole feeds",
+    feed_events = "events in feeds",
+    killed_feeds = "history services killed",
     fenced_archivers = "archivers fenced",
     pruned = "generations pruned",
     /// Recoveries without a majority.

@@ -16,6 +16,7 @@ use crate::audit::AuditReport;
 use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
+use crate::history::{HistoryAnswer, HistoryAsk};
 use crate::{
     BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
     UpgradeOrder, UpgradeReport,
@@ -207,6 +208,8 @@ pub enum RequestBody {
     Token(Box<TokenAsk>),
     /// Asks which keys the node trusts and uses.
     Keys,
+    /// A query of the history service, or a request of that service.
+    History(Box<HistoryAsk>),
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -253,6 +256,7 @@ impl RequestBody {
             | Self::Action { .. }
             | Self::Token(_)
             | Self::Keys
+            | Self::History(_)
             | Self::Locate(_) => None,
         }
     }
@@ -339,6 +343,8 @@ pub enum AnswerBody {
     Token(Box<TokenAnswer>),
     /// Answers [`RequestBody::Keys`].
     Keys(Box<KeyReport>),
+    /// Answers [`RequestBody::History`].
+    History(Box<HistoryAnswer>),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

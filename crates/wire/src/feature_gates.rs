@@ -92,6 +92,7 @@ impl RequestBody {
             | Self::Audit
             | Self::Action { .. }
             | Self::Token(_)
+            | Self::History(_)
             | Self::Keys => FeatureLevel::THIRD,
             Self::Node | Self::Shards => FeatureLevel::FIRST,
             Self::Upgrade(_)
@@ -158,6 +159,7 @@ impl AnswerBody {
             | Self::Audit(_)
             | Self::Acted(..)
             | Self::Token(_)
+            | Self::History(_)
             | Self::Keys(_) => FeatureLevel::THIRD,
             Self::Changed | Self::Node(_) | Self::Shards(_) => FeatureLevel::FIRST,
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {

@@ -5,6 +5,7 @@
 //! | [`client`] | the client protocol |
 //! | [`directory`], [`policy`], [`upgrade`], [`checksums`] | operators' requests and reports |
 //! | [`accounts`] | actions, their records, and requests for tokens |
+//! | [`history`] | queries of the history service |
 //! | [`audit`] | samples and reports of the consistency audit |
 //! | [`cheers`] | cheers between clients, outboxes and shards |
 //! | [`backup`] | the requests of the archiver, and of recovery without a majority |
@@ -29,6 +30,7 @@ pub mod codec;
 pub mod directory;
 mod feature_gates;
 mod field_rows;
+pub mod history;
 pub mod holdings;
 pub mod news;
 pub mod peer;

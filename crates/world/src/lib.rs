@@ -18,12 +18,14 @@
 //! | [`trade`] | offers to trade fields and acorns |
 //! | [`rejection`] | why the rules reject a command |
 //! | [`action`], [`journal`] | the writes of operators and services, and their record |
+//! | [`event`] | the changes of the world, for the history service |
 //! | [`land`] | one shard's part of the world, and `apply` |
 
 pub mod action;
 pub mod banner;
 pub mod command;
 pub mod errand;
+pub mod event;
 pub mod feature;
 pub mod journal;
 pub mod land;
@@ -39,6 +41,7 @@ pub use banner::{Banner, Census, Shift};
 pub use bucket::Bucket;
 pub use command::{Command, CropView, Deed, FieldView, Outcome, PlayerView, Verb};
 pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
+pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
 pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};

@@ -20,7 +20,7 @@ pub fn up(arguments: &[String]) -> Result<(), Failure> {
         [dashes, rest @ ..] if dashes == "--" => rest,
         other => other,
     };
-    build_and_exec(&["icefarm"], "icefarm", "up", arguments)
+    build_and_exec(&["icefarm"], "icefarm", "up", &[arguments, &["--history".to_owned()]].concat())
 }
 
 /// `sim ARGS`: the tests' build of the simulator, which has assertions and overflow checks.
@@ -56,7 +56,7 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
     };
     let verb = match what.as_str() {
         "claims" | "scale" | "slow-disk" | "reads" | "trades" | "viewers" | "failover" | "restart" | "rebuild"
-        | "backup" | "growth" | "regions" | "gateway" | "workers" => format!("bench-{what}"),
+        | "backup" | "events" | "growth" | "regions" | "gateway" | "workers" => format!("bench-{what}"),
         // It runs in virtual time, so it needs neither nodes nor a release build.
         "slas" => return sim(arguments),
         "soak" | "idle" | "paths" => what.clone(),

@@ -12,6 +12,7 @@
 //! | `regions` | claims and reads from regions that are far apart |
 //! | `failover`, `restart`, `rebuild`, `slow_disk` | what a fault costs, and how soon the cluster recovers |
 //! | `backup` | the cost of a continuous backup; time and memory of a restore |
+//! | `events` | the delay of events, and the cost of the history service and its queries |
 //! | `soak`, `memory` | whether disk and memory level off, and where |
 //! | `partitions` | three ways to distribute chunks over shards (no cluster is started) |
 //! | `workers` | one node in this process, with one worker and with several |
@@ -23,6 +24,7 @@
 pub mod backup;
 pub mod claims;
 mod claims_report;
+pub mod events;
 pub mod failover;
 pub mod floors;
 pub mod gateway;

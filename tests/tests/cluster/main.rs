@@ -6,6 +6,7 @@
 //! | `stale_offers` | offers whose field has changed |
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
+//! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
 //! | `processes` | starting and stopping `icefarm up` and its nodes |
 //! | `slow_clients`, `invalid_frames` | clients that misbehave, and invalid input from the network |
 //! | `node_failures`, `trades` | claims and trades while nodes are killed or paused |
@@ -32,6 +33,7 @@ mod full_disks;
 mod gateway;
 mod growth;
 mod health;
+mod history;
 mod identity;
 mod invalid_frames;
 mod lab;

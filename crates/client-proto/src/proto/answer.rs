@@ -138,6 +138,7 @@ impl ClientProto {
             | AnswerBody::Audit(_)
             | AnswerBody::Acted(..)
             | AnswerBody::Token(_)
+            | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }

@@ -280,6 +280,7 @@ impl World {
             | RequestBody::Locate(_)
             | RequestBody::Action { .. }
             | RequestBody::Token(_)
+            | RequestBody::History(_)
             | RequestBody::Keys
             | RequestBody::Purchase { .. }
             | RequestBody::Bargain { .. } => {

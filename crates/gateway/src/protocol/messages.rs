@@ -15,7 +15,7 @@ pub const MAX_SEEN: usize = 128;
 /// The shard number in a receipt that covers many shards.
 pub const ALL_SHARDS: u32 = u32::MAX;
 /// The additions to the protocol that this gateway supports.
-pub const FEATURES: [&str; 2] = ["cheers", "slas"];
+pub const FEATURES: [&str; 3] = ["cheers", "slas", "events"];
 
 /// A message from the client.
 #[derive(Clone, Debug, PartialEq, Deserialize, TS)]
@@ -53,6 +53,8 @@ pub enum ToGateway {
         /// How many fields.
         h: u32,
     },
+    /// Asks for the next page of events.
+    Events(ReadEvents),
     /// A keep-alive.
     Ping {
         /// Repeated in the answer.
@@ -168,6 +170,41 @@ pub struct ReadField {
     pub sla: Option<String>,
 }
 
+/// A request for a page of events. The client sends the next request when it has handled the page, which is the flow control.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct ReadEvents {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// A cursor, or `now`. By default, the oldest event comes first.
+    #[serde(default)]
+    #[ts(optional)]
+    pub after: Option<String>,
+    /// Only events that name this player.
+    #[serde(default)]
+    #[ts(optional)]
+    pub player: Option<String>,
+    /// Only these types.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub types: Vec<String>,
+    /// Only events in the rectangle `[x, y, w, h]`.
+    #[serde(default)]
+    #[ts(optional)]
+    pub area: Option<(u32, u32, u32, u32)>,
+    /// The most events, up to 1,000; 100 by default.
+    #[serde(default)]
+    #[ts(optional)]
+    pub limit: Option<u32>,
+    /// How long to wait for an event if there is none yet; at most 10,000.
+    #[serde(default)]
+    #[ts(optional)]
+    pub wait_ms: Option<u32>,
+    /// A service's or an operator's token, in place of the connection's.
+    #[serde(default)]
+    #[ts(optional)]
+    pub token: Option<String>,
+}
+
 /// A control message from the gateway.
 #[derive(Clone, Debug, PartialEq, Serialize, TS)]
 #[serde(tag = "type", rename_all = "snake_case")]
@@ -214,6 +251,13 @@ pub enum FromGateway {
         id: u32,
         /// The counts.
         result: json::CheersAnswer,
+    },
+    /// The answer to `events`.
+    Events {
+        /// The `id` of the request.
+        id: u32,
+        /// The page.
+        result: json::EventsAnswer,
     },
     /// The answer to `ping`.
     Pong {
@@ -262,7 +306,7 @@ pub struct Welcome {
     /// How many fields an `each` may name. Gateways that know no such message leave it out.
     #[ts(optional, as = "Option<u32>")]
     pub each: u32,
-    /// The additions to the protocol that the gateway supports: `cheers`, `slas`. Gateways without any leave it out.
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`. Gateways without any leave it out.
     #[ts(optional, as = "Option<Vec<String>>")]
     pub features: Vec<&'static str>,
     /// Other gateways.

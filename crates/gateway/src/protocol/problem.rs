@@ -2,12 +2,13 @@
 
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use client::{ActionError, Error, ReadError};
+use client::{ActionError, Error, HistoryError, ReadError};
 use serde::Serialize;
 use serde_json::{Value, json};
 use std::fmt::Display;
 use ts_rs::TS;
 use utoipa::ToSchema;
+use wire::history::HistoryFailure;
 use world::action::ActionRejection;
 
 /// The `type` of a problem.
@@ -47,6 +48,9 @@ pub enum Kind {
     /// The member `missing` lists what `/readyz` waits for.
     NotReady,
     TimedOut,
+    NoHistory,
+    /// The member `oldest` is the earliest cursor that works.
+    CursorGone,
 }
 
 impl Kind {
@@ -80,6 +84,8 @@ impl Kind {
             Self::NoMetrics => (503, "no-figures", "The node does not tell its figures now"),
             Self::NotReady => (503, "not-ready", "This node does not serve claims yet"),
             Self::TimedOut => (503, "timed-out", "No answer in time"),
+            Self::NoHistory => (503, "no-history", "This cluster has no history service"),
+            Self::CursorGone => (410, "cursor-gone", "The feed cannot continue from this cursor"),
         }
     }
 }
@@ -253,6 +259,23 @@ impl From<ReadError> for Problem {
                 Self::from(Error::clone(cause)).with("bound_ms", (*bound_ms).into())
             }
             _ => Error::from(error).into(),
+        }
+    }
+}
+
+impl From<HistoryError> for Problem {
+    fn from(error: HistoryError) -> Self {
+        let gone = |reason, oldest: String| {
+            Self::new(Kind::CursorGone, &error).with_reason(Some(reason)).with("oldest", oldest.into())
+        };
+        match &error {
+            HistoryError::Failed(HistoryFailure::NoService) => {
+                let detail = "events and rankings need it: start `icefarm history`, or `icefarm up --history`";
+                Self { applied: Some("no"), retry_after_ms: Some(1_000), ..Self::new(Kind::NoHistory, detail) }
+            }
+            HistoryError::Failed(HistoryFailure::Expired(oldest)) => gone("expired", oldest.to_string()),
+            HistoryError::Failed(HistoryFailure::OtherFeed(oldest)) => gone("other_feed", oldest.to_string()),
+            _ => Self::at_capacity(&error),
         }
     }
 }

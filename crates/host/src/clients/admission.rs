@@ -54,6 +54,7 @@ impl Limit {
             | RequestBody::Shards
             | RequestBody::Checksums
             | RequestBody::Audit
+            | RequestBody::History(_)
             | RequestBody::Keys
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)

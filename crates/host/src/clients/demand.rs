@@ -49,6 +49,7 @@ impl Demand {
                 | RequestBody::Recovery(_)
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
+                | RequestBody::History(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => continue,
             };

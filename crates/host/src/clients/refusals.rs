@@ -35,6 +35,7 @@ impl Router<'_> {
             | RequestBody::Cheer(_)
             | RequestBody::Audit
             | RequestBody::Token(_)
+            | RequestBody::History(_)
             | RequestBody::Keys
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 /// The most archivers with a hold. A further one displaces the hold that expires first.
 const MAX_HOLDS: usize = 8;
-const MAX_HOLD_TIME: Micros = Micros::from_secs(3_600);
+const MAX_HOLD_TIME: Micros = Micros::from_ms(wire::history::HOLD_MS);
 /// A hold lists at most this many shards, which is more than a world can have.
 const MAX_SHARDS: usize = 1 << 18;
 

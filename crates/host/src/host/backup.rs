@@ -9,13 +9,20 @@ use paxos::{Accepted, NodeId, Slot};
 use placement::ShardId;
 use primitives::FeatureLevel;
 use shard::{Origin, Replica};
-use wire::backup::{Fragment, ReplicaSurvey, ShardMembers, Survey};
+use wire::backup::{Fragment, ReplicaSurvey, Retention, ShardMembers, Survey};
 use wire::{AnswerBody, BackupAnswer, BackupAsk, Order, RecoveryAsk, Refusal};
 
 /// About how many bytes of accepted values one answer holds.
 const MAX_ACCEPTED_BYTES: usize = 1 << 20;
 
 impl Host {
+    /// Retains the whole log until the history service says what it needs. Call it before the first turn, because holds are not durable.
+    pub fn retain_for_history(&mut self, now: Mono) {
+        let (archiver, keep_ms) = (wire::history::HOLD_ID, wire::history::HOLD_MS);
+        let hold = Retention { archiver, archived: Vec::new(), replaces: true, keep_ms, point_age_ms: None };
+        self.disk.update_retention(now, hold, &mut self.replicas);
+    }
+
     /// Returns the answer, unless it waits for the disk.
     pub(super) fn handle_backup(&mut self, now: Mono, origin: Origin, ask: BackupAsk) -> Option<AnswerBody> {
         let to = Reader::Client(origin);

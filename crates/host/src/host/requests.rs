@@ -11,6 +11,7 @@ use shard::game::{Block, Game};
 use shard::{ConnId, Item, Origin, Replica};
 use wire::audit::Sampled;
 use wire::client::FIRST_INTERNAL_ID;
+use wire::history::{HistoryAnswer, HistoryFailure, HistoryReply};
 use wire::{
     Answer, AnswerBody, LedHoldings, NodeFigures, NodeReport, Refusal, ReplicaReport, Request, RequestBody,
     ShardLocation, Welcome,
@@ -106,10 +107,14 @@ impl Host {
             RequestBody::Cheer(cheer) => {
                 return self.handle_cheer(now.mono, origin, cheer).err().map(AnswerBody::Refused);
             }
-            // The auditor and the keys are outside the host. A driver that has them answers for them.
+            // The auditor, the keys and the history are outside the host. A driver that has them answers for them.
             RequestBody::Audit => return Some(AnswerBody::Audit(Box::default())),
             RequestBody::Token(_) | RequestBody::Keys => {
                 return Some(AnswerBody::Refused(Refusal::Invalid { reason: "this node has no keys".to_owned() }));
+            }
+            RequestBody::History(_) => {
+                let reply = HistoryReply::Failed(HistoryFailure::NoService);
+                return Some(AnswerBody::History(Box::new(HistoryAnswer::Reply(reply))));
             }
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),

@@ -57,7 +57,7 @@ pub enum PlayerVerb {
 pub enum TokenVerb {
     /// Revoke one token of any kind, on every node and on open connections
     #[command(
-        after_help = "Examples:\n  icefarm admin token revoke 5d41402abc4b2a76\n  icefarm admin token revoke - < shop.token"
+        after_help = "Examples:\n  icefarm admin token revoke 5d41402abc4b2a76\n  cat shop.token | icefarm admin token revoke -"
     )]
     Revoke {
         /// The token, its id from `icefarm admin audit`, or - to read either from stdin

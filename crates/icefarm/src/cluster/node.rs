@@ -8,8 +8,7 @@ use node::config::Threads;
 use node::{Node, NodeConfig, NodeError};
 use std::cell::Cell;
 use std::fs::{self, File};
-use std::future::Future;
-use std::io::{IsTerminal, Read, Write};
+use std::io::{IsTerminal, Write};
 use std::net::SocketAddr;
 use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
@@ -93,7 +92,7 @@ fn serve(args: &NodeArgs, to_failure: &dyn Fn(&NodeError) -> Failure) -> Result<
     let name = config.node;
     // This thread runs the turns and QUIC; the workers, the gateway and the two stores have threads of their own.
     let result = runtime::block_on(async {
-        let mut stop = std::pin::pin!(stop_signal(args.until_stdin_closes)?);
+        let mut stop = std::pin::pin!(runtime::stop_signal(args.until_stdin_closes)?);
         let live = reload_on_sighup(&args.config, &config, level)?;
         let mut ended: Option<Instant> = None;
         loop {
@@ -195,27 +194,6 @@ fn start_logging(args: &NodeArgs) -> Result<reload::Handle<LevelFilter, Registry
         .map_err(|error| unusable(error.to_string()))?;
     registry.with(lines.with_ansi(false).with_writer(std::sync::Mutex::new(files))).init();
     Ok(handle)
-}
-
-/// Completes when the process is told to stop.
-fn stop_signal(until_stdin_closes: bool) -> Result<impl Future<Output = ()>, Failure> {
-    let (mut terminate, mut interrupt) =
-        (runtime::signal(SignalKind::terminate())?, runtime::signal(SignalKind::interrupt())?);
-    let (closed, stdin_closed) = tokio::sync::oneshot::channel();
-    if until_stdin_closes {
-        std::thread::spawn(move || {
-            let mut byte = [0];
-            while matches!(std::io::stdin().read(&mut byte), Ok(1..)) {}
-            let _ = closed.send(());
-        });
-    }
-    Ok(async move {
-        tokio::select! {
-            _ = terminate.recv() => tracing::info!("SIGTERM: stopping"),
-            _ = interrupt.recv() => tracing::info!("interrupted: stopping"),
-            Ok(()) = stdin_closed => tracing::info!("the process that started this node has ended: stopping"),
-        }
-    })
 }
 
 /// `pid` beside the configuration, as long as the node runs.

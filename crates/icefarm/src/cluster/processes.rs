@@ -2,6 +2,7 @@
 
 use crate::output::Failure;
 use rustix::process::{Pid, Signal, kill_process};
+use std::ffi::OsStr;
 use std::fs::{self, File};
 use std::io::{Read, Seek, SeekFrom};
 use std::os::unix::process::CommandExt;
@@ -10,9 +11,9 @@ use std::process::{Child, ChildStdin, Command, ExitStatus, Stdio};
 
 const STDERR_TAIL_BYTES: u64 = 4_096;
 
-/// A node that runs as a child process.
+/// A node, or the history service, that runs as a child process.
 #[derive(Debug)]
-pub struct NodeProcess {
+pub struct ChildProcess {
     name: String,
     home: PathBuf,
     child: Child,
@@ -21,8 +22,30 @@ pub struct NodeProcess {
     ended: bool,
 }
 
-impl NodeProcess {
+impl ChildProcess {
     pub fn start(home: &Path, name: &str) -> Result<Self, Failure> {
+        let (config, logs) = (home.join("node.toml"), home.join("logs"));
+        Self::spawn(
+            home,
+            name,
+            &["node".as_ref(), "--config".as_ref(), config.as_ref(), "--log-dir".as_ref(), logs.as_ref()],
+        )
+    }
+
+    /// Starts the history service of the cluster in `data`.
+    pub fn start_history(data: &Path) -> Result<Self, Failure> {
+        let (home, profile) = (data.join("history"), data.join("client.toml"));
+        let process = Self::spawn(
+            &home,
+            "history",
+            &["history".as_ref(), "--data".as_ref(), home.as_ref(), "--cluster".as_ref(), profile.as_ref()],
+        )?;
+        let path = home.join("pid");
+        fs::write(&path, format!("{}\n", process.pid())).map_err(|error| Failure::io("write", &path, &error))?;
+        Ok(process)
+    }
+
+    fn spawn(home: &Path, name: &str, arguments: &[&OsStr]) -> Result<Self, Failure> {
         let logs = home.join("logs");
         fs::create_dir_all(&logs).map_err(|error| Failure::io("create", &logs, &error))?;
         let stderr_path = logs.join("stderr.log");
@@ -30,11 +53,7 @@ impl NodeProcess {
         let program = std::env::current_exe()
             .map_err(|error| Failure::machine(format!("cannot find this program's own file: {error}")))?;
         let mut child = Command::new(&program)
-            .arg("node")
-            .arg("--config")
-            .arg(home.join("node.toml"))
-            .arg("--log-dir")
-            .arg(&logs)
+            .args(arguments)
             .arg("--until-stdin-closes")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
@@ -66,7 +85,7 @@ impl NodeProcess {
         Some(status)
     }
 
-    /// Whether [`NodeProcess::poll_exit`] has seen the process exit.
+    /// Whether [`ChildProcess::poll_exit`] has seen the process exit.
     pub fn has_exited(&self) -> bool {
         self.ended
     }

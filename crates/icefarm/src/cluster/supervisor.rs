@@ -1,7 +1,7 @@
 //! The supervisor of `icefarm up`: starts the node processes, waits until they are ready, reports those that exit, and stops them.
 
 use super::files::ClusterFile;
-use super::processes::{NodeProcess, describe};
+use super::processes::{ChildProcess, describe};
 use super::public_address::PublicAddress;
 use super::{bots, files, processes};
 use crate::output::{Exit, Failure, stdout};
@@ -20,6 +20,8 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 const ALL_DOWN_TIMEOUT: Duration = Duration::from_secs(5);
 
 const START_TIMEOUT: Duration = Duration::from_mins(1);
+/// `up` says `ready` after this time, even if the history service is still catching up.
+const HISTORY_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// The time between SIGTERM and SIGKILL.
 const STOP_TIMEOUT: Duration = Duration::from_secs(8);
@@ -46,24 +48,44 @@ fn nodes_to_start(data: &Path, founded: &ClusterFile) -> Result<Vec<String>, Fai
     Ok(here.into_iter().filter(|node| !files::was_removed(data, *node)).map(|node| node.to_string()).collect())
 }
 
+async fn connect(profile: &Path) -> Result<Client, Failure> {
+    let profile = Profile::load(profile).map_err(|error| Failure::cannot("read the profile", error))?;
+    let connected = Client::connect(profile, client::Options::default()).await;
+    connected.map_err(|error| Failure::new(Exit::Unavailable, format!("cannot connect to the cluster: {error}")))
+}
+
+/// Reports the exit of the history service, once. Returns whether it has exited.
+fn report_history_exit(process: &mut ChildProcess, data: &Path) -> bool {
+    if let Some(status) = process.poll_exit() {
+        let (stderr, data) = (process.stderr_tail(), data.display());
+        stdout::note(format_args!("the history service has ended: {}\n{stderr}", describe(status)));
+        stdout::note(format_args!(
+            "  to restart it: icefarm history --data {data}/history --cluster {data}/client.toml"
+        ));
+    }
+    process.has_exited()
+}
+
 /// The node processes of a local cluster.
 pub struct Supervisor {
     data: PathBuf,
-    nodes: Vec<NodeProcess>,
+    nodes: Vec<ChildProcess>,
+    history: Option<ChildProcess>,
     stop: StopSignals,
 }
 
 impl Supervisor {
-    pub async fn run(data: &Path, founded: &ClusterFile, bots: usize) -> Result<(), Failure> {
-        let mut cluster = Self { data: data.to_owned(), nodes: Vec::new(), stop: StopSignals::install()? };
-        let result = cluster.serve(founded, bots).await;
+    pub async fn run(data: &Path, founded: &ClusterFile, extras: (usize, bool)) -> Result<(), Failure> {
+        let mut cluster =
+            Self { data: data.to_owned(), nodes: Vec::new(), history: None, stop: StopSignals::install()? };
+        let result = cluster.serve(founded, extras).await;
         cluster.stop().await;
         result
     }
 
-    async fn serve(&mut self, founded: &ClusterFile, bots: usize) -> Result<(), Failure> {
+    async fn serve(&mut self, founded: &ClusterFile, (bots, history): (usize, bool)) -> Result<(), Failure> {
         for name in nodes_to_start(&self.data, founded)? {
-            let process = NodeProcess::start(&self.data.join(&name), &name)?;
+            let process = ChildProcess::start(&self.data.join(&name), &name)?;
             self.nodes.push(process);
         }
         let addresses = self.configs()?.iter().map(PublicAddress::of).collect::<Result<Vec<_>, _>>()?;
@@ -77,6 +99,9 @@ impl Supervisor {
             return Err(Failure::machine("all nodes were removed from the cluster"));
         };
         let profile = self.data.join("client.toml");
+        if history && !self.start_history(&profile).await? {
+            return Ok(());
+        }
         stdout::text(&format!("{}\n\nready\n\n{}", self.table(founded)?, self.next_steps(&first)))?;
         let bots = self.start_bots(bots, &profile).await?;
         let result = self.watch().await;
@@ -152,7 +177,7 @@ impl Supervisor {
     }
 
     fn configs(&self) -> Result<Vec<NodeConfig>, Failure> {
-        let load = |node: &NodeProcess| {
+        let load = |node: &ChildProcess| {
             let config = NodeConfig::load(&self.data.join(node.name()).join("node.toml"));
             config.map_err(Failure::machine)
         };
@@ -179,14 +204,35 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         )
     }
 
+    /// Starts the history service, and waits until it follows the cluster; returns `false` on a stop signal. Play does not need the
+    /// service, so its failure is only reported.
+    async fn start_history(&mut self, profile: &Path) -> Result<bool, Failure> {
+        let process = self.history.insert(ChildProcess::start_history(&self.data)?);
+        let client = connect(profile).await?;
+        let follows = async {
+            let mut poll = interval(POLL_INTERVAL);
+            while !report_history_exit(process, &self.data) && client.history().synced().end().await.is_err() {
+                poll.tick().await;
+            }
+        };
+        let goes_on = tokio::select! {
+            waited = tokio::time::timeout(HISTORY_TIMEOUT, follows) => {
+                if waited.is_err() {
+                    stdout::note(format_args!("the history service is not ready yet: its log is in {}/history/logs", self.data.display()));
+                }
+                true
+            }
+            () = self.stop.recv() => false,
+        };
+        client.close().await;
+        Ok(goes_on)
+    }
+
     async fn start_bots(&self, count: usize, profile: &Path) -> Result<Option<tokio::task::JoinHandle<()>>, Failure> {
         if count == 0 {
             return Ok(None);
         }
-        let profile = Profile::load(profile).map_err(|error| Failure::cannot("read the profile", error))?;
-        let client = Client::connect(profile, client::Options::default())
-            .await
-            .map_err(|error| Failure::new(Exit::Unavailable, format!("the bots cannot connect: {error}")))?;
+        let client = connect(profile).await?;
         stdout::text(&format!("{count} bots roam and farm\n"))?;
         Ok(Some(tokio::spawn(bots::run(client, count))))
     }
@@ -201,12 +247,15 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
                 () = self.stop.recv() => return Ok(()),
             }
             let runs =
-                |node: &NodeProcess| !node.has_exited() || processes::running(&self.data.join(node.name())).is_some();
+                |node: &ChildProcess| !node.has_exited() || processes::running(&self.data.join(node.name())).is_some();
             if self.nodes.iter().any(runs) {
                 last_alive = Instant::now();
             } else if last_alive.elapsed() >= ALL_DOWN_TIMEOUT {
                 return Err(Failure::machine("all nodes have ended, and none was started again")
                     .hint("the lines above say why; `icefarm up` continues with the same data"));
+            }
+            if let Some(history) = &mut self.history {
+                report_history_exit(history, &self.data);
             }
             for node in &mut self.nodes {
                 if let Some(status) = node.poll_exit() {
@@ -224,11 +273,12 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
 
     /// Stops every node with SIGTERM, and after a time-out with SIGKILL.
     async fn stop(&mut self) {
+        self.nodes.extend(self.history.take());
         for node in &self.nodes {
             node.terminate();
         }
         let homes: Vec<PathBuf> = self.nodes.iter().map(|node| self.data.join(node.name())).collect();
-        let ours: Vec<u32> = self.nodes.iter().map(NodeProcess::pid).collect();
+        let ours: Vec<u32> = self.nodes.iter().map(ChildProcess::pid).collect();
         // Nodes that a user has restarted by hand.
         let others = homes.iter().filter_map(|home| processes::running(home)).filter(|pid| !ours.contains(pid));
         let others: Vec<u32> = others.collect();

@@ -28,13 +28,13 @@ pub struct TokenArgs {
     /// It may change everything, like the profile of the cluster's founder: keep it as safe
     #[arg(long, conflicts_with = "player")]
     pub operator: bool,
-    /// It may also copy the world, for `icefarm admin backup create`
+    /// It may also copy the world, for `icefarm admin backup create` and `icefarm history`
     #[arg(long, conflicts_with_all = ["player", "operator"])]
     pub backup: bool,
     /// It is for a studio's server, which the audit log calls NAME
     #[arg(long, value_name = "NAME", conflicts_with_all = ["player", "operator", "backup"], requires = "may", value_parser = parse_label)]
     pub service: Option<String>,
-    /// What the service may do: grant, charge, take, spoil, login, show, export, ban, unban, revoke, delete, audit
+    /// What the service may do: grant, charge, take, spoil, login, show, export, ban, unban, revoke, delete, audit, events
     #[arg(long, value_name = "VERB,...", value_delimiter = ',', requires = "service")]
     pub may: Vec<Permission>,
     /// The most acorns in one grant or charge of the service [default: 1000000000]

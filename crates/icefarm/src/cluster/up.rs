@@ -53,6 +53,9 @@ pub struct UpArgs {
     /// Let N players roam and farm, so that there is something to see
     #[arg(long, value_name = "N", default_value_t = 0, value_parser = RangedU64ValueParser::<usize>::new().range(..=1_000_000))]
     pub bots: usize,
+    /// Also run the history service, for events, rankings and webhooks
+    #[arg(long, overrides_with = "history")]
+    pub history: bool,
     /// Delete --data first, if it holds a cluster that is not running
     #[arg(long)]
     pub fresh: bool,
@@ -92,7 +95,7 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
     if let (Some(http), false) = (args.http, is_new) {
         files::set_http(&args.data, &ports::http_addrs(http, founded.nodes as usize)?)?;
     }
-    let result = runtime::block_on(Supervisor::run(&args.data, &founded, args.bots));
+    let result = runtime::block_on(Supervisor::run(&args.data, &founded, (args.bots, args.history)));
     drop(lock);
     result
 }

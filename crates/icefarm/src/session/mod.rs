@@ -1,6 +1,8 @@
-//! What `play` and `admin` share: a connection to the cluster, and the explanation of its errors.
+//! What `play`, `admin` and `history` share: a connection to the cluster, and the explanation of its errors.
 
+mod cluster_nodes;
 mod connection;
 pub mod errors;
 
+pub use cluster_nodes::ClusterNodes;
 pub use connection::{Session, with_session};

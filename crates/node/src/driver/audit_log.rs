@@ -63,6 +63,7 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Audit
         | RequestBody::Action { .. }
         | RequestBody::Token(_)
+        | RequestBody::History(_)
         | RequestBody::Keys
         | RequestBody::Cheer(_)
         | RequestBody::Upgrade(_)

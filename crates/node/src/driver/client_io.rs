@@ -32,6 +32,7 @@ impl Node {
                 self.close_client(conn, "the shards have changed: connect again to learn of them");
             }
             Received::Requests(mut requests, refused) => {
+                self.relay_history(now.mono, conn, &mut requests);
                 self.telemetry.requested(now.mono, conn, &requests, refused.len());
                 for answer in &refused {
                     self.telemetry.answered(now.mono, conn, answer);
@@ -104,6 +105,17 @@ impl Node {
         }
     }
 
+    /// Removes the requests about the history, and passes them to the relay.
+    fn relay_history(&mut self, now: host::Mono, conn: ConnId, requests: &mut Vec<Request>) {
+        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::History(_))) {
+            let (RequestBody::History(ask), Some(session)) = (body, self.clients.session(conn)) else { continue };
+            self.history.request(now, (conn, matches!(session.token.subject, Subject::Gateway(_))), id, *ask);
+            if self.history.has_service() {
+                self.history_marker.renew(now);
+            }
+        }
+    }
+
     /// Closes the connections whose tokens are no longer valid, and has the gateway do the same.
     pub(super) fn sweep_connections(&mut self, now: host::Now) {
         self.tap.set_access(self.gate.version(), self.host.leads_directory());
@@ -128,7 +140,7 @@ impl Node {
         let weight = |answer: &Answer| match &answer.body {
             AnswerBody::Read { reply, .. } => (reply.fields() + answer.cheers.len()).max(1),
             // It may fill half of the largest frame.
-            AnswerBody::Backup(_) | AnswerBody::Audit(_) => MAX_FIELDS_PER_FRAME,
+            AnswerBody::Backup(_) | AnswerBody::Audit(_) | AnswerBody::History(_) => MAX_FIELDS_PER_FRAME,
             _ => 1,
         };
         let (mut from, mut sum) = (0, 0);

@@ -14,6 +14,8 @@ use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
 use crate::embedded_gateway;
 use crate::error::NodeError;
+use crate::history_marker::HistoryMarker;
+use crate::history_relay::HistoryRelay;
 use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
 use crate::log_thread::{LogDone, LogThread};
@@ -76,6 +78,8 @@ pub struct Node {
     keys: KeyKeeper,
     operator_changes: operator_changes::OperatorChanges,
     legacy_clients: LegacyClients,
+    history: HistoryRelay,
+    history_marker: HistoryMarker,
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// The players whose accounts the gateway is checking. Its queue bounds their number.
@@ -228,6 +232,10 @@ impl Node {
         if now.mono >= self.sweep_at {
             self.sweep_at = now.mono.plus(micros(SWEEP_INTERVAL));
             self.sweep_connections(now);
+            self.history.sweep(now.mono);
+        }
+        for (conn, answers) in self.history.take_answers() {
+            self.answer_in_frames(conn, &answers);
         }
         if now.mono >= self.upkeep_at {
             self.upkeep_at = now.mono.plus(micros(UPKEEP_INTERVAL));
@@ -273,6 +281,7 @@ impl Node {
             Event::ClientDown { conn } => {
                 self.clients.down(ConnId(conn.0));
                 self.legacy_clients.down(ConnId(conn.0));
+                self.history.disconnected(ConnId(conn.0));
             }
             Event::ClientFrame { conn, frame } => {
                 let conn = ConnId(conn.0);

@@ -9,6 +9,8 @@ use crate::embedded_gateway::{self, PendingGateway};
 use crate::error::NodeError;
 use crate::founding;
 use crate::founding_marker::FoundingMarker;
+use crate::history_marker::HistoryMarker;
+use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
 use crate::open_file_limit;
@@ -218,7 +220,11 @@ impl Node {
         };
         let replicas = shards.len();
         let (figures, scrapes) = telemetry::channel();
-        let host = Host::new(host_config, shards, clock::now())?;
+        let mut host = Host::new(host_config, shards, clock::now())?;
+        let history_marker = HistoryMarker::new(data.path());
+        if history_marker.is_recent() {
+            host.retain_for_history(clock::now().mono);
+        }
         let limits = LogLimits::new(config.log_bytes, u64::from(config.segment_bytes));
         let reserve = data.reserve().clone();
         let log_config = LogConfig { limits, reserve: reserve.clone(), sync_delay: config.sync_delay };
@@ -269,6 +275,8 @@ impl Node {
             operator_changes: super::operator_changes::OperatorChanges::default(),
             token_requests: tokio::task::JoinSet::new(),
             sweep_at: Mono(0),
+            history: HistoryRelay::default(),
+            history_marker,
             legacy_clients: crate::legacy_clients::LegacyClients::default(),
             gateway: Some(gateway),
             tap,

@@ -76,6 +76,7 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
         | RequestBody::Audit
         | RequestBody::Backup(_)
         | RequestBody::Token(_)
+        | RequestBody::History(_)
         | RequestBody::Keys => None,
     }
 }

@@ -5,7 +5,8 @@ use super::*;
 use crate::NodeConfig;
 use crate::config::{Http, Layout, NodeFile, NodeRow, Storage, Threads, Timing};
 use crate::metadata_thread::{MetadataBatch, MetadataThread};
-use auth::TokenKey;
+use auth::secrets::PlayerKeys;
+use auth::{Subject, Token, TokenKey};
 use host::Now;
 use paxos::Incarnation;
 use paxos::NodeId;
@@ -41,7 +42,9 @@ impl NodeDir {
     async fn node(&self) -> Node {
         let authority = ClusterCa::create(self.1).expect("randomness");
         authority.issue_node(N1).expect("randomness").save(&self.0.join("keys")).expect("room");
-        let key = || TokenKey::create().expect("randomness").public();
+        let (operator, players) = (TokenKey::create().expect("randomness"), PlayerKeys::create().expect("randomness"));
+        let gateway = operator.issue(&Token::new(self.1, Subject::Gateway(N1), world::Millis(0)));
+        players.save(&self.0.join("keys"), Some(&gateway)).expect("room");
         let here = || "127.0.0.1:0".parse().expect("an address");
         let file = NodeFile {
             former: Vec::new(),
@@ -50,8 +53,8 @@ impl NodeDir {
             data: "data".into(),
             keys: "keys".into(),
             world: Path::new(env!("CARGO_MANIFEST_DIR")).join("../../maps/worlds/ice-age.toml"),
-            token_key: key(),
-            player_key: key(),
+            token_key: operator.public(),
+            player_key: players.signing.public(),
             wan: None,
             layout: Layout { shards: 1, voters: 1, founders: Vec::new() },
             timing: Timing::default(),

@@ -46,6 +46,7 @@ impl Commands {
                 | RequestBody::Audit
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
+                | RequestBody::History(_)
                 | RequestBody::Keys
                 | RequestBody::Upgrade(_)
                 | RequestBody::Directory(_)

@@ -241,6 +241,7 @@ impl Telemetry {
             AnswerBody::Changed
             | AnswerBody::Acted(..)
             | AnswerBody::Token(_)
+            | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::Node(_)
             | AnswerBody::Shards(_)

@@ -74,6 +74,9 @@ impl Cluster {
         self.network.clear_faults();
         self.repair_disks();
         self.backups.repair();
+        if let Some(service) = &self.feed {
+            service.has_faults.set(false);
+        }
         for (machine, clock) in self.machines.iter_mut().zip(&self.plan.clocks) {
             machine.set_wall_clock(clock.wall_ahead_ms);
         }
@@ -194,6 +197,9 @@ impl Cluster {
         if let Some(player) = self.players.iter().position(Player::is_waiting) {
             return Some(format!("client {player} still waits for {:?}", self.players[player].first_pending()));
         }
+        if let Some(what) = self.feed_lag() {
+            return Some(what);
+        }
         if self.recovery.repaired_at.is_some_and(|since| self.is_backup_overdue(since)) {
             return Some(format!("the last restore point is of {:?}", self.backed_up_at()));
         }
@@ -230,6 +236,7 @@ impl Cluster {
                 }
             }
         }
+        self.check_final_feed(&lands);
         self.oracle.check_final_cheers(self.now, &lands, &self.machines);
         self.oracle.check_final_state(self.now, self.plan.nodes, &lands, |player| self.players[player].client());
     }

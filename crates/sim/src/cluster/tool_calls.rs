@@ -27,6 +27,7 @@ impl Cluster {
     }
 
     fn run_tools(&mut self) {
+        self.prepare_feed();
         for Call { id, request, timeout } in self.tools.poll(self.now) {
             if let Some((node, body)) = request {
                 self.send_call(node, Request { id, body });
@@ -34,6 +35,7 @@ impl Cluster {
             self.fail_call(timeout, id, Unanswered::Unreachable("it has not answered in time".to_owned()));
         }
         self.check_archive();
+        self.check_feed_service();
         self.check_salvage();
     }
 

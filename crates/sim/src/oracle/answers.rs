@@ -41,6 +41,7 @@ impl Oracle {
             | AnswerBody::Cheered(_)
             | AnswerBody::Audit(_)
             | AnswerBody::Token(_)
+            | AnswerBody::History(_)
             | AnswerBody::Keys(_)
             | AnswerBody::ReadLevels(..) => return,
         };

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use world::action::{Acted, Action, KeyedCommand};
 use world::land::Due;
-use world::{Acorns, Deed, Goods, Land, Outcome, PlayerName, Run, Trade};
+use world::{Acorns, Deed, EventKind, Goods, Land, Outcome, PlayerName, Run, Trade, WorldEvent};
 
 /// Balances are signed, because a debit may be replayed before the credit that funded it.
 #[derive(Debug, Default)]
@@ -72,6 +72,21 @@ impl Balances {
         for (goods, from, to) in sides {
             self.take(from, goods.acorns);
             self.add(to, goods.acorns);
+        }
+    }
+
+    /// Records an event of the feed, as a consumer that keeps its own books would.
+    pub fn follow(&mut self, event: &WorldEvent) {
+        let (Some(player), amount) = (event.player, event.acorns.unwrap_or(Acorns::ZERO)) else { return };
+        match (event.kind, event.other, &event.trade) {
+            (EventKind::Registered | EventKind::Harvested | EventKind::Granted, ..) => self.add(player, amount),
+            (EventKind::Built | EventKind::Charged | EventKind::Burnt, ..) => self.take(player, amount),
+            (EventKind::Bought, Some(seller), _) => {
+                self.take(player, amount);
+                self.add(seller, amount);
+            }
+            (EventKind::Traded, _, Some(trade)) => self.traded(trade),
+            _ => {}
         }
     }
 

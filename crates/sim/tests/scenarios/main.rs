@@ -14,6 +14,7 @@ mod determinism;
 mod disasters;
 mod disks;
 mod drains;
+mod feed;
 mod harness;
 mod health;
 mod host_api;

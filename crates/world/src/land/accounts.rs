@@ -6,7 +6,9 @@ use super::Land;
 use super::actions::{ActionEffects, Outcome};
 use super::ledger::plus;
 use crate::action::{ActionOutcome, ActionRejection, BindingId, Link};
-use crate::{Acorns, Asker, ChunkId, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Shift};
+use crate::{
+    Acorns, Asker, ChunkId, EventKind, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Shift, WorldEvent,
+};
 use primitives::{Account, Birth};
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::{xxh3_64_with_seed, xxh3_128};
@@ -61,6 +63,7 @@ impl Land {
             self.totals.granted = plus(self.totals.granted, grant);
             self.changes.head = true;
             self.changes.players.insert(*player);
+            self.emit_wallet(EventKind::Registered, *player, grant);
         }
         let player = self.player(player).unwrap_or(PlayerView { name: *player, acorns: Acorns::ZERO });
         crate::Outcome::Registered { player, new }
@@ -114,7 +117,7 @@ impl Land {
             return ActionOutcome::Pending;
         }
         if let Some(wallet) = self.wallets.get(&player) {
-            self.burn(player, wallet.balance);
+            self.burn(EventKind::Burnt, player, wallet.balance);
         }
         if self.activities.get(&player).is_some() {
             self.update_activity(player, |activity| activity.book_mut().clear());
@@ -137,6 +140,7 @@ impl Land {
             fields.into_iter().partition(|field| self.is_being_traded(*field));
         for field in free {
             self.vacate(field, player);
+            self.emit(|land| WorldEvent::of_field(EventKind::Released, player, land.field(field)));
             effects.fields.push((field, Shift::between(Some(&player), None)));
         }
         if locked.is_empty() && self.intents.incoming(&player, chunk) == 0 {

@@ -6,7 +6,7 @@ use crate::action::{
     AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, Binding, BindingId, KeyedCommand,
 };
 use crate::journal::{JournalEntry, JournalFilter};
-use crate::{Acorns, ErrandId, FieldId, Millis, PlayerName, PlayerView, Shift};
+use crate::{Acorns, ErrandId, EventKind, FieldId, Millis, PlayerName, PlayerView, Shift, WorldEvent};
 use primitives::{AccessEntry, AccessList, AccessRecord, AccountStatus, Standing};
 
 pub(super) type Outcome = Result<ActionOutcome, ActionRejection>;
@@ -23,6 +23,10 @@ pub struct ActionEffects {
 impl Land {
     /// Applies an action at log time `now`. Its chunk must be [`Readiness::Ready`](super::Readiness::Ready).
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
+        self.with_origin(request, |land| land.apply_action(now, request))
+    }
+
+    fn apply_action(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
         let mut effects = ActionEffects::default();
         let is_audited = request.action.is_audited();
         if is_audited && let Some(earlier) = self.journal.earlier(request) {
@@ -117,6 +121,7 @@ impl Land {
                 self.totals.granted = plus(self.totals.granted, amount);
                 self.changes.head = true;
                 self.changes.players.insert(name);
+                self.emit_wallet(EventKind::Granted, name, amount);
                 Ok(ActionOutcome::Wallet(PlayerView { name, acorns }))
             }
             KeyedCommand::Charge(name, amount) => {
@@ -124,12 +129,13 @@ impl Land {
                 if wallet.acorns < amount {
                     return Err(ActionRejection::TooFewAcorns(wallet));
                 }
-                self.burn(name, amount);
+                self.burn(EventKind::Charged, name, amount);
                 Ok(ActionOutcome::Wallet(PlayerView { name, acorns: minus(wallet.acorns, amount) }))
             }
             KeyedCommand::Take(field, version) => {
                 let owner = self.unlocked_owner(field, version)?;
                 self.vacate(field, owner);
+                self.emit(|land| WorldEvent::of_field(EventKind::Taken, owner, land.field(field)));
                 effects.fields.push((field, Shift::between(Some(&owner), None)));
                 Ok(ActionOutcome::Field(Box::new(self.field(field)), owner))
             }
@@ -141,6 +147,7 @@ impl Land {
                 plot.clear_crop();
                 plot.touch(self.version_floor);
                 self.changes.chunks.insert(field.chunk());
+                self.emit(|land| WorldEvent::of_field(EventKind::Spoiled, owner, land.field(field)));
                 effects.fields.push((field, None));
                 Ok(ActionOutcome::Field(Box::new(self.field(field)), owner))
             }
@@ -160,7 +167,10 @@ impl Land {
     }
 
     /// Takes acorns out of a wallet and out of the world. The totals book them like the price of a building.
-    pub(super) fn burn(&mut self, player: PlayerName, amount: Acorns) {
+    pub(super) fn burn(&mut self, kind: EventKind, player: PlayerName, amount: Acorns) {
+        if amount > Acorns::ZERO {
+            self.emit_wallet(kind, player, amount);
+        }
         self.wallets.debit(&player, amount);
         let totals = &mut self.totals;
         totals.wallets = minus(totals.wallets, amount);
@@ -200,8 +210,21 @@ impl Land {
             }
             AccessChange::Deleted(_) => return Ok(ActionOutcome::Standing(before)),
         };
+        if let Some(kind) = event_between(before, after) {
+            self.emit(|_| WorldEvent::of(kind, player));
+        }
         // Recorded even if nothing changes: after a recovery, the nodes' copies may have a record that this list has lost.
         self.insert_access(AccessRecord { seq, entry: AccessEntry::Player(player, after) });
         Ok(ActionOutcome::Standing(after))
+    }
+}
+
+fn event_between(before: Standing, after: Standing) -> Option<EventKind> {
+    match after.status {
+        _ if after.generation != before.generation => Some(EventKind::Revoked),
+        status if status == before.status || before.status.is_deleted() => None,
+        status if status.is_deleted() => Some(EventKind::Deleted),
+        AccountStatus::Banned => Some(EventKind::Banned),
+        _ => Some(EventKind::Unbanned),
     }
 }

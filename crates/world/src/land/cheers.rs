@@ -5,7 +5,7 @@
 
 use super::Land;
 use super::page::PageFault;
-use crate::{Cheer, ChunkId, FieldId, Rect};
+use crate::{Cheer, ChunkId, EventKind, FieldId, Rect, WorldEvent};
 use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use xxhash_rust::xxh3::xxh3_64;
@@ -79,6 +79,11 @@ impl Land {
                 return None;
             }
             self.changes.chunks.insert(chunk);
+            self.emit(|land| WorldEvent {
+                field: Some(cheer.field),
+                other: land.field(cheer.field).owner,
+                ..WorldEvent::of(EventKind::Cheered, cheer.player)
+            });
         }
         Some(self.cheers(cheer.field))
     }

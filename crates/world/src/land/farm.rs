@@ -36,6 +36,7 @@ impl Land {
         if self.is_being_traded(context.field) {
             return Err(Rejection::BeingTraded { field: context.field });
         }
+        let before = self.recorded.is_some().then(|| Box::new(self.field(context.field)));
         let free = |deed| (deed, Acorns::ZERO);
         let done = match *command {
             Command::Register => unreachable!("`Register` has no field"),
@@ -51,6 +52,9 @@ impl Land {
             Command::Buy { .. } => self.buy(context, funds, seen),
         }?;
         self.changes.chunks.insert(chunk);
+        if let Some(before) = before {
+            self.emit_deed(context, done, &before);
+        }
         Ok(done)
     }
 

@@ -21,6 +21,7 @@
 //! | `accounts` | registration, external identities and deletion |
 //! | `journal`, `bindings` | the record of audited actions; first-wins records |
 //! | `cheers` | the grow-only set of cheers |
+//! | `recorder` | the events for the history service |
 //! | `audit` | the conservation of acorns |
 //! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
 //! | `chunk`, `plot` | fields in memory, compactly |
@@ -46,6 +47,7 @@ mod ledger;
 mod page;
 mod plot;
 mod reconcile;
+mod recorder;
 mod residency;
 mod split;
 mod trades;
@@ -55,8 +57,8 @@ use crate::command::Route;
 use crate::errand::Chore;
 use crate::journal::EntryId;
 use crate::{
-    Acorns, Asker, Block, Bucket, Census, ChunkId, Command, FeatureLevel, FieldId, FieldView, Millis, Outcome,
-    PlayerName, PlayerView, Purchase, Rect, RuleBook, TerrainMap, WorldSeed, Zoom,
+    Acorns, Asker, Block, Bucket, Census, ChunkId, Command, EventKind, FeatureLevel, FieldId, FieldView, Millis,
+    Outcome, PlayerName, PlayerView, Purchase, Rect, RuleBook, TerrainMap, WorldEvent, WorldSeed, Zoom,
 };
 use accounts::Profile;
 pub use actions::ActionEffects;
@@ -116,6 +118,8 @@ pub struct Land {
     lists_owners: bool,
     /// Whether checkpoints may hold pages of [`PageKey::Estate`], from the time before they listed the owners of each chunk.
     lists_estates: bool,
+    /// The events so far, while they are recorded.
+    recorded: Option<Vec<WorldEvent>>,
 }
 
 /// What has changed since the last checkpoint began.
@@ -183,6 +187,7 @@ impl Land {
             level: FeatureLevel::FIRST,
             lists_owners: false,
             lists_estates: false,
+            recorded: None,
         }
     }
 
@@ -209,6 +214,7 @@ impl Land {
     /// Replaces the rule book.
     pub fn adopt(&mut self, rules: RuleBook) {
         self.rules = rules;
+        self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
     }
 
     /// Carries out `player`'s command at log time `now`.
@@ -351,7 +357,7 @@ impl Land {
             self.changes.head = true;
             self.changes.players.insert(payment.player);
             if self.is_deleted(&payment.player) {
-                self.burn(payment.player, payment.amount);
+                self.burn(EventKind::Burnt, payment.player, payment.amount);
             }
         }
     }

@@ -6,7 +6,7 @@ use super::{Finding, tree::Tree};
 pub enum Kind {
     /// No clock, no OS randomness, no tokio: values in, values out.
     Pure,
-    /// Also deterministic, but built on `storage`: the simulator, and the archiver that it runs.
+    /// Also deterministic, but built on `storage`: the simulator, and the archiver and the history that it runs.
     Deterministic,
     /// Does I/O.
     Io,
@@ -42,6 +42,7 @@ pub const LAYERS: &[Layer] = &[
     layer("storage", Io, "primitives paxos placement"),
     layer("pool", Io, "host"),
     layer("archive", Deterministic, "world paxos placement wire shard storage"),
+    layer("history", Deterministic, "world paxos placement wire archive"),
     layer("transport", Io, "primitives paxos placement"),
     layer("auth", Io, "primitives paxos placement transport"),
     layer("client", Io, "world paxos placement wire client-proto transport auth"),
@@ -54,11 +55,15 @@ pub const LAYERS: &[Layer] = &[
         Io,
         "primitives world paxos placement wire shard host storage pool transport auth client json gateway",
     ),
-    layer("icefarm", Io, "world paxos placement wire storage archive transport auth client names json node lab"),
+    layer(
+        "icefarm",
+        Io,
+        "world paxos placement wire storage archive history transport auth client names json node lab",
+    ),
     layer(
         "sim",
         Deterministic,
-        "primitives world paxos placement wire shard host client-proto audit checker storage pool archive",
+        "primitives world paxos placement wire shard host client-proto audit checker storage pool archive history",
     ),
     layer("fuzz", Io, "world paxos placement wire shard storage archive auth"),
     layer("harness", Io, "paxos"),

@@ -9,6 +9,7 @@
 //! | `commands` | two routes for each verb |
 //! | `cheers` | cheering a field, and the cheers in a rectangle |
 //! | `trades` | offers between players |
+//! | `history` | events, rankings, inboxes and the history of an area |
 //! | `world` | the rule book and the cluster's status |
 //! | `admin` | jobs, plans, regions, the consistency audit, and moving leaders and replicas |
 //! | `session` | the `Icefarm-Session` header |
@@ -20,6 +21,7 @@ mod cheers;
 mod commands;
 mod extract;
 mod fields;
+mod history;
 mod keyed;
 mod logins;
 mod moderation;
@@ -75,6 +77,10 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/view", get(view::view))
         .route("/v1/fields/{x}/{y}/cheer", post(cheers::cheer))
         .route("/v1/cheers", get(cheers::cheers))
+        .route("/v1/events", get(history::events))
+        .route("/v1/history", get(history::area))
+        .route("/v1/players/{name}/inbox", get(history::inbox))
+        .route("/v1/rankings/{board}", get(history::ranking))
         .route("/v1/rules", get(world::rules))
         .route("/v1/trades", get(trades::list).post(trades::offer))
         .route("/v1/trades/{trade}/accept", post(trades::accept))

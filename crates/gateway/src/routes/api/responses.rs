@@ -140,6 +140,26 @@ pub enum ModerationErrors {
     TooLarge(Details),
 }
 
+/// Errors of the routes that return events.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum HistoryErrors {
+    #[response(status = 400, description = "A value is out of range.", content_type = "application/problem+json")]
+    Invalid(Details),
+    #[response(status = 401, description = "The token is not valid.", content_type = "application/problem+json")]
+    Unknown(Details),
+    #[response(status = 403, description = "The token does not allow this.", content_type = "application/problem+json")]
+    Other(Details),
+    #[response(
+        status = 410,
+        description = "The cursor has expired, or belongs to another feed. The member `oldest` is the earliest cursor that works.",
+        content_type = "application/problem+json"
+    )]
+    Gone(Details),
+    #[response(status = 413, description = "More than 65,536 fields.", content_type = "application/problem+json")]
+    TooLarge(Details),
+}
+
 /// A JSON response that must not be cached.
 pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
     (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()

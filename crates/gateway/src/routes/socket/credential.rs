@@ -44,6 +44,10 @@ impl Credential {
         self.player
     }
 
+    pub fn token(&self) -> &Verified {
+        &self.token
+    }
+
     /// Checks the token, begins its renewal if that is due, and waits for the next reason to check it.
     pub fn check(&mut self, mut gate_version: watch::Receiver<u64>, events: &Events) -> Result<(), Problem> {
         self.app.auth.gate.check(&self.token, now())?;

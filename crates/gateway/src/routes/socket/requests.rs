@@ -2,13 +2,17 @@
 
 use super::events::Completion;
 use super::viewport;
+use crate::cluster::history;
 use crate::cluster::reads::{self, CallerRead};
-use crate::protocol::messages::{FromGateway, Outcome, ReadField};
+use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
+use auth::Verified;
 use client::{Client, Player, ReadError, ReadOptions};
 use std::sync::Arc;
+use tokio::sync::OwnedSemaphorePermit;
 use wire::Session;
+use wire::history::EventFilter;
 use world::FieldId;
 
 /// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
@@ -66,6 +70,31 @@ pub fn cheers(
             }),
         )
     })
+}
+
+/// Reads a page of events, with the message's token or else the connection's.
+pub fn events(
+    app: Arc<AppState>,
+    (token, permit): (Option<Verified>, OwnedSemaphorePermit),
+    request: ReadEvents,
+) -> impl Future<Output = Completion> {
+    let id = request.id;
+    let read = async move {
+        let _permit = permit;
+        let area =
+            request.area.map(|(x, y, w, h)| reads::rect(FieldId::new(x, y).map_err(Problem::bad_request)?, w, h));
+        let filter = EventFilter::default()
+            .area(area.transpose()?)
+            .kinds(history::kinds(request.types.iter().map(String::as_str))?);
+        let filter = filter.player(history::player(&app, request.player.as_deref()).await?);
+        let query = history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
+        let token = match &request.token {
+            Some(given) => Some(app.verify(given).await?),
+            None => token,
+        };
+        Ok(FromGateway::Events { id, result: history::page(&app, token.as_ref(), query, false).await? })
+    };
+    async move { completion(id, read.await) }
 }
 
 fn completion(id: u32, result: Result<FromGateway, Problem>) -> Completion {

@@ -26,7 +26,7 @@ use placement::ShardId;
 use serde::Deserialize;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::sync::{OwnedSemaphorePermit, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use wire::{ClientId, Receipt, RequestNo};
 use world::FieldId;
@@ -39,6 +39,9 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
 const MESSAGES_PER_S: u32 = 256;
 /// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
 const CHEER_READS_PER_S: u32 = 8;
+/// How many `events` messages of a client are answered in a second, and how many may wait.
+const EVENT_READS_PER_S: u32 = 32;
+const MAX_EVENT_READS: usize = 4;
 /// The answer to a command fits, so its buffer need not grow.
 const USUAL_ANSWER_BYTES: usize = 512;
 /// The WebSocket protocol's limit.
@@ -126,6 +129,7 @@ struct Session {
     events: Events,
     messages: RateLimit,
     cheer_reads: RateLimit,
+    event_reads: (RateLimit, Arc<Semaphore>),
     is_throttled: bool,
     last_received: Instant,
     malformed: u32,
@@ -204,6 +208,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
         events,
         messages: RateLimit::new(MESSAGES_PER_S),
         cheer_reads: RateLimit::new(CHEER_READS_PER_S),
+        event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
         is_throttled: false,
         last_received: Instant::now(),
         malformed: 0,
@@ -339,6 +344,13 @@ impl Session {
                     requests::cheer(player, id, (x, y))
                 });
                 refused(id, self.spawn(work))
+            }
+            ToGateway::Events(request) => {
+                let (id, (rate, waiting)) = (request.id, &mut self.event_reads);
+                let permit = rate.take(1).and_then(|()| waiting.clone().try_acquire_owned().map_err(|_| 1_000));
+                let token = self.credential.as_ref().map(|credential| credential.token().clone());
+                let work = permit.map(|permit| requests::events(self.app.clone(), (token, permit), request));
+                refused(id, self.spawn(work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms))))
             }
             ToGateway::Cheers { id, x, y, w, h } => {
                 let allowed = self.cheer_reads.take(1).map_err(|wait_ms| Problem::too_many("this connection", wait_ms));

@@ -1,6 +1,5 @@
 //! `icefarm admin backup create`: adds one restore point to an archive, or follows the cluster until it is stopped.
 
-use super::cluster_nodes::ClusterNodes;
 use super::present::{self, point_json};
 use super::scratch::random;
 use super::target::Target;
@@ -8,6 +7,7 @@ use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, text};
 use crate::runtime::StopSignals;
+use crate::session::ClusterNodes;
 use crate::session::with_session;
 use archive::{Archiver, Progress, Schedule};
 use serde_json::json;

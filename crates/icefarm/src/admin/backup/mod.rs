@@ -5,13 +5,12 @@
 //! |---|---|
 //! | `target` | an archive's location, as a directory or an S3 bucket |
 //! | `present` | times, steps and errors, as text or JSON |
-//! | `cluster_nodes`, `scratch` | the cluster through the SDK; a world in a temporary file |
+//! | `scratch` | a world in a temporary file |
 //! | `destination` | the directory that a restore fills |
 //! | `create` | `backup create` |
 //! | `inspect` | `backup list`, `verify` and `prune` |
 //! | `restore`, `recover` | the verbs of these names |
 
-mod cluster_nodes;
 mod create;
 mod destination;
 mod inspect;

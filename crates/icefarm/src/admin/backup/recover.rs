@@ -1,6 +1,5 @@
 //! `icefarm admin recover`: goes on without lost nodes, although shards have lost their majority.
 
-use super::cluster_nodes::ClusterNodes;
 use super::present::{self, cluster_failure, parse_moment, point_json};
 use super::scratch::{self, random};
 use super::target::Target;
@@ -8,6 +7,7 @@ use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
+use crate::session::ClusterNodes;
 use crate::session::with_session;
 use archive::recovery::{Archived, Concern, Recovery, Report, ShardLoss, Step};
 use archive::{Catalog, Point};

@@ -88,6 +88,8 @@ fn a_key_lasts_ninety_days_of_ticks_through_checkpoints_splits_and_merges() {
     assert!(act(&mut child, "order/1", Action::Keyed(Grant(sid, Acorns(5)))).repeated);
     // The parent's count of ticks must not age the child's entries.
     land.tick(1_000);
+    child.take_changes();
+    land.take_changes();
     land.absorb(child);
     land.tick(1);
     assert!(is_repeat(&mut land));

@@ -8,7 +8,9 @@ use super::transfers;
 use crate::errand::{Chore, Concluded, Debt, Mark, Site};
 use crate::land::{Land, errand_sender::PendingErrand, ledger::plus};
 use crate::trade::TradeState;
-use crate::{Acorns, Asker, Bucket, Errand, ErrandId, Millis, Outcome, PlayerName, Rejection, Trade, TradeId};
+use crate::{
+    Acorns, Asker, Bucket, Errand, ErrandId, EventKind, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
+};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -231,6 +233,7 @@ impl Land {
                     (to_resolve, commit) = (std::mem::take(votes), true);
                     txn.phase = Phase::Committing;
                     self.set_trade_state(player, txn.trade, TradeState::Done);
+                    self.emit_trade(EventKind::Traded, player, txn.trade);
                     concluded.owes = self.pay(player, std::mem::take(&mut txn.funds), txn.trade.by);
                     let marks = to_resolve.values().map(|(_, mark)| *mark).collect();
                     let trade = self.find_trade(&player, txn.trade).cloned();

@@ -7,7 +7,10 @@ use crate::errand::Chore::{
 use crate::errand::Versions;
 use crate::land::{Land, errand_sender::PendingErrand};
 use crate::trade::{self, Bargain, LONGEST_MS, Offer, TradeState};
-use crate::{Acorns, Asker, ErrandId, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId};
+use crate::{
+    Acorns, Asker, ErrandId, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
+    WorldEvent,
+};
 
 /// The limit on active offers from one player to another, so that no sender can exhaust a recipient's quota.
 const MAX_OFFERS_PER_PAIR: u32 = 8;
@@ -100,6 +103,14 @@ impl Land {
         }
     }
 
+    /// Records that `player` has just ended a trade. The latest ended trade is never pruned.
+    pub(super) fn emit_trade(&mut self, kind: EventKind, player: PlayerName, id: TradeId) {
+        self.emit(|land| {
+            let trade = land.find_trade(&player, id).cloned();
+            trade.map_or_else(|| WorldEvent::of(kind, player), |trade| WorldEvent::of_trade(kind, player, trade))
+        });
+    }
+
     pub(super) fn set_trade_state(&mut self, player: PlayerName, id: TradeId, state: TradeState) {
         self.update_activity(player, |activity| activity.book_mut().set_state(id, state));
     }
@@ -124,6 +135,7 @@ impl Land {
         let (other, state) = if by == player { (with, TradeState::Withdrawn) } else { (by, TradeState::Declined) };
         self.admit_errand(player, Acorns::ZERO)?;
         self.set_trade_state(player, id, state);
+        self.emit_trade(if by == player { EventKind::TradeWithdrawn } else { EventKind::TradeDeclined }, player, id);
         Ok(self.send(player, PendingErrand::unfunded(End(id, other, state), asker, None)))
     }
 
@@ -180,6 +192,10 @@ impl Land {
             }
             has_room
         });
+        if has_room {
+            let trade = || Trade { offer: offer.clone(), state: TradeState::Open };
+            self.emit(|_| WorldEvent::of_trade(EventKind::TradeOffered, offer.id.by, trade()));
+        }
         has_room.then_some(()).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
     }
 

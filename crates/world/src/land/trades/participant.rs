@@ -3,7 +3,9 @@
 use super::Intent;
 use crate::errand::{Chore, Debt, Transfer};
 use crate::land::Land;
-use crate::{Acorns, ChunkId, FieldId, Millis, PlayerName, Rect, Rejection, Shift, TradeId, TradeState};
+use crate::{
+    Acorns, ChunkId, EventKind, FieldId, Millis, PlayerName, Rect, Rejection, Shift, TradeId, TradeState, WorldEvent,
+};
 
 type Handovers = Vec<(FieldId, Option<Shift>)>;
 
@@ -60,6 +62,10 @@ impl Land {
                 }
                 let change = |&Transfer { field, from, to }: &Transfer| {
                     self.give(field, from, to);
+                    self.emit(|land| WorldEvent {
+                        other: Some(from),
+                        ..WorldEvent::of_field(EventKind::Transferred, to, land.field(field))
+                    });
                     (field, Shift::between(Some(&from), Some(&to)))
                 };
                 (fields.iter().map(change).collect(), None)

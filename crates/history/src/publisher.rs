@@ -1,0 +1,207 @@
+//! Follows a cluster round by round, and appends its events to the feed.
+
+use crate::error::Error;
+use crate::feed::{Feed, Retention};
+use crate::schema::{Head, Row};
+use archive::{EventSink, Followed, Follower, Nodes, Replay};
+use paxos::Slot;
+use placement::{ClusterId, ShardId};
+use std::collections::BTreeSet;
+use std::time::Duration;
+use wire::history::EventId;
+use world::access::{AccessEntry, AccessRecord};
+use world::{AccountStatus, ErrandId, EventKind, Land, Millis, WorldEvent};
+use xxhash_rust::xxh3::xxh3_128;
+
+/// A round with more events than this takes several commits.
+const MAX_PENDING: usize = 32_768;
+/// A node that does not answer may have the slots that the others lack. A new base loses events, so it waits this long for the node.
+const GAP_PATIENCE: Duration = Duration::from_secs(15);
+
+/// What a step has done.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Step {
+    /// The world was loaded from the cluster. Unless the feed is new, it has a gap here.
+    Base,
+    /// A round has ended.
+    Round(Followed),
+}
+
+/// The writer of a feed.
+pub struct Publisher<'a> {
+    nodes: &'a dyn Nodes,
+    feed: &'a Feed,
+    cluster: ClusterId,
+    retention: Retention,
+    /// Replaces the world's store by an empty one.
+    new_world: &'a dyn Fn() -> Result<Replay, archive::Error>,
+    follower: Option<Follower>,
+    checkpoint_interval: Duration,
+    checkpointed: Duration,
+    gap_since: Option<Duration>,
+    synced: Option<Duration>,
+    /// When a complete round began, and the trades that it has left open. A trade is acknowledged before its outcome is in the logs.
+    unsettled: Option<(Duration, BTreeSet<ErrandId>)>,
+}
+
+impl<'a> Publisher<'a> {
+    /// A publisher for the world of `cluster`. `stored` has the world's store if the feed [has a base](Feed::has_base).
+    pub fn new(
+        (nodes, feed): (&'a dyn Nodes, &'a Feed),
+        (stored, new_world): (Option<Replay>, &'a dyn Fn() -> Result<Replay, archive::Error>),
+        cluster: ClusterId,
+        (retention, checkpoint_interval): (Retention, Duration),
+    ) -> Result<Self, Error> {
+        let head = feed.head();
+        if head.source.is_some_and(|source| source.cluster != cluster) {
+            return Err(Error::OtherCluster);
+        }
+        let follower =
+            head.source.zip(stored).filter(|_| head.has_base).map(|(source, world)| Follower::open(source, world));
+        let (follower, checkpointed) = (follower.transpose()?, nodes.elapsed());
+        let (gap_since, synced, unsettled) = Default::default();
+        Ok(Self {
+            nodes,
+            feed,
+            cluster,
+            retention,
+            new_world,
+            follower,
+            checkpoint_interval,
+            checkpointed,
+            gap_since,
+            synced,
+            unsettled,
+        })
+    }
+
+    /// The feed has everything that was acknowledged before this time of [`Nodes::elapsed`].
+    pub fn synced(&self) -> Option<Duration> {
+        self.synced
+    }
+
+    /// The world, once it has a base.
+    pub fn world(&mut self) -> Option<&mut Replay> {
+        self.follower.as_mut().map(Follower::world_mut)
+    }
+
+    /// Stops publishing.
+    pub fn into_world(self) -> Option<Replay> {
+        self.follower.map(Follower::into_world)
+    }
+
+    /// Loads a base if there is none, and otherwise runs a round. After an error that [is not transient](Error::is_transient), or if the
+    /// future is dropped, the publisher must not be used again.
+    pub async fn step(&mut self) -> Result<Step, Error> {
+        let Some(follower) = &mut self.follower else { return self.rebase().await.map(|()| Step::Base) };
+        let began = self.nodes.elapsed();
+        let mut sink = Sink {
+            feed: self.feed,
+            head: self.feed.head(),
+            cluster: self.cluster,
+            nodes: self.nodes,
+            rows: Vec::new(),
+        };
+        let followed = follower.round(self.nodes, &mut sink).await?;
+        if began >= self.checkpointed + self.checkpoint_interval {
+            follower.checkpoint()?;
+            self.checkpointed = began;
+        }
+        self.feed.prune(self.retention, self.nodes.now())?;
+        let gap_since = self.gap_since.take().unwrap_or(began);
+        match followed {
+            Followed::Complete => {
+                let open = open_trades(follower.world());
+                self.note_complete(began, open);
+            }
+            Followed::Partial(_) => {}
+            Followed::Gap { is_certain: false, .. } if began < gap_since + GAP_PATIENCE => {
+                self.gap_since = Some(gap_since)
+            }
+            Followed::Gap { .. } => self.follower = None,
+        }
+        Ok(Step::Round(followed))
+    }
+
+    fn note_complete(&mut self, began: Duration, open: BTreeSet<ErrandId>) {
+        if open.is_empty() {
+            (self.synced, self.unsettled) = (Some(began), None);
+            return;
+        }
+        if let Some((earlier, _)) = self.unsettled.take_if(|(_, trades)| trades.is_disjoint(&open)) {
+            self.synced = Some(earlier);
+        }
+        self.unsettled.get_or_insert((began, open));
+    }
+
+    async fn rebase(&mut self) -> Result<(), Error> {
+        let (source, head) = (Follower::source(self.nodes, self.cluster).await?, self.feed.head());
+        if head.has_base {
+            self.feed.append(Head { has_base: false, ..head.clone() }, &[])?;
+        }
+        let follower = Follower::fetch_base(self.nodes, source, (self.new_world)()?).await?;
+        let world = follower.world();
+        // Otherwise the base would lack changes of land that the rankings will not count again.
+        let is_published = |shard: &ShardId| {
+            world.ended().has(*shard)
+                || world.shards().any(|(of, slot, _)| of == *shard && slot >= head.published[shard])
+        };
+        if let Some(shard) = head.published.keys().find(|shard| !is_published(shard)) {
+            return Err(
+                archive::Error::Unavailable(format!("the checkpoint of shard {shard} is older than the feed")).into()
+            );
+        }
+        let (now, lands) = (self.nodes.now(), world.lands());
+        let id = EventId(xxh3_128(&[head.id, head.next].map(u64::to_le_bytes).concat()));
+        let gap = head.source.map(|_| Row { id, time: now, stored: now, event: WorldEvent::new(EventKind::Gap) });
+        let hidden =
+            lands.iter().flat_map(|land| land.access().after(0)).filter_map(|AccessRecord { entry, .. }| match entry {
+                AccessEntry::Player(player, standing) => (standing.status != AccountStatus::Active).then_some(player),
+                AccessEntry::Token(_) => None,
+            });
+        let head = Head { source: Some(source), has_base: true, published: std::collections::BTreeMap::new(), ..head };
+        self.feed.rebase(head, gap, (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
+        self.follower = Some(follower);
+        Ok(())
+    }
+}
+
+fn open_trades(world: &Replay) -> BTreeSet<ErrandId> {
+    world
+        .lands()
+        .into_iter()
+        .flat_map(|land| land.errands_after(None).filter_map(|errand| land.transaction_of(errand.id)))
+        .collect()
+}
+
+/// Collects the events of a round.
+struct Sink<'a> {
+    feed: &'a Feed,
+    head: Head,
+    cluster: ClusterId,
+    nodes: &'a dyn Nodes,
+    rows: Vec<Row>,
+}
+
+impl EventSink for Sink<'_> {
+    type Error = Error;
+
+    fn push(&mut self, (shard, slot): (ShardId, Slot), time: Millis, events: Vec<WorldEvent>) -> Result<(), Error> {
+        if events.is_empty() || self.head.published.get(&shard) >= Some(&slot) {
+            return Ok(());
+        }
+        self.head.published.insert(shard, slot);
+        let (stored, place) = (self.nodes.now(), xxh3_128(&wire::codec::encode(&(self.cluster, shard, slot))));
+        let id = |nth: u128| EventId(xxh3_128(&place.wrapping_add(nth).to_le_bytes()));
+        self.rows.extend((0..).zip(events).map(|(nth, event)| Row { id: id(nth), time, stored, event }));
+        if self.rows.len() >= MAX_PENDING { self.flush() } else { Ok(()) }
+    }
+
+    fn flush(&mut self) -> Result<(), Error> {
+        if !self.rows.is_empty() {
+            self.feed.append(std::mem::take(&mut self.head), &std::mem::take(&mut self.rows))?;
+            self.head = self.feed.head();
+        }
+        Ok(())
+    }
+}

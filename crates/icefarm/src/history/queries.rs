@@ -1,0 +1,99 @@
+//! Polls every node for its clients' queries, and answers them from the feed. Each node bounds the number of its queries.
+
+use super::publishing::SharedFeed;
+use crate::cluster::init;
+use crate::output::{Exit, Failure};
+use client::Client;
+use paxos::NodeId;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, interval, sleep, timeout, timeout_at};
+use wire::history::{
+    EventQuery, HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, PageStart,
+    SYNC_TIMEOUT,
+};
+use wire::{AnswerBody, Refusal, RequestBody};
+
+/// How often the service looks for nodes that have joined.
+const DISCOVERY_INTERVAL: Duration = Duration::from_secs(1);
+/// A node answers a poll within a second.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+/// A node forgets a service that was killed within a few seconds. One that stays for this long is running.
+const RIVAL_PATIENCE: Duration = Duration::from_secs(10);
+
+/// Serves until the nodes refuse this service.
+pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Failure {
+    let (mut polled, mut pollers, mut discovery) = (BTreeSet::new(), JoinSet::new(), interval(DISCOVERY_INTERVAL));
+    loop {
+        tokio::select! {
+            _ = discovery.tick() => {
+                for node in client.known_nodes().iter().filter(|node| polled.insert(node.id)) {
+                    pollers.spawn(poll(client.clone(), node.id, shared.clone()));
+                }
+            }
+            Some(ended) = pollers.join_next() => return ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())),
+        }
+    }
+}
+
+async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure {
+    let (mut calls, mut refused_since) = (JoinSet::new(), None);
+    loop {
+        while calls.try_join_next().is_some() {}
+        let since = refused_since.take().unwrap_or_else(Instant::now);
+        match ask(&client, node, HistoryAsk::Poll(shared.feed.end().feed)).await {
+            Some(AnswerBody::History(answer)) => {
+                let HistoryAnswer::Calls(new) = *answer else { continue };
+                for (number, call) in new {
+                    let (client, shared) = (client.clone(), shared.clone());
+                    calls.spawn(async move {
+                        ask(&client, node, HistoryAsk::Reply(number, reply(&shared, call).await)).await
+                    });
+                }
+                continue;
+            }
+            Some(AnswerBody::Refused(Refusal::NotAllowed { reason })) => return Failure::new(Exit::NotAllowed, reason),
+            Some(AnswerBody::Refused(Refusal::Invalid { reason })) if since.elapsed() > RIVAL_PATIENCE => {
+                return Failure::machine(reason).hint("stop that one first");
+            }
+            Some(_) => refused_since = Some(since),
+            None => {}
+        }
+        sleep(RETRY_PAUSE).await;
+    }
+}
+
+async fn ask(client: &Client, node: NodeId, ask: HistoryAsk) -> Option<AnswerBody> {
+    client.ask_node(node, RequestBody::History(Box::new(ask)), REQUEST_TIMEOUT).await.ok()
+}
+
+async fn reply(shared: &SharedFeed, call: HistoryCall) -> HistoryReply {
+    let deadline = Instant::now() + call.wait();
+    if call.sync && timeout(SYNC_TIMEOUT, shared.caught_up()).await.is_err() {
+        return HistoryReply::Failed(HistoryFailure::Behind);
+    }
+    let mut query = match call.query {
+        HistoryQuery::Ranking(query) => {
+            return shared.feed.ranking(query, init::now()).map_or_else(HistoryReply::Failed, HistoryReply::Ranking);
+        }
+        HistoryQuery::Events(query) => query,
+    };
+    loop {
+        let page = match shared.feed.page(&query, call.audience) {
+            Ok(Ok(page)) => page,
+            Ok(Err(failure)) => return HistoryReply::Failed(failure),
+            Err(error) => {
+                tracing::error!(%error, "cannot read the feed");
+                return HistoryReply::Failed(HistoryFailure::Busy);
+            }
+        };
+        let may_wait = page.events.is_empty() && !page.has_more && Instant::now() < deadline;
+        if !may_wait || timeout_at(deadline, shared.grown_beyond(page.next)).await.is_err() {
+            return HistoryReply::Events(page);
+        }
+        query = EventQuery { start: PageStart::After(page.next), ..query };
+    }
+}

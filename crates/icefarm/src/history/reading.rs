@@ -1,0 +1,177 @@
+//! `icefarm events` and `icefarm ranking`.
+
+use crate::args::parse_size;
+use crate::output::{Exit, Failure, stdout, text};
+use crate::runtime::StopSignals;
+use crate::session::Session;
+use client::{History, HistoryError};
+use json::Refusal;
+use std::time::Duration;
+use wire::history::{
+    Board, Cursor, EventFilter, EventQuery, HistoryFailure, MAX_ENTRIES, MAX_EVENTS, MAX_WAIT_MS, NotACursor,
+    PageStart, Period, RankingQuery,
+};
+use world::{EventKind, FieldId, PlayerName, Rect};
+
+const RETRY_PAUSE: Duration = Duration::from_millis(250);
+/// How long a query waits for the connections to the other nodes. A node may be down.
+const DIAL_GRACE: Duration = Duration::from_millis(250);
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "\
+Without --follow, it ends once it has printed everything that was acknowledged before it started.
+To resume, pass the `cursor` of the last event that was handled to --after.
+
+Examples:
+  icefarm events --player scrat
+  icefarm events --type claimed,harvested --area 30960,8180 --size 64x32")]
+pub struct EventsArgs {
+    /// Begin after this cursor, or `now` [default: with the oldest event]
+    #[arg(long, value_name = "CURSOR", value_parser = parse_after)]
+    after: Option<PageStart>,
+    /// Only events that name this player
+    #[arg(long = "player", id = "about", value_name = "NAME")]
+    player: Option<PlayerName>,
+    /// Only events of these types
+    #[arg(long = "type", value_name = "TYPE,...", value_delimiter = ',')]
+    kinds: Vec<EventKind>,
+    /// Only events south-east of this corner
+    #[arg(long, value_name = "X,Y")]
+    area: Option<FieldId>,
+    /// The width and height of --area; at most 65536 fields in all
+    #[arg(long, value_name = "WxH", default_value = "64x32", value_parser = parse_size, requires = "area")]
+    size: (u32, u32),
+    /// Keep printing new events until interrupted
+    #[arg(long)]
+    follow: bool,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+#[command(after_help = "Examples:\n  icefarm ranking land\n  icefarm ranking harvest --week --around scrat")]
+pub struct RankingArgs {
+    /// land, harvest or cheers
+    board: Board,
+    /// Count only since Monday, 00:00 UTC
+    #[arg(long)]
+    week: bool,
+    /// Show this player's neighbours in the ranking, instead of the top
+    #[arg(long, value_name = "NAME")]
+    around: Option<PlayerName>,
+    /// At most this many players
+    #[arg(long, value_name = "N", default_value_t = 10, value_parser = clap::value_parser!(u32).range(1..=i64::from(MAX_ENTRIES)))]
+    limit: u32,
+}
+
+fn parse_after(text: &str) -> Result<PageStart, NotACursor> {
+    if text == "now" { Ok(PageStart::Now) } else { text.parse().map(PageStart::After) }
+}
+
+pub async fn events(session: &Session<'_>, args: &EventsArgs) -> Result<(), Failure> {
+    let area =
+        args.area.map(|corner| Rect::new(corner, args.size.0, args.size.1)).transpose().map_err(Failure::usage)?;
+    let filter =
+        EventFilter::default().player(resolve(session, args.player).await).kinds(args.kinds.iter().copied()).area(area);
+    let history = connect(session).await;
+    let end = patiently(session, async || history.clone().synced().end().await)
+        .await
+        .map_err(|error| failure("events", &error))?;
+    let start = match args.after {
+        Some(PageStart::Now) => PageStart::After(end),
+        other => other.unwrap_or(PageStart::Oldest),
+    };
+    let query = EventQuery { filter, start, limit: MAX_EVENTS, wait_ms: if args.follow { MAX_WAIT_MS } else { 0 } };
+    let mut signals = args.follow.then(StopSignals::install).transpose()?;
+    tokio::select! {
+        printed = print(session, &history, query, (!args.follow).then_some(end)) => printed,
+        Some(()) = async { Some(signals.as_mut()?.recv().await) } => Ok(()),
+    }
+}
+
+/// Prints pages until the one that reaches `end`.
+async fn print(
+    session: &Session<'_>,
+    history: &History,
+    mut query: EventQuery,
+    end: Option<Cursor>,
+) -> Result<(), Failure> {
+    loop {
+        let page = match patiently(session, async || history.page(query.clone()).await).await {
+            Err(error) if end.is_none() && error.is_transient() => {
+                stdout::note(format_args!("{error}; retrying"));
+                tokio::time::sleep(RETRY_PAUSE).await;
+                continue;
+            }
+            page => page.map_err(|error| failure("events", &error))?,
+        };
+        let rules = session.rules();
+        let line = |event| {
+            serde_json::to_string(&json::Event::new(event, &rules)).expect("our objects have a JSON form") + "\n"
+        };
+        if !stdout::try_text(&page.events.iter().map(line).collect::<String>())?
+            || end.is_some_and(|end| page.next >= end)
+        {
+            return Ok(());
+        }
+        query.start = PageStart::After(page.next);
+    }
+}
+
+pub async fn ranking(session: &Session<'_>, args: &RankingArgs) -> Result<(), Failure> {
+    let period = if args.week { Period::ThisWeek } else { Period::AllTime };
+    let query =
+        RankingQuery { board: args.board, period, around: resolve(session, args.around).await, limit: args.limit };
+    let history = connect(session).await.synced();
+    let ranking =
+        patiently(session, async || history.ranking(query).await).await.map_err(|error| failure("ranking", &error))?;
+    if session.globals.json {
+        return stdout::json(&json::RankingAnswer::new(&query, &ranking));
+    }
+    if ranking.entries.is_empty() {
+        return stdout::text(
+            &query.around.map_or("nobody has a score yet\n".to_owned(), |player| format!("{player} has no score\n")),
+        );
+    }
+    let header = ["rank", "player", args.board.word()].map(str::to_owned).to_vec();
+    let rows =
+        ranking.entries.iter().map(|it| vec![it.rank.to_string(), it.player.to_string(), text::thousands(it.score)]);
+    stdout::text(&text::table(&std::iter::once(header).chain(rows).collect::<Vec<_>>()))
+}
+
+async fn connect(session: &Session<'_>) -> History {
+    let _ = tokio::time::timeout(DIAL_GRACE, session.client.try_all_nodes()).await;
+    session.client.history()
+}
+
+async fn resolve(session: &Session<'_>, typed: Option<PlayerName>) -> Option<PlayerName> {
+    Some(session.resolve(typed?).await)
+}
+
+/// Retries until `--timeout`, so that a restart of the service or of a node goes unnoticed.
+async fn patiently<T>(
+    session: &Session<'_>,
+    query: impl AsyncFn() -> Result<T, HistoryError>,
+) -> Result<T, HistoryError> {
+    let began = std::time::Instant::now();
+    loop {
+        match query().await {
+            Err(error) if error.is_transient() && began.elapsed() < session.globals.timeout => {
+                tokio::time::sleep(RETRY_PAUSE).await
+            }
+            result => return result,
+        }
+    }
+}
+
+fn failure(verb: &str, error: &HistoryError) -> Failure {
+    let message = format!("{verb}: {error}");
+    match error {
+        HistoryError::NotAllowed(_) => Failure::new(Exit::NotAllowed, message),
+        HistoryError::Failed(HistoryFailure::Expired(_) | HistoryFailure::OtherFeed(_)) => {
+            Failure::usage(message).hint("leave --after out to begin with the oldest event")
+        }
+        HistoryError::Failed(HistoryFailure::NoService) => Failure::new(Exit::Unavailable, message)
+            .hint("start one with `icefarm history --data DIR`, or the cluster with `icefarm up --history`")
+            .with_refusal(Refusal::not_applied("no_history")),
+        _ => Failure::new(Exit::Unavailable, message),
+    }
+}

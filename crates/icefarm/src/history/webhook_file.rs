@@ -1,0 +1,145 @@
+//! `webhooks.toml`: where events are sent, and which.
+
+use crate::output::Failure;
+use base64::Engine;
+use base64::engine::{DecodePaddingMode, GeneralPurpose, GeneralPurposeConfig};
+use serde::Deserialize;
+use std::collections::BTreeSet;
+use std::io::ErrorKind;
+use std::path::Path;
+use url::Url;
+use wire::history::EventFilter;
+use world::{EventKind, FieldId, PlayerName, Rect};
+
+const MAX_WEBHOOKS: usize = 64;
+/// Standard Webhooks asks for secrets of this many bytes.
+const SECRET_BYTES: std::ops::RangeInclusive<usize> = 24..=64;
+const BASE64: GeneralPurpose = GeneralPurpose::new(
+    &base64::alphabet::STANDARD,
+    GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    #[serde(default)]
+    webhook: Vec<Entry>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Entry {
+    name: String,
+    url: String,
+    secret: String,
+    old_secret: Option<String>,
+    #[serde(default)]
+    types: Vec<String>,
+    player: Option<String>,
+    area: Option<[u32; 4]>,
+    #[serde(default)]
+    from: Start,
+}
+
+/// Where a new webhook begins.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Start {
+    #[default]
+    Now,
+    Oldest,
+}
+
+/// A receiver of events.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Webhook {
+    /// Its cursor is stored under this name.
+    pub name: String,
+    pub url: Url,
+    /// Each signs every delivery.
+    pub secrets: Vec<Vec<u8>>,
+    pub filter: EventFilter,
+    pub start: Start,
+}
+
+/// The webhooks in the file; none if there is no file.
+pub fn read(path: &Path) -> Result<Vec<Webhook>, Failure> {
+    match std::fs::read_to_string(path) {
+        Ok(text) => parse(&text).map_err(|why| Failure::usage(format!("{}: {why}", path.display()))),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(Vec::new()),
+        Err(error) => Err(Failure::io("read", path, &error)),
+    }
+}
+
+fn parse(text: &str) -> Result<Vec<Webhook>, String> {
+    // The parser's own message quotes the line, which may hold a secret.
+    let explain = |error: toml::de::Error| {
+        let before = text.get(..error.span().unwrap_or_default().start).unwrap_or_default();
+        format!("line {}: {}", before.matches('\n').count() + 1, error.message())
+    };
+    let File { webhook: entries } = toml::from_str(text).map_err(explain)?;
+    if entries.len() > MAX_WEBHOOKS {
+        return Err(format!("it has {} webhooks: at most {MAX_WEBHOOKS} are allowed", entries.len()));
+    }
+    let mut names = BTreeSet::new();
+    if let Some(twice) = entries.iter().find(|entry| !names.insert(&entry.name)) {
+        return Err(format!("two webhooks are called {:?}", twice.name));
+    }
+    entries.iter().map(|entry| entry.check().map_err(|why| format!("webhook {:?}: {why}", entry.name))).collect()
+}
+
+impl Entry {
+    fn check(&self) -> Result<Webhook, Box<dyn std::error::Error>> {
+        let url = Url::parse(&self.url).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+        let kinds: Vec<EventKind> = self.types.iter().map(|word| word.parse()).collect::<Result<_, _>>()?;
+        let area = self.area.map(|[x, y, w, h]| Rect::new(FieldId::new(x, y)?, w, h)).transpose()?;
+        let player = self.player.as_deref().map(str::parse::<PlayerName>).transpose()?;
+        Ok(Webhook {
+            name: self.name.clone(),
+            url: url.ok_or("`url` must begin with https:// or http://")?,
+            secrets: std::iter::once(&self.secret)
+                .chain(&self.old_secret)
+                .map(|text| secret(text))
+                .collect::<Result<_, _>>()?,
+            filter: EventFilter::default().kinds(kinds).area(area).player(player),
+            start: self.from,
+        })
+    }
+}
+
+fn secret(text: &str) -> Result<Vec<u8>, &'static str> {
+    let bytes = BASE64.decode(text.trim().trim_start_matches("whsec_")).ok();
+    bytes
+        .filter(|bytes| SECRET_BYTES.contains(&bytes.len()))
+        .ok_or("a secret is whsec_ and 24 to 64 bytes in base64, as from `echo whsec_$(openssl rand -base64 32)`")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const GOOD: &str =
+        "[[webhook]]\nname = 'a'\nurl = 'https://a.example/in'\nsecret = 'whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw'\n";
+
+    #[test]
+    fn a_file_from_any_editor_is_read() {
+        let hooks =
+            parse(&format!("\u{feff}{GOOD}types = ['Claimed']\narea = [1, 2, 3, 4]\n").replace('\n', "\r\n")).unwrap();
+        assert_eq!((&hooks[0].filter.kinds[..], hooks[0].secrets[0].len()), (&[EventKind::Claimed][..], 24));
+    }
+
+    #[test]
+    fn mistakes_are_named_without_the_secret() {
+        for (text, cause) in [
+            (GOOD.repeat(2), "two webhooks"),
+            (GOOD.replace("https", "ftp"), "`url` must"),
+            (GOOD.replace("LaLaSw", ""), "24 to 64 bytes"),
+            (GOOD.replace("Sw'", "Sw"), "line 4"),
+            (format!("{GOOD}types = ['claim']"), "no type of event"),
+            (format!("{GOOD}typs = []"), "typs"),
+        ] {
+            let error = parse(&text).err().unwrap();
+            assert!(error.contains(cause) && !error.contains("MfKQ"), "{error}");
+        }
+    }
+}
