@@ -281,5 +281,6 @@ test("following goes on across a kill of the history service, over HTTP and the 
   await refusal(api.history(cluster.service("shop", "grant"))).toMatchObject({ problem: { status: 403 } });
   const foreign = "1".repeat(32);
   await refusal(studio.history, foreign).toMatchObject({ problem: { status: 410, oldest: expect.any(String) } });
-  await refusal(game.history, foreign).toMatchObject({ problem: { status: 410, reason: "other_feed" } });
+  const gone = { status: 410, reason: "other_feed", oldest: expect.any(String) };
+  await refusal(game.history, foreign).toMatchObject({ problem: gone });
 });

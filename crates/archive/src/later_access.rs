@@ -77,7 +77,7 @@ async fn apply_records(
                 }
             }
             Body::Log(runs) => {
-                runs.iter().filter(|run| run.shard == FIRST_SHARD).try_for_each(|run| apply_run(run, land, now))?
+                runs.iter().filter(|run| run.shard == FIRST_SHARD).try_for_each(|run| apply_run(run, land, now))?;
             }
         }
     }

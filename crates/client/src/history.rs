@@ -157,7 +157,7 @@ impl History {
             match self.ask(node, call.clone()).await {
                 Err(HistoryError::Unreachable(_)) if matches!(error, HistoryError::Failed(_)) => {}
                 Err(failed @ (HistoryError::Unreachable(_) | HistoryError::Failed(HistoryFailure::NoService))) => {
-                    error = failed
+                    error = failed;
                 }
                 result => {
                     *self.preferred.lock().unwrap_or_else(PoisonError::into_inner) = Some(node);

@@ -30,6 +30,7 @@
 //! | `live` | streams changes of the land to viewers |
 //! | `state` | the state that all requests share |
 //! | `accounts` | registration, logins, credentials and deletion |
+//! | `history_queries` | queries of the history service |
 //! | `routes` | the API, the WebSocket, pages, health and metrics |
 //! | `startup` | wires everything together on the gateway's runtime |
 
@@ -38,6 +39,7 @@ mod accounts;
 mod cluster;
 mod config;
 mod error;
+mod history_queries;
 mod live;
 mod meters;
 mod protocol;

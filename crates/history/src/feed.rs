@@ -130,12 +130,12 @@ impl Feed {
     pub(crate) fn rebase(
         &self,
         mut head: Head,
-        gap: Option<Row>,
+        gap: &[Row],
         (owners, hidden): (impl Iterator<Item = (PlayerName, u64)>, BTreeSet<PlayerName>),
     ) -> Result<(), Error> {
         let (transaction, mut state) = (self.database.begin_write()?, self.write());
         state.rankings.rebase(owners, hidden);
-        insert(&transaction, &mut head, gap.as_slice())?;
+        insert(&transaction, &mut head, gap)?;
         head.ranked = head.next;
         transaction.open_table(RANKINGS)?.insert((), &*codec::encode(&state.rankings))?;
         commit(transaction, &head)?;

@@ -13,6 +13,8 @@ use world::WorldEvent;
 
 /// The most events that a query decodes, and index entries and ranges that it visits.
 const MAX_WORK: usize = 16_384;
+/// The same for players and anonymous callers, who must not be able to occupy the service.
+const MAX_UNTRUSTED_WORK: usize = 1_024;
 /// A page must fit into a client's frame.
 const MAX_BYTES: usize = 128 << 10;
 /// What an event adds to a page beside its row.
@@ -120,7 +122,8 @@ impl Feed {
         let (first, limit) = (left.start, query.limit.clamp(1, MAX_EVENTS) as usize);
         let mut scan = Scan { left, is_backwards: query.start.is_backwards(), work: 0 };
         let (mut events, mut bytes) = (Vec::new(), 0);
-        'page: while !scan.left.is_empty() && scan.work < MAX_WORK {
+        let max_work = if audience == Audience::Trusted { MAX_WORK } else { MAX_UNTRUSTED_WORK };
+        'page: while !scan.left.is_empty() && scan.work < max_work {
             let (candidates, covered) = scan.candidates(&index, terms.as_deref())?;
             for position in candidates {
                 scan.pass(position);

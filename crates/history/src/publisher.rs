@@ -116,7 +116,7 @@ impl<'a> Publisher<'a> {
             }
             Followed::Partial(_) => {}
             Followed::Gap { is_certain: false, .. } if began < gap_since + GAP_PATIENCE => {
-                self.gap_since = Some(gap_since)
+                self.gap_since = Some(gap_since);
             }
             Followed::Gap { .. } => self.follower = None,
         }
@@ -146,7 +146,9 @@ impl<'a> Publisher<'a> {
             world.ended().has(*shard)
                 || world.shards().any(|(of, slot, _)| of == *shard && slot >= head.published[shard])
         };
-        if let Some(shard) = head.published.keys().find(|shard| !is_published(shard)) {
+        // After a recovery, the cluster may never have those slots, or that shard, again.
+        let is_patient = self.nodes.elapsed() < *self.gap_since.get_or_insert(self.nodes.elapsed()) + GAP_PATIENCE;
+        if let Some(shard) = head.published.keys().find(|shard| is_patient && !is_published(shard)) {
             return Err(
                 archive::Error::Unavailable(format!("the checkpoint of shard {shard} is older than the feed")).into()
             );
@@ -160,8 +162,8 @@ impl<'a> Publisher<'a> {
                 AccessEntry::Token(_) => None,
             });
         let head = Head { source: Some(source), has_base: true, published: std::collections::BTreeMap::new(), ..head };
-        self.feed.rebase(head, gap, (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
-        self.follower = Some(follower);
+        self.feed.rebase(head, gap.as_slice(), (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
+        (self.follower, self.gap_since) = (Some(follower), None);
         Ok(())
     }
 }

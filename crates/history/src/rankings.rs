@@ -117,7 +117,7 @@ impl Rankings {
                 add(Board::Land, other, -1);
             }
             (EventKind::Harvested, _) => {
-                add(Board::Harvest, player, event.acorns.map_or(0, |acorns| acorns.0.cast_signed()))
+                add(Board::Harvest, player, event.acorns.map_or(0, |acorns| acorns.0.cast_signed()));
             }
             (EventKind::Cheered, Some(owner)) if owner != player => add(Board::Cheers, owner, 1),
             (EventKind::Banned | EventKind::Deleted, _) => {

@@ -37,7 +37,7 @@ fn feed_with(owners: &[(&str, u64)]) -> Feed {
         founding_shards: 1,
     };
     let owners = owners.iter().map(|(player, fields)| (name(player), *fields));
-    feed.rebase(Head { source: Some(source), has_base: true, ..feed.head() }, None, (owners, BTreeSet::new())).unwrap();
+    feed.rebase(Head { source: Some(source), has_base: true, ..feed.head() }, &[], (owners, BTreeSet::new())).unwrap();
     feed
 }
 

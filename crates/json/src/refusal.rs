@@ -143,7 +143,7 @@ impl Refusal {
     pub fn of_action(rejection: ActionRejection, receipt: Option<&wire::Receipt>) -> Self {
         let (player, acorns) = rejection.player().unzip();
         let (player, acorns) = (player.map(|player| player.to_string()), acorns.flatten().map(|acorns| acorns.0));
-        Self::Rejected(Box::new(Rejected { player, acorns, ..Rejected::new(rejection.reason(), receipt) }))
+        Self::Rejected(Box::new(Rejected { acorns, player, ..Rejected::new(rejection.reason(), receipt) }))
     }
 
     /// The external identity belongs to another player than the one to link.

@@ -167,7 +167,10 @@ fn keyed(token: &Verified, command: KeyedCommand) -> Result<(), String> {
 
 /// Sets the call's audience, by which the history service selects the events.
 fn read_history(token: &Verified, call: &mut HistoryCall) -> Result<(), String> {
-    let HistoryQuery::Events(query) = &call.query else { return Ok(()) };
+    let HistoryQuery::Events(query) = &call.query else {
+        call.audience = Audience::Public;
+        return Ok(());
+    };
     if query.filter.kinds.len() > EventKind::ALL.len() {
         return Err("the filter repeats a type of event".to_owned());
     }

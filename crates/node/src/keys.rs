@@ -179,7 +179,7 @@ async fn follow(
             tracing::info!(is_current = is_current(&files), "a key rotation has taken a step");
             users.gate.set_keys(files.token_keys(&keyring));
             users.gateway.send_replace(files.secrets(&keyring));
-            if let Err(error) = users.transport.set_identity(files.identity(&keyring)) {
+            if let Err(error) = users.transport.set_identity(&files.identity(&keyring)) {
                 tracing::error!(%error, "cannot use the new identity");
             }
         }

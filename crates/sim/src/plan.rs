@@ -297,6 +297,10 @@ impl Plan {
         self.script = vec![(cut_at, Fault::Partition(Partition::Sides(lost.clone()))), (lost_at, Fault::Lose(lost))];
         let (act_every, network_faults) = (self.act_every / 3, NetworkFaults::default());
         let (releases, deciding) = (Releases::Newest, QuorumPolicy::Majority);
+        if self.feed.is_some() {
+            // The service waits 15 s for the lost nodes before it accepts a gap, and as long again for a shard that they alone knew.
+            self.recovery_timeout = self.recovery_timeout + 30 * SECOND;
+        }
         Self { act_every, network_faults, releases, deciding, act_until: lost_at.plus(10 * SECOND), ..self }
     }
 

@@ -310,10 +310,10 @@ impl Transport {
     ///
     /// With a new key, the peers are dialled again, so that they see it. If an authority is no longer trusted, all connections end, because
     /// any of them may rest on that authority.
-    pub fn set_identity(&self, identity: NodeIdentity) -> Result<(), TransportError> {
+    pub fn set_identity(&self, identity: &NodeIdentity) -> Result<(), TransportError> {
         let shared = self.shared();
-        let server = quic::server_config(&identity, &shared.tuning)?;
-        let next = (identity.clone(), quic::peer_config(&identity, &shared.tuning)?);
+        let server = quic::server_config(identity, &shared.tuning)?;
+        let next = (identity.clone(), quic::peer_config(identity, &shared.tuning)?);
         shared.endpoint.set_server_config(Some(server));
         let (before, _) =
             std::mem::replace(&mut *shared.identity.write().unwrap_or_else(PoisonError::into_inner), next);

@@ -68,6 +68,8 @@ kinds! {
     TradeDeclined: "trade_declined", false;
     /// `player` has withdrawn the `trade` that was offered to `other`.
     TradeWithdrawn: "trade_withdrawn", false;
+    /// `player` has tried to accept the `trade` of `other`, which has lapsed because a field in it has changed.
+    TradeLapsed: "trade_lapsed", false;
     /// `player` has accepted the `trade` of `other`, and it has committed.
     Traded: "traded", false;
     /// `player` was granted `acorns`.
@@ -203,6 +205,7 @@ impl WorldEvent {
             | Kind::TradeOffered
             | Kind::TradeDeclined
             | Kind::TradeWithdrawn
+            | Kind::TradeLapsed
             | Kind::Traded => self.other.filter(|_| self.other != self.player),
             _ => None,
         }

@@ -7,15 +7,15 @@ use serde_json::{Value, json};
 
 fn events(cli: &Cli, options: &str) -> Vec<Value> {
     let printed = cli.words(&format!("events --timeout 60s {options}")).expect(0).stdout;
-    printed.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
+    printed.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }
 
 fn types(events: &[Value]) -> Vec<&str> {
-    events.iter().map(|event| event["type"].as_str().unwrap()).collect()
+    events.iter().map(|event| event["type"].as_str().expect("a type")).collect()
 }
 
 fn page(api: &Api, path: &str) -> Vec<Value> {
-    api.get(path).expect(200)["events"].as_array().unwrap().clone()
+    api.get(path).expect(200)["events"].as_array().expect("a list").clone()
 }
 
 fn claim(api: &Api, nth: u32) {

@@ -86,7 +86,7 @@ impl From<JournalEntry> for AuditEntry {
             | Action::Close(_)
             | Action::Release(..)) => ("other".to_owned(), format!("{unaudited:?}")),
         };
-        let (role, rejected) = (actor.role.word(), outcome.err().map(|rejection| rejection.reason()));
+        let (role, rejected) = (actor.role.word(), outcome.err().map(world::action::ActionRejection::reason));
         Self {
             id,
             time: id.time,

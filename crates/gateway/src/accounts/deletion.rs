@@ -38,7 +38,7 @@ pub async fn run(app: Arc<AppState>, leads_directory: watch::Receiver<bool>) {
                 tracing::debug!(%player, %error, "the deletion will be retried");
             }
         };
-        stream::iter(due).for_each_concurrent(CONCURRENCY, |player| attempt(player)).await;
+        stream::iter(due).for_each_concurrent(CONCURRENCY, &attempt).await;
     }
 }
 

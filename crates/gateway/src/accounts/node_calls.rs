@@ -24,7 +24,7 @@ pub async fn serve(app: Arc<AppState>, mut calls: mpsc::Receiver<NodeCall>) {
 async fn answer(app: &AppState, call: NodeCall) {
     match call {
         NodeCall::CheckAccount(account, done) => {
-            _ = done.send(app.births.check(account).await.map_err(|problem| unconfirmed(&problem)))
+            _ = done.send(app.births.check(account).await.map_err(|problem| unconfirmed(&problem)));
         }
         NodeCall::Token(request, done) => {
             let answer = token(app, &request.0, request.1).await;

@@ -3,7 +3,6 @@
 pub mod auditor;
 pub mod birth_checks;
 pub mod commands;
-pub mod history;
 pub mod idempotency;
 pub mod link;
 pub mod peer_gateways;

@@ -130,6 +130,10 @@ pub struct Details {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "number")]
     retry_after_ms: Option<u64>,
+    /// With `cursor-gone`: the earliest cursor that works.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    oldest: Option<String>,
 }
 
 impl Details {
@@ -209,6 +213,10 @@ impl Problem {
             applied: self.applied.map(str::to_owned),
             reason: self.reason.map(str::to_owned),
             retry_after_ms: self.retry_after_ms,
+            oldest: match self.extension.as_deref() {
+                Some(("oldest", Value::String(cursor))) => Some(cursor.clone()),
+                _ => None,
+            },
         }
     }
 }

@@ -31,7 +31,7 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
             Err(error) => {
                 printer.clear();
                 rows.push(error_json(&data, &error));
-                in_use += usize::from(matches!(error, NodeError::Data(DataError::InUse { .. })));
+                in_use += usize::from(matches!(*error, NodeError::Data(DataError::InUse { .. })));
                 damaged.push(error.to_string());
             }
         }
@@ -56,7 +56,7 @@ pub fn run(globals: &Globals, path: &Path) -> Result<(), Failure> {
 }
 
 /// Inspects `data`. If it is locked, waits for a while from `begin`, because its node may be shutting down.
-fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Result<Inspection, NodeError> {
+fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Result<Inspection, Box<NodeError>> {
     let mut printed = false;
     loop {
         match node::inspect(data, |progress| printer.print(progress)) {
@@ -66,7 +66,7 @@ fn inspect(data: &Path, begin: Instant, printer: &mut ProgressPrinter<'_>) -> Re
                 }
                 thread::sleep(LOCK_POLL_INTERVAL);
             }
-            looked => return looked,
+            looked => return looked.map_err(Box::new),
         }
     }
 }

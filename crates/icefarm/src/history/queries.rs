@@ -8,11 +8,11 @@ use paxos::NodeId;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, interval, sleep, timeout, timeout_at};
 use wire::history::{
-    EventQuery, HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, PageStart,
-    SYNC_TIMEOUT,
+    HistoryAnswer, HistoryAsk, HistoryCall, HistoryFailure, HistoryQuery, HistoryReply, PageStart, SYNC_TIMEOUT,
 };
 use wire::{AnswerBody, Refusal, RequestBody};
 
@@ -23,6 +23,9 @@ const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 /// A node forgets a service that was killed within a few seconds. One that stays for this long is running.
 const RIVAL_PATIENCE: Duration = Duration::from_secs(10);
+
+/// The most replies on their way to one node. More full pages would overflow the send queue, which closes the connection.
+const MAX_REPLIES_IN_FLIGHT: usize = 16;
 
 /// Serves until the nodes refuse this service.
 pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Failure {
@@ -41,6 +44,7 @@ pub async fn serve(client: &Client, shared: &Arc<SharedFeed>) -> Failure {
 
 async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure {
     let (mut calls, mut refused_since) = (JoinSet::new(), None);
+    let window = Arc::new(Semaphore::new(MAX_REPLIES_IN_FLIGHT));
     loop {
         while calls.try_join_next().is_some() {}
         let since = refused_since.take().unwrap_or_else(Instant::now);
@@ -48,9 +52,10 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
             Some(AnswerBody::History(answer)) => {
                 let HistoryAnswer::Calls(new) = *answer else { continue };
                 for (number, call) in new {
-                    let (client, shared) = (client.clone(), shared.clone());
+                    let (client, shared, window) = (client.clone(), shared.clone(), window.clone());
                     calls.spawn(async move {
-                        ask(&client, node, HistoryAsk::Reply(number, reply(&shared, call).await)).await
+                        let (reply, _permit) = reply(&shared, &window, call).await;
+                        ask(&client, node, HistoryAsk::Reply(number, reply)).await
                     });
                 }
                 continue;
@@ -70,30 +75,39 @@ async fn ask(client: &Client, node: NodeId, ask: HistoryAsk) -> Option<AnswerBod
     client.ask_node(node, RequestBody::History(Box::new(ask)), REQUEST_TIMEOUT).await.ok()
 }
 
-async fn reply(shared: &SharedFeed, call: HistoryCall) -> HistoryReply {
+/// The reply, and its place in the window. A call that waits holds no place.
+async fn reply<'a>(
+    shared: &SharedFeed,
+    window: &'a Semaphore,
+    mut call: HistoryCall,
+) -> (HistoryReply, Option<SemaphorePermit<'a>>) {
     let deadline = Instant::now() + call.wait();
     if call.sync && timeout(SYNC_TIMEOUT, shared.caught_up()).await.is_err() {
-        return HistoryReply::Failed(HistoryFailure::Behind);
+        return (HistoryReply::Failed(HistoryFailure::Behind), None);
     }
-    let mut query = match call.query {
-        HistoryQuery::Ranking(query) => {
-            return shared.feed.ranking(query, init::now()).map_or_else(HistoryReply::Failed, HistoryReply::Ranking);
-        }
-        HistoryQuery::Events(query) => query,
-    };
     loop {
-        let page = match shared.feed.page(&query, call.audience) {
-            Ok(Ok(page)) => page,
-            Ok(Err(failure)) => return HistoryReply::Failed(failure),
-            Err(error) => {
-                tracing::error!(%error, "cannot read the feed");
-                return HistoryReply::Failed(HistoryFailure::Busy);
+        let permit = window.acquire().await.ok();
+        match (read(shared, &call), &mut call.query) {
+            (HistoryReply::Events(page), HistoryQuery::Events(query))
+                if page.events.is_empty() && !page.has_more && Instant::now() < deadline =>
+            {
+                drop(permit);
+                query.start = PageStart::After(page.next);
+                // After a time-out, the next read is the reply.
+                let _ = timeout_at(deadline, shared.grown_beyond(page.next)).await;
             }
-        };
-        let may_wait = page.events.is_empty() && !page.has_more && Instant::now() < deadline;
-        if !may_wait || timeout_at(deadline, shared.grown_beyond(page.next)).await.is_err() {
-            return HistoryReply::Events(page);
+            (reply, _) => return (reply, permit),
         }
-        query = EventQuery { start: PageStart::After(page.next), ..query };
     }
+}
+
+fn read(shared: &SharedFeed, call: &HistoryCall) -> HistoryReply {
+    let result = match &call.query {
+        HistoryQuery::Ranking(query) => Ok(shared.feed.ranking(*query, init::now()).map(HistoryReply::Ranking)),
+        HistoryQuery::Events(query) => {
+            shared.feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events))
+        }
+    };
+    let result = result.inspect_err(|error| tracing::error!(%error, "cannot read the feed"));
+    result.unwrap_or(Err(HistoryFailure::Busy)).unwrap_or_else(HistoryReply::Failed)
 }

@@ -72,9 +72,9 @@ pub async fn events(session: &Session<'_>, args: &EventsArgs) -> Result<(), Fail
     let filter =
         EventFilter::default().player(resolve(session, args.player).await).kinds(args.kinds.iter().copied()).area(area);
     let history = connect(session).await;
-    let end = patiently(session, async || history.clone().synced().end().await)
-        .await
-        .map_err(|error| failure("events", &error))?;
+    // A consumer that follows must be able to start while a shard is down.
+    let first = if args.follow { history.clone() } else { history.clone().synced() };
+    let end = patiently(session, async || first.end().await).await.map_err(|error| failure("events", &error))?;
     let start = match args.after {
         Some(PageStart::Now) => PageStart::After(end),
         other => other.unwrap_or(PageStart::Oldest),
@@ -83,7 +83,7 @@ pub async fn events(session: &Session<'_>, args: &EventsArgs) -> Result<(), Fail
     let mut signals = args.follow.then(StopSignals::install).transpose()?;
     tokio::select! {
         printed = print(session, &history, query, (!args.follow).then_some(end)) => printed,
-        Some(()) = async { Some(signals.as_mut()?.recv().await) } => Ok(()),
+        Some(()) = async { signals.as_mut()?.recv().await; Some(()) } => Ok(()),
     }
 }
 
@@ -155,7 +155,7 @@ async fn patiently<T>(
     loop {
         match query().await {
             Err(error) if error.is_transient() && began.elapsed() < session.globals.timeout => {
-                tokio::time::sleep(RETRY_PAUSE).await
+                tokio::time::sleep(RETRY_PAUSE).await;
             }
             result => return result,
         }

@@ -53,7 +53,9 @@ impl Node {
                 if let Some(session) =
                     self.clients.session(conn).filter(|session| session.token.subject == Subject::LocalOperator)
                 {
-                    requests.iter().for_each(|request| self.operator_changes.requested(conn, session, request));
+                    for request in &requests {
+                        self.operator_changes.requested(conn, session, request);
+                    }
                 }
                 for request in requests {
                     audit_log::requested(&request.body);
@@ -97,7 +99,7 @@ impl Node {
                     self.token_requests.spawn(async move { (conn, Answer::new(id, answer.await)) });
                 }
                 (RequestBody::Keys, _) => {
-                    self.answer(conn, &[Answer::new(id, AnswerBody::Keys(Box::new(self.keys.report())))])
+                    self.answer(conn, &[Answer::new(id, AnswerBody::Keys(Box::new(self.keys.report())))]);
                 }
                 _ => self
                     .answer(conn, &[Answer::new(id, AnswerBody::Refused(Refusal::Overloaded { retry_after_ms: 100 }))]),

@@ -91,7 +91,9 @@ impl Oracle {
 
 fn differing_wallet(events: &[&WorldEvent], lands: &[&Land]) -> Option<String> {
     let mut balances = Balances::default();
-    events.iter().for_each(|event| balances.follow(event));
+    for event in events {
+        balances.follow(event);
+    }
     balances.compare(lands).map(|what| format!("by the events: {what}"))
 }
 

@@ -45,7 +45,9 @@ impl TextFile for Roster<()> {
         }
         for (kind, Rotation { number, new, old, nodes }) in &keyring.0 {
             let _ = write!(text, "rotation {kind} {number} {new} {}", old.as_deref().unwrap_or("-"));
-            nodes.iter().for_each(|(node, key)| _ = write!(text, " {node}={key}"));
+            for (node, key) in nodes {
+                _ = write!(text, " {node}={key}");
+            }
             text.push('\n');
         }
         if let Some(seconds) = policy.replace_after_s {

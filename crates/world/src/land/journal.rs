@@ -20,7 +20,7 @@ pub(super) type Stored = (JournalEntry, u64);
 #[derive(Clone, Debug, Default)]
 pub(super) struct Journal {
     /// The ticks so far.
-    pub ticks: u64,
+    ticks: u64,
     entries: BTreeMap<EntryId, Box<Stored>>,
     by_key: BTreeMap<u128, EntryId>,
     by_player: BTreeSet<(PlayerName, EntryId)>,
@@ -35,6 +35,15 @@ fn scoped_key(request: &ActionRequest) -> u128 {
 }
 
 impl Journal {
+    pub fn ticks(&self) -> u64 {
+        self.ticks
+    }
+
+    /// For a journal that is being loaded.
+    pub fn restore_ticks(&mut self, ticks: u64) {
+        self.ticks = ticks;
+    }
+
     pub fn len(&self) -> usize {
         self.entries.len()
     }

@@ -335,7 +335,7 @@ impl Land {
             let Totals { granted, received, harvested, settled, spent, brought, gone, surplus, missing, .. } =
                 self.totals;
             // Fields are encoded by position, so only trailing ones can be omitted.
-            let ticks = Some(self.journal.ticks).filter(|ticks| *ticks > 0);
+            let ticks = Some(self.journal.ticks()).filter(|ticks| *ticks > 0);
             let recovery = Some((surplus, missing, self.version_floor))
                 .filter(|recovery| ticks.is_some() || *recovery != Default::default());
             let spending =
@@ -406,7 +406,7 @@ impl Land {
 
     fn restore_head(&mut self, page: &[u8]) -> Result<(), PageFault> {
         let Head { granted, received, harvested, settled, spending, recovery, ticks } = Page::decode(page)?;
-        self.journal.ticks = ticks.unwrap_or(0);
+        self.journal.restore_ticks(ticks.unwrap_or(0));
         let ((spent, brought, gone), (surplus, missing, version_floor)) =
             (spending.unwrap_or_default(), recovery.unwrap_or_default());
         self.totals =

@@ -5,7 +5,7 @@ use super::keyed::PlayerPath;
 use super::responses::{CommonErrors, HistoryErrors, no_store};
 use super::view::rect;
 use crate::access::tokens::bearer;
-use crate::cluster::history;
+use crate::history_queries as history;
 use crate::protocol::problem::{Details, Kind, Problem};
 use crate::server::http::ClientAddr;
 use crate::state::AppState;

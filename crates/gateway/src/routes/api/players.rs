@@ -82,14 +82,13 @@ pub async fn enter(
         Some(token) => Some(app.verify(token).await?),
         None => None,
     };
-    let issued = match existing_player(&app, caller.as_ref(), &body).await? {
-        Some(issued) => Ok(issued),
-        None => {
-            let name = names::validate(&body.name).map_err(Problem::bad_request)?;
-            let operator = caller.filter(|caller| caller.subject == Subject::LocalOperator);
-            let limits = operator.map_or((Some(from), None), |operator| (None, operator.expires));
-            registration::register(&app, name, key.as_deref(), limits).await?.map_err(|taken| (name, taken))
-        }
+    let issued = if let Some(issued) = existing_player(&app, caller.as_ref(), &body).await? {
+        Ok(issued)
+    } else {
+        let name = names::validate(&body.name).map_err(Problem::bad_request)?;
+        let operator = caller.filter(|caller| caller.subject == Subject::LocalOperator);
+        let limits = operator.map_or((Some(from), None), |operator| (None, operator.expires));
+        registration::register(&app, name, key.as_deref(), limits).await?.map_err(|taken| (name, taken))
     };
     Ok(match issued {
         Ok(issued) => no_store(StatusCode::CREATED, &json::Registered::from(issued)),

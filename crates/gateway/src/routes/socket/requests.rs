@@ -2,8 +2,8 @@
 
 use super::events::Completion;
 use super::viewport;
-use crate::cluster::history;
 use crate::cluster::reads::{self, CallerRead};
+use crate::history_queries as history;
 use crate::protocol::messages::{FromGateway, Outcome, ReadEvents, ReadField};
 use crate::protocol::problem::Problem;
 use crate::state::AppState;
@@ -12,8 +12,11 @@ use client::{Client, Player, ReadError, ReadOptions};
 use std::sync::Arc;
 use tokio::sync::OwnedSemaphorePermit;
 use wire::Session;
-use wire::history::EventFilter;
+use wire::history::{Audience, EventFilter};
 use world::FieldId;
+
+/// The most events in a page for players and anonymous callers. A connection's rate limit counts messages, not events.
+const MAX_UNTRUSTED_EVENTS: u32 = 100;
 
 /// Reads a field. The SDK's session covers only this gateway, so the answer must also show what the client had `seen` elsewhere.
 pub fn field(
@@ -87,11 +90,15 @@ pub fn events(
             .area(area.transpose()?)
             .kinds(history::kinds(request.types.iter().map(String::as_str))?);
         let filter = filter.player(history::player(&app, request.player.as_deref()).await?);
-        let query = history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
+        let mut query =
+            history::query(filter, history::after(request.after.as_deref())?, request.limit, request.wait_ms)?;
         let token = match &request.token {
             Some(given) => Some(app.verify(given).await?),
             None => token,
         };
+        if history::audience(token.as_ref())? != Audience::Trusted {
+            query.limit = query.limit.min(MAX_UNTRUSTED_EVENTS);
+        }
         Ok(FromGateway::Events { id, result: history::page(&app, token.as_ref(), query, false).await? })
     };
     async move { completion(id, read.await) }

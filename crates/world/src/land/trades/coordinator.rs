@@ -225,6 +225,9 @@ impl Land {
                 self.release_escrow(player, std::mem::take(&mut txn.funds), Acorns::ZERO);
                 lapsed = errand.is_some_and(|(_, chore)| has_lapsed(chore, *why));
                 self.set_trade_state(player, txn.trade, if lapsed { TradeState::Expired } else { state_after(*why) });
+                if lapsed {
+                    self.emit_trade(EventKind::TradeLapsed, player, txn.trade);
+                }
                 concluded.ended = txn.asker.take().map(|asker| (asker, id, Outcome::Rejected(*why), Vec::new()));
             }
             (Phase::Preparing(votes), None) => {
