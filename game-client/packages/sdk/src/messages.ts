@@ -1025,7 +1025,11 @@ reason?: string,
 /**
  * How long to wait before trying again.
  */
-retry_after_ms?: number, };
+retry_after_ms?: number, 
+/**
+ * With `cursor-gone`: the earliest cursor that works.
+ */
+oldest?: string, };
 
 /**
  * A part of a ranking.
