@@ -244,6 +244,12 @@ fn a_command_line_that_is_wrong_in_any_world_ends_with_2_and_says_what_is_wrong(
     cluster.end();
 }
 
+/// Splits a line at the blanks outside single quotes.
+fn shell_words(line: &str) -> Vec<&str> {
+    let parts = line.split('\'').enumerate();
+    parts.flat_map(|(nth, part)| if nth % 2 == 1 { vec![part] } else { part.split_whitespace().collect() }).collect()
+}
+
 #[test]
 fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
     let cluster = Cluster::start("help", SMALL);
@@ -277,6 +283,7 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
         "admin recover",
         "admin top",
         "admin move-home",
+        "admin rotate",
         "events",
         "ranking",
         "wan",
@@ -296,12 +303,12 @@ fn every_verb_explains_itself_and_the_examples_in_the_help_work() {
         fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../maps/worlds/ice-age.toml")).expect("it is there");
     fs::create_dir_all(cluster.folder().join("maps/worlds")).expect("a folder of ours");
     fs::write(cluster.folder().join("maps/worlds/ice-age.toml"), world).expect("a folder of ours");
-    // Claims come first, so that the other examples have land.
-    examples.sort_by_key(|line| !line.starts_with("claim"));
+    // Claims come first, so that the other examples have land, and a ban comes last.
+    examples.sort_by_key(|line| (!line.starts_with("claim"), line.starts_with("admin player")));
     assert!(examples.len() > 5, "{examples:?}");
     for example in examples {
         // (Right after a change of leaders, some are not available yet.)
-        let answer = until(&example, LONG, || match cli.words(&example) {
+        let answer = until(&example, LONG, || match cli.run(&shell_words(&example)) {
             answer if answer.status == Some(4) => Err(format!("{answer:?}")),
             answer => Ok(answer),
         });

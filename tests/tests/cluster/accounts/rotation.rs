@@ -116,7 +116,6 @@ fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connection
     must(fs::copy(cluster.profile().ca, &old.ca));
     let (sdk, http) = (Operator::connect(profile_of(&cluster, &scrat)), Api::holding(&cluster, N2, &scrat));
     let connect_with_old = || sdk.run(Client::connect(old.clone(), Options::default()));
-    let old_connection = sdk.run(RawClient::welcomed(&old, &old.nodes[0]));
 
     while_playing(
         |claims| play(&sdk, &http, claims),
@@ -131,6 +130,8 @@ fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connection
             must(connect_with_old());
             must(sdk.client().renew(&profile_of(&cluster, &scrat)));
             await_more();
+            // It sends no keep-alives, so it must not be opened earlier.
+            let old_connection = sdk.run(RawClient::welcomed(&old, &old.nodes[0]));
             let _ = cli.words("admin rotate authority --finish --timeout 20s").expect(0);
             sdk.run(old_connection.until_closed());
             await_more();
@@ -141,7 +142,6 @@ fn the_authority_is_replaced_while_a_node_sleeps_and_restarts_and_old_connection
     cluster.wait_ready(&[added], LONG);
     cluster.stop(added);
     cluster.down();
-    cluster.up();
+    cluster.run_nodes(&[N1, N2, N3, added]);
     cli.retry("admin verify --cluster");
-    cluster.end();
 }
