@@ -94,7 +94,7 @@ impl ClusterCert {
         self.cluster
     }
 
-    /// The first certificate in hexadecimal, as a [`Rotation`](placement::Rotation) has it.
+    /// The first certificate in hexadecimal, as a [`Rotation`] has it.
     pub fn to_hex(&self) -> String {
         HEXLOWER.encode(&self.certs[0])
     }
