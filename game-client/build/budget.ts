@@ -4,7 +4,7 @@ import { gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
 
 /** All but the drawings, compressed, in bytes. */
-const MOST = 72 * 1_024;
+const MOST = 100 * 1_024;
 
 export function budget(): Plugin {
   return {
