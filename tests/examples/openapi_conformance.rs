@@ -37,6 +37,8 @@ fn main() -> ExitCode {
         asks.current_dir(folder)
             .args(["run", &format!("http://{addr}/openapi.json"), "--checks", CHECKS])
             .args(["--phases", "examples,coverage,fuzzing", "--max-examples", "60", "--seed", seed])
+            // The default timeout, 10 s, is no longer than the longest long poll that the document allows.
+            .args(["--request-timeout", "30"])
             .args(["--continue-on-failure", "--no-color", "--generation-database", "none"])
             .args(headers);
         thread::spawn(move || asks.output().expect("it starts"))
