@@ -9,7 +9,7 @@ use placement::directory::HOME;
 use placement::{Founding, Membership, PolicyBook, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
-use world::{Millis, RuleBook};
+use world::{Millis, Ruleset};
 
 /// More slots than a lost history can have had.
 pub(crate) const SKIPPED_SLOTS: u64 = 1 << 32;
@@ -85,8 +85,8 @@ impl NewCluster {
 
 impl Replay {
     /// The latest rules that any shard has.
-    pub fn rules(&self) -> Option<&RuleBook> {
-        self.lands().into_iter().map(world::Land::rules).max_by_key(|rules| rules.version)
+    pub fn rules(&self) -> Option<&Ruleset> {
+        self.lands().into_iter().map(world::Land::ruleset).max_by_key(|rules| rules.version)
     }
 
     /// The policy in force.

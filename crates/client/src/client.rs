@@ -227,7 +227,12 @@ impl Client {
 
     /// The latest rule book that the nodes have sent.
     pub fn rules(&self) -> Arc<RuleBook> {
-        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).clone()
+        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).book.clone()
+    }
+
+    /// Like [`Client::rules`], with the world's optional mechanics.
+    pub fn ruleset(&self) -> Arc<world::Ruleset> {
+        self.inner.shared.rules.read().unwrap_or_else(PoisonError::into_inner).all.clone()
     }
 
     /// The terrain of the world.

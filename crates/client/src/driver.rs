@@ -27,7 +27,7 @@ use transport::{ClientSendError, ClientSender};
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::codec::{MAX_REQUEST_FRAME, encode_into};
 use wire::{Change, DirectoryAsk, Level, Request, RequestBody, RequestNo, Session, Sla, UpgradeOrder};
-use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, RuleBook};
+use world::{Bargain, Bucket, Cheer, Command, Millis, PlayerName, Purchase, Rect, RuleBook, Ruleset};
 
 /// The most entries taken from a queue in one round.
 const MAX_PER_ROUND: usize = 1_024;
@@ -123,12 +123,25 @@ pub(crate) enum Waiter {
     PipelineQueue { queue: Arc<PipelineQueue>, tag: u64 },
 }
 
+/// The latest rules, in the two forms that callers ask for.
+#[derive(Debug)]
+pub(crate) struct KnownRules {
+    pub book: Arc<RuleBook>,
+    pub all: Arc<Ruleset>,
+}
+
+impl From<Ruleset> for KnownRules {
+    fn from(rules: Ruleset) -> Self {
+        Self { book: Arc::new(rules.book.clone()), all: Arc::new(rules) }
+    }
+}
+
 /// What callers can read without asking the driver.
 #[derive(Debug)]
 pub(crate) struct Shared {
     /// See [`ClientProto::founders`].
     pub founders: BTreeMap<ShardId, Bucket>,
-    pub rules: RwLock<Arc<RuleBook>>,
+    pub rules: RwLock<KnownRules>,
     /// The cluster's time at a certain moment.
     pub time: Mutex<(Millis, Instant)>,
     /// The cluster's nodes: those of the profile, and those that the nodes have told of.
@@ -232,7 +245,7 @@ impl Driver {
                             let shared = Arc::new(Shared {
                                 founders: self.proto.founders(),
                                 nodes: RwLock::new(self.nodes.clone()),
-                                rules: RwLock::new(Arc::new(welcome.rules)),
+                                rules: RwLock::new(welcome.rules.into()),
                                 time: Mutex::new((welcome.time, Instant::now())),
                                 connection_errors: Mutex::new(connection_errors.collect()),
                                 tried: watch::Sender::new(known),
@@ -411,14 +424,14 @@ impl Driver {
         shared.tried.send_if_modified(|tried| tried.insert(node));
     }
 
-    fn update_time_and_rules(&self, now: Now, rules: RuleBook) {
+    fn update_time_and_rules(&self, now: Now, rules: Ruleset) {
         let Some(shared) = &self.shared else { return };
         if let Some(time) = self.proto.cluster_time(now) {
             *shared.time.lock().unwrap_or_else(PoisonError::into_inner) = (time, Instant::now());
         }
         let mut known = shared.rules.write().unwrap_or_else(PoisonError::into_inner);
-        if rules.version > known.version {
-            *known = Arc::new(rules);
+        if rules.version > known.book.version {
+            *known = rules.into();
         }
     }
 

@@ -58,7 +58,7 @@ pub use direct::Unanswered;
 pub use error::{ActionError, ConnectError, Error, PurchaseError, ReadError, Tried, WhyNot};
 pub use history::{History, HistoryError, Subscription};
 pub use pipeline::{Completion, Completions, Job, Submitter};
-pub use player::{Answered, Done, Player, Registered, Traded};
+pub use player::{Answered, Done, Player, ProgressReport, Registered, Traded};
 pub use profile::{NodeEntry, Profile, ProfileError};
 pub use service::{AccountInfo, AuditEntry, AuditQuery, Export, Keyed, Service};
 pub use status::{NodeState, NodeStatus, ShardStatus, Shards};

@@ -1,5 +1,9 @@
 //! [`Player`]: the SDK's commands on behalf of one player.
 
+mod progress;
+
+pub use progress::ProgressReport;
+
 use crate::client::{Client, Detailed, ReadOptions};
 use crate::driver::{self, Operation};
 use crate::error::{ActionError, Error, PurchaseError};
@@ -99,7 +103,7 @@ impl Player {
         self.play(Command::Plant { field, crop }).await
     }
 
-    /// Tends a growing crop, so that it ripens sooner.
+    /// Tends a growing crop, so that it ripens sooner. In a world with [helping](world::rules::mechanics::Helping), it may be a neighbour's.
     pub async fn tend(&self, field: FieldId) -> Result<Done, Error> {
         self.play(Command::Tend { field }).await
     }
@@ -109,7 +113,8 @@ impl Player {
         self.play(Command::Harvest { field }).await
     }
 
-    /// Constructs a building, for what it costs by the rule book.
+    /// Constructs a building, for what it costs by the rule book. A [camp](world::rules::mechanics::Camps) may be built on a free field, and
+    /// costs [`ProgressReport::next_camp_costs`].
     pub async fn build(&self, field: FieldId, building: BuildingId) -> Result<Done, Error> {
         let costs = self.client.rules().building(building).map_or(Acorns::ZERO, |building| building.costs);
         self.play(Command::build(field, building, costs)).await

@@ -72,6 +72,7 @@ fn main() {
     declarations.visit::<json::WhyAnswer>();
     declarations.visit::<json::Regions>();
     declarations.visit::<json::Consistency>();
+    declarations.visit::<json::ProgressAnswer>();
     println!(
         "// Made from the gateway's Rust types by `cargo xtask generate`: change them there. docs/protocol.md says what they mean."
     );

@@ -111,7 +111,9 @@ impl Rankings {
         let mut add = |board, player, amount| self.add((board, week_of(time)), player, amount);
         match (event.kind, event.other) {
             (EventKind::Claimed, _) => add(Board::Land, player, 1),
-            (EventKind::Abandoned | EventKind::Taken | EventKind::Released, _) => add(Board::Land, player, -1),
+            (EventKind::Abandoned | EventKind::Taken | EventKind::Released | EventKind::Lapsed, _) => {
+                add(Board::Land, player, -1);
+            }
             (EventKind::Bought | EventKind::Transferred, Some(other)) => {
                 add(Board::Land, player, 1);
                 add(Board::Land, other, -1);

@@ -52,7 +52,7 @@ fn config(me: NodeId, nodes: u32, map: &ShardMap) -> HostConfig {
         is_founding_final: false,
         first_map: map.clone(),
         map: map.clone(),
-        rules: World::ice_age().rules,
+        rules: World::ice_age().rules.into(),
         probe_interval: 250 * MS,
         election_timeout: SECOND,
         lease_grant: SECOND,

@@ -18,8 +18,9 @@ pub use wire::{
 pub use world::action::ActionRejection;
 pub use world::journal::EntryId;
 pub use world::{
-    AccountStatus, Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Millis,
-    PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Terrain, TokenId, Trade, TradeId, TradeState,
+    AccountStatus, Acorns, Bargain, BuildingId, CharacterId, Command, CropId, DailyOrder, Deed, Denial, FieldId,
+    FieldView, Goods, Millis, PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Ruleset, Terrain, TokenId,
+    Trade, TradeId, TradeState,
 };
 
 /// The arguments and results of the methods that administer a cluster.
@@ -36,10 +37,11 @@ pub mod admin {
 pub mod world {
     pub use ::world::{
         AccountStatus, Acorns, Banner, Bargain, Block, Bucket, BuildingId, Census, CharacterId, ChunkId, Command,
-        CropId, CropView, Deed, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer, Outcome, PlayerName,
-        PlayerView, Purchase, Rect, Rejection, RuleBook, Shift, Terrain, TerrainMap, TokenId, Trade, TradeId,
-        TradeState, Verb, World, WorldSeed, Zoom, action, banner, bucket, command, feature, grid, journal, name,
-        purchase, quantity, rejection, rules, terrain, text, trade, zoom,
+        CropId, CropView, DailyOrder, Deed, Denial, FeatureLevel, FieldId, FieldView, Goods, Landscape, Millis, Offer,
+        Outcome, PlayerName, PlayerView, Purchase, Rect, Rejection, RuleBook, Ruleset, Shift, Terrain, TerrainMap,
+        TokenId, Trade, TradeId, TradeState, Verb, World, WorldSeed, WorldSpec, Zoom, action, banner, bucket, command,
+        denial, feature, grid, journal, name, progress, purchase, quantity, rejection, rules, terrain, text, trade,
+        zoom,
     };
     // The server's state machine. Releases exported it, so its paths stay, but its types may grow.
     #[doc(hidden)]

@@ -11,6 +11,7 @@
 //! | `args`, `runtime` | shared options and value parsers; the tokio runtime |
 //! | `cluster` | `cluster`, `up`, `node` and `wan`: creates and runs clusters |
 //! | `session` | the connection to a running cluster |
+//! | `economy` | `rules check`: a world file's economy, for designers |
 //! | `play` | the players' subcommands |
 //! | `admin` | `admin`: the operators' subcommands |
 //! | `history` | `history`, the service; `events` and `ranking`, which query it |
@@ -21,6 +22,7 @@ mod admin;
 mod args;
 mod cli;
 mod cluster;
+mod economy;
 mod history;
 mod lab;
 mod output;

@@ -1,5 +1,6 @@
 //! Keyed commands, accounts, logins and the audit log.
 
+use crate::progress::Progress;
 use crate::trade::Trade;
 use crate::{Field, Receipt, schemas};
 use serde::Serialize;
@@ -104,6 +105,7 @@ pub struct PlayerExport {
     fields: Vec<Field>,
     /// The open trades, and the last ones that have ended.
     trades: Vec<Trade>,
+    progress: Progress,
     /// What operators and services have done to the player, the latest first.
     actions: Vec<PlayerAction>,
 }
@@ -133,6 +135,7 @@ impl PlayerExport {
             player: (&export.account).into(),
             fields: export.fields.iter().map(|field| Field::new(field, rules)).collect(),
             trades: export.trades.iter().map(Trade::from).collect(),
+            progress: Progress::new(&export.progress, rules),
             actions: export.actions.iter().map(action).collect(),
         }
     }

@@ -13,7 +13,7 @@ use utoipa::openapi::schema::{
 };
 use wire::CheerCounts;
 use world::rules::NoSuchEntry;
-use world::{Acorns, CharacterId, Command, Deed, FieldId, Purchase, RuleBook, Verb};
+use world::{Acorns, Command, Deed, FieldId, Purchase, RuleBook, Ruleset, Verb};
 
 /// The arguments of all verbs. [`Argument::of`] says which one a verb takes.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize, TS)]
@@ -82,12 +82,12 @@ impl Arguments {
     }
 
     /// Builds the command, with names looked up in `rules`.
-    pub fn command(&self, verb: Verb, field: FieldId, rules: &RuleBook) -> Result<Command, ArgumentError> {
+    pub fn command(&self, verb: Verb, field: FieldId, rules: &Ruleset) -> Result<Command, ArgumentError> {
         let needed = |argument, word: &Option<String>| word.clone().ok_or(ArgumentError::Missing(argument));
         Ok(match verb {
             Verb::Claim => {
                 let named = self.character.as_deref().map(|name| rules.character_named(name)).transpose()?;
-                Command::Claim { field, character: named.unwrap_or(CharacterId(0)) }
+                Command::Claim { field, character: named.unwrap_or_else(|| rules.first_character()) }
             }
             Verb::Plant => Command::Plant { field, crop: rules.crop_named(&needed(Argument::Crop, &self.crop)?)? },
             Verb::Tend => Command::Tend { field },
@@ -275,7 +275,8 @@ impl Each {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::rules::World;
+    use world::CharacterId;
+    use world::rules::WorldSpec;
 
     fn field() -> FieldId {
         "5,6".parse().unwrap()
@@ -283,7 +284,7 @@ mod tests {
 
     #[test]
     fn arguments_become_commands() {
-        let rules = World::ice_age().rules;
+        let rules = WorldSpec::ice_age().rules;
         let of = |verb, arguments: Arguments| arguments.command(verb, field(), &rules);
         let claim = |character| Ok(Command::Claim { field: field(), character: CharacterId(character) });
         assert_eq!(of(Verb::Claim, Arguments::default()), claim(0));
@@ -296,7 +297,7 @@ mod tests {
 
     #[test]
     fn a_verb_gets_its_own_command_once_it_has_what_it_needs() {
-        let rules = World::ice_age().rules;
+        let rules = WorldSpec::ice_age().rules;
         for &verb in Verb::ALL {
             let bare = Arguments::default().command(verb, field(), &rules);
             match Argument::of(verb).filter(|argument| argument.is_required()) {
@@ -317,7 +318,7 @@ mod tests {
 
     #[test]
     fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
-        let rules = World::ice_age().rules;
+        let rules = WorldSpec::ice_age().rules;
         let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
         let error = arguments.command(Verb::Plant, field(), &rules).unwrap_err().to_string();
         assert!(error.contains("cocoa") && error.contains(&rules.crops[0].name), "{error}");

@@ -9,7 +9,7 @@ use ts_rs::TS;
 use utoipa::ToSchema;
 use world::action::ActionRejection;
 use world::trade::Odd;
-use world::{FieldId, Purchase, Rejection, RuleBook};
+use world::{Denial, FieldId, Purchase, Rejection, RuleBook};
 
 /// A rejection by the rules: the reason, and the values that it concerns. All others are left out.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -36,6 +36,9 @@ pub struct Rejected {
     /// What the number was meant to name: a character, a crop or a building.
     #[serde(skip_serializing_if = "Option::is_none")]
     kind: Option<String>,
+    /// The level that the building needs.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    level: Option<u8>,
     /// The highest number allowed.
     #[serde(skip_serializing_if = "Option::is_none")]
     limit: Option<u32>,
@@ -136,7 +139,10 @@ impl Refusal {
     /// A rejection by the game's rules.
     pub fn rejected(rejection: &Rejection, receipt: Option<&wire::Receipt>, rules: &RuleBook) -> Self {
         let rejected = Rejected::new(rejection.reason(), receipt);
-        Self::Rejected(Box::new(rejected.with_values(rejection, rules)))
+        Self::Rejected(Box::new(match rejection.denial() {
+            Some(denial) => rejected.with_denial(denial),
+            None => rejected.with_values(rejection, rules),
+        }))
     }
 
     /// The rejection of an action.
@@ -270,6 +276,17 @@ impl Rejected {
 
     fn of_player(self, name: &str) -> Self {
         Self { player: Some(name.to_owned()), ..self }
+    }
+
+    /// Adds the values that `denial` carries.
+    fn with_denial(self, denial: Denial) -> Self {
+        match denial {
+            Denial::NoCamp(_, player) | Denial::Blocked(player) => self.of_player(player.as_str()),
+            Denial::Locked(_, level) => Self { level: Some(level), ..self },
+            Denial::Retired(kind, id) => Self { kind: Some(kind.to_string()), id: Some(id), ..self },
+            Denial::StartingAcorns(player, price) => Self { price: Some(price.0), ..self.of_player(player.as_str()) },
+            _ => self,
+        }
     }
 
     /// Adds the values that `rejection` carries.

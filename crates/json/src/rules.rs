@@ -1,9 +1,11 @@
 //! The rule book.
 
+use crate::mechanics::{Affinity, Aura, Mechanics};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
-use world::{BuildingId, CharacterId, CropId, RuleBook};
+use world::command::EntryKind;
+use world::{BuildingId, CharacterId, CropId, RuleBook, Ruleset};
 
 /// The answer to a request for the rule book.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -25,6 +27,9 @@ pub struct Rules {
     characters: Vec<Entry>,
     crops: Vec<CropEntry>,
     buildings: Vec<Entry>,
+    #[serde(flatten)]
+    #[schema(inline)]
+    mechanics: Mechanics,
 }
 
 /// A character or a building.
@@ -38,6 +43,22 @@ pub struct Entry {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional, type = "number")]
     costs: Option<u64>,
+    /// Where a character has further effects.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    thrives: Option<Affinity>,
+    /// What a building does for the fields around it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    around: Option<Aura>,
+    /// The level that a player needs for a building.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    level: Option<u8>,
+    /// Present if the entry can no longer be chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    retired: Option<bool>,
 }
 
 /// A crop.
@@ -53,6 +74,10 @@ pub struct CropEntry {
     tending: u8,
     /// The kinds of terrain that it grows on.
     grows_on: Vec<&'static str>,
+    /// Present if the entry can no longer be chosen.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    retired: Option<bool>,
 }
 
 /// What a character or a building does for its field, in percent.
@@ -75,22 +100,32 @@ impl From<world::rules::Effects> for Effects {
 
 impl Rules {
     /// Converts the whole rule book.
-    pub fn new(rules: &RuleBook) -> Self {
-        let characters = rules.characters.iter().map(|entry| Entry {
+    pub fn new(rules: &Ruleset) -> Self {
+        let mechanics = &rules.mechanics;
+        let retired = |kind, id| mechanics.is_retired(kind, id).then_some(true);
+        let characters = (0..=u8::MAX).zip(&rules.characters).map(|(id, entry)| Entry {
             name: entry.name.clone(),
             glyph: entry.glyph,
             about: entry.about.clone(),
             effects: entry.effects.into(),
             costs: None,
+            thrives: mechanics.affinities.get(&CharacterId(id)).map(|affinity| Affinity::new(affinity, rules)),
+            around: None,
+            level: None,
+            retired: retired(EntryKind::Character, id),
         });
-        let buildings = rules.buildings.iter().map(|entry| Entry {
+        let buildings = (0..=u8::MAX).zip(&rules.buildings).map(|(id, entry)| Entry {
             name: entry.name.clone(),
             glyph: entry.glyph,
             about: entry.about.clone(),
             effects: entry.effects.into(),
             costs: Some(entry.costs.0),
+            thrives: None,
+            around: mechanics.auras.get(&BuildingId(id)).map(Aura::from),
+            level: mechanics.required_levels.get(&BuildingId(id)).copied(),
+            retired: retired(EntryKind::Building, id),
         });
-        let crops = rules.crops.iter().map(|crop| CropEntry {
+        let crops = (0..=u8::MAX).zip(&rules.crops).map(|(id, crop)| CropEntry {
             name: crop.name.clone(),
             glyph: crop.glyph,
             about: crop.about.clone(),
@@ -98,6 +133,7 @@ impl Rules {
             yields: crop.yields.0,
             tending: crop.tending,
             grows_on: crop.grows_on.iter().map(world::Terrain::word).collect(),
+            retired: retired(EntryKind::Crop, id),
         });
         Self {
             name: rules.name.clone(),
@@ -108,13 +144,14 @@ impl Rules {
             characters: characters.collect(),
             crops: crops.collect(),
             buildings: buildings.collect(),
+            mechanics: Mechanics::new(rules),
         }
     }
 }
 
 impl RulesAnswer {
     /// Converts the whole rule book.
-    pub fn new(rules: &RuleBook) -> Self {
+    pub fn new(rules: &Ruleset) -> Self {
         Self { outcome: "ok", rules: Rules::new(rules) }
     }
 }

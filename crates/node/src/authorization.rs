@@ -124,6 +124,10 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             if gate.standing(*player).status.is_deleted() => {}
         (Subject::Player(name), Action::Access(AccessChange::Delete(player)))
             if name == player && token.expires.is_none() => {}
+        (subject, Action::Own(player, _)) => {
+            play(subject, *player)?;
+            gate.check_player(*player).map_err(|error| error.to_string())?;
+        }
         (_, Action::Keyed(command)) => keyed(token, *command)?,
         (_, Action::Access(AccessChange::Ban(_))) => token.require(Permission::Ban)?,
         (_, Action::Access(AccessChange::Unban(_))) => token.require(Permission::Unban)?,
@@ -141,6 +145,7 @@ fn act(gate: &Gate, connection: &Verified, call: &mut ActionCall, now: Millis) -
             | Action::Bind(..)
             | Action::Unbind(..)
             | Action::Close(_)
+            | Action::Lapse(..)
             | Action::Release(..),
         ) => operator_only(subject, "change the records of accounts")?,
     }
@@ -194,8 +199,14 @@ fn read_record(token: &Verified, query: &RecordQuery) -> Result<(), String> {
         _ if matches!(token.subject, Subject::Gateway(_)) => Ok(()),
         RecordQuery::Binding(BindingId::Name(_)) => Ok(()),
         RecordQuery::Binding(BindingId::Identity(_) | BindingId::Request(_)) => token.require(Permission::Login),
-        RecordQuery::Standing(player) | RecordQuery::Profile(player) if is_own(player) || moderates() => Ok(()),
-        RecordQuery::Standing(_) | RecordQuery::Profile(_) => token.require(Permission::Show),
+        RecordQuery::Standing(player) | RecordQuery::Profile(player) | RecordQuery::Progress(player)
+            if is_own(player) || moderates() =>
+        {
+            Ok(())
+        }
+        RecordQuery::Standing(_) | RecordQuery::Profile(_) | RecordQuery::Progress(_) => {
+            token.require(Permission::Show)
+        }
         RecordQuery::Journal(_, filter)
             if filter.redacted && filter.player.is_some_and(|it| is_own(it) || may(Permission::Export)) =>
         {

@@ -7,6 +7,11 @@ pub trait Edition: Clone + PartialEq {
 
     /// Checks that `next` may replace this edition.
     fn check_successor(&self, next: &Self) -> Result<(), Self::Error>;
+
+    /// The feature level that a program must read to decode this edition.
+    fn since(&self) -> crate::FeatureLevel {
+        crate::FeatureLevel::FIRST
+    }
 }
 
 /// A value that two editions do not share.

@@ -21,16 +21,18 @@ const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 10] = [
+const EXTENDED: [(&str, usize); 12] = [
     ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
+    ("Payment", 4),
     ("PeerMessage::Errand", 3),
     ("PeerMessage::Paid", 4),
     ("PeerMessage::Pay", 3),
     ("Report", 3),
     ("RequestBody::Read", 4),
     ("Roster", 5),
+    ("RuleBook", 8),
     ("Surveyed", 9),
 ];
 
@@ -83,7 +85,7 @@ fn lines() -> BTreeSet<String> {
         wire::PolicySource, wire::PeerRefusal, wire::Order, wire::JobState, wire::DirectoryAsk, wire::DirectoryAnswer,
         wire::Durability, wire::cheers::CheerMessage, wire::audit::AuditedLevel, wire::audit::Freshness,
         placement::KeyKind, placement::RotationStep, world::AccountStatus, world::access::AccessEntry, action::Role,
-        action::KeyedCommand, action::AccessChange, action::BindingId, action::Action, action::ActionOutcome,
+        action::KeyedCommand, action::AccessChange, action::BindingId, action::OwnAction, action::Action, action::ActionOutcome,
         action::ActionRejection, Result<action::ActionOutcome, action::ActionRejection>, accounts::RecordQuery,
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,

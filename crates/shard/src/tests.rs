@@ -31,7 +31,7 @@ fn replica(me: NodeId, voters: &[NodeId], buckets: (Bucket, Bucket), recovered: 
     let voters = voters.to_vec();
     let quorum = QuorumSystem::majority(voters.clone()).unwrap();
     let info = ShardInfo { shard: ShardId(1), first: buckets.0, last: buckets.1, voters, configuration: 0, read: None };
-    let genesis = Genesis { seed: SEED, rules: rules(), buckets };
+    let genesis = Genesis { seed: SEED, rules: rules().into(), buckets };
     Replica::new(&info, me, genesis, quorum, recovered, None).unwrap()
 }
 

@@ -304,6 +304,11 @@ impl Plan {
         Self { act_every, network_faults, releases, deciding, act_until: lost_at.plus(10 * SECOND), ..self }
     }
 
+    /// Whether the world has levels, which earlier releases cannot read.
+    pub fn has_mechanics(&self) -> bool {
+        self.actions && self.releases == Releases::Newest
+    }
+
     /// The ids of all nodes.
     pub fn node_ids(&self) -> impl Iterator<Item = NodeId> + use<> {
         (1..=self.nodes).map(NodeId)
@@ -329,7 +334,7 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has picked without them.
+    /// Turns off cheers, actions, levels, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
         Self { cheers: false, actions: false, sla_reads: false, audit_interval: None, feed: None, ..self }

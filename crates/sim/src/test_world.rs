@@ -3,7 +3,7 @@
 use placement::{ShardId, ShardMap};
 use std::sync::OnceLock;
 use world::rules::{Building, Character, Crop, Effects};
-use world::{Acorns, Bucket, ChunkId, FieldId, RuleBook, TerrainMap, WorldSeed};
+use world::{Acorns, Bucket, ChunkId, FieldId, RuleBook, Ruleset, TerrainMap, WorldSeed, WorldSpec};
 
 /// The world of every run.
 pub const SEED: WorldSeed = WorldSeed(20_020_315);
@@ -89,6 +89,13 @@ pub fn rules() -> RuleBook {
             costs: Acorns(20),
         }],
     }
+}
+
+/// The rules of a run. With `mechanics`, every harvest also sends points to the player's shard.
+pub fn ruleset(mechanics: bool) -> Ruleset {
+    let mut ruleset = Ruleset::from(rules());
+    ruleset.mechanics.levels = mechanics.then(|| WorldSpec::ice_age().rules.mechanics.levels).flatten();
+    ruleset
 }
 
 fn all() -> &'static [(Bucket, Vec<FieldId>)] {

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use world::access::AccessRecord;
 use world::action::{ACCESS_BUCKET, Action, ActionRejection, ActionRequest, Binding, BindingId, Link};
 use world::journal::{JournalEntry, JournalFilter};
-use world::{Account, Bucket, PlayerName, PlayerView, Standing, WorldSeed};
+use world::{Account, Bucket, PlayerName, PlayerView, Progress, Standing, WorldSeed};
 
 /// An action on its way to a shard's leader.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -38,6 +38,8 @@ pub enum RecordQuery {
     Binding(BindingId),
     /// The journal of the shard that holds this bucket.
     Journal(Bucket, JournalFilter),
+    /// A player's level, orders, camps and blocked names.
+    Progress(PlayerName),
 }
 
 impl RecordQuery {
@@ -45,7 +47,7 @@ impl RecordQuery {
     pub fn bucket(&self, seed: WorldSeed) -> Bucket {
         match self {
             Self::Standing(_) => ACCESS_BUCKET,
-            Self::Profile(player) => Bucket::of_player(seed, player),
+            Self::Profile(player) | Self::Progress(player) => Bucket::of_player(seed, player),
             Self::Binding(id) => id.bucket(),
             Self::Journal(bucket, _) => *bucket,
         }
@@ -63,6 +65,8 @@ pub enum RecordReply {
     Binding(Option<Binding>),
     /// The entries, the latest first, and the shard's last bucket.
     Journal(Vec<JournalEntry>, Bucket),
+    /// The player's progress.
+    Progress(Progress),
 }
 
 /// A request for a player's token. Any node answers it.

@@ -7,17 +7,17 @@ use placement::homes::Home;
 use placement::planner::{Plan, ShardView};
 use placement::{ClusterPolicy, FaultTolerance, JobId, RotationStep, ShardId};
 use serde::{Deserialize, Serialize};
-use world::RuleBook;
 use world::rules::NotASuccessor;
+use world::{RuleBook, Ruleset};
 
 /// The cluster directory, with the game's rule book.
-pub type Directory = placement::Directory<RuleBook>;
+pub type Directory = placement::Directory<Ruleset>;
 /// A change to the [`Directory`].
-pub type Order = placement::Order<RuleBook>;
+pub type Order = placement::Order<Ruleset>;
 /// Why an [`Order`] was refused.
 pub type OrderError = placement::OrderError<NotASuccessor>;
 /// The part of the [`Directory`] that every node caches.
-pub type Roster = placement::Roster<RuleBook>;
+pub type Roster = placement::Roster<Ruleset>;
 
 /// A request to the directory. Repeating one has no further effect.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -44,8 +44,8 @@ pub enum DirectoryAsk {
     Home(ShardId, NodeId),
     /// Lists the regions.
     Regions,
-    /// Puts these rules into force in every shard.
-    Adopt(Box<RuleBook>),
+    /// Puts this rule book into force in every shard. The mechanics stay as they are.
+    Adopt(#[serde(with = "world::rules::as_ruleset")] Box<RuleBook>),
     /// Asks which rules are in force.
     Rules,
     /// Asks which policy is in force, and whether it is met.
@@ -59,6 +59,8 @@ pub enum DirectoryAsk {
     },
     /// Takes a step of a key rotation.
     Rotate(Box<RotationStep>),
+    /// Puts this rule book and these mechanics into force in every shard.
+    AdoptRuleset(Box<Ruleset>),
 }
 
 /// The directory's answer to a [`DirectoryAsk`].

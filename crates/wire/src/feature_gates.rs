@@ -186,7 +186,7 @@ impl DirectoryAsk {
             | Self::Regions
             | Self::Adopt(_)
             | Self::Rules => FeatureLevel::LEVELLED,
-            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) => FeatureLevel::THIRD,
+            Self::Policy | Self::ApplyPolicy { .. } | Self::Rotate(_) | Self::AdoptRuleset(_) => FeatureLevel::THIRD,
         }
     }
 }

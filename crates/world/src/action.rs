@@ -3,7 +3,7 @@
 //! One shard decides an action. Every action is idempotent, so a request needs no number and no deadline: an audited action is remembered
 //! under its key in the [journal](crate::journal), and any other has no further effect when it is repeated.
 
-use crate::{Acorns, Bucket, ChunkId, FieldId, FieldView, PlayerName, PlayerView, WorldSeed};
+use crate::{Acorns, Bucket, ChunkId, FieldId, FieldView, PlayerName, PlayerView, Progress, WorldSeed};
 use primitives::{Account, Standing, TokenId};
 pub use primitives::{Actor, Role};
 use serde::{Deserialize, Serialize};
@@ -18,6 +18,9 @@ pub const MAX_REASON: usize = 512;
 pub const MAX_LABEL: usize = 64;
 /// The most acorns in one grant or charge. With the journal's limit, it keeps the world's totals from overflowing for millennia.
 pub const MAX_AMOUNT: Acorns = Acorns(1_000_000_000);
+
+/// The most names that one player may block.
+pub const MAX_BLOCKED: usize = 256;
 
 /// An action, with who asks for it and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,6 +58,22 @@ pub enum Action {
     Close(PlayerName),
     /// A step of a deletion: frees the player's fields in one chunk.
     Release(PlayerName, ChunkId),
+    /// Frees the player's fields in one chunk, if they were left alone for as long as the rules allow. A shard's leader proposes it.
+    Lapse(PlayerName, ChunkId),
+    /// A player's change of the player's own [`Progress`].
+    Own(PlayerName, OwnAction),
+}
+
+/// What players do in their own shard. Each action is idempotent, unlike a command.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum OwnAction {
+    /// Collects the pay for the daily order with this id.
+    Deliver(u64),
+    /// Declines this player's offers, and refuses further ones.
+    Block(PlayerName),
+    /// Takes this player's offers again.
+    Unblock(PlayerName),
 }
 
 /// A command that takes effect once for its key.
@@ -226,11 +245,12 @@ impl Action {
             | Self::Link(player, _)
             | Self::Unlink(player, _)
             | Self::Close(player)
+            | Self::Own(player, _)
             | Self::Note(Note { player: Some(player), .. }) => of_player(player),
             Self::Keyed(KeyedCommand::Take(field, _) | KeyedCommand::Spoil(field, _)) => {
                 Bucket::of_chunk(seed, field.chunk())
             }
-            Self::Release(_, chunk) => Bucket::of_chunk(seed, *chunk),
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Bucket::of_chunk(seed, *chunk),
             Self::Access(_) | Self::Note(Note { player: None, .. }) => ACCESS_BUCKET,
             Self::Bind(id, _) | Self::Unbind(id, _) => id.bucket(),
         }
@@ -240,7 +260,7 @@ impl Action {
     pub fn chunk(&self) -> Option<ChunkId> {
         match self {
             Self::Keyed(command) => command.field().map(FieldId::chunk),
-            Self::Release(_, chunk) => Some(*chunk),
+            Self::Release(_, chunk) | Self::Lapse(_, chunk) => Some(*chunk),
             Self::Access(_)
             | Self::Note(_)
             | Self::Enrol(..)
@@ -248,6 +268,7 @@ impl Action {
             | Self::Unlink(..)
             | Self::Bind(..)
             | Self::Unbind(..)
+            | Self::Own(..)
             | Self::Close(_) => None,
         }
     }
@@ -263,6 +284,8 @@ impl Action {
             | Self::Bind(..)
             | Self::Unbind(..)
             | Self::Close(_)
+            | Self::Own(..)
+            | Self::Lapse(..)
             | Self::Release(..) => false,
         }
     }
@@ -314,6 +337,8 @@ impl ActionRequest {
             | Action::Bind(..)
             | Action::Unbind(..)
             | Action::Close(_)
+            | Action::Own(..)
+            | Action::Lapse(..)
             | Action::Release(..) => Ok(()),
         }
     }
@@ -343,6 +368,8 @@ pub enum ActionOutcome {
     Bound(Binding),
     /// A step of a deletion must be repeated, because a purchase or a trade is under way.
     Pending,
+    /// The player's progress afterwards.
+    Progress(Box<Progress>),
     /// There is nothing more to report.
     Done,
 }
@@ -390,6 +417,15 @@ pub enum ActionRejection {
     /// The token that asks was revoked meanwhile.
     #[error("this token was revoked")]
     Revoked,
+    /// The order is not one of today's.
+    #[error("there is no such order today: orders change at midnight, UTC")]
+    NoSuchOrder,
+    /// The order lacks this many harvests.
+    #[error("this order needs {0} more harvests")]
+    OrderUnfinished(u16),
+    /// The player has blocked as many names as a player may.
+    #[error("at most {MAX_BLOCKED} names can be blocked: unblock one first")]
+    TooManyBlocked,
 }
 
 impl ActionRejection {
@@ -409,6 +445,9 @@ impl ActionRejection {
             Self::NameTaken(_) => "name_taken",
             Self::TooManyLinks(_) => "too_many_links",
             Self::Revoked => "revoked",
+            Self::NoSuchOrder => "no_such_order",
+            Self::OrderUnfinished(_) => "order_unfinished",
+            Self::TooManyBlocked => "too_many_blocked",
         }
     }
 
@@ -426,6 +465,9 @@ impl ActionRejection {
             | Self::FieldChanged(..)
             | Self::BeingTraded(_)
             | Self::JournalFull
+            | Self::NoSuchOrder
+            | Self::OrderUnfinished(_)
+            | Self::TooManyBlocked
             | Self::Revoked => None,
         }
     }

@@ -79,8 +79,12 @@ pub struct Shift {
 impl Shift {
     /// How a deed of `player` changes the census, if `owner` owns the field afterwards.
     pub fn of(deed: Deed, player: &PlayerName, owner: Option<&PlayerName>) -> Option<Self> {
-        // Only a claim is about free land. Everything else is done by the field's owner.
-        Self::between((deed != Deed::Claimed).then_some(player), owner)
+        match deed {
+            Deed::Claimed => Self::between(None, owner),
+            // A neighbour may have done it.
+            Deed::Tended => None,
+            _ => Self::between(Some(player), owner),
+        }
     }
 
     /// The change from one owner to the next; `None` if they are the same.

@@ -12,7 +12,7 @@ use crate::trade::{Offer, TradeState};
 use crate::{
     Acorns, Bucket, ChunkId, Command, FieldId, Millis, Outcome, PlayerName, Purchase, Shift, TradeId, WorldSeed,
 };
-use Chore::{Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
+use Chore::{Appraise, Buy, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised};
 use serde::{Deserialize, Serialize};
 
 /// Identifies an errand.
@@ -43,7 +43,9 @@ impl Errand {
     #[must_use]
     pub fn leaving(mut self, now: Millis) -> Self {
         match &mut self.chore {
-            Do(_, until) | Buy(_, until) => *until = if now > *until { Millis(0) } else { Millis(u64::MAX) },
+            Do(_, until) | Camp(_, until) | Buy(_, until) => {
+                *until = if now > *until { Millis(0) } else { Millis(u64::MAX) }
+            }
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
             | HoldAppraised(..) | Settle(..) => {}
         }
@@ -93,6 +95,8 @@ pub enum Chore {
     TellAppraised(Box<Offer>, Versions),
     /// Like [`Chore::HoldFields`], unless a field has lost something since the version at which this trade offered it.
     HoldAppraised(ChunkId, Vec<Transfer>, TradeId, Versions),
+    /// Like [`Chore::Do`], for a command that builds a camp. The sender has priced the camp: it costs all the funds.
+    Camp(Command, Millis),
 }
 
 /// Fields, each with the version at which it is offered.
@@ -113,7 +117,9 @@ impl Chore {
     /// Where the chore runs.
     pub fn site(&self) -> Site {
         match self {
-            Do(command, _) => Site::Chunk(command.field().expect("what costs acorns is about a field").chunk()),
+            Do(command, _) | Camp(command, _) => {
+                Site::Chunk(command.field().expect("what costs acorns is about a field").chunk())
+            }
             Buy(purchase, _) => Site::Chunk(purchase.field.chunk()),
             Tell(offer) | TellAppraised(offer, _) => Site::Home(offer.with),
             End(_, player, _) => Site::Home(*player),
@@ -128,14 +134,14 @@ impl Chore {
         match self {
             Tell(offer) | TellAppraised(offer, _) => offer.gives.fields.len() + offer.wants.fields.len(),
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields.len(),
-            Do(..) | Buy(..) | End(..) | HoldAcorns(_) | Settle(..) => 0,
+            Do(..) | Camp(..) | Buy(..) | End(..) | HoldAcorns(_) | Settle(..) => 0,
         }
     }
 
     /// The command that the chore applies, without the condition of a purchase.
     pub fn command(&self) -> Option<Command> {
         match self {
-            Do(command, _) => Some(*command),
+            Do(command, _) | Camp(command, _) => Some(*command),
             Buy(purchase, _) => Some(purchase.command()),
             Tell(_) | TellAppraised(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
             | HoldAppraised(..) | Settle(..) => None,
@@ -146,8 +152,8 @@ impl Chore {
     pub fn offer(&self) -> Option<&Offer> {
         match self {
             Tell(offer) | TellAppraised(offer, _) => Some(offer),
-            Do(..) | Buy(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
-            | Settle(..) => None,
+            Do(..) | Camp(..) | Buy(..) | End(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..)
+            | HoldAppraised(..) | Settle(..) => None,
         }
     }
 
@@ -155,7 +161,7 @@ impl Chore {
     pub fn transfers(&self) -> &[Transfer] {
         match self {
             HoldFields(_, fields) | Appraise(_, fields) | HoldAppraised(_, fields, ..) => fields,
-            Do(..) | Buy(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) => &[],
+            Do(..) | Camp(..) | Buy(..) | Tell(_) | TellAppraised(..) | End(..) | HoldAcorns(_) | Settle(..) => &[],
         }
     }
 
@@ -201,6 +207,8 @@ pub struct Run {
     pub changes: Vec<(FieldId, Option<Shift>)>,
     /// The payment that has become due.
     pub owes: Option<Debt>,
+    /// The errand that the run has begun for a player of this land.
+    pub begun: Option<ErrandId>,
 }
 
 /// The effects of an errand's report at its sender.

@@ -42,6 +42,10 @@ kinds! {
     Planted: "planted", true;
     /// `player` has tended `crop`.
     Tended: "tended", true;
+    /// `player` has tended the `crop` of `other`.
+    Helped: "helped", true;
+    /// `other` has harvested the `crop` that `player` had tended, and `player` gets `acorns`.
+    Rewarded: "rewarded", true;
     /// `player` has harvested `crop`, for `acorns`.
     Harvested: "harvested", true;
     /// `player` has put up the field's last building, for `acorns`.
@@ -60,6 +64,10 @@ kinds! {
     Spoiled: "spoiled", true;
     /// The deletion of `player` has freed the field.
     Released: "released", true;
+    /// `player` has left the field alone for too long, and it is free.
+    Lapsed: "lapsed", true;
+    /// `player` has delivered a daily order of `crop`, for `acorns`.
+    OrderDelivered: "order_delivered", false;
     /// `player` has cheered the field, which `other` owns.
     Cheered: "cheered", false;
     /// `player` has offered `trade` to `other`.
@@ -70,6 +78,8 @@ kinds! {
     TradeWithdrawn: "trade_withdrawn", false;
     /// `player` has tried to accept the `trade` of `other`, which has lapsed because a field in it has changed.
     TradeLapsed: "trade_lapsed", false;
+    /// The `trade` that `other` had offered has expired, to make room for another offer to `player`.
+    TradeDisplaced: "trade_displaced", false;
     /// `player` has accepted the `trade` of `other`, and it has committed.
     Traded: "traded", false;
     /// `player` was granted `acorns`.
@@ -199,9 +209,11 @@ impl WorldEvent {
     pub fn recipient(&self) -> Option<PlayerName> {
         use EventKind as Kind;
         match self.kind {
-            Kind::Granted | Kind::Charged | Kind::Taken | Kind::Spoiled => self.player,
+            Kind::Granted | Kind::Charged | Kind::Taken | Kind::Spoiled | Kind::Lapsed | Kind::Rewarded => self.player,
             Kind::Bought
             | Kind::Cheered
+            | Kind::Helped
+            | Kind::TradeDisplaced
             | Kind::TradeOffered
             | Kind::TradeDeclined
             | Kind::TradeWithdrawn

@@ -39,7 +39,9 @@ impl Chore {
             Self::Tell(_) | Self::End(..) | Self::HoldAcorns(_) | Self::HoldFields(..) | Self::Settle(..) => {
                 FeatureLevel::LEVELLED
             }
-            Self::Appraise(..) | Self::TellAppraised(..) | Self::HoldAppraised(..) => FeatureLevel::THIRD,
+            Self::Camp(..) | Self::Appraise(..) | Self::TellAppraised(..) | Self::HoldAppraised(..) => {
+                FeatureLevel::THIRD
+            }
         }
     }
 }

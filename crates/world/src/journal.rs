@@ -78,6 +78,8 @@ impl JournalEntry {
                 | Action::Link(player, _)
                 | Action::Unlink(player, _)
                 | Action::Close(player)
+                | Action::Own(player, _)
+                | Action::Lapse(player, _)
                 | Action::Release(player, _),
                 _,
             ) => Some(*player),

@@ -11,12 +11,13 @@
 //! | [`quantity`] | units: milliseconds, acorns |
 //! | [`feature`] | feature levels: which release introduced each command, errand and outcome |
 //! | [`terrain`] | the land's shape, from the world's seed alone |
-//! | [`rules`] | the rule book: characters, crops, buildings, limits |
+//! | [`rules`] | the rule book: characters, crops, buildings, limits; the optional mechanics |
 //! | [`command`] | players' commands, their routing and their outcomes |
 //! | [`purchase`] | buying a field only at the version that the buyer saw |
 //! | [`errand`] | exactly-once calls from a wallet's shard to other shards |
 //! | [`trade`] | offers to trade fields and acorns |
-//! | [`rejection`] | why the rules reject a command |
+//! | [`progress`] | a player's level, daily orders and camps |
+//! | [`rejection`], [`denial`] | why the rules reject a command |
 //! | [`action`], [`journal`] | the writes of operators and services, and their record |
 //! | [`event`] | the changes of the world, for the history service |
 //! | [`land`] | one shard's part of the world, and `apply` |
@@ -24,11 +25,13 @@
 pub mod action;
 pub mod banner;
 pub mod command;
+pub mod denial;
 pub mod errand;
 pub mod event;
 pub mod feature;
 pub mod journal;
 pub mod land;
+pub mod progress;
 pub mod purchase;
 pub mod quantity;
 pub mod rejection;
@@ -40,6 +43,7 @@ pub mod zoom;
 pub use banner::{Banner, Census, Shift};
 pub use bucket::Bucket;
 pub use command::{Command, CropView, Deed, FieldView, Outcome, PlayerView, Verb};
+pub use denial::Denial;
 pub use errand::{Asker, Concluded, Errand, ErrandId, Mark, Report, Run};
 pub use event::{EventKind, WorldEvent};
 pub use feature::FeatureLevel;
@@ -47,10 +51,11 @@ pub use grid::{ChunkId, FieldId, Rect};
 pub use land::{Land, PageError, PageKey, Payment, Readiness, Totals};
 pub use name::PlayerName;
 pub use primitives::{Account, AccountStatus, Birth, Cheer, Standing, TokenId, access, bucket, grid, name, text};
+pub use progress::{DailyOrder, Progress};
 pub use purchase::Purchase;
 pub use quantity::{Acorns, Millis};
 pub use rejection::Rejection;
-pub use rules::{BuildingId, CharacterId, CropId, RuleBook, World};
+pub use rules::{BuildingId, CharacterId, CropId, RuleBook, Ruleset, World, WorldSpec};
 pub use terrain::{Landscape, Terrain, TerrainMap, WorldSeed};
 pub use trade::{Bargain, Goods, Offer, Trade, TradeId, TradeState};
 pub use zoom::{Block, Zoom};

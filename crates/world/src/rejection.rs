@@ -4,7 +4,7 @@ use crate::trade::Odd;
 use crate::{Acorns, BuildingId, CropId, FieldId, Millis, PlayerName, Terrain, TradeId, TradeState};
 use serde::{Deserialize, Serialize};
 
-/// Why the rules rejected a command.
+/// Why the rules rejected a command. [`Rejection::denial`] tells the refusals of optional mechanics apart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Rejection {
     /// The field has an owner already, perhaps the player who asked for it.
@@ -16,7 +16,7 @@ pub enum Rejection {
         owner: PlayerName,
     },
     /// Nobody can own a lake or a rock.
-    #[error("{field} is {terrain}, which nobody can claim: try ice, snow, tundra or pine")]
+    #[error("{}", self.denial_or(format_args!("{field} is {terrain}, which nobody can claim: try ice, snow, tundra or pine")))]
     NotClaimable {
         /// Which field.
         field: FieldId,
@@ -24,7 +24,9 @@ pub enum Rejection {
         terrain: Terrain,
     },
     /// The player has as many fields in this chunk as one player may.
-    #[error("{player} has {limit} fields around {field} already: a player may hold at most {limit} in one chunk")]
+    #[error("{}", self.denial_or(format_args!(
+        "{player} has {limit} fields around {field} already: a player may hold at most {limit} in one chunk"
+    )))]
     TooManyInChunk {
         /// Which field.
         field: FieldId,
@@ -84,7 +86,7 @@ pub enum Rejection {
         terrain: Terrain,
     },
     /// The field has this building already, and may have only one of each kind.
-    #[error("{field} has that building already")]
+    #[error("{}", self.denial_or(format_args!("{field} has that building already")))]
     AlreadyBuilt {
         /// Which field.
         field: FieldId,
@@ -92,7 +94,7 @@ pub enum Rejection {
         building: BuildingId,
     },
     /// The rule book has no such entry. (Clients look names up before they send a command, so this client is stale or wrong.)
-    #[error("the rule book (version {rules}) has no {kind} number {id}")]
+    #[error("{}", self.denial_or(format_args!("the rule book (version {rules}) has no {kind} number {id}")))]
     Unknown {
         /// `character`, `crop` or `building`.
         kind: EntryKind,
@@ -118,7 +120,7 @@ pub enum Rejection {
         owner: Option<PlayerName>,
     },
     /// It costs more than the player has agreed to pay.
-    #[error("that costs {price} acorns on {field}, more than was agreed")]
+    #[error("{}", self.denial_or(format_args!("that costs {price} acorns on {field}, more than was agreed")))]
     CostsMore {
         /// Which field.
         field: FieldId,
@@ -126,7 +128,7 @@ pub enum Rejection {
         price: Acorns,
     },
     /// The player's wallet does not hold that much.
-    #[error("{player} has {has} acorns, and this takes {needs}")]
+    #[error("{}", self.denial_or(format_args!("{player} has {has} acorns, and this takes {needs}")))]
     TooFewAcorns {
         /// The player.
         player: PlayerName,
@@ -184,9 +186,9 @@ pub enum Rejection {
         trade: TradeId,
     },
     /// The limit on open offers is reached.
-    #[error(
+    #[error("{}", self.denial_or(format_args!(
         "{limit} offers of {player} or to {player} stand already: some must be accepted, declined or withdrawn first"
-    )]
+    )))]
     TooManyTrades {
         /// The player who has them.
         player: PlayerName,
@@ -201,6 +203,9 @@ pub enum Rejection {
 impl Rejection {
     /// The stable word that scripts see as `reason`.
     pub fn reason(&self) -> &'static str {
+        if let Some(denial) = self.denial() {
+            return denial.reason();
+        }
         match self {
             Self::AlreadyOwned { .. } => "already_owned",
             Self::NotClaimable { .. } => "not_claimable",

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `cli_contract`, `cli_market` | the command line as scripts use it: exit statuses, JSON, messages |
 //! | `stale_offers` | offers whose field has changed |
+//! | `worlds` | the optional mechanics, in both shipped worlds |
 //! | `gateway` | HTTP and WebSocket |
 //! | `accounts` | logins, names, bans, deletion, keyed commands, the audit log, key rotation |
 //! | `history` | events, rankings and inboxes; who may read them; restarts of the history service |
@@ -53,3 +54,4 @@ mod restored_copies;
 mod slow_clients;
 mod stale_offers;
 mod trades;
+mod worlds;

@@ -11,7 +11,7 @@ use paxos::NodeId;
 use std::collections::BTreeMap;
 use std::time::Duration;
 use wire::{Request, RequestBody, ShardLocation};
-use world::{Bucket, FeatureLevel, RuleBook};
+use world::{Bucket, FeatureLevel, Ruleset};
 
 /// A shard is looked up at most this often, however many requests wait for it.
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(100);
@@ -27,7 +27,7 @@ pub struct ClusterUpdates {
     /// The nodes that were removed from the cluster.
     pub removed: Vec<NodeId>,
     /// The world's rules, if they have changed.
-    pub rules: Option<Box<RuleBook>>,
+    pub rules: Option<Box<Ruleset>>,
 }
 
 /// Pending shard lookups, and the updates that their answers brought.

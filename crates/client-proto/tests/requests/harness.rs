@@ -105,7 +105,7 @@ impl Play {
             node,
             seed: SEED,
             map: self.map.clone(),
-            rules,
+            rules: rules.into(),
             time,
             reads,
             nodes: Vec::new(),

@@ -84,6 +84,8 @@ impl From<JournalEntry> for AuditEntry {
             | Action::Bind(..)
             | Action::Unbind(..)
             | Action::Close(_)
+            | Action::Own(..)
+            | Action::Lapse(..)
             | Action::Release(..)) => ("other".to_owned(), format!("{unaudited:?}")),
         };
         let (role, rejected) = (actor.role.word(), outcome.err().map(world::action::ActionRejection::reason));

@@ -3,7 +3,7 @@
 use super::{AuditEntry, Service};
 use crate::client::ReadOptions;
 use crate::error::Error;
-use crate::player::mismatched_answer;
+use crate::player::{ProgressReport, mismatched_answer};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use wire::accounts::{RecordQuery, RecordReply};
 use world::action::{Action, Link, Note};
@@ -42,6 +42,8 @@ pub struct Export {
     pub fields: Vec<FieldView>,
     /// The player's open trades, and the last ones that have ended.
     pub trades: Vec<Trade>,
+    /// The player's level, orders, camps and blocked names.
+    pub progress: ProgressReport,
     /// The audit log's entries about the player, the latest first, without actors' names, keys and reasons.
     pub actions: Vec<AuditEntry>,
 }
@@ -81,7 +83,8 @@ impl Service {
             .buffered(CONCURRENT_CHUNKS)
             .try_concat()
             .await?;
-        let (trades, _) = self.client.player(name.as_str())?.trades().await?;
+        let player = self.client.player(name.as_str())?;
+        let ((trades, _), progress) = tokio::try_join!(player.trades(), player.progress())?;
         let mut actions: Vec<AuditEntry> = Vec::new();
         loop {
             let before = actions.last().map(|entry| entry.id);
@@ -90,7 +93,7 @@ impl Service {
             let is_last = page.len() < MAX_PAGE as usize;
             actions.extend(page);
             if is_last {
-                return Ok(Some(Export { account, fields, trades, actions }));
+                return Ok(Some(Export { account, fields, trades, progress, actions }));
             }
         }
     }

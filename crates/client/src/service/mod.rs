@@ -217,7 +217,7 @@ impl Service {
         Ok(binding)
     }
 
-    async fn record(&self, query: RecordQuery) -> Result<RecordReply, Error> {
+    pub(crate) async fn record(&self, query: RecordQuery) -> Result<RecordReply, Error> {
         let (result, details) = self.client.ask_detailed(Operation::Record(Box::new(query))).await;
         result?;
         details.record.map(|record| *record).ok_or_else(mismatched_answer)

@@ -237,7 +237,7 @@ impl World {
             node,
             seed: SEED,
             map: self.map.clone(),
-            rules,
+            rules: rules.into(),
             time: now(),
             reads,
             nodes: Vec::new(),

@@ -35,7 +35,7 @@ fn sample(level: FeatureLevel) -> Parts {
         Ticket { client: ClientId(1), number: RequestNo(last), floor: RequestNo(0), deadline: Millis(2_000), player }
     };
 
-    let genesis = Genesis { seed, rules, buckets: (Bucket(0), Bucket(u16::MAX)) };
+    let genesis = Genesis { seed, rules: rules.into(), buckets: (Bucket(0), Bucket(u16::MAX)) };
     let mut items = vec![Item::Genesis(Box::new(genesis)), Item::Raise(level)];
     let owners = [sid, sid, sid, manny].into_iter().zip(&fields);
     let claims = owners.map(|(player, &field)| (player, Command::Claim { field, character: CharacterId(0) }));

@@ -16,6 +16,8 @@ use world::PlayerName;
 
 /// The fewest checks between two sweeps for idle keys.
 const MIN_SWEEP_INTERVAL: usize = 65_536;
+/// The most commands in one request.
+const MAX_BATCH: NonZeroU32 = NonZeroU32::new(256).unwrap();
 
 /// The limits per address and per player. They can be replaced at run time.
 #[derive(Debug)]
@@ -26,6 +28,8 @@ struct Limiters {
     settings: ReloadableSettings,
     addresses: KeyedLimit<IpAddr>,
     players: KeyedLimit<PlayerName>,
+    /// The same rate, with room for a batch beyond the burst of `players`, which can charge no more than its burst.
+    batches: KeyedLimit<PlayerName>,
     registrations: Option<KeyedLimit<IpAddr>>,
 }
 
@@ -50,8 +54,15 @@ impl RateLimits {
             .map_err(|wait_ms| Problem::too_many("this address", wait_ms))
     }
 
+    /// Charges a player for every command of a batch.
     pub fn commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
-        let taken = self.current().players.take(&player, u32::try_from(count).unwrap_or(u32::MAX));
+        let (limiters, count) = (self.current(), u32::try_from(count).unwrap_or(u32::MAX));
+        let taken = limiters.players.take(&player, count).and_then(|()| {
+            // The retry must also wait for what `players` has just charged.
+            let rate = limiters.settings.commands_per_s.max(1);
+            let refill_ms = (u64::from(count.min(rate.saturating_mul(2))) * 1_000).div_ceil(rate.into());
+            limiters.batches.take(&player, count).map_err(|wait_ms| wait_ms.max(refill_ms))
+        });
         taken.map_err(|wait_ms| Problem::too_many(player.as_str(), wait_ms))
     }
 
@@ -78,9 +89,11 @@ impl RateLimits {
 
 impl Limiters {
     fn new(settings: ReloadableSettings) -> Self {
+        let commands = quota(settings.commands_per_s);
         Self {
             addresses: KeyedLimit::new(quota(settings.requests_per_s)),
-            players: KeyedLimit::new(quota(settings.commands_per_s)),
+            players: KeyedLimit::new(commands),
+            batches: KeyedLimit::new(commands.allow_burst(commands.burst_size().max(MAX_BATCH))),
             registrations: settings
                 .accounts
                 .registrations_per_hour
@@ -174,16 +187,28 @@ mod tests {
         assert!(idle.limiter.len() < MIN_SWEEP_INTERVAL, "{}", idle.limiter.len());
     }
 
-    #[test]
-    fn limits_apply_per_key_and_refusals_say_when_to_retry() {
-        let settings = ReloadableSettings {
+    fn settings() -> ReloadableSettings {
+        ReloadableSettings {
             certificate: None,
             commands_per_s: 2,
             requests_per_s: 5,
             trusted_proxies: Vec::new(),
             operators_only: false,
             accounts: crate::config::AccountSettings::default(),
-        };
+        }
+    }
+
+    #[test]
+    fn every_command_of_a_batch_counts() {
+        let (limits, scrat) = (RateLimits::new(settings()), "scrat".parse().unwrap());
+        assert!(limits.commands(scrat, 256).is_ok());
+        let wait_ms = limits.current().batches.take(&scrat, 256).unwrap_err();
+        assert!((120_000..=128_000).contains(&wait_ms), "{wait_ms} ms for 256 commands at 2 a second");
+    }
+
+    #[test]
+    fn limits_apply_per_key_and_refusals_say_when_to_retry() {
+        let settings = settings();
         let limits = RateLimits::new(settings.clone());
         let (home, away) = ("10.0.0.1".parse().unwrap(), "10.0.0.2".parse().unwrap());
         assert_eq!((0..20).filter(|_| limits.request(home, 1).is_ok()).count(), 10, "twice as many at once");

@@ -5,7 +5,7 @@ use crate::protocol::problem::{Kind, Problem};
 use client::{Answered, Client, Detailed, Error, Given};
 use json::{ArgumentError, Arguments};
 use wire::RequestNo;
-use world::{Command, FieldId, PlayerName, Purchase, RuleBook, Verb};
+use world::{Command, FieldId, PlayerName, Purchase, Ruleset, Verb};
 
 /// The most fields that one request may name.
 pub const MAX_FIELDS: usize = 256;
@@ -18,7 +18,7 @@ pub fn check_field_count(count: usize) -> Result<(), Problem> {
 }
 
 /// Builds a command from a verb and its arguments.
-pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &RuleBook) -> Result<Command, Problem> {
+pub fn parse(verb: Verb, field: FieldId, arguments: &Arguments, rules: &Ruleset) -> Result<Command, Problem> {
     arguments.command(verb, field, rules).map_err(|error| match error {
         ArgumentError::NoSuchEntry(error) => Problem::new(Kind::UnknownEntry, &error).with("known", error.known.into()),
         ArgumentError::Missing(_) => Problem::bad_request(error),
@@ -68,11 +68,11 @@ pub async fn submit(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use world::rules::World;
+    use world::rules::WorldSpec;
 
     #[test]
     fn an_unknown_name_is_refused_with_the_names_that_the_rule_book_has() {
-        let (rules, field) = (World::ice_age().rules, "5,6".parse().unwrap());
+        let (rules, field) = (WorldSpec::ice_age().rules, "5,6".parse().unwrap());
         let arguments = Arguments { crop: Some("cocoa".into()), ..Arguments::default() };
         let refused = parse(Verb::Plant, field, &arguments, &rules).unwrap_err();
         let details = serde_json::to_value(refused.details()).unwrap();

@@ -384,7 +384,7 @@ pub enum Frame {
     /// How stale the view may be.
     Fresh(Fresh),
     /// The rules have changed.
-    NewRules(NewRules),
+    NewRules(Box<NewRules>),
 }
 
 impl From<&wire::Receipt> for Receipt {

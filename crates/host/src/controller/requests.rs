@@ -1,5 +1,6 @@
 //! Answers operators' requests about jobs, placement and the policy, or turns them into orders for the directory.
 
+use super::cluster_view::ClusterView;
 use super::{Controller, record, split_merge};
 use crate::clock::{Micros, Mono};
 use crate::cluster::Cluster;
@@ -7,7 +8,7 @@ use placement::directory::{Job, JobOutcome, Task};
 use placement::planner::{Limits, Plan};
 use placement::{ShardId, ShardMap};
 use primitives::FeatureLevel;
-use shard::game::check_rules_version;
+use shard::game::{Ruleset, check_rules_version};
 use shard::state::State;
 use wire::{Directory, DirectoryAnswer, DirectoryAsk, Order, PlacementReport, PolicyReport, Refusal, Unmet};
 
@@ -44,8 +45,10 @@ impl Controller {
             return Err(too_early(FeatureLevel::LEVELLED, reason));
         };
         self.set_policy(record::policy_in_force(now, cluster, state));
-        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_)) && state.level() < ask.since() {
-            let reason = "the cluster stores its policy and its keys from feature level 3 on: run `icefarm admin upgrade finalize` first";
+        if matches!(ask, DirectoryAsk::ApplyPolicy { .. } | DirectoryAsk::Rotate(_) | DirectoryAsk::AdoptRuleset(_))
+            && state.level() < ask.since()
+        {
+            let reason = "the cluster stores its policy, its keys and optional mechanics from feature level 3 on: run `icefarm admin upgrade finalize` first";
             return Err(too_early(ask.since(), reason));
         }
         let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
@@ -105,10 +108,11 @@ impl Controller {
             DirectoryAsk::Home(shard, node) => {
                 return Ok(Reply::Propose(Order::Homes(vec![cluster.manual_home(shard, node)?])));
             }
-            DirectoryAsk::Adopt(rules) => {
-                let checked = check_rules_version(Some(cluster.rules_version()), rules.version);
-                return checked.map(|()| Reply::Propose(Order::Rules(rules))).map_err(|error| error.to_string());
+            DirectoryAsk::Adopt(book) => {
+                let mechanics = directory.rules().map(|rules| rules.mechanics.clone()).unwrap_or_default();
+                return adopt(&cluster, Box::new(Ruleset::new(*book, mechanics)));
             }
+            DirectoryAsk::AdoptRuleset(rules) => return adopt(&cluster, rules),
             DirectoryAsk::Split(shard) | DirectoryAsk::Merge(shard, _) => {
                 return Err(format!("there is no shard {shard}"));
             }
@@ -168,4 +172,9 @@ fn resolve_range_task(map: &ShardMap, ask: DirectoryAsk) -> Result<DirectoryAsk,
              (`icefarm admin shards` shows their buckets)"
         ),
     })
+}
+
+fn adopt(cluster: &ClusterView<'_>, rules: Box<Ruleset>) -> Result<Reply, String> {
+    check_rules_version(Some(cluster.rules_version()), rules.version).map_err(|error| error.to_string())?;
+    Ok(Reply::Propose(Order::Rules(rules)))
 }

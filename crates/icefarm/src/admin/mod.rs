@@ -16,6 +16,7 @@
 mod adopt;
 mod audit_log;
 mod backup;
+mod consequences;
 mod consistency;
 mod diff;
 mod jobs;

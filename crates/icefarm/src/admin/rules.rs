@@ -1,7 +1,7 @@
 //! `icefarm admin rules apply`: replaces the rule book of a running world.
 
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
-use super::{diff, policy};
+use super::{consequences, diff, policy};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use clap::Subcommand;
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use wire::{DirectoryAnswer, DirectoryAsk};
-use world::World;
+use world::WorldSpec;
 
 /// Long enough for a shard to elect a new leader.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -36,7 +36,7 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
     let unread = |error: String| Failure::usage(format!("{}: {error}", file.display()));
     let bytes = std::fs::read(file).map_err(|error| unread(error.to_string()))?;
     let text = world::text::decode(bytes).map_err(|error| unread(error.to_string()))?;
-    let next = World::parse(&file.display().to_string(), &text).map_err(Failure::usage)?;
+    let next = WorldSpec::parse(&file.display().to_string(), &text).map_err(Failure::usage)?;
     if next.seed != session.client.seed() {
         return Err(Failure::usage(format!(
             "{}: this is another world, since its seed or landscape differs",
@@ -53,17 +53,29 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
             .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         diff::print(session, &changes)?;
     }
+    let consequences = consequences::of(&changes);
+    if !session.globals.json && !consequences.is_empty() {
+        stdout::text(&format!("\nfor what exists already:\n  {}\n\n", consequences.join("\n  ")))?;
+    }
     let version = next.rules.version;
     if !dry_run {
         if !changes.is_empty() || version != now.version {
-            query_directory(session, &action, DirectoryAsk::Adopt(Box::new(next.rules))).await?;
+            // A cluster below feature level 3 knows only the first form.
+            let ask = if now.mechanics.is_empty() && next.rules.mechanics.is_empty() {
+                DirectoryAsk::Adopt(Box::new(next.rules.book))
+            } else {
+                DirectoryAsk::AdoptRuleset(Box::new(next.rules))
+            };
+            query_directory(session, &action, ask).await?;
         }
         wait(session, &action, version).await?;
     }
     let outcome = if dry_run { "planned" } else { "changed" };
     if session.globals.json {
         let changes: Vec<Value> = changes.iter().map(diff::to_json).collect();
-        return stdout::json(&json!({ "outcome": outcome, "version": version, "changes": changes }));
+        return stdout::json(
+            &json!({ "outcome": outcome, "version": version, "changes": changes, "consequences": consequences }),
+        );
     }
     stdout::text(&match (dry_run, changes.len()) {
         (_, 0) => format!("version {version} of the rules is in force already\n"),

@@ -1,7 +1,8 @@
 //! Demo players for `icefarm up --bots`.
 //!
-//! Each bot has a favourite place. It claims land around it, plants, tends and harvests, sometimes builds, sells, buys or trades a field,
-//! and pauses in between as a person would. Bots use the SDK like any other program.
+//! Each bot has a favourite place. It founds a camp there if the world asks for one, claims land around it, plants, tends and harvests.
+//! Sometimes it builds, helps a neighbour, delivers an order, or sells, buys or trades a field. It pauses in between as a person would.
+//! Bots use the SDK like any other program.
 
 use client::{Client, Error, Player, ReadOptions, Traded};
 use std::collections::BTreeMap;
@@ -10,9 +11,11 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
+use world::command::EntryKind;
+use world::grid::CHUNK;
 use world::{
-    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Deed, FieldId, FieldView, Goods, Millis, Rect,
-    Rejection, RuleBook, TradeState,
+    Acorns, Bargain, BuildingId, CharacterId, Command, CropId, Denial, FieldId, FieldView, Goods, Millis, Rect,
+    Rejection, Ruleset, TradeState,
 };
 
 /// The north-west corner of the bots' area, which the tour shows.
@@ -29,10 +32,6 @@ const MAX_TRIES: usize = 16;
 const THINK_MS: (u64, u64) = (400, 1_600);
 /// A bot that has this much land gives some up.
 const MAX_FIELDS: usize = 40;
-/// One action in this many is an attempt to buy.
-const SHOP_ONE_IN: u64 = 12;
-/// One action in this many is a trade.
-const TRADE_ONE_IN: u64 = 16;
 const OFFER_LIFETIME_MS: u64 = 120_000;
 /// The asking price of a field: its minimum, and its range.
 const PRICE: (u64, u64) = (5, 45);
@@ -45,7 +44,7 @@ pub async fn run(client: Client, count: usize) {
         let name = format!("bot-{}", number + 1);
         match client.player(&name) {
             Ok(player) => {
-                let rules = client.rules();
+                let rules = client.ruleset();
                 bots.spawn(Bot::new(client.clone(), player, rules, number as u64).play());
             }
             Err(error) => tracing::warn!(name, %error, "this bot cannot play"),
@@ -57,15 +56,17 @@ pub async fn run(client: Client, count: usize) {
 struct Bot {
     client: Client,
     player: Player,
-    rules: Arc<RuleBook>,
+    rules: Arc<Ruleset>,
     home: (u64, u64),
+    /// Whether its camp is at `home`, so that it cannot move.
+    has_camp: bool,
     /// What it owns, and when what grows there is ripe.
     land: BTreeMap<FieldId, Option<Millis>>,
     rng: u64,
 }
 
 impl Bot {
-    fn new(client: Client, player: Player, rules: Arc<RuleBook>, number: u64) -> Self {
+    fn new(client: Client, player: Player, rules: Arc<Ruleset>, number: u64) -> Self {
         // Each start gives a different walk; the client's clock is random enough for that.
         let mut bot = Self {
             rng: client.time().0 ^ (number << 32) | 1,
@@ -73,6 +74,7 @@ impl Bot {
             player,
             rules,
             home: (0, 0),
+            has_camp: false,
             land: BTreeMap::new(),
         };
         bot.choose_home();
@@ -98,7 +100,8 @@ impl Bot {
             let (x, y) =
                 (self.home.0 + self.random_below(2 * RADIUS + 1), self.home.1 + self.random_below(2 * RADIUS + 1));
             let field = self.claimable((x.checked_sub(RADIUS)?, y.checked_sub(RADIUS)?))?;
-            (!self.land.contains_key(&field)).then_some(field)
+            let is_in_reach = !self.has_camp || self.is_in_home_chunk(field);
+            (is_in_reach && !self.land.contains_key(&field)).then_some(field)
         })
     }
 
@@ -113,24 +116,14 @@ impl Bot {
             tracing::debug!(player = %self.player.name(), %error, "not registered yet");
             sleep(RETRY_INTERVAL).await;
         }
+        self.recall_land().await;
         loop {
             let pause = THINK_MS.0 + self.random_below(THINK_MS.1);
             sleep(Duration::from_millis(pause)).await;
-            if self.random_below(TRADE_ONE_IN) == 0 {
-                self.barter().await;
-                continue;
-            }
-            let command = if self.random_below(SHOP_ONE_IN) == 0 { self.shop().await } else { self.choose() };
-            let Some(command) = command else { continue };
+            self.rules = self.client.ruleset();
+            let Some(command) = self.take_turn().await else { continue };
             match self.player.command(command).await {
-                Ok(done) => {
-                    let ripe = done.field.crop.map(|crop| crop.ripe);
-                    if done.deed == Deed::Abandoned {
-                        self.land.remove(&done.field.field);
-                    } else {
-                        self.land.insert(done.field.field, ripe);
-                    }
-                }
+                Ok(done) => self.see(&done.field),
                 Err(Error::Rejected(rejection, _)) => self.learn(command, rejection),
                 Err(Error::Closed) => return,
                 Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => {
@@ -138,6 +131,61 @@ impl Bot {
                 }
             }
         }
+    }
+
+    /// Finds the land that the bot had before a restart.
+    async fn recall_land(&mut self) {
+        let Ok(estate) = self.client.estate(self.player.name().as_str(), ReadOptions::usual()).await else { return };
+        for rect in estate.chunks.iter().filter_map(|(chunk, _)| Rect::new(chunk.field(0)?, CHUNK, CHUNK).ok()) {
+            let Ok(view) = self.client.view(rect, ReadOptions::usual()).await else { continue };
+            view.fields.iter().for_each(|field| self.see(field));
+        }
+    }
+
+    /// Updates the bot's knowledge of its land.
+    fn see(&mut self, view: &FieldView) {
+        if view.owner != Some(self.player.name()) {
+            self.land.remove(&view.field);
+            return;
+        }
+        self.land.insert(view.field, view.crop.map(|crop| crop.ripe));
+        if view.structures.iter().any(|building| self.rules.mechanics.camp(*building).is_some()) {
+            (self.has_camp, self.home) = (true, (view.field.x().into(), view.field.y().into()));
+        }
+    }
+
+    /// Does one thing at random, or returns the command for it.
+    async fn take_turn(&mut self) -> Option<Command> {
+        if let Some(camps) = self.rules.mechanics.camps.as_ref().filter(|_| !self.has_camp) {
+            let costs = self.rules.building(camps.building)?.costs;
+            return Some(Command::build(self.claimable(self.home)?, camps.building, costs));
+        }
+        match self.random_below(48) {
+            0..3 => self.barter().await,
+            3 => self.deliver().await,
+            4..8 => return self.shop().await,
+            8..10 if self.rules.mechanics.helping.is_some() => return self.help().await,
+            _ => return self.choose(),
+        }
+        None
+    }
+
+    async fn deliver(&self) {
+        if self.rules.mechanics.orders.is_empty() {
+            return;
+        }
+        let Ok(progress) = self.player.progress().await else { return };
+        for order in progress.orders.iter().filter(|order| order.done == order.count && !order.is_delivered) {
+            // A later turn tries again.
+            drop(self.player.deliver(order.id).await);
+        }
+    }
+
+    /// Looks for a neighbour's crop to tend.
+    async fn help(&mut self) -> Option<Command> {
+        let (now, mut fields) = (self.client.time(), self.neighbouring_fields().await?);
+        fields.retain(|field| field.crop.is_some_and(|crop| crop.ripe > now));
+        Some(Command::Tend { field: self.pick(&fields)?.field })
     }
 
     /// Chooses the next command at random. Ripe crops come first.
@@ -149,10 +197,17 @@ impl Bot {
         let empty = self.land.iter().find(|(_, ripe)| ripe.is_none()).map(|(&field, _)| field);
         let any = self.land.keys().nth(usize::try_from(self.rng >> 8).unwrap_or(0) % self.land.len().max(1)).copied();
         match (self.random_below(10), empty, any) {
-            (0..=3, Some(field), _) => Some(Command::Plant { field, crop: CropId(self.entry(self.rules.crops.len())) }),
+            (0..=3, Some(field), _) => {
+                let (terrain, rules) = (self.client.terrain().at(field), self.rules.clone());
+                let grows = |id| rules.crop(CropId(id)).is_some_and(|crop| crop.grows_on.contains(terrain));
+                Some(Command::Plant { field, crop: CropId(self.entry(EntryKind::Crop, grows)?) })
+            }
             (4, _, Some(field)) => Some(Command::Tend { field }),
             (5, _, Some(field)) => {
-                let building = BuildingId(self.entry(self.rules.buildings.len()));
+                let rules = self.rules.clone();
+                let is_plain =
+                    |id| rules.building(BuildingId(id)).is_some() && rules.mechanics.camp(BuildingId(id)).is_none();
+                let building = BuildingId(self.entry(EntryKind::Building, is_plain)?);
                 Some(Command::build(field, building, self.rules.building(building)?.costs))
             }
             (7, _, Some(field)) if self.land.len() >= MAX_FIELDS / 2 => {
@@ -161,8 +216,9 @@ impl Bot {
             (6, _, Some(field)) if self.land.len() >= MAX_FIELDS => Some(Command::Abandon { field }),
             _ if self.land.len() >= MAX_FIELDS => None,
             _ => {
-                let field = self.nearby()?;
-                Some(Command::Claim { field, character: CharacterId(self.entry(self.rules.characters.len())) })
+                let (field, count) = (self.nearby()?, self.rules.characters.len());
+                let character = CharacterId(self.entry(EntryKind::Character, |id| usize::from(id) < count)?);
+                Some(Command::Claim { field, character })
             }
         }
     }
@@ -213,8 +269,7 @@ impl Bot {
     /// Acorns for a neighbour's field, and sometimes a field of its own as well.
     async fn offer(&mut self) -> Option<Bargain> {
         let neighbouring_fields = self.neighbouring_fields().await?;
-        let liked =
-            neighbouring_fields.get(usize::try_from(self.random_below(neighbouring_fields.len() as u64)).ok()?)?;
+        let liked = self.pick(&neighbouring_fields)?;
         let own = self.land.keys().next().copied().filter(|_| self.random_below(2) == 0);
         let gives = Goods { fields: own.into_iter().collect(), acorns: Acorns(self.random_below(PRICE.0 + PRICE.1)) };
         let wants = Goods { fields: vec![liked.field], acorns: Acorns::ZERO };
@@ -224,6 +279,14 @@ impl Bot {
     /// Corrects the bot's knowledge of its land after a rejection.
     fn learn(&mut self, command: Command, rejection: Rejection) {
         match rejection {
+            // Its camp has lapsed, or an operator has taken it.
+            _ if matches!(rejection.denial(), Some(Denial::NoCamp(field, _)) if self.is_in_home_chunk(field)) => {
+                self.has_camp = false;
+            }
+            // An earlier attempt, whose outcome was unknown, has founded the camp.
+            Rejection::AlreadyBuilt { building, .. } if self.rules.mechanics.camp(building).is_some() => {
+                self.has_camp = true;
+            }
             Rejection::AlreadyOwned { field, owner } if owner == self.player.name() => {
                 self.land.insert(field, None);
             }
@@ -240,13 +303,25 @@ impl Bot {
                 self.land.insert(field, None);
             }
             // There is little room left here.
-            _ if matches!(command, Command::Claim { .. }) => self.choose_home(),
+            _ if self.rules.mechanics.camps.is_some() && !self.has_camp => self.choose_home(),
+            _ if matches!(command, Command::Claim { .. }) && !self.has_camp => self.choose_home(),
             _ => {}
         }
     }
 
-    fn entry(&mut self, count: usize) -> u8 {
-        u8::try_from(self.random_below(count as u64)).unwrap_or(0)
+    fn is_in_home_chunk(&self, field: FieldId) -> bool {
+        self.claimable(self.home).is_some_and(|home| home.chunk() == field.chunk())
+    }
+
+    /// A random entry of the rule book that `fits` and is not retired.
+    fn entry(&mut self, kind: EntryKind, fits: impl Fn(u8) -> bool) -> Option<u8> {
+        let ids: Vec<u8> =
+            (0..=u8::MAX).filter(|id| fits(*id) && !self.rules.mechanics.is_retired(kind, *id)).collect();
+        self.pick(&ids).copied()
+    }
+
+    fn pick<'a, T>(&mut self, choices: &'a [T]) -> Option<&'a T> {
+        choices.get(usize::try_from(self.random_below(choices.len() as u64)).ok()?)
     }
 
     /// A pseudo-random number below `below` (xorshift).

@@ -11,7 +11,8 @@ use json::{Argument, Arguments, building_name, character_name, crop_name};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
-use world::{Deed, FieldId, PlayerName, Rect, Verb};
+use world::command::EntryKind;
+use world::{CharacterId, Deed, FieldId, PlayerName, Rect, Verb};
 
 /// The character that lives on a field unless the player names another. If the rule book does not know it, its first
 /// character is used.
@@ -146,7 +147,8 @@ fn parse_price(text: &str) -> Result<Price, String> {
 pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Failure> {
     let FieldCommand { verb, field, mut arguments, size } = typed.clone();
     let fields = fields_of(field, size)?;
-    if session.rules().character_named(DEFAULT_CHARACTER).is_ok() {
+    let is_offered = |id: CharacterId| !session.rules().mechanics.is_retired(EntryKind::Character, id.0);
+    if session.rules().character_named(DEFAULT_CHARACTER).is_ok_and(is_offered) {
         arguments.character.get_or_insert_with(|| DEFAULT_CHARACTER.to_owned());
     }
     let asks_prices = verb == Verb::Buy && arguments.at_most.is_none();
@@ -279,6 +281,12 @@ fn describe_outcome(session: &Session<'_>, name: PlayerName, done: &Done) -> Str
             format!("{} is yours, {name}: {} with a {character} on it", field.field, field.terrain)
         }
         Deed::Planted => format!("{crop} grows on {}, ripe {ripe}", field.field),
+        Deed::Tended if field.owner != Some(name) => {
+            format!(
+                "you have helped with the {crop} on {}, ripe {ripe}: your share comes with its harvest",
+                field.field
+            )
+        }
         Deed::Tended => format!("the {crop} on {} is tended, ripe {ripe}", field.field),
         Deed::Harvested(acorns) => {
             format!("harvested {}: {} on the way to you", field.field, text::count(acorns.0, "acorn"))

@@ -2,11 +2,14 @@
 
 mod cheer;
 mod command;
+mod progress;
+mod rules;
 mod show;
 mod trade;
 mod watch;
 
 use crate::args::{Globals, parse_size};
+use crate::economy::{self, RulesVerb};
 use crate::output::Failure;
 use crate::session::with_session;
 use clap::Subcommand;
@@ -60,15 +63,29 @@ pub enum PlayVerb {
         /// The player's name [default: the player you play as]
         name: Option<PlayerName>,
     },
-    /// List crops, characters and buildings
-    Rules,
+    /// Show your level and today's orders
+    #[command(after_help = "Example:\n  icefarm orders --as scrat")]
+    Orders,
+    /// Collect the pay for your finished orders
+    #[command(after_help = "Example:\n  icefarm deliver --as scrat")]
+    Deliver,
+    /// List crops, characters and buildings, or check a world file
+    Rules {
+        #[command(subcommand)]
+        verb: Option<RulesVerb>,
+    },
 }
 
 pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
     let needs_player = match verb {
-        PlayVerb::Command(_) | PlayVerb::Trade(_) | PlayVerb::Cheer { .. } => true,
+        PlayVerb::Command(_) | PlayVerb::Trade(_) | PlayVerb::Cheer { .. } | PlayVerb::Orders | PlayVerb::Deliver => {
+            true
+        }
+        PlayVerb::Rules { verb: Some(RulesVerb::Check { file }) } => return economy::run(file, globals.json),
         PlayVerb::Player { name } => name.is_none(),
-        PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Watch { .. } | PlayVerb::Rules => false,
+        PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Watch { .. } | PlayVerb::Rules { verb: None } => {
+            false
+        }
     };
     if globals.sla.is_some() {
         if !matches!(verb, PlayVerb::Field { .. } | PlayVerb::View { .. } | PlayVerb::Player { .. }) {
@@ -89,6 +106,8 @@ pub fn run(globals: &Globals, verb: &PlayVerb) -> Result<(), Failure> {
         PlayVerb::Watch { corner, size } => watch::run(session, *corner, *size).await,
         PlayVerb::Player { name: None } => show::player(session, None).await,
         PlayVerb::Player { name: Some(name) } => show::player(session, Some(session.resolve(*name).await)).await,
-        PlayVerb::Rules => show::rules(session).await,
+        PlayVerb::Orders => progress::show(session).await,
+        PlayVerb::Deliver => progress::deliver(session).await,
+        PlayVerb::Rules { .. } => rules::show(session).await,
     })
 }

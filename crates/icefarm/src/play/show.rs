@@ -1,4 +1,4 @@
-//! `icefarm field`, `view`, `player` and `rules`: the players' reads.
+//! `icefarm field`, `view` and `player`: the players' reads.
 
 use crate::output::{Failure, map, stdout, text};
 use crate::session::{Session, errors};
@@ -105,50 +105,4 @@ pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(
     };
     let (acorns, fields) = (text::count(acorns.0, "acorn"), text::count(read.holdings.fields, "field"));
     stdout::text(&format!("{name}: {acorns}, {fields}\n{pending}{}", describe_rank(&read)))
-}
-
-pub async fn rules(session: &Session<'_>) -> Result<(), Failure> {
-    let rules = &session.latest_rules().await;
-    if session.globals.json {
-        return stdout::json(&json::RulesAnswer::new(rules));
-    }
-    let mut characters = vec![["character", "sign", "brings", "about"].map(str::to_owned).to_vec()];
-    characters.extend(rules.characters.iter().map(|character| {
-        let brings = text::effects(character.effects);
-        vec![character.name.clone(), character.glyph.to_string(), brings, character.about.clone()]
-    }));
-    let mut crops = vec![["crop", "sign", "ripens in", "acorns", "grows on", "about"].map(str::to_owned).to_vec()];
-    crops.extend(rules.crops.iter().map(|crop| {
-        vec![
-            crop.name.clone(),
-            crop.glyph.to_string(),
-            text::duration(crop.ripens_after_ms.into()),
-            crop.yields.to_string(),
-            text::list(crop.grows_on.iter()),
-            crop.about.clone(),
-        ]
-    }));
-    let mut buildings = vec![["building", "sign", "costs", "brings", "about"].map(str::to_owned).to_vec()];
-    buildings.extend(rules.buildings.iter().map(|building| {
-        vec![
-            building.name.clone(),
-            building.glyph.to_string(),
-            building.costs.to_string(),
-            text::effects(building.effects),
-            building.about.clone(),
-        ]
-    }));
-    stdout::text(&format!(
-        "rule book '{}', version {}\n\
-        a new player has {} acorns; at most {} fields of one player in a chunk of 64 x 64; prices up to {}\n\
-        \n{}\n{}\n{}",
-        rules.name,
-        rules.version,
-        rules.starting_acorns,
-        rules.fields_per_chunk,
-        rules.max_price,
-        text::table(&characters),
-        text::table(&crops),
-        text::table(&buildings),
-    ))
 }

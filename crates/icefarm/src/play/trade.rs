@@ -50,6 +50,20 @@ pub enum TradeVerb {
     /// List your offers and those made to you, with what became of them
     #[command(after_help = "Example:\n  icefarm trade list --as sid")]
     List,
+    /// Refuse all offers of a player from now on
+    #[command(after_help = "Example:\n  icefarm trade block sid --as scrat")]
+    Block {
+        /// The other player
+        #[arg(value_name = "PLAYER")]
+        name: PlayerName,
+    },
+    /// Take offers of a blocked player again
+    #[command(after_help = "Example:\n  icefarm trade unblock sid --as scrat")]
+    Unblock {
+        /// The other player
+        #[arg(value_name = "PLAYER")]
+        name: PlayerName,
+    },
 }
 
 /// Something that can be traded.
@@ -89,6 +103,8 @@ fn goods(items: &[Item]) -> Goods {
 pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure> {
     let (action, wanted) = match verb {
         TradeVerb::List => return list(session).await,
+        TradeVerb::Block { name } => return super::progress::block(session, *name, true).await,
+        TradeVerb::Unblock { name } => return super::progress::block(session, *name, false).await,
         TradeVerb::Offer { give, want, with, stands } => {
             let for_ms = u64::try_from(stands.as_millis()).unwrap_or(u64::MAX);
             let with = session.resolve(*with).await;

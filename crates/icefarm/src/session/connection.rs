@@ -11,7 +11,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 use wire::Level;
-use world::{PlayerName, RuleBook};
+use world::{PlayerName, Ruleset};
 
 /// How long to wait for the close message to leave.
 const CLOSE_TIMEOUT: Duration = Duration::from_millis(50);
@@ -153,15 +153,15 @@ fn load_profile(path: &Path) -> Result<Profile, Failure> {
 
 impl Session<'_> {
     /// The latest rule book that a node has sent. After an answer, it is at least as new as that answer.
-    pub fn rules(&self) -> Arc<RuleBook> {
-        self.client.rules()
+    pub fn rules(&self) -> Arc<Ruleset> {
+        self.client.ruleset()
     }
 
     /// The rule book in force. A node without replicas announces the initial one, so this contacts all nodes first.
-    pub async fn latest_rules(&self) -> Arc<RuleBook> {
+    pub async fn latest_rules(&self) -> Arc<Ruleset> {
         // Only the handshakes matter, not the answers.
         let _ = self.client.nodes().await;
-        self.client.rules()
+        self.client.ruleset()
     }
 
     pub fn read_options(&self) -> ReadOptions {

@@ -7,7 +7,7 @@ use json::{Refusal, building_name, crop_name};
 use paxos::NodeId;
 use std::path::Path;
 use wire::Level;
-use world::{Millis, PlayerName, Rejection, RuleBook, TradeState};
+use world::{Denial, Millis, PlayerName, Rejection, Ruleset, TradeState};
 
 /// What an error message needs to know of the invocation.
 #[derive(Clone, Copy, Debug)]
@@ -15,7 +15,7 @@ pub struct Context<'a> {
     /// What was tried, for example `claim 31000,8200`.
     pub action: &'a str,
     /// For the names of crops and buildings.
-    pub rules: &'a RuleBook,
+    pub rules: &'a Ruleset,
     pub now: Millis,
     /// The level that was asked for, if it was a read.
     pub level: Option<Level>,
@@ -76,6 +76,9 @@ fn unavailable_hint(applied: Applied, reason: Reason, missing: &[NodeId], contex
 fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<String>) {
     let rules = context.rules;
     let own = rejection.to_string();
+    if let Some(denial) = rejection.denial() {
+        return (own, denial_hint(denial, rules));
+    }
     match *rejection {
         Rejection::AlreadyOwned { field, owner } if Some(owner) == context.player => {
             (format!("{field} is yours already"), Some(format!("see what is on it: icefarm field {field}")))
@@ -124,6 +127,21 @@ fn explain(rejection: &Rejection, context: Context<'_>) -> (String, Option<Strin
         Rejection::Unknown { .. } => (own, Some("the rules have changed in the meantime: try again".into())),
         _ => (own, None),
     }
+}
+
+fn denial_hint(denial: Denial, rules: &Ruleset) -> Option<String> {
+    Some(match denial {
+        Denial::NoCamp(field, _) => {
+            let camp = building_name(rules, rules.mechanics.camps.as_ref()?.building);
+            format!("build one on a free field: icefarm build {field} {camp}")
+        }
+        Denial::Reserved(field, _) => {
+            format!("look for land further from the camps: icefarm view {}", text::around(field))
+        }
+        Denial::Locked(..) => "harvests and orders raise the level: icefarm orders".to_owned(),
+        Denial::Retired(..) => "`icefarm rules` lists what can be chosen".to_owned(),
+        _ => return None,
+    })
 }
 
 pub fn no_such_player(name: &str, receipt: Option<&wire::Receipt>) -> Failure {
@@ -182,7 +200,7 @@ mod tests {
     use world::{Acorns, BuildingId, CropId, FieldId, Terrain};
 
     fn of(error: &Error) -> Failure {
-        let rules = test_data::rules();
+        let rules = test_data::rules().into();
         failure(
             error,
             Context {

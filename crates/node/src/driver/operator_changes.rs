@@ -93,6 +93,7 @@ fn describe_order(ask: &DirectoryAsk) -> Option<(&'static str, String)> {
         DirectoryAsk::Move(shard, from, to) => ("replica", format!("move shard {shard} from {from} to {to}")),
         DirectoryAsk::Home(shard, node) => ("move-home", format!("shard {shard} to the region of {node}")),
         DirectoryAsk::Adopt(rules) => ("rules", format!("apply version {} of {}", rules.version, rules.name)),
+        DirectoryAsk::AdoptRuleset(rules) => ("rules", format!("apply version {} of {}", rules.version, rules.name)),
         DirectoryAsk::ApplyPolicy { policy, dry_run: false } => ("policy", format!("apply {policy}")),
         DirectoryAsk::Rotate(step) => match &**step {
             RotationStep::Trust(kind, rotation) => ("rotate", format!("{kind}: begin rotation {}", rotation.number)),

@@ -6,6 +6,7 @@ use paxos::NodeId;
 use shard::ConnId;
 use wire::{Answer, AnswerBody, Roster, ShardLocation};
 use world::FeatureLevel;
+use world::rules::Mechanics;
 
 /// A client can ask any of these nodes for the others.
 const MAX_ADVERTISED_NODES: usize = 64;
@@ -68,7 +69,11 @@ impl Node {
         let nodes: Vec<(NodeId, String)> = roster.nodes.iter().map(|(node, at)| (*node, at.quic.clone())).collect();
         let removed: Vec<NodeId> = roster.removed.iter().copied().collect();
         for conn in self.clients.at_level(FeatureLevel::LEVELLED) {
-            let (nodes, removed, rules) = (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
+            let (nodes, removed, mut rules) =
+                (sample_nodes(conn, nodes.clone()), removed.clone(), roster.rules.clone());
+            if let Some(rules) = rules.as_mut().filter(|rules| self.clients.level(conn) < rules.since()) {
+                rules.mechanics = Mechanics::default();
+            }
             let ended = roster.ended.shards().collect();
             let located = ShardLocation { row: None, nodes, removed, standbys: Vec::new(), rules, ended };
             self.answer_in_frames(conn, &[Answer::new(0, AnswerBody::Located(Box::new(located)))]);

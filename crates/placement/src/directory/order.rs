@@ -54,7 +54,7 @@ pub enum Order<R> {
     Rotate(Box<RotationStep>),
 }
 
-impl<R> Order<R> {
+impl<R: primitives::Edition> Order<R> {
     /// The feature level with which the order was introduced.
     pub fn since(&self) -> FeatureLevel {
         match self {
@@ -66,8 +66,8 @@ impl<R> Order<R> {
             | Self::End(..)
             | Self::Moves(_)
             | Self::Moved(_)
-            | Self::Homes(_)
-            | Self::Rules(_) => FeatureLevel::LEVELLED,
+            | Self::Homes(_) => FeatureLevel::LEVELLED,
+            Self::Rules(rules) => rules.since().max(FeatureLevel::LEVELLED),
             Self::Identify(..)
             | Self::Keys(_)
             | Self::Policy(_)

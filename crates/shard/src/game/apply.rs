@@ -78,6 +78,13 @@ impl Game {
 
     /// Applies `input` at log time `now`, and appends its events. [`Input::chunk`] must be in memory.
     pub(crate) fn apply(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
+        let output = self.dispatch(now, input, events);
+        events.extend(self.0.take_side_payments().map(Event::PaymentDue));
+        output
+    }
+
+    #[inline]
+    fn dispatch(&mut self, now: Millis, input: Input<'_>, events: &mut Vec<Event>) -> Output {
         let land = &mut self.0;
         let asker = |ticket: &Ticket| Asker(ticket.client.0, ticket.number.0);
         let (player, outcome) = match input {
@@ -92,7 +99,7 @@ impl Game {
                 (&ticket.player, land.purchase(asker(ticket), now, ticket.player, *purchase))
             }
             Input::Payment(payment) => {
-                land.receive(payment);
+                land.receive_at(now, payment);
                 return Output::Received(*payment);
             }
             Input::PaymentAck(bucket, player, seq) => {
@@ -148,6 +155,7 @@ impl Game {
 fn ran(run: Run, events: &mut Vec<Event>) -> Output {
     events.extend(run.changes.iter().map(|&(field, shift)| Event::FieldChanged(FieldChange { field, shift })));
     events.extend(run.owes.map(Event::PaymentDue));
+    events.extend(run.begun.map(Event::ErrandsBegun));
     Output::Ran(Box::new(run))
 }
 

@@ -32,17 +32,18 @@ pub(crate) use queries::{is_local, scanned_chunks};
 pub use world::action::ActionRequest;
 pub use world::land::{PageError, Payment};
 pub use world::rules::version::check as check_rules_version;
-pub use world::{Bargain, Block, Errand, ErrandId, Outcome, Purchase, Report, RuleBook, Zoom};
+pub use world::{Bargain, Block, Errand, ErrandId, Outcome, Purchase, Report, Ruleset, Zoom};
 
 use primitives::{AccessList, FeatureLevel, WorldSeed};
 use world::Land;
+use world::action::{Action, Actor};
 
 /// The game state of one shard.
 #[derive(Debug)]
 pub struct Game(Land);
 
 impl Game {
-    pub(crate) fn new(seed: WorldSeed, rules: RuleBook, level: FeatureLevel) -> Self {
+    pub(crate) fn new(seed: WorldSeed, rules: Ruleset, level: FeatureLevel) -> Self {
         let mut game = Self(Land::new(seed, rules));
         game.raise(level);
         game
@@ -59,7 +60,7 @@ impl Game {
     }
 
     /// Puts these rules into force.
-    pub(crate) fn adopt(&mut self, rules: RuleBook) {
+    pub(crate) fn adopt(&mut self, rules: Ruleset) {
         self.0.adopt(rules);
     }
 
@@ -70,7 +71,17 @@ impl Game {
 
     /// Whether anything in the game ages by ticks.
     pub(crate) fn needs_ticks(&self) -> bool {
-        self.0.journal_len() > 0
+        self.0.needs_ticks()
+    }
+
+    /// The actions that ticks have made due, which the leader must propose. A repeated one changes nothing.
+    pub(crate) fn due_actions(&self) -> impl Iterator<Item = ActionRequest> {
+        self.0.lapsed().map(|(player, chunk)| ActionRequest {
+            action: Action::Lapse(player, chunk),
+            key: "lapse".to_owned(),
+            actor: Actor::default(),
+            reason: String::new(),
+        })
     }
 
     /// The access list, if this is the directory's shard.
@@ -79,8 +90,8 @@ impl Game {
     }
 
     /// The rules in force.
-    pub fn rules(&self) -> &RuleBook {
-        self.0.rules()
+    pub fn rules(&self) -> &Ruleset {
+        self.0.ruleset()
     }
 
     /// The number of owned fields, which is the shard's size for placement.

@@ -104,6 +104,7 @@ impl Game {
                 RecordQuery::Profile(player) => {
                     RecordReply::Profile(land.account(&player), land.links(&player).to_vec())
                 }
+                RecordQuery::Progress(player) => RecordReply::Progress(land.progress(&player)),
                 RecordQuery::Binding(id) => RecordReply::Binding(land.binding(id)),
                 RecordQuery::Journal(_, filter) => RecordReply::Journal(land.journal(filter), last),
             })),

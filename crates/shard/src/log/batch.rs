@@ -1,6 +1,6 @@
 //! The format of a slot in a shard's log: the items of one turn, and the leader's timestamp.
 
-use crate::game::{ActionRequest, Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, RuleBook};
+use crate::game::{ActionRequest, Bargain, Errand, ErrandId, Input, Payment, Purchase, Report, Ruleset};
 use bytes::Bytes;
 use paxos::{Configuration, Slot};
 use placement::ShardId;
@@ -48,7 +48,7 @@ pub enum Item {
     /// A player offers, accepts or declines a trade.
     Bargain(Ticket, Box<Bargain>),
     /// Puts these rules into force, unless a later version already is.
-    Rules(Box<RuleBook>),
+    Rules(Box<Ruleset>),
     /// Splits off the buckets from this one on, as a child shard with this configuration. Void if the parent's configuration has
     /// changed since the proposal.
     Split(Bucket, Box<Configuration>),
@@ -110,9 +110,8 @@ impl Item {
             Self::Causes(_) | Self::Tick(_) => Kind::Engine { since: FeatureLevel::THIRD },
             Self::Raise(level) => Kind::Engine { since: *level },
             Self::Order(order) => Kind::Engine { since: order.since() },
-            Self::Rules(_) | Self::Split(..) | Self::Freeze | Self::Absorb(..) => {
-                Kind::Engine { since: FeatureLevel::LEVELLED }
-            }
+            Self::Rules(rules) => Kind::Engine { since: rules.since().max(FeatureLevel::LEVELLED) },
+            Self::Split(..) | Self::Freeze | Self::Absorb(..) => Kind::Engine { since: FeatureLevel::LEVELLED },
         }
     }
 }
@@ -129,7 +128,7 @@ pub struct Genesis {
     /// The world's seed.
     pub seed: WorldSeed,
     /// The rule book in force.
-    pub rules: RuleBook,
+    pub rules: Ruleset,
     /// The shard's first and last bucket.
     pub buckets: (Bucket, Bucket),
 }

@@ -3,7 +3,7 @@
 use super::Replica;
 use crate::clock::{Micros, Mono};
 use crate::effect::Effect;
-use crate::game::{Game, RuleBook};
+use crate::game::{Game, Ruleset};
 use crate::log::proposals::Waiter;
 use crate::log::{Batch, Item};
 use crate::refusals::not_leader;
@@ -17,6 +17,9 @@ const HANDOVER_BACKOFF: Micros = Micros::from_secs(10);
 
 /// The time that one [`Item::Tick`] counts.
 const TICK: Micros = Micros::from_secs(3_600);
+/// The actions that ticks have made due are proposed in rounds of this size, at this interval, so that players' commands do not wait.
+const DUE_ACTIONS_PER_ROUND: usize = 64;
+const DUE_ACTIONS_INTERVAL: Micros = Micros::from_secs(1);
 
 /// Volatile state that is reset whenever the leader's ballot changes.
 #[derive(Debug, Default)]
@@ -29,6 +32,8 @@ pub(super) struct Leadership {
     proposed_rules: u32,
     /// The time up to which this leader has proposed ticks.
     ticked: Option<Mono>,
+    /// The earliest time for the next round of due actions.
+    next_round: Mono,
     /// The successor of a pending handover, and the handover's deadline.
     handover: Option<(NodeId, Mono)>,
     /// A successor whose handover timed out, and the end of its backoff. Until then, a handover to it succeeds at once or not at all.
@@ -179,30 +184,53 @@ impl Replica {
     }
 
     /// Proposes the operator's rules, if they are newer than the shard's.
-    pub(super) fn adopt(&mut self, rules: Option<&RuleBook>) {
+    pub(super) fn adopt(&mut self, rules: Option<&Ruleset>) {
         let Some(game) = self.machine.game().filter(|_| self.is_serving()) else { return };
         let known = game.rules().version.max(self.leadership.proposed_rules);
-        if let Some(rules) =
-            rules.filter(|rules| rules.version > known && self.state().level() >= FeatureLevel::LEVELLED)
+        if let Some(rules) = rules
+            .filter(|rules| rules.version > known && self.state().level() >= rules.since().max(FeatureLevel::LEVELLED))
         {
             self.leadership.proposed_rules = rules.version;
             self.proposals.queue_first(Item::Rules(Box::new(rules.clone())));
         }
     }
 
-    /// Proposes the hours that have passed under this leadership. An idle shard needs no timer: it catches up before its next item.
+    /// The game, if this replica leads and something in the game ages by ticks.
+    fn ageing_game(&self) -> Option<&Game> {
+        let may_tick = self.leadership.leads() && self.state().level() >= FeatureLevel::THIRD;
+        self.machine.game().filter(|game| may_tick && self.state().frozen().is_none() && game.needs_ticks())
+    }
+
+    /// Proposes the hours that have passed under this leadership, and the actions that earlier hours have made due.
     pub(super) fn tick(&mut self, now: Mono) {
         if !self.leadership.leads() {
             return;
         }
         let ticked = self.leadership.ticked.get_or_insert(now);
         let hours = now.since(*ticked).0 / TICK.0;
-        if hours > 0 {
-            *ticked = ticked.plus(Micros(hours * TICK.0));
-            if self.machine.game().is_some_and(Game::needs_ticks) {
-                self.proposals.queue_first(Item::Tick(hours));
-            }
+        *ticked = ticked.plus(Micros(hours * TICK.0));
+        let Some(game) = self.ageing_game() else { return };
+        let room = if now < self.leadership.next_round { 0 } else { self.proposals.room().min(DUE_ACTIONS_PER_ROUND) };
+        let due: Vec<_> = game.due_actions().take(room).collect();
+        for request in due {
+            self.proposals.queue(Item::Action(Box::new(request)), Waiter::Nobody);
+            self.leadership.next_round = now.plus(DUE_ACTIONS_INTERVAL);
         }
+        if hours > 0 {
+            self.proposals.queue_first(Item::Tick(hours));
+        }
+    }
+
+    /// When [`Replica::tick`] is due even if nothing arrives: land must lapse in an idle shard too.
+    pub(super) fn next_tick(&self, now: Mono) -> Option<Mono> {
+        let game = self.ageing_game().filter(|game| game.rules().mechanics.lapses_after_h.is_some())?;
+        let next = if game.due_actions().next().is_some() {
+            self.leadership.next_round
+        } else {
+            self.leadership.ticked?.plus(TICK)
+        };
+        // A step that may not propose leaves the work undone, and must not be repeated at once.
+        Some(next.max(now.plus(DUE_ACTIONS_INTERVAL)))
     }
 
     pub(super) fn propose(&mut self, now: Mono, wall: Millis, cluster: FeatureLevel) {

@@ -81,9 +81,14 @@ impl Replica {
         self.proposals.totals()
     }
 
-    /// When [`Replica::step`] is due even if nothing arrives: for a watcher, a deferred item or a blocked one.
+    /// When [`Replica::step`] is due even if nothing arrives: for a watcher, a deferred or blocked item, or a tick.
     pub fn next_step(&self, now: Mono) -> Option<Mono> {
-        let deadlines = [self.reads.next_watch(), self.proposals.next_due(now), self.cross_shard.next_deadline()];
+        let deadlines = [
+            self.reads.next_watch(),
+            self.proposals.next_due(now),
+            self.cross_shard.next_deadline(),
+            self.next_tick(now),
+        ];
         deadlines.into_iter().flatten().min()
     }
 

@@ -502,3 +502,23 @@ fn a_transaction_aborts_on_timeout_despite_a_late_vote() {
     trade.collect();
     assert!(!trade.commits() && trade.errands.iter().any(|errand| matches!(errand.chore, Chore::Settle(.., false))));
 }
+
+#[test]
+fn land_lapses_in_a_shard_that_gets_no_requests() {
+    let mut solo = Solo::leading();
+    solo.cluster = FeatureLevel::THIRD;
+    solo.run();
+    let mut rules = world::Ruleset::from(world::RuleBook { version: 9, ..crate::tests::rules() });
+    rules.mechanics.lapses_after_h = Some(2);
+    solo.replica.adopt(Some(&rules));
+    solo.claim(named("sid"), claimable().next().unwrap());
+    let owned = |solo: &Solo| solo.replica.state().game().unwrap().land().owned_fields();
+    assert_eq!(owned(&solo), 1);
+    for _ in 0..8 {
+        if owned(&solo) > 0 {
+            solo.now = solo.replica.next_step(solo.now).expect("a timer");
+            solo.run();
+        }
+    }
+    assert_eq!((owned(&solo), solo.now.0 / 3_600_000_000), (0, 3));
+}

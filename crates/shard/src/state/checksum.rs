@@ -69,8 +69,11 @@ mod tests {
         let claim = |player: &str, number| {
             Item::Client(envelope(number, player.parse().unwrap(), Command::Claim { field, character: CharacterId(0) }))
         };
-        let genesis =
-            Item::Genesis(Box::new(Genesis { seed: SEED, rules: rules(), buckets: (Bucket(0), Bucket(u16::MAX)) }));
+        let genesis = Item::Genesis(Box::new(Genesis {
+            seed: SEED,
+            rules: rules().into(),
+            buckets: (Bucket(0), Bucket(u16::MAX)),
+        }));
         let sum = |player: &str, register: bool| {
             let mut state = State::default();
             let register = register.then(|| Item::Client(envelope(1, "sid".parse().unwrap(), Command::Register)));

@@ -111,7 +111,7 @@ impl Machine {
             snapshot_retention: plan.snapshot_kept,
             memory_bytes: plan.memory_bytes,
             turn_fields: plan.turn_fields,
-            rules: test_world::rules(),
+            rules: test_world::ruleset(plan.has_mechanics()),
             probe_interval: plan.probe_every,
             election_timeout,
             lease_grant,

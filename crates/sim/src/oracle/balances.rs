@@ -1,4 +1,4 @@
-//! Each player's expected balance, computed from the decided outcomes independently of the wallets.
+//! Each player's expected balance and points, computed from the decided outcomes independently of the wallets.
 
 use std::collections::BTreeMap;
 use world::action::{Acted, Action, KeyedCommand};
@@ -9,6 +9,8 @@ use world::{Acorns, Deed, EventKind, Goods, Land, Outcome, PlayerName, Run, Trad
 #[derive(Debug, Default)]
 pub(super) struct Balances {
     acorns: BTreeMap<PlayerName, i128>,
+    /// The acorns from harvests, which are the points in a world with levels.
+    harvested: BTreeMap<PlayerName, u64>,
 }
 
 impl Balances {
@@ -20,12 +22,17 @@ impl Balances {
         *self.acorns.entry(player).or_default() -= i128::from(amount.0);
     }
 
+    fn harvest(&mut self, player: PlayerName, amount: Acorns) {
+        self.add(player, amount);
+        *self.harvested.entry(player).or_default() += amount.0;
+    }
+
     /// Records the outcome of a command. A new player gets `grant`.
     pub fn decided(&mut self, player: PlayerName, outcome: &Outcome, grant: Acorns) {
         match outcome {
             Outcome::Registered { new: true, .. } => self.add(player, grant),
             Outcome::Done { deed, .. } => match deed {
-                Deed::Harvested(amount) => self.add(player, *amount),
+                Deed::Harvested(amount) => self.harvest(player, *amount),
                 // Paid deeds are accounted for when their errand runs; the others are free.
                 Deed::Built
                 | Deed::Bought(_)
@@ -79,7 +86,10 @@ impl Balances {
     pub fn follow(&mut self, event: &WorldEvent) {
         let (Some(player), amount) = (event.player, event.acorns.unwrap_or(Acorns::ZERO)) else { return };
         match (event.kind, event.other, &event.trade) {
-            (EventKind::Registered | EventKind::Harvested | EventKind::Granted, ..) => self.add(player, amount),
+            (EventKind::Registered | EventKind::Granted, ..) => self.add(player, amount),
+            (EventKind::Harvested | EventKind::Rewarded | EventKind::OrderDelivered, ..) => {
+                self.harvest(player, amount);
+            }
             (EventKind::Built | EventKind::Charged | EventKind::Burnt, ..) => self.take(player, amount),
             (EventKind::Bought, Some(seller), _) => {
                 self.take(player, amount);
@@ -90,12 +100,18 @@ impl Balances {
         }
     }
 
-    /// Describes a player whose balance differs from the expected one. `lands` must cover the whole world.
+    /// Describes a player whose balance or points differ from the expected ones. `lands` must cover the whole world.
     pub fn compare(&self, lands: &[&Land]) -> Option<String> {
         self.acorns.iter().find_map(|(player, expected)| {
             let dues: Vec<Due> = lands.iter().flat_map(|land| land.dues(player)).collect();
-            let home = lands.iter().find_map(|land| Some((land.player(player)?, land.lacks(player, &dues))));
-            let (view, lacks) = home?;
+            let (home, view) = lands.iter().find_map(|land| Some((land, land.player(player)?)))?;
+            let lacks = home.lacks(player, &dues);
+            let (points, harvested) = (home.progress(player).points, self.harvested.get(player).copied().unwrap_or(0));
+            // A payment that is under way may carry points.
+            let possible = harvested.saturating_sub(lacks.0)..=harvested;
+            if home.ruleset().mechanics.levels.is_some() && !possible.contains(&points) {
+                return Some(format!("{player} has {points} points, and by the log has harvested {harvested} acorns"));
+            }
             let found = i128::from(view.acorns.0) + i128::from(lacks.0);
             (found != *expected).then(|| format!("{player} has {found} acorns, and by the log it is {expected}"))
         })

@@ -4,7 +4,7 @@ use crate::codec::{self, CodecError};
 use paxos::NodeId;
 use placement::{Layout, ReadLevels, ShardId, ShardMap};
 use serde::{Deserialize, Serialize};
-use world::{FeatureLevel, Millis, RuleBook, WorldSeed};
+use world::{FeatureLevel, Millis, Ruleset, WorldSeed};
 
 /// The first message of a client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -63,7 +63,7 @@ pub struct Welcome {
     /// The shard map as this node knows it. It has no rows if there is a `layout`.
     pub map: ShardMap,
     /// The rule book, which has the names of things.
-    pub rules: RuleBook,
+    pub rules: Ruleset,
     /// The node's wall clock, for deadlines: the client's own clock may be wrong.
     pub time: Millis,
     /// The highest feature level that the node's program reads: no request may use anything that was added later.

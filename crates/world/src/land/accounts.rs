@@ -7,7 +7,8 @@ use super::actions::{ActionEffects, Outcome};
 use super::ledger::plus;
 use crate::action::{ActionOutcome, ActionRejection, BindingId, Link};
 use crate::{
-    Acorns, Asker, ChunkId, EventKind, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Shift, WorldEvent,
+    Acorns, Asker, ChunkId, EventKind, FeatureLevel, FieldId, Millis, PlayerName, PlayerView, Progress, Shift,
+    WorldEvent,
 };
 use primitives::{Account, Birth};
 use serde::{Deserialize, Serialize};
@@ -21,6 +22,8 @@ const MAX_LINKS: usize = 16;
 pub(super) struct Profile {
     links: Vec<Link>,
     is_deleted: bool,
+    #[serde(default)]
+    pub(super) progress: Progress,
 }
 
 impl Land {
@@ -98,7 +101,7 @@ impl Land {
         ActionOutcome::Done
     }
 
-    fn profile_mut(&mut self, player: PlayerName) -> &mut Profile {
+    pub(super) fn profile_mut(&mut self, player: PlayerName) -> &mut Profile {
         self.changes.profiles.insert(player);
         self.profiles.entry(player).or_default()
     }
@@ -111,7 +114,8 @@ impl Land {
         effects: &mut ActionEffects,
     ) -> ActionOutcome {
         self.profile_mut(player).is_deleted = true;
-        effects.begun = self.decline_all(now, player);
+        *self.progress_mut(player) = Progress::default();
+        effects.begun = self.decline_all(now, player, |_| true);
         // Escrowed acorns may still return to the wallet, and a purchase may still bring a field.
         if self.is_busy(now, &player) {
             return ActionOutcome::Pending;
@@ -125,8 +129,10 @@ impl Land {
         ActionOutcome::Done
     }
 
+    /// Frees a player's fields in one chunk, except those that a trade has locked.
     pub(super) fn release_land(
         &mut self,
+        kind: EventKind,
         player: PlayerName,
         chunk: ChunkId,
         effects: &mut ActionEffects,
@@ -140,7 +146,7 @@ impl Land {
             fields.into_iter().partition(|field| self.is_being_traded(*field));
         for field in free {
             self.vacate(field, player);
-            self.emit(|land| WorldEvent::of_field(EventKind::Released, player, land.field(field)));
+            self.emit(|land| WorldEvent::of_field(kind, player, land.field(field)));
             effects.fields.push((field, Shift::between(Some(&player), None)));
         }
         if locked.is_empty() && self.intents.incoming(&player, chunk) == 0 {

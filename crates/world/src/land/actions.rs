@@ -2,6 +2,7 @@
 
 use super::Land;
 use super::ledger::{minus, plus};
+use super::plot::Plot;
 use crate::action::{
     AccessChange, Acted, Action, ActionOutcome, ActionRejection, ActionRequest, Binding, BindingId, KeyedCommand,
 };
@@ -23,7 +24,11 @@ pub struct ActionEffects {
 impl Land {
     /// Applies an action at log time `now`. Its chunk must be [`Readiness::Ready`](super::Readiness::Ready).
     pub fn act(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
-        self.with_origin(request, |land| land.apply_action(now, request))
+        match request.action {
+            // An event with an origin was caused by a service or an operator.
+            Action::Own(..) | Action::Lapse(..) => self.apply_action(now, request),
+            _ => self.with_origin(request, |land| land.apply_action(now, request)),
+        }
     }
 
     fn apply_action(&mut self, now: Millis, request: &ActionRequest) -> (Acted, ActionEffects) {
@@ -45,7 +50,9 @@ impl Land {
             Action::Bind(id, binding) => Ok(ActionOutcome::Bound(self.bind(now, *id, *binding))),
             Action::Unbind(id, binding) => Ok(self.unbind(*id, *binding)),
             Action::Close(player) => Ok(self.close_account(now, *player, &mut effects)),
-            Action::Release(player, chunk) => Ok(self.release_land(*player, *chunk, &mut effects)),
+            Action::Release(player, chunk) => Ok(self.release_land(EventKind::Released, *player, *chunk, &mut effects)),
+            Action::Lapse(player, chunk) => Ok(self.lapse(*player, *chunk, &mut effects)),
+            Action::Own(player, action) => self.apply_own(now, *player, *action, &mut effects),
         };
         // These two say nothing about the command itself, so a retry may succeed.
         let is_transient = matches!(outcome, Err(ActionRejection::BeingTraded(_) | ActionRejection::JournalFull));
@@ -62,7 +69,12 @@ impl Land {
         self.changes.head = true;
     }
 
-    /// The number of entries in the journal. While there are none, nothing needs ticks.
+    /// Whether anything ages by ticks.
+    pub fn needs_ticks(&self) -> bool {
+        self.journal.len() + self.tenures.len() > 0
+    }
+
+    /// The number of entries in the journal.
     pub fn journal_len(&self) -> usize {
         self.journal.len()
     }
@@ -116,11 +128,7 @@ impl Land {
                 if acorns > Acorns::MAX_TRADED {
                     return Err(ActionRejection::WalletFull(wallet));
                 }
-                self.wallets.credit(&name, amount);
-                self.totals.wallets = plus(self.totals.wallets, amount);
-                self.totals.granted = plus(self.totals.granted, amount);
-                self.changes.head = true;
-                self.changes.players.insert(name);
+                self.grant(name, amount);
                 self.emit_wallet(EventKind::Granted, name, amount);
                 Ok(ActionOutcome::Wallet(PlayerView { name, acorns }))
             }
@@ -141,11 +149,8 @@ impl Land {
             }
             KeyedCommand::Spoil(field, version) => {
                 let owner = self.unlocked_owner(field, version)?;
-                let chunk = self.chunks.get_mut(&field.chunk());
-                let plot = chunk.and_then(|chunk| chunk.owned_plot(field.offset(), &owner).ok());
-                let plot = plot.filter(|plot| plot.sown().is_some()).ok_or(ActionRejection::NothingPlanted(field))?;
-                plot.clear_crop();
-                plot.touch(self.version_floor);
+                self.field(field).crop.ok_or(ActionRejection::NothingPlanted(field))?;
+                self.change_plot(field, Plot::clear_crop);
                 self.changes.chunks.insert(field.chunk());
                 self.emit(|land| WorldEvent::of_field(EventKind::Spoiled, owner, land.field(field)));
                 effects.fields.push((field, None));
@@ -164,6 +169,15 @@ impl Land {
             return Err(ActionRejection::FieldChanged(field, view.version));
         }
         view.owner.ok_or(ActionRejection::NotOwned(field))
+    }
+
+    /// Adds acorns to a wallet and to the world.
+    pub(super) fn grant(&mut self, player: PlayerName, amount: Acorns) {
+        self.wallets.credit(&player, amount);
+        self.totals.wallets = plus(self.totals.wallets, amount);
+        self.totals.granted = plus(self.totals.granted, amount);
+        self.changes.head = true;
+        self.changes.players.insert(player);
     }
 
     /// Takes acorns out of a wallet and out of the world. The totals book them like the price of a building.

@@ -10,10 +10,13 @@ use super::{
     residency::BTREE_OVERHEAD,
 };
 use crate::{
-    Banner, CharacterId, ChunkId, FieldId, PlayerName, Rect, RuleBook, Terrain, TerrainMap,
+    Banner, BuildingId, CharacterId, ChunkId, FieldId, PlayerName, Rect, RuleBook, Terrain, TerrainMap,
     command::{CropView, FieldView},
+    grid::CHUNK,
+    rules::mechanics::Aura,
 };
 use std::cell::Cell;
+use std::collections::BTreeMap;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Chunk {
@@ -33,16 +36,26 @@ struct Owner {
     plots: u16,
 }
 
+/// The distance between two fields of a chunk, where a diagonal step counts as one.
+pub(super) fn distance(one: u16, other: u16) -> u32 {
+    let (one, other) = (u32::from(one), u32::from(other));
+    (one % CHUNK).abs_diff(other % CHUNK).max((one / CHUNK).abs_diff(other / CHUNK))
+}
+
 impl Chunk {
     pub(super) fn plot(&self, offset: u16) -> Option<&Plot> {
         self.find(offset).ok().map(|at| &self.plots[at])
     }
 
+    pub(super) fn plot_mut(&mut self, offset: u16) -> Option<&mut Plot> {
+        self.find(offset).ok().map(|at| &mut self.plots[at])
+    }
+
     /// The plot at `offset` if `player` owns it; otherwise its owner.
-    pub(super) fn owned_plot(&mut self, offset: u16, player: &PlayerName) -> Result<&mut Plot, Option<PlayerName>> {
-        let at = self.find(offset).map_err(|_| None)?;
-        let owner = self.owner_of(&self.plots[at]);
-        if owner.as_ref() == Some(player) { Ok(&mut self.plots[at]) } else { Err(owner) }
+    pub(super) fn plot_of(&self, offset: u16, player: &PlayerName) -> Result<&Plot, Option<PlayerName>> {
+        let plot = self.plot(offset).ok_or(None)?;
+        let owner = self.owner_of(plot);
+        if owner.as_ref() == Some(player) { Ok(plot) } else { Err(owner) }
     }
 
     pub(super) fn owner(&self, offset: u16) -> Option<PlayerName> {
@@ -52,6 +65,32 @@ impl Chunk {
     /// How many fields `player` has here.
     pub(super) fn fields_of(&self, player: &PlayerName) -> u32 {
         self.row_of(player).map_or(0, |row| self.owners[row].plots.into())
+    }
+
+    /// The offset and the owner of each field that has this building.
+    pub(super) fn sites_of(&self, building: BuildingId) -> impl Iterator<Item = (u16, PlayerName)> {
+        let sites = self.plots.iter().filter(move |plot| plot.structures().contains(&building));
+        sites.filter_map(|plot| Some((plot.offset(), self.owner_of(plot)?)))
+    }
+
+    /// The kinds of buildings on other fields whose auras cover the field at `offset`.
+    pub(super) fn in_reach(&self, offset: u16, auras: &BTreeMap<BuildingId, Aura>) -> Vec<BuildingId> {
+        let Some(reach) = auras.values().map(|aura| u32::from(aura.radius) * (CHUNK + 1)).max() else {
+            return Vec::new();
+        };
+        let first = self.plots.partition_point(|plot| u32::from(plot.offset()) + reach < u32::from(offset));
+        let near = self.plots[first..].iter().take_while(|plot| u32::from(plot.offset()) <= u32::from(offset) + reach);
+        let mut kinds = Vec::new();
+        for plot in near.filter(|plot| plot.offset() != offset) {
+            for building in plot.structures() {
+                let covers =
+                    auras.get(building).is_some_and(|aura| distance(plot.offset(), offset) <= aura.radius.into());
+                if covers && !kinds.contains(building) {
+                    kinds.push(*building);
+                }
+            }
+        }
+        kinds
     }
 
     /// Gives the free field at `offset`, whose terrain is `terrain`, to `player`.

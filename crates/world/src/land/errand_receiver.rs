@@ -86,7 +86,12 @@ impl ErrandHistory {
 /// The result of an errand that has spent nothing and changed no field.
 fn unchanged(id: ErrandId, result: Result<(), Rejection>) -> Run {
     let outcome = result.map_or_else(Outcome::Rejected, |()| Outcome::Agreed);
-    Run { report: Report::new(id, outcome, Acorns::ZERO), changes: Vec::new(), owes: None }
+    Run { report: Report::new(id, outcome, Acorns::ZERO), changes: Vec::new(), owes: None, begun: None }
+}
+
+/// The result of an errand that delivers an offer, which may have displaced another.
+fn delivered(id: ErrandId, result: Result<Option<ErrandId>, Rejection>) -> Run {
+    Run { begun: result.ok().flatten(), ..unchanged(id, result.map(drop)) }
 }
 
 impl Land {
@@ -95,19 +100,21 @@ impl Land {
     pub fn run(&mut self, now: Millis, errand: &Errand) -> Option<Run> {
         let Errand { id, floor, ref chore, .. } = *errand;
         if let Some(report) = self.report(errand) {
-            return Some(Run { report, changes: Vec::new(), owes: None });
+            return Some(Run { report, changes: Vec::new(), owes: None, begun: None });
         }
         let from = chore.site().bucket(self.seed);
         if self.histories.get(&(from, id.player)).is_some_and(|history| history.has_ended(id.number)) {
             return None;
         }
         let run = match chore {
-            Chore::Do(command, until) => self.run_paid(now, errand, command, *until, None),
+            Chore::Do(command, until) | Chore::Camp(command, until) => {
+                self.run_paid(now, errand, command, *until, None)
+            }
             Chore::Buy(purchase, until) => {
                 self.run_paid(now, errand, &purchase.command(), *until, Some(purchase.version))
             }
-            Chore::Tell(offer) => unchanged(id, self.receive_offer(now, offer, None)),
-            Chore::TellAppraised(offer, versions) => unchanged(id, self.receive_offer(now, offer, Some(versions))),
+            Chore::Tell(offer) => delivered(id, self.receive_offer(now, offer, None)),
+            Chore::TellAppraised(offer, versions) => delivered(id, self.receive_offer(now, offer, Some(versions))),
             Chore::End(trade, player, state) => {
                 self.receive_end(now, *player, *trade, *state);
                 unchanged(id, Ok(()))
@@ -153,18 +160,21 @@ impl Land {
         let Errand { id, funds, .. } = *errand;
         let field = command.field().expect("what costs acorns is about a field");
         let owner = self.field(field).owner;
-        let applied = if now > until {
-            Err(Rejection::TooLate { field })
-        } else {
-            self.apply_paid(Context { field, player: id.player, now }, command, funds, seen)
+        let context = Context { field, player: id.player, now };
+        let applied = match (&errand.chore, *command) {
+            _ if now > until => Err(Rejection::TooLate { field }),
+            (Chore::Camp(..), Command::BuildFor { building, .. }) => {
+                self.change_field(context, |land| land.found_camp(context, building, funds))
+            }
+            _ => self.apply_paid(context, command, funds, seen),
         };
         match applied {
             Ok((deed, spent)) => {
                 let seller = owner.filter(|_| matches!(deed, Deed::Bought(_)));
-                let sold = seller.as_ref().and_then(|seller| Shift::between(Some(seller), Some(&id.player)));
+                let shift = Shift::between(owner.as_ref(), Some(&id.player));
                 let owes = seller.map(|seller| (Bucket::of_chunk(self.seed, field.chunk()), seller));
                 let outcome = Outcome::Done { deed, field: self.field(field) };
-                Run { report: Report::new(id, outcome, spent), changes: vec![(field, sold)], owes }
+                Run { report: Report::new(id, outcome, spent), changes: vec![(field, shift)], owes, begun: None }
             }
             Err(rejection) => unchanged(id, Err(rejection)),
         }

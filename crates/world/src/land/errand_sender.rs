@@ -1,6 +1,7 @@
 //! The sending end of [errands](crate::errand), on the player's shard: numbers them, escrows their acorns, and processes their reports.
 
 use super::Land;
+use super::farm::Context;
 use super::ledger::{minus, plus};
 use super::trades::TradeBook;
 use crate::errand::{Chore, Concluded, Mark};
@@ -187,17 +188,6 @@ impl PlayerActivity {
     }
 }
 
-/// The outcome for the player. If the escrow was less than a price that the player had agreed to, the real cause is a lack of acorns.
-fn explain_shortfall(player: PlayerName, command: &Command, funds: Acorns, outcome: &Outcome) -> Outcome {
-    if let Outcome::Rejected(Rejection::CostsMore { price, .. }) = *outcome
-        && funds < price
-        && command.funds().is_some_and(|most| price <= most)
-    {
-        return Outcome::Rejected(Rejection::TooFewAcorns { player, has: funds, needs: price });
-    }
-    outcome.clone()
-}
-
 impl Land {
     /// Changes a player's activity, and marks it for the next checkpoint.
     pub(super) fn update_activity<T>(&mut self, player: PlayerName, f: impl FnOnce(&mut PlayerActivity) -> T) -> T {
@@ -205,13 +195,47 @@ impl Land {
         self.activities.change(player, f)
     }
 
+    /// Begins the errand of a command that costs acorns.
+    pub(super) fn send_command(&mut self, asker: Asker, now: Millis, player: PlayerName, command: &Command) -> Outcome {
+        if let Command::BuildFor { field, building, .. } = *command {
+            if let Err(rejection) = self.check_level(&player, field, building) {
+                return Outcome::Rejected(rejection);
+            }
+            if self.rules.mechanics.camp(building).is_some() {
+                return self.send_camp(asker, Context { field, player, now }, command);
+            }
+        }
+        let chore = Chore::Do(*command, now.plus(TIME_TO_LIVE.0));
+        self.send_paid(player, chore, command.funds().unwrap_or(Acorns::ZERO), asker)
+    }
+
     /// Escrows up to `agreed` acorns and begins an errand. A smaller balance may suffice, since only the field's shard knows the price.
     pub(super) fn send_paid(&mut self, player: PlayerName, chore: Chore, agreed: Acorns, asker: Asker) -> Outcome {
-        let funds = self.player(&player).map_or(agreed, |player| agreed.min(player.acorns));
+        let kept = if let Some(Command::Buy { .. }) = chore.command() { self.bound_acorns() } else { Acorns::ZERO };
+        let funds = self.player(&player).map_or(agreed, |player| agreed.min(minus(player.acorns, kept)));
+        self.send_funded(player, chore, funds, asker)
+    }
+
+    /// Escrows `funds` and begins an errand.
+    pub(super) fn send_funded(&mut self, player: PlayerName, chore: Chore, funds: Acorns, asker: Asker) -> Outcome {
         if let Err(rejection) = self.admit_errand(player, funds) {
             return Outcome::Rejected(rejection);
         }
         Outcome::UnderWay(self.send(player, PendingErrand { chore, funds, asker, transaction: None }))
+    }
+
+    /// The outcome for the player. If the escrow was less than a price that the player had agreed to, the real cause is a lack of acorns.
+    fn explain_shortfall(&self, player: PlayerName, command: &Command, funds: Acorns, outcome: &Outcome) -> Outcome {
+        if let Outcome::Rejected(Rejection::CostsMore { price, .. }) = *outcome
+            && funds < price
+            && command.funds().is_some_and(|most| price <= most)
+        {
+            return Outcome::Rejected(match command {
+                Command::Buy { .. } => self.purchase_shortfall(player, funds, price),
+                _ => Rejection::TooFewAcorns { player, has: funds, needs: price },
+            });
+        }
+        outcome.clone()
     }
 
     /// Checks the player's limit on pending errands, and escrows `funds` for a new one.
@@ -280,7 +304,7 @@ impl Land {
         let ErrandId { player, number } = report.id;
         let PendingErrand { chore, funds, .. } = self.activities.get(&player)?.pending(number)?;
         match chore.command() {
-            Some(command) => Some(explain_shortfall(player, &command, *funds, &report.outcome)),
+            Some(command) => Some(self.explain_shortfall(player, &command, *funds, &report.outcome)),
             None if report.outcome == Outcome::Agreed => self.notification_outcome(&player, chore),
             None => None,
         }
@@ -292,8 +316,12 @@ impl Land {
         let PendingErrand { chore, funds, asker, transaction } = self.activities.get(&player)?.pending(number)?.clone();
         let remove = |land: &mut Self| land.update_activity(player, |activity| activity.pending.remove(&number));
         let outcome = match &chore {
-            Chore::Do(command, _) => explain_shortfall(player, command, funds, &report.outcome),
-            Chore::Buy(purchase, _) => explain_shortfall(player, &purchase.command(), funds, &report.outcome),
+            Chore::Do(command, _) => self.explain_shortfall(player, command, funds, &report.outcome),
+            Chore::Buy(purchase, _) => self.explain_shortfall(player, &purchase.command(), funds, &report.outcome),
+            Chore::Camp(..) => {
+                self.conclude_camp(player, &report.outcome);
+                report.outcome.clone()
+            }
             Chore::Tell(_) | Chore::TellAppraised(..) | Chore::End(..) => {
                 self.conclude_notification(player, &chore, &report.outcome)
             }

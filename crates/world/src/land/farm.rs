@@ -4,8 +4,11 @@
 
 use super::{Land, Readiness, chunk::Chunk, ledger::plus, page::Sown, plot::Plot};
 use crate::{
-    Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, FieldId, Millis, PlayerName, Rejection,
+    Acorns, Bucket, BuildingId, CharacterId, Command, CropId, Deed, Denial, EventKind, FieldId, Millis, PlayerName,
+    Rejection, Terrain, WorldEvent,
     command::EntryKind,
+    progress::Tally,
+    rules::{TotalEffects, shorten},
 };
 use std::collections::btree_map::Entry;
 
@@ -31,27 +34,38 @@ impl Land {
         funds: Acorns,
         seen: Option<u32>,
     ) -> Result<(Deed, Acorns), Rejection> {
+        let free = |deed| (deed, Acorns::ZERO);
+        self.change_field(context, |land| match *command {
+            Command::Register => unreachable!("`Register` has no field"),
+            Command::Claim { character, .. } => land.claim(context, character).map(free),
+            Command::Plant { crop, .. } => land.plant(context, crop).map(free),
+            Command::Tend { .. } => land.tend(context).or_else(|refusal| land.help(context, refusal)).map(free),
+            Command::Harvest { .. } => land.harvest(context).map(free),
+            Command::Build { building, .. } | Command::BuildFor { building, .. } => {
+                land.build(context, building, funds)
+            }
+            Command::Offer { price, .. } => land.offer(context, price).map(free),
+            Command::Abandon { .. } => land.abandon(context).map(free),
+            Command::Buy { .. } => land.buy(context, funds, seen),
+        })
+    }
+
+    /// Runs a player's `change` of a field that no trade has locked, and records it.
+    #[inline]
+    pub(super) fn change_field(
+        &mut self,
+        context: Context,
+        change: impl FnOnce(&mut Self) -> Result<(Deed, Acorns), Rejection>,
+    ) -> Result<(Deed, Acorns), Rejection> {
         let chunk = context.field.chunk();
-        assert!(self.readiness(chunk) == Readiness::Ready, "{chunk:?} must be loaded before {command:?} is applied");
+        assert!(self.readiness(chunk) == Readiness::Ready, "{chunk:?} must be loaded before a command is applied");
         if self.is_being_traded(context.field) {
             return Err(Rejection::BeingTraded { field: context.field });
         }
         let before = self.recorded.is_some().then(|| Box::new(self.field(context.field)));
-        let free = |deed| (deed, Acorns::ZERO);
-        let done = match *command {
-            Command::Register => unreachable!("`Register` has no field"),
-            Command::Claim { character, .. } => self.claim(context, character).map(free),
-            Command::Plant { crop, .. } => self.plant(context, crop).map(free),
-            Command::Tend { .. } => self.tend(context).map(free),
-            Command::Harvest { .. } => self.harvest(context).map(free),
-            Command::Build { building, .. } | Command::BuildFor { building, .. } => {
-                self.build(context, building, funds)
-            }
-            Command::Offer { price, .. } => self.offer(context, price).map(free),
-            Command::Abandon { .. } => self.abandon(context).map(free),
-            Command::Buy { .. } => self.buy(context, funds, seen),
-        }?;
+        let done = change(self)?;
         self.changes.chunks.insert(chunk);
+        self.renew_tenure(chunk, context.player);
         if let Some(before) = before {
             self.emit_deed(context, done, &before);
         }
@@ -73,15 +87,28 @@ impl Land {
         if price > funds || seen.is_some_and(|seen| plot.map(Plot::version) != Some(seen)) {
             return Err(Rejection::CostsMore { field, price });
         }
-        check_room(context, self.fields_with_incoming(field.chunk(), &player), self.rules.fields_per_chunk)?;
+        self.check_not_camp(field)?;
+        check_room(
+            context,
+            self.fields_with_incoming(field.chunk(), &player),
+            self.field_limit(field.chunk(), &player),
+        )?;
         self.give(field, owner, player);
-        self.earn(Bucket::of_chunk(self.seed, field.chunk()), owner, price);
+        self.earn(Bucket::of_chunk(self.seed, field.chunk()), owner, price, Tally::NONE);
         Ok((Deed::Bought(price), price))
     }
 
     fn claim(&mut self, context: Context, character: CharacterId) -> Result<Deed, Rejection> {
-        let Context { field, player, .. } = context;
         self.rules.character(character).ok_or_else(|| self.unknown(EntryKind::Character, character.0))?;
+        self.check_not_retired(EntryKind::Character, character.0)?;
+        self.check_camps_for_claim(context)?;
+        self.occupy(context, character)
+    }
+
+    /// Gives a free field to the player, within the limit for its chunk.
+    #[inline]
+    pub(super) fn occupy(&mut self, context: Context, character: CharacterId) -> Result<Deed, Rejection> {
+        let Context { field, player, .. } = context;
         let incoming = self.intents.incoming(&player, field.chunk());
         let chunk = self.chunks.entry(field.chunk());
         let known = if let Entry::Occupied(known) = &chunk { Some(known.get()) } else { None };
@@ -110,29 +137,31 @@ impl Land {
         self.estates.enter(&to, field.chunk());
         self.estate_changed(from);
         self.estate_changed(to);
+        self.end_empty_tenure(field.chunk(), from);
+        self.renew_tenure(field.chunk(), to);
         self.changes.chunks.insert(field.chunk());
     }
 
     fn plant(&mut self, context: Context, crop: CropId) -> Result<Deed, Rejection> {
         let field = context.field;
         let entry = self.rules.crop(crop).ok_or_else(|| self.unknown(EntryKind::Crop, crop.0))?;
-        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
+        self.check_not_retired(EntryKind::Crop, crop.0)?;
+        let (chunk, plot) = self.own_plot(context)?;
         if let Some(sown) = plot.sown() {
             return Err(Rejection::AlreadyPlanted { field, crop: sown.crop });
         }
-        let terrain = plot.terrain(|| self.terrain.at(field));
+        let (terrain, effects) = self.conditions((chunk, plot), field, crop);
         if !entry.grows_on.contains(terrain) {
             return Err(Rejection::WrongTerrain { field, terrain });
         }
-        let effects = self.rules.effects(plot.character(), plot.structures().iter().copied());
-        plot.sow(Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false });
-        plot.touch(self.version_floor);
+        let sown = Sown { crop, planted: context.now, ripens_after_ms: effects.ripens_after(entry), tended: false };
+        self.change_plot(field, |plot| plot.sow(sown));
         Ok(Deed::Planted)
     }
 
     fn tend(&mut self, context: Context) -> Result<Deed, Rejection> {
         let Context { field, now, .. } = context;
-        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
+        let (chunk, plot) = self.own_plot(context)?;
         let sown = plot.sown().ok_or(Rejection::NothingPlanted { field })?;
         if now >= sown.ripe() {
             return Err(Rejection::Ripe { field });
@@ -140,30 +169,58 @@ impl Land {
         if sown.tended {
             return Err(Rejection::AlreadyTended { field });
         }
-        // Log time never runs backwards, but nothing here would break if it did.
-        let passed = u32::try_from(now.0.saturating_sub(sown.planted.0)).unwrap_or(u32::MAX).min(sown.ripens_after_ms);
-        let left = sown.ripens_after_ms - passed;
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
-        let effects = self.rules.effects(plot.character(), plot.structures().iter().copied());
-        let ripens_after_ms = passed + effects.left_when_tended(entry, left);
-        plot.sow(Sown { ripens_after_ms, tended: true, ..sown });
-        plot.touch(self.version_floor);
+        let (_, effects) = self.conditions((chunk, plot), field, sown.crop);
+        let sown = Sown { tended: true, ..sown.hastened(now, |left| effects.left_when_tended(entry, left)) };
+        self.change_plot(field, |plot| plot.sow(sown));
+        Ok(Deed::Tended)
+    }
+
+    /// Tends a neighbour's crop, if that is what the `refusal` of an owner's tending means. The reward waits for the harvest: otherwise
+    /// two names could earn it again and again by sowing and abandoning.
+    fn help(&mut self, Context { field, player, now }: Context, refusal: Rejection) -> Result<Deed, Rejection> {
+        let (Rejection::NotOwner { .. }, Some(helping)) = (refusal, self.rules.mechanics.helping) else {
+            return Err(refusal);
+        };
+        let chunk = self.chunks.get(&field.chunk()).filter(|chunk| chunk.fields_of(&player) > 0);
+        let plot = chunk.and_then(|chunk| chunk.plot(field.offset())).ok_or(refusal)?;
+        let sown = plot.sown().filter(|sown| now < sown.ripe()).ok_or(refusal)?;
+        if plot.helper().is_some() {
+            return Err(Rejection::AlreadyTended { field });
+        }
+        self.change_plot(field, |plot| {
+            plot.sow(sown.hastened(now, |left| shorten(left, helping.tending.into())));
+            plot.set_helper(player);
+        });
         Ok(Deed::Tended)
     }
 
     fn harvest(&mut self, context: Context) -> Result<Deed, Rejection> {
         let Context { field, player, now } = context;
-        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
+        let (chunk, plot) = self.own_plot(context)?;
         let sown = plot.sown().ok_or(Rejection::NothingPlanted { field })?;
         if now < sown.ripe() {
             return Err(Rejection::NotRipe { field, at: sown.ripe() });
         }
         let entry = self.rules.crop(sown.crop).expect("a crop that was planted is in the rule book");
-        let amount = self.rules.effects(plot.character(), plot.structures().iter().copied()).harvest(entry);
-        plot.clear_crop();
-        plot.touch(self.version_floor);
+        let (mechanics, (terrain, effects)) = (&self.rules.mechanics, self.conditions((chunk, plot), field, sown.crop));
+        let amount = effects.harvest(entry);
+        let tally = Tally::of_earnings(mechanics, amount).with_harvest(mechanics, (&player, now), (sown.crop, terrain));
+        let reward =
+            plot.helper().zip(mechanics.helping).map(|(helper, helping)| (helper, helping.reward(entry.yields)));
+        self.change_plot(field, Plot::clear_crop);
         self.totals.harvested = plus(self.totals.harvested, amount);
-        self.earn(Bucket::of_chunk(self.seed, field.chunk()), player, amount);
+        self.earn(Bucket::of_chunk(self.seed, field.chunk()), player, amount, tally);
+        if let Some((helper, reward)) = reward.filter(|(_, reward)| *reward > Acorns::ZERO) {
+            self.totals.harvested = plus(self.totals.harvested, reward);
+            self.earn_aside(field.chunk(), helper, reward, Tally::of_earnings(&self.rules.mechanics, reward));
+            self.emit(|_| WorldEvent {
+                other: Some(player),
+                field: Some(field),
+                crop: Some(sown.crop),
+                ..WorldEvent::of_wallet(EventKind::Rewarded, helper, reward)
+            });
+        }
         Ok(Deed::Harvested(amount))
     }
 
@@ -171,43 +228,78 @@ impl Land {
         let field = context.field;
         let entry = self.rules.building(building).ok_or_else(|| self.unknown(EntryKind::Building, building.0))?;
         let price = entry.costs;
-        let plot = owned_plot(self.chunks.get_mut(&field.chunk()), context)?;
-        if plot.structures().contains(&building) {
+        self.check_not_retired(EntryKind::Building, building.0)?;
+        if self.own_plot(context)?.1.structures().contains(&building) {
             return Err(Rejection::AlreadyBuilt { field, building });
         }
-        if price > funds {
+        // Only the player's shard can price a camp. It has not done so if the rules have changed meanwhile.
+        if price > funds || self.rules.mechanics.camp(building).is_some() {
             return Err(Rejection::CostsMore { field, price });
         }
-        plot.build(building);
-        plot.touch(self.version_floor);
+        self.change_plot(field, |plot| plot.build(building));
         self.totals.gone = plus(self.totals.gone, price);
         Ok((Deed::Built, price))
     }
 
     fn offer(&mut self, context: Context, price: Option<Acorns>) -> Result<Deed, Rejection> {
-        let plot = owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
+        self.own_plot(context)?;
         let max = self.rules.max_price;
-        if let Some(price) = price.filter(|price| *price > max) {
-            return Err(Rejection::PriceTooHigh { price, max });
+        match price {
+            Some(price) if price > max => return Err(Rejection::PriceTooHigh { price, max }),
+            Some(_) => self.check_not_camp(context.field)?,
+            None => {}
         }
-        plot.set_price(price);
-        plot.touch(self.version_floor);
+        self.change_plot(context.field, |plot| plot.set_price(price));
         Ok(Deed::Offered)
     }
 
     fn abandon(&mut self, context: Context) -> Result<Deed, Rejection> {
-        owned_plot(self.chunks.get_mut(&context.field.chunk()), context)?;
-        self.vacate(context.field, context.player);
+        let Context { field, player, .. } = context;
+        self.own_plot(context)?;
+        if self.is_camp(field) && self.fields_with_incoming(field.chunk(), &player) > 1 {
+            return Err(Denial::CampStays(field).into());
+        }
+        self.vacate(field, player);
         Ok(Deed::Abandoned)
     }
 
     /// Frees a field that belongs to `owner`.
     pub(super) fn vacate(&mut self, field: FieldId, owner: PlayerName) {
+        if self.is_camp(field) {
+            self.earn_aside(field.chunk(), owner, Acorns::ZERO, Tally::CAMP_LOST);
+        }
         let chunk = self.chunks.get_mut(&field.chunk()).expect("its owner was seen there");
         chunk.vacate(field.offset()).touch(self.version_floor);
         self.estates.leave(&owner, field.chunk());
         self.estate_changed(owner);
+        self.end_empty_tenure(field.chunk(), owner);
         self.changes.chunks.insert(field.chunk());
+    }
+
+    /// The plot and its chunk, if the plot belongs to the player that gives the command.
+    fn own_plot(&self, Context { field, player, .. }: Context) -> Result<(&Chunk, &Plot), Rejection> {
+        let not_owner = |owner| Rejection::NotOwner { field, owner };
+        let chunk = self.chunks.get(&field.chunk()).ok_or(not_owner(None))?;
+        chunk.plot_of(field.offset(), &player).map(|plot| (chunk, plot)).map_err(not_owner)
+    }
+
+    /// Changes an owned plot, and raises its version.
+    pub(super) fn change_plot(&mut self, field: FieldId, change: impl FnOnce(&mut Plot)) {
+        let plot = self.chunks.get_mut(&field.chunk()).and_then(|chunk| chunk.plot_mut(field.offset()));
+        let plot = plot.expect("its owner was seen there");
+        change(plot);
+        plot.touch(self.version_floor);
+    }
+
+    /// The terrain of a plot, and all effects on `crop` there.
+    fn conditions(&self, (chunk, plot): (&Chunk, &Plot), field: FieldId, crop: CropId) -> (Terrain, TotalEffects) {
+        let terrain = plot.terrain(|| self.terrain.at(field));
+        let in_reach = chunk.in_reach(field.offset(), &self.rules.mechanics.auras);
+        (terrain, self.rules.effects_on((crop, terrain), (plot.character(), plot.structures()), &in_reach))
+    }
+
+    fn check_not_retired(&self, kind: EntryKind, id: u8) -> Result<(), Rejection> {
+        if self.rules.mechanics.is_retired(kind, id) { Err(Denial::Retired(kind, id).into()) } else { Ok(()) }
     }
 
     fn estate_changed(&mut self, player: PlayerName) {
@@ -224,11 +316,4 @@ impl Land {
 /// Refuses one more field if the player `has`, or is about to get, as many in its chunk as the rules allow.
 fn check_room(Context { field, player, .. }: Context, has: usize, limit: u32) -> Result<(), Rejection> {
     if has >= limit as usize { Err(Rejection::TooManyInChunk { field, player, limit }) } else { Ok(()) }
-}
-
-/// The plot, if it belongs to the player that gives the command.
-fn owned_plot(chunk: Option<&mut Chunk>, context: Context) -> Result<&mut Plot, Rejection> {
-    let Context { field, player, .. } = context;
-    let not_owner = |owner| Rejection::NotOwner { field, owner };
-    chunk.ok_or(not_owner(None))?.owned_plot(field.offset(), &player).map_err(not_owner)
 }

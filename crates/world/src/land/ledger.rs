@@ -7,6 +7,7 @@
 //!
 //! Channels belong to their bucket and wallets to their player's, so a split moves both whole. Numbers are never forgotten.
 
+use crate::progress::Tally;
 use crate::{Acorns, Bucket, PlayerName};
 use primitives::Birth;
 use serde::{Deserialize, Serialize};
@@ -26,6 +27,16 @@ pub struct Payment {
     pub seq: u64,
     /// How many acorns.
     pub amount: Acorns,
+    /// What the payment adds to the player's progress. Only a world with mechanics has any, and all its nodes read feature level 3.
+    #[serde(default, skip_serializing_if = "Tally::is_empty")]
+    pub tally: Tally,
+}
+
+impl Payment {
+    /// A payment of acorns alone.
+    pub fn new(from: Bucket, player: PlayerName, seq: u64, amount: Acorns) -> Self {
+        Self { from, player, seq, amount, tally: Tally::NONE }
+    }
 }
 
 /// What one bucket owes a player at some moment.
@@ -42,22 +53,48 @@ pub struct Due {
 }
 
 /// One bucket's debt to one player.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Channel {
     /// The number of the payment in flight, or of the last one.
     pub(super) seq: u64,
     pub(super) in_flight: Acorns,
     pub(super) accruing: Acorns,
+    /// The tallies in flight and accruing, unless both are empty. Boxed, because nearly all channels are idle.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    tallies: Option<Box<(Tally, Tally)>>,
 }
 
 impl Channel {
+    /// A channel whose payments up to `seq` are acknowledged.
+    pub(super) fn idle(seq: u64) -> Self {
+        Self { seq, ..Self::default() }
+    }
+
+    fn tallies(&self) -> (Tally, Tally) {
+        self.tallies.as_deref().copied().unwrap_or_default()
+    }
+
+    fn set_tallies(&mut self, tallies: (Tally, Tally)) {
+        self.tallies = (tallies != Default::default()).then(|| Box::new(tallies));
+    }
+
+    /// Whether a payment is in flight. It may have a tally and no acorns.
+    pub(super) fn is_sending(&self) -> bool {
+        self.in_flight != Acorns::ZERO || !self.tallies().0.is_empty()
+    }
+
+    /// Whether something accrues although no payment is in flight.
+    pub(super) fn is_stuck(&self) -> bool {
+        !self.is_sending() && (self.accruing != Acorns::ZERO || self.tallies.is_some())
+    }
+
     /// Everything the bucket owes the player, in flight or accruing.
     pub(super) fn owed(&self) -> Acorns {
         plus(self.in_flight, self.accruing)
     }
 
     pub(super) fn payment(&self, from: Bucket, player: PlayerName) -> Payment {
-        Payment { from, player, seq: self.seq, amount: self.in_flight }
+        Payment { from, player, seq: self.seq, amount: self.in_flight, tally: self.tallies().0 }
     }
 }
 
@@ -70,29 +107,34 @@ pub(super) struct Outbox {
 }
 
 impl Outbox {
-    pub(super) fn earn(&mut self, from: Bucket, player: PlayerName, amount: Acorns) {
+    pub(super) fn earn(&mut self, from: Bucket, player: PlayerName, amount: Acorns, tally: Tally) {
         let channel = self.channels.entry((from, player)).or_default();
-        if channel.in_flight == Acorns::ZERO {
+        if channel.is_sending() {
+            let (in_flight, mut accruing) = channel.tallies();
+            accruing.add(tally);
+            channel.set_tallies((in_flight, accruing));
+            channel.accruing = plus(channel.accruing, amount);
+        } else {
             channel.seq += 1;
             channel.in_flight = amount;
+            channel.set_tallies((tally, Tally::NONE));
             self.unsettled.insert((player, from));
-        } else {
-            channel.accruing = plus(channel.accruing, amount);
         }
     }
 
     /// Applies the acknowledgement of payment `seq`. Returns its amount, or `None` for a duplicate.
     pub(super) fn settle(&mut self, from: Bucket, player: PlayerName, seq: u64) -> Option<Acorns> {
         let channel = self.channels.get_mut(&(from, player))?;
-        if channel.seq != seq || channel.in_flight == Acorns::ZERO {
+        if channel.seq != seq || !channel.is_sending() {
             return None;
         }
         let settled = channel.in_flight;
         channel.in_flight = std::mem::take(&mut channel.accruing);
-        if channel.in_flight == Acorns::ZERO {
-            self.unsettled.remove(&(player, from));
-        } else {
+        channel.set_tallies((channel.tallies().1, Tally::NONE));
+        if channel.is_sending() {
             channel.seq += 1;
+        } else {
+            self.unsettled.remove(&(player, from));
         }
         Some(settled)
     }
@@ -108,7 +150,7 @@ impl Outbox {
     pub(super) fn dues(&self, player: PlayerName) -> impl Iterator<Item = Due> {
         let unsettled = self.unsettled.range((player, Bucket(0))..=(player, Bucket(u16::MAX)));
         unsettled.map(|&(player, from)| {
-            let Channel { seq, in_flight, accruing } = self.channels[&(from, player)];
+            let Channel { seq, in_flight, accruing, .. } = self.channels[&(from, player)];
             Due { from, seq, in_flight, accruing }
         })
     }
@@ -119,7 +161,7 @@ impl Outbox {
 
     /// Restores a channel from a page; false if there was one already.
     pub(super) fn restore(&mut self, from: Bucket, player: PlayerName, channel: Channel) -> bool {
-        if channel.in_flight != Acorns::ZERO {
+        if channel.is_sending() {
             self.unsettled.insert((player, from));
         }
         self.channels.insert((from, player), channel).is_none()

@@ -13,6 +13,8 @@
 //! | module | what it holds |
 //! |---|---|
 //! | `farm` | the rules of each command about a field |
+//! | `camps`, `tenures` | the camps that land needs; land that lapses |
+//! | `progress` | levels, daily orders and blocked names |
 //! | `estate` | the ownership index, by player and by chunk |
 //! | `ledger` | wallets, and the outbox of payments to them |
 //! | `errand_sender`, `errand_receiver` | both ends of exactly-once calls between shards |
@@ -36,6 +38,7 @@ mod accounts;
 mod actions;
 mod audit;
 mod bindings;
+mod camps;
 mod cheers;
 mod chunk;
 mod errand_receiver;
@@ -46,19 +49,22 @@ mod journal;
 mod ledger;
 mod page;
 mod plot;
+mod progress;
 mod reconcile;
 mod recorder;
 mod residency;
 mod split;
+mod tenures;
 mod trades;
 
 use crate::action::BindingId;
 use crate::command::Route;
-use crate::errand::Chore;
+use crate::errand::{Chore, Debt};
 use crate::journal::EntryId;
+use crate::progress::Tally;
 use crate::{
     Acorns, Asker, Block, Bucket, Census, ChunkId, Command, EventKind, FeatureLevel, FieldId, FieldView, Millis,
-    Outcome, PlayerName, PlayerView, Purchase, Rect, RuleBook, TerrainMap, WorldEvent, WorldSeed, Zoom,
+    Outcome, PlayerName, PlayerView, Purchase, Rect, RuleBook, Ruleset, TerrainMap, WorldEvent, WorldSeed, Zoom,
 };
 use accounts::Profile;
 pub use actions::ActionEffects;
@@ -76,6 +82,7 @@ use primitives::{AccessKey, AccessList};
 pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, reconcile};
 pub use residency::{ChunkAudit, Readiness};
 use std::collections::{BTreeMap, BTreeSet};
+use tenures::Tenures;
 pub use trades::Decided;
 use trades::IntentIndex;
 
@@ -83,7 +90,7 @@ use trades::IntentIndex;
 #[derive(Clone, Debug)]
 pub struct Land {
     seed: WorldSeed,
-    rules: RuleBook,
+    rules: Ruleset,
     terrain: TerrainMap,
     /// The chunks in memory. A chunk that is neither here nor in `stored` was never touched.
     chunks: BTreeMap<ChunkId, Chunk>,
@@ -108,6 +115,9 @@ pub struct Land {
     /// See [`Land::begin`].
     entry: u64,
     estates: Estates,
+    tenures: Tenures,
+    /// See [`Land::take_side_payments`].
+    side_payments: BTreeSet<Debt>,
     totals: Totals,
     /// A field that changes gets a version above this one; see [`Land::skip_versions`].
     version_floor: u32,
@@ -136,6 +146,7 @@ struct Changes {
     bindings: BTreeSet<BindingId>,
     journal: BTreeSet<EntryId>,
     access: BTreeSet<AccessKey>,
+    tenures: BTreeSet<(ChunkId, PlayerName)>,
 }
 
 impl Changes {
@@ -152,19 +163,20 @@ impl Changes {
             bindings,
             journal,
             access,
+            tenures,
         } = self;
         !head
             && [chunks.len(), players.len(), channels.len(), estates.len(), activities.len(), histories.len()] == [0; 6]
-            && [profiles.len(), bindings.len(), journal.len(), access.len()] == [0; 4]
+            && [profiles.len(), bindings.len(), journal.len(), access.len(), tenures.len()] == [0; 5]
     }
 }
 
 impl Land {
     /// Land that was never touched.
-    pub fn new(seed: WorldSeed, rules: RuleBook) -> Self {
+    pub fn new(seed: WorldSeed, rules: impl Into<Ruleset>) -> Self {
         Self {
             seed,
-            rules,
+            rules: rules.into(),
             terrain: TerrainMap::new(seed),
             chunks: BTreeMap::new(),
             stored: BTreeSet::new(),
@@ -181,6 +193,8 @@ impl Land {
             intents: IntentIndex::default(),
             entry: 0,
             estates: Estates::default(),
+            tenures: Tenures::default(),
+            side_payments: BTreeSet::new(),
             totals: Totals::default(),
             version_floor: 0,
             changes: Changes::default(),
@@ -196,8 +210,13 @@ impl Land {
         self.seed
     }
 
-    /// The rules in force.
+    /// The rule book in force.
     pub fn rules(&self) -> &RuleBook {
+        &self.rules
+    }
+
+    /// The rules in force, with their mechanics.
+    pub fn ruleset(&self) -> &Ruleset {
         &self.rules
     }
 
@@ -211,9 +230,10 @@ impl Land {
         self.estates.reseed(secret);
     }
 
-    /// Replaces the rule book.
-    pub fn adopt(&mut self, rules: RuleBook) {
-        self.rules = rules;
+    /// Replaces the rules.
+    pub fn adopt(&mut self, rules: impl Into<Ruleset>) {
+        self.rules = rules.into();
+        self.align_tenures();
         self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
     }
 
@@ -229,10 +249,7 @@ impl Land {
         let field = match command.route() {
             Route::Field(field) => field,
             Route::Register => return self.register(player, self.draw_birth(asker, now)),
-            Route::Errand => {
-                let chore = Chore::Do(*command, now.plus(TIME_TO_LIVE.0));
-                return self.send_paid(*player, chore, command.funds().unwrap_or(Acorns::ZERO), asker);
-            }
+            Route::Errand => return self.send_command(asker, now, *player, command),
         };
         match self.farm(farm::Context { field, player: *player, now }, command) {
             Ok(deed) => Outcome::Done { deed, field: self.field(field) },
@@ -344,12 +361,17 @@ impl Land {
 
     /// The payment in flight from a bucket to a player, if there is one.
     pub fn payment(&self, from: Bucket, player: PlayerName) -> Option<Payment> {
-        let channel = self.outbox.channel(from, player).filter(|channel| channel.in_flight != Acorns::ZERO);
+        let channel = self.outbox.channel(from, player).filter(|channel| channel.is_sending());
         channel.map(|channel| channel.payment(from, player))
     }
 
-    /// Credits a payment to a wallet of this land, unless it is a duplicate. Either way, the payment may be acknowledged.
+    /// Like [`Land::receive_at`], for a payment without harvests for orders.
     pub fn receive(&mut self, payment: &Payment) {
+        self.receive_at(Millis(0), payment);
+    }
+
+    /// Credits a payment to a wallet of this land, unless it is a duplicate. Either way, the payment may be acknowledged.
+    pub fn receive_at(&mut self, now: Millis, payment: &Payment) {
         if self.wallets.receive(payment) {
             self.totals.wallets = plus(self.totals.wallets, payment.amount);
             self.totals.received = plus(self.totals.received, payment.amount);
@@ -358,6 +380,8 @@ impl Land {
             self.changes.players.insert(payment.player);
             if self.is_deleted(&payment.player) {
                 self.burn(EventKind::Burnt, payment.player, payment.amount);
+            } else if !payment.tally.is_empty() {
+                self.progress_mut(payment.player).add(now, payment.tally);
             }
         }
     }
@@ -370,7 +394,7 @@ impl Land {
     /// Applies the acknowledgement of a payment, and starts the next one if acorns have accrued. A duplicate changes nothing.
     pub fn settle(&mut self, from: Bucket, player: &PlayerName, seq: u64) {
         if let Some(amount) = self.outbox.settle(from, *player, seq) {
-            let channel = *self.outbox.channel(from, *player).expect("it settled just now");
+            let channel = self.outbox.channel(from, *player).expect("it settled just now");
             let totals = &mut self.totals;
             totals.settled = plus(totals.settled, amount);
             *totals = totals.rebased();
@@ -398,18 +422,28 @@ impl Land {
         self.changes.head = true;
     }
 
-    /// Queues acorns that were harvested or paid here for a player's wallet.
-    fn earn(&mut self, from: Bucket, player: PlayerName, amount: Acorns) {
-        if amount == Acorns::ZERO {
-            // A payment of zero could not be told from no payment.
+    /// The channels with a payment that no outcome shows: a helper's reward, or the news of a lost camp. Each is returned once.
+    pub fn take_side_payments(&mut self) -> impl Iterator<Item = Debt> {
+        std::iter::from_fn(|| self.side_payments.pop_first())
+    }
+
+    /// Like [`Land::earn`], for a payment that is not the outcome of the player's own command.
+    fn earn_aside(&mut self, chunk: ChunkId, player: PlayerName, amount: Acorns, tally: Tally) {
+        let from = Bucket::of_chunk(self.seed, chunk);
+        self.earn(from, player, amount, tally);
+        self.side_payments.insert((from, player));
+    }
+
+    /// Queues acorns that were harvested or paid here, and their tally, for a player's shard.
+    fn earn(&mut self, from: Bucket, player: PlayerName, amount: Acorns, tally: Tally) {
+        if amount == Acorns::ZERO && tally.is_empty() {
+            // An empty payment could not be told from no payment.
             return;
         }
-        let before = self.outbox.channel(from, player).copied().unwrap_or_default();
-        self.outbox.earn(from, player, amount);
-        let after = *self.outbox.channel(from, player).expect("it earned just now");
-        let totals = &mut self.totals;
-        totals.in_flight = plus(totals.in_flight, minus(after.in_flight, before.in_flight));
-        totals.accruing = plus(totals.accruing, minus(after.accruing, before.accruing));
+        let is_sending = self.outbox.channel(from, player).is_some_and(ledger::Channel::is_sending);
+        let total = if is_sending { &mut self.totals.accruing } else { &mut self.totals.in_flight };
+        *total = plus(*total, amount);
+        self.outbox.earn(from, player, amount, tally);
         self.changes.head = true;
         self.changes.channels.insert((from, player));
         self.estates.owe(&player, |pending| plus(pending, amount));

@@ -37,6 +37,8 @@ pub enum PageKey {
     Journal(EntryId),
     /// A record of the access list.
     Access(AccessKey),
+    /// The tick at which a player last worked in a chunk; only in a world whose land lapses.
+    Tenure(ChunkId, PlayerName),
 }
 
 impl PageKey {
@@ -70,6 +72,7 @@ impl PageKey {
             Self::Binding(id) => return write_compound(into, 8, id),
             Self::Journal(id) => return write_compound(into, 9, id),
             Self::Access(key) => return write_compound(into, 10, key),
+            Self::Tenure(chunk, name) => (11, &chunk.pack().to_be_bytes()[..], Some(name)),
         };
         let name = name.map_or(&[][..], PlayerName::as_bytes);
         into.push(tag);
@@ -92,6 +95,9 @@ impl PageKey {
             [8, ref id @ ..] => decode_exact(id).ok().map(Self::Binding),
             [9, ref id @ ..] => decode_exact(id).ok().map(Self::Journal),
             [10, ref key @ ..] => decode_exact(key).ok().map(Self::Access),
+            [11, a, b, c, d, ref text @ ..] => {
+                chunk(a, b, c, d).zip(name(text)).map(|(id, name)| Self::Tenure(id, name))
+            }
             _ => None,
         };
         // MessagePack has several encodings of a value, but a page has one key.
@@ -246,7 +252,7 @@ fn decode_exact<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, PageFault> {
 }
 
 /// What grows on a field.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Sown {
     pub(super) crop: CropId,
     pub(super) planted: Millis,
@@ -258,6 +264,31 @@ impl Sown {
     pub(super) fn ripe(&self) -> Millis {
         self.planted.plus(self.ripens_after_ms.into())
     }
+
+    /// The crop after `cut` has shortened the milliseconds that are left at `now`.
+    pub(super) fn hastened(self, now: Millis, cut: impl FnOnce(u32) -> u32) -> Self {
+        // Log time never runs backwards, but nothing here would break if it did.
+        let passed = u32::try_from(now.0.saturating_sub(self.planted.0)).unwrap_or(u32::MAX).min(self.ripens_after_ms);
+        Self { ripens_after_ms: passed + cut(self.ripens_after_ms - passed), ..self }
+    }
+}
+
+/// A [`Sown`] in a page, with the crop's helper.
+#[derive(Serialize, Deserialize)]
+pub(super) struct SownPage {
+    crop: CropId,
+    planted: Millis,
+    ripens_after_ms: u32,
+    tended: bool,
+    /// Never set, and so omitted, in a world without mechanics.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    helper: Option<PlayerName>,
+}
+
+impl SownPage {
+    pub(super) fn new(Sown { crop, planted, ripens_after_ms, tended }: Sown, helper: Option<PlayerName>) -> Self {
+        Self { crop, planted, ripens_after_ms, tended, helper }
+    }
 }
 
 /// A plot in a page.
@@ -266,7 +297,7 @@ pub(super) struct PlotPage {
     pub(super) offset: u16,
     pub(super) version: u32,
     pub(super) owner: Option<(OwnerIndex, CharacterId)>,
-    pub(super) sown: Option<Sown>,
+    pub(super) sown: Option<SownPage>,
     pub(super) structures: Vec<BuildingId>,
     pub(super) price: Option<Acorns>,
     /// Never set, and so omitted, below feature level 3.
@@ -287,7 +318,7 @@ impl Serialize for PlotPages<'_> {
             offset: plot.offset(),
             version: plot.version(),
             owner: plot.owner().and_then(|row| Some((self.rows[usize::from(row)]?, plot.character()))),
-            sown: plot.sown(),
+            sown: plot.sown().map(|sown| SownPage::new(sown, plot.helper())),
             structures: plot.structures().to_vec(),
             price: plot.price(),
             intact_since: plot.intact_since(),
@@ -311,9 +342,12 @@ impl PlotPage {
         }
         rules.character(character).ok_or(PageFault::Invalid("a character that the rule book lacks"))?;
         plot.occupy(row, character);
-        if let Some(sown) = sown {
-            rules.crop(sown.crop).ok_or(PageFault::Invalid("a crop that the rule book lacks"))?;
-            plot.sow(sown);
+        if let Some(SownPage { crop, planted, ripens_after_ms, tended, helper }) = sown {
+            rules.crop(crop).ok_or(PageFault::Invalid("a crop that the rule book lacks"))?;
+            plot.sow(Sown { crop, planted, ripens_after_ms, tended });
+            if let Some(helper) = helper {
+                plot.set_helper(helper);
+            }
         }
         for building in structures {
             rules.building(building).ok_or(PageFault::Invalid("a building that the rule book lacks"))?;

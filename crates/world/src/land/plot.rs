@@ -3,7 +3,7 @@
 //! Invariants: the version only ever grows; a field without an owner has neither crop, structures nor price.
 
 use super::page::Sown;
-use crate::{Acorns, BuildingId, CharacterId, CropId, Millis, Terrain};
+use crate::{Acorns, BuildingId, CharacterId, CropId, Millis, PlayerName, Terrain};
 use std::cell::Cell;
 
 /// A row of the chunk's table of owners.
@@ -42,6 +42,8 @@ struct Extras {
     price: Option<Acorns>,
     /// See [`Plot::intact_since`].
     intact_since: Option<u32>,
+    /// The neighbour who has tended the crop.
+    helper: Option<Box<PlayerName>>,
 }
 
 impl Plot {
@@ -123,7 +125,19 @@ impl Plot {
     pub(super) fn clear_crop(&mut self) {
         self.growth = Growth::Bare;
         (self.crop, self.planted, self.ripens_after_ms) = (CropId(0), Millis(0), 0);
+        if let Some(extras) = &mut self.extras {
+            extras.helper = None;
+        }
         self.note_loss();
+    }
+
+    /// The neighbour who has tended the crop.
+    pub(super) fn helper(&self) -> Option<PlayerName> {
+        self.extras.as_ref()?.helper.as_deref().copied()
+    }
+
+    pub(super) fn set_helper(&mut self, helper: PlayerName) {
+        self.extras.get_or_insert_default().helper = Some(Box::new(helper));
     }
 
     /// The buildings, in the order they were built.
@@ -178,6 +192,7 @@ impl Plot {
 
     /// Bytes beyond the 32.
     pub(super) fn heap_bytes(&self) -> usize {
-        self.extras.as_ref().map_or(0, |extras| size_of::<Extras>() + extras.structures.capacity())
+        let helper = |extras: &Extras| extras.helper.as_ref().map_or(0, |_| size_of::<PlayerName>());
+        self.extras.as_ref().map_or(0, |extras| size_of::<Extras>() + extras.structures.capacity() + helper(extras))
     }
 }

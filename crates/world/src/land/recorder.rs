@@ -40,6 +40,9 @@ impl Land {
             let (event, crop_before) =
                 (WorldEvent::of_field(deed.into(), player, land.field(field)), before.crop.map(|it| it.crop));
             match deed {
+                Deed::Tended if before.owner != Some(player) => {
+                    WorldEvent { kind: EventKind::Helped, other: before.owner, crop: crop_before, ..event }
+                }
                 Deed::Planted | Deed::Tended => WorldEvent { crop: land.field(field).crop.map(|it| it.crop), ..event },
                 Deed::Harvested(acorns) => WorldEvent { crop: crop_before, acorns: Some(acorns), ..event },
                 Deed::Built => WorldEvent { acorns: Some(cost), ..event },

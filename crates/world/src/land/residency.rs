@@ -8,7 +8,7 @@ use super::{
     ledger::{Channel, Wallet, plus},
     page::{Page, PageFault},
 };
-use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, RuleBook, WorldSeed};
+use crate::{Acorns, ChunkId, FeatureLevel, PlayerName, Ruleset, WorldSeed};
 use primitives::AccessRecord;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,7 +25,7 @@ pub enum Readiness {
 
 /// What a map's node costs per entry beyond the entry itself, in bytes, when the node is three quarters full.
 pub(super) const BTREE_OVERHEAD: usize = 16;
-/// About the size of a profile, a binding or a record of the access list, with its index.
+/// About the size of a profile, a binding, a tenure or a record of the access list, with its index.
 const RECORD_BYTES: usize = 200;
 /// The same for an entry of the journal with a short key and reason.
 const JOURNAL_ENTRY_BYTES: usize = 700;
@@ -93,7 +93,7 @@ impl Land {
     /// `stored` the chunks that are only in the store, each with what is [needed](PageKey::needed) of its page.
     pub fn restore<B: AsRef<[u8]>, C: AsRef<[u8]>>(
         seed: WorldSeed,
-        rules: RuleBook,
+        rules: impl Into<Ruleset>,
         pages: impl IntoIterator<Item = (PageKey, B)>,
         stored: impl IntoIterator<Item = (ChunkId, C)>,
     ) -> Result<Self, PageError> {
@@ -122,7 +122,7 @@ impl Land {
                 }
                 PageKey::Channel(from, player) => {
                     let channel: Channel = Page::decode(page).map_err(refused(key))?;
-                    if channel.seq == 0 || channel.in_flight == Acorns::ZERO && channel.accruing != Acorns::ZERO {
+                    if channel.seq == 0 || channel.is_stuck() {
                         return Err(refused(key)(PageFault::Invalid("acorns outside any payment")));
                     }
                     land.totals.in_flight = plus(land.totals.in_flight, channel.in_flight);
@@ -157,6 +157,9 @@ impl Land {
                     land.journal.insert(stored)
                 }
                 PageKey::Access(_) => land.access.insert(Self::access_record(key, page)?),
+                PageKey::Tenure(chunk, player) => {
+                    land.tenures.set((chunk, player), Some(Page::decode(page).map_err(refused(key))?)).is_none()
+                }
                 PageKey::Estate(player) => {
                     let chunks: Vec<(ChunkId, u16)> = Page::decode(page).map_err(refused(key))?;
                     estates.insert(player, chunks).is_none()
@@ -322,6 +325,7 @@ impl Land {
             bindings,
             journal,
             access,
+            tenures,
         } = std::mem::take(&mut self.changes);
         let mut page = Vec::new();
         let mut take = |key, write: Option<Write<'_>>| {
@@ -374,6 +378,9 @@ impl Land {
         for key in access {
             take_page(&mut take, PageKey::Access(key), self.access.get(&key).as_ref());
         }
+        for key in tenures {
+            take_page(&mut take, PageKey::Tenure(key.0, key.1), self.tenures.get(&key));
+        }
         self.lists_estates |= !estates.is_empty();
         for player in estates {
             match self.estates.chunks_of(&player) {
@@ -392,7 +399,7 @@ impl Land {
             + self.activities.entries() * (size_of::<(PlayerName, PlayerActivity)>() * 4 / 3 + BTREE_OVERHEAD)
             + self.histories.len()
                 * (size_of::<(PlayerName, ErrandHistory)>() * 4 / 3 + BTREE_OVERHEAD + ErrandHistory::USUAL_BYTES)
-            + (self.profiles.len() + self.bindings.len() + self.access.len()) * RECORD_BYTES
+            + (self.profiles.len() + self.bindings.len() + self.access.len() + self.tenures.len()) * RECORD_BYTES
             + self.journal.len() * JOURNAL_ENTRY_BYTES
             + self.estates.heap_bytes()
     }

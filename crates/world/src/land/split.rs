@@ -19,7 +19,7 @@ impl PageKey {
     pub fn bucket(&self, seed: WorldSeed) -> Option<Bucket> {
         match self {
             Self::Head | Self::Estate(_) => None,
-            Self::Chunk(chunk) => Some(Bucket::of_chunk(seed, *chunk)),
+            Self::Chunk(chunk) | Self::Tenure(chunk, _) => Some(Bucket::of_chunk(seed, *chunk)),
             Self::Player(player) | Self::Affairs(player) | Self::Profile(player) => {
                 Some(Bucket::of_player(seed, player))
             }
@@ -54,6 +54,7 @@ impl Land {
             intents: self.intents.split_off(seed, moves),
             entry: self.entry,
             estates: self.estates.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
+            tenures: self.tenures.split_off(|chunk| moves(Bucket::of_chunk(seed, chunk))),
             version_floor: self.version_floor,
             level: self.level,
             lists_owners: self.lists_owners,
@@ -84,7 +85,12 @@ impl Land {
         self.outbox.absorb(other.outbox);
         self.profiles.extend(other.profiles);
         self.bindings.absorb(other.bindings);
+        let tenures =
+            [(std::mem::take(&mut self.tenures), self.journal.ticks()), (other.tenures, other.journal.ticks())];
         self.journal.absorb(other.journal);
+        for (tenures, ticks) in tenures {
+            self.insert_tenures(tenures, ticks);
+        }
         self.activities.absorb(other.activities);
         self.histories.extend(other.histories);
         self.intents.absorb(other.intents);
@@ -94,6 +100,7 @@ impl Land {
             self.lists_estates = true;
         }
         self.estates.absorb(other.estates);
+        self.align_tenures();
         self.totals = audit::add(&self.totals, &other.totals);
         self.version_floor = self.version_floor.max(other.version_floor);
         self.changes.head = true;

@@ -2,8 +2,12 @@
 //!
 //! Parsing is strict, because a typo would affect every player: unknown keys are refused, and every error names file, line and value.
 
+mod mechanics;
+mod theme;
+
 use super::{
-    Building, Character, Crop, Effects, MAX_CUT, MAX_ENTRIES, MAX_FIELDS_PER_CHUNK, RuleBook, TerrainSet, duration,
+    Building, Character, Crop, Effects, MAX_CUT, MAX_ENTRIES, MAX_FIELDS_PER_CHUNK, RuleBook, Ruleset, TerrainSet,
+    duration,
 };
 use crate::{Acorns, Landscape, Terrain, WorldSeed};
 use serde::{Deserialize, Serialize, de::IgnoredAny};
@@ -30,6 +34,18 @@ pub struct World {
     pub rules: RuleBook,
 }
 
+/// All that a world file says about the game: a [`World`], with its mechanics.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct WorldSpec {
+    /// The world's name.
+    pub name: String,
+    /// The seed that it grows from.
+    pub seed: WorldSeed,
+    /// Its rules.
+    pub rules: Ruleset,
+}
+
 /// What is wrong with a world file, and where.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{file}:{line}: {problem}")]
@@ -43,6 +59,29 @@ pub struct WorldFileError {
 }
 
 impl World {
+    /// The default world, without its mechanics.
+    pub fn ice_age() -> Self {
+        WorldSpec::ice_age().into()
+    }
+
+    /// Reads a world file, and leaves out its mechanics: see [`WorldSpec::parse`].
+    pub fn parse(file_name: &str, text: &str) -> Result<Self, WorldFileError> {
+        WorldSpec::parse(file_name, text).map(Self::from)
+    }
+}
+
+impl From<WorldSpec> for World {
+    fn from(WorldSpec { name, seed, rules }: WorldSpec) -> Self {
+        Self { name, seed, rules: rules.book }
+    }
+}
+
+impl WorldSpec {
+    /// A world with these parts.
+    pub fn new(name: String, seed: WorldSeed, rules: Ruleset) -> Self {
+        Self { name, seed, rules }
+    }
+
     /// The default world: `maps/worlds/ice-age.toml`, embedded at build time.
     pub fn ice_age() -> Self {
         let text = include_str!("../../../../maps/worlds/ice-age.toml");
@@ -100,6 +139,11 @@ struct WorldFile {
     characters: Spanned<Vec<CharacterRow>>,
     crops: Spanned<Vec<CropRow>>,
     buildings: Spanned<Vec<BuildingRow>>,
+    theme: Option<theme::ThemeTable>,
+    helping: Option<mechanics::HelpingTable>,
+    levels: Option<mechanics::LevelsTable>,
+    orders: Option<Spanned<Vec<mechanics::OrderRow>>>,
+    camps: Option<mechanics::CampsTable>,
     /// The read policies of shards, which are not part of the world.
     #[serde(default, rename = "reads")]
     _reads: IgnoredAny,
@@ -115,6 +159,9 @@ struct Rules {
     starting_acorns: Spanned<u64>,
     fields_per_chunk: Spanned<u64>,
     max_price: Spanned<u64>,
+    lapses_after: Option<Spanned<String>>,
+    #[serde(default)]
+    binds_starting_acorns: bool,
 }
 
 #[derive(Deserialize)]
@@ -125,6 +172,9 @@ struct CharacterRow {
     about: Spanned<String>,
     #[serde(default)]
     effects: Option<Spanned<Percentages>>,
+    thrives: Option<Spanned<mechanics::AffinityTable>>,
+    #[serde(default)]
+    retired: bool,
 }
 
 #[derive(Deserialize)]
@@ -137,6 +187,10 @@ struct BuildingRow {
     effects: Option<Spanned<Percentages>>,
     #[serde(default)]
     costs: Option<Spanned<u64>>,
+    around: Option<mechanics::AuraTable>,
+    level: Option<Spanned<u64>>,
+    #[serde(default)]
+    retired: bool,
 }
 
 #[derive(Deserialize)]
@@ -149,35 +203,36 @@ struct CropRow {
     yields: Spanned<u64>,
     tending: Spanned<u64>,
     grows_on: Spanned<Vec<Spanned<String>>>,
+    #[serde(default)]
+    retired: bool,
 }
 
 impl WorldFile {
-    fn check(self) -> Result<World, Fault> {
-        let Rules { version, name, starting_acorns, fields_per_chunk, max_price } = self.rules;
+    fn check(&self) -> Result<WorldSpec, Fault> {
+        let Rules { version, name, starting_acorns, fields_per_chunk, max_price, .. } = &self.rules;
         // Releases founded worlds with any version, and those must open: see `version`.
-        let version = number("version", &version, 1, u32::MAX)?;
-        number("starting_acorns", &starting_acorns, 0, MAX_ACORNS)?;
-        let fields_per_chunk = number("fields_per_chunk", &fields_per_chunk, 1, MAX_FIELDS_PER_CHUNK)?;
-        number("max_price", &max_price, 1, MAX_ACORNS)?;
-
+        let version = number("version", version, 1, u32::MAX)?;
+        let starting_acorns = Acorns(number("starting_acorns", starting_acorns, 0, MAX_ACORNS)?);
+        let fields_per_chunk = number("fields_per_chunk", fields_per_chunk, 1, MAX_FIELDS_PER_CHUNK)?;
+        let max_price = Acorns(number("max_price", max_price, 1, MAX_ACORNS)?);
         table("characters", &self.characters, |entry| &entry.name)?;
         table("crops", &self.crops, |entry| &entry.name)?;
         table("buildings", &self.buildings, |entry| &entry.name)?;
-        let rules = RuleBook {
+        let rules = self.with_mechanics(RuleBook {
             version,
-            name: word("rules.name", &name)?,
-            starting_acorns: Acorns(starting_acorns.into_inner()),
+            name: word("rules.name", name)?,
+            starting_acorns,
             fields_per_chunk,
-            max_price: Acorns(max_price.into_inner()),
-            characters: self.characters.into_inner().iter().map(CharacterRow::character).collect::<Result<_, _>>()?,
-            crops: self.crops.into_inner().iter().map(CropRow::crop).collect::<Result<_, _>>()?,
-            buildings: self.buildings.into_inner().iter().map(BuildingRow::building).collect::<Result<_, _>>()?,
-        };
+            max_price,
+            characters: self.characters.get_ref().iter().map(CharacterRow::character).collect::<Result<_, _>>()?,
+            crops: self.crops.get_ref().iter().map(CropRow::crop).collect::<Result<_, _>>()?,
+            buildings: self.buildings.get_ref().iter().map(BuildingRow::building).collect::<Result<_, _>>()?,
+        })?;
         let seed = WorldSeed::new(self.landscape, *self.seed.as_ref()).ok_or_else(|| {
             let most = u32::MAX;
             fault(&self.seed, format!("seed is {}, but with continents it is at most {most}", self.seed.as_ref()))
         })?;
-        Ok(World { name: word("name", &self.name)?, seed, rules })
+        Ok(WorldSpec { name: word("name", &self.name)?, seed, rules })
     }
 }
 
@@ -283,12 +338,16 @@ fn glyph(spanned: &Spanned<String>) -> Result<char, Fault> {
 }
 
 fn about(spanned: &Spanned<String>) -> Result<String, Fault> {
+    line("about", spanned, MAX_ABOUT)
+}
+
+/// A text for players.
+fn line(what: &str, spanned: &Spanned<String>, most: usize) -> Result<String, Fault> {
     let line = spanned.get_ref();
-    if line.len() <= MAX_ABOUT && !line.chars().any(char::is_control) {
+    if line.len() <= most && !line.chars().any(char::is_control) {
         Ok(line.clone())
     } else {
-        let problem = format!("about = {line:?} is refused: write one line of at most {MAX_ABOUT} bytes");
-        Err(fault(spanned, problem))
+        Err(fault(spanned, format!("{what} = {line:?} is refused: write one line of at most {most} bytes")))
     }
 }
 

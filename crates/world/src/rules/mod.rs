@@ -3,16 +3,23 @@
 //! Operators write it as a [`file`](mod@file). It travels as a value in the log and to clients; a replica never reads it from a file. Ids
 //! are positions in its tables, and fields store ids: a newer version may append entries and change numbers, but never reorder or remove
 //! entries. All arithmetic is on integer percentages, so every replica agrees.
+//!
+//! A [`Ruleset`] is a rule book together with its optional [`mechanics`].
 
 mod duration;
 pub mod file;
+pub mod mechanics;
+mod mechanics_text;
 mod render;
+mod ruleset;
 pub mod succession;
 mod terrains;
 pub mod version;
 
 use crate::{Acorns, command::EntryKind};
-pub use file::{World, WorldFileError};
+pub use file::{World, WorldFileError, WorldSpec};
+pub use mechanics::Mechanics;
+pub use ruleset::{Ruleset, as_ruleset};
 use serde::{Deserialize, Serialize};
 pub use succession::{Difference, NotASuccessor};
 pub use terrains::TerrainSet;
@@ -156,6 +163,16 @@ impl RuleBook {
         self.buildings.get(usize::from(id.0))
     }
 
+    /// The name of an entry; empty if there is no such entry.
+    pub fn entry_name(&self, kind: EntryKind, id: u8) -> &str {
+        let name = match kind {
+            EntryKind::Character => self.character(CharacterId(id)).map(|entry| &entry.name),
+            EntryKind::Crop => self.crop(CropId(id)).map(|entry| &entry.name),
+            EntryKind::Building => self.building(BuildingId(id)).map(|entry| &entry.name),
+        };
+        name.map_or("", String::as_str)
+    }
+
     /// The character with that name.
     pub fn character_named(&self, name: &str) -> Result<CharacterId, NoSuchEntry> {
         find(EntryKind::Character, self.characters.iter().map(|entry| &entry.name), name).map(CharacterId)
@@ -216,7 +233,7 @@ impl TotalEffects {
 }
 
 /// `time` less `percent` of it, at most [`MAX_CUT`], rounded up.
-fn shorten(time: u32, percent: u32) -> u32 {
+pub(crate) fn shorten(time: u32, percent: u32) -> u32 {
     let left = (u64::from(time) * u64::from(100 - percent.min(MAX_CUT))).div_ceil(100);
     u32::try_from(left).expect("at most as much as before")
 }

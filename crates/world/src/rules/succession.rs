@@ -1,6 +1,6 @@
 //! Updating the rules of a running world: whether a new rule book is compatible, and how it differs.
 
-use super::{Effects, RuleBook};
+use super::{Effects, RuleBook, Ruleset};
 use crate::command::EntryKind;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -31,12 +31,37 @@ pub enum NotASuccessor {
     },
 }
 
-impl primitives::Edition for RuleBook {
+impl primitives::Edition for Ruleset {
     type Error = NotASuccessor;
 
     fn check_successor(&self, next: &Self) -> Result<(), NotASuccessor> {
-        self.check_successor(next)
+        self.book.check_successor(next)
     }
+
+    fn since(&self) -> crate::FeatureLevel {
+        self.since()
+    }
+}
+
+impl Ruleset {
+    /// What `next` changes, by name.
+    pub fn differences(&self, next: &Self) -> Vec<Difference> {
+        let flatten = |rules: &Self| {
+            let mut values = rules.book.flatten();
+            values.extend(rules.settings().into_iter().map(|it| (format!("{}.{}", it.owner, it.key), it.value)));
+            values
+        };
+        differences(&flatten(self), &flatten(next))
+    }
+}
+
+fn differences(before: &BTreeMap<String, String>, after: &BTreeMap<String, String>) -> Vec<Difference> {
+    let all: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
+    let difference = |what: &String| {
+        let (before, after) = (before.get(what).cloned(), after.get(what).cloned());
+        (before != after).then(|| Difference { what: what.clone(), before, after })
+    };
+    all.into_iter().filter_map(difference).collect()
 }
 
 impl RuleBook {
@@ -56,13 +81,7 @@ impl RuleBook {
 
     /// What `next` changes, by name.
     pub fn differences(&self, next: &Self) -> Vec<Difference> {
-        let (before, after) = (self.flatten(), next.flatten());
-        let all: BTreeSet<&String> = before.keys().chain(after.keys()).collect();
-        let difference = |what: &String| {
-            let (before, after) = (before.get(what).cloned(), after.get(what).cloned());
-            (before != after).then(|| Difference { what: what.clone(), before, after })
-        };
-        all.into_iter().filter_map(difference).collect()
+        differences(&self.flatten(), &next.flatten())
     }
 
     /// The names of characters, crops and buildings.

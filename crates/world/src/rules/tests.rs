@@ -198,3 +198,46 @@ fn a_rule_book_survives_its_travel() {
     let bytes = rmp_serde::to_vec(&rules).unwrap();
     assert_eq!(rmp_serde::from_slice::<RuleBook>(&bytes).unwrap(), rules);
 }
+
+const COMMONS: &str = include_str!("../../../../maps/worlds/commons.toml");
+
+#[test]
+fn every_mistake_in_a_mechanic_is_refused_at_its_line() {
+    for (from, to, problem) in [
+        ("\"28d\"", "\"90s\"", "lapses_after"),
+        ("building = \"camp\"", "building = \"tent\"", "tent"),
+        ("building = \"camp\"", "building = \"granary\"", "newcomers could get no land"),
+        ("[0, 2000,", "[101, 2000,", "the first camp costs 101"),
+        ("[300, 5000,", "[300, 200,", "200 follows 300"),
+        ("radius = 4", "radius = 9", "radius = 9 is out of range"),
+        ("level = 6", "level = 7", "level = 7 is out of range"),
+        ("with = [\"oak\"]", "with = [\"elm\"]", "elm"),
+        ("with = [\"oak\"], ", "", "thrives nowhere"),
+        ("terrain = \"pine\"\ncount = 8", "terrain = \"ice\"\ncount = 8", "does not grow on ice"),
+        ("title = \"Ice Age Commons\"", "title = \" \"", "title is empty"),
+        ("title = \"Ice Age Commons\"", "terrains.snow = { colour = \"red\" }", "write it like"),
+        ("title = \"Ice Age Commons\"", "terrains.sand = { name = \"dust\" }", "sand"),
+    ] {
+        assert_eq!(COMMONS.matches(from).count(), 1, "{from}");
+        let line = COMMONS[..COMMONS.find(from).unwrap()].matches('\n').count() + 1;
+        let error = WorldSpec::parse("w.toml", &COMMONS.replace(from, to)).unwrap_err();
+        assert!(error.line == line && error.problem.contains(problem), "{to}, line {line}: {error}");
+    }
+}
+
+#[test]
+fn mechanics_survive_rendering_and_encoding() {
+    let theme = "title = 'Mars \"1\"'\nhints = ['Dig.']\nterrains.snow = { name = 'dust', colour = '#C41' }";
+    let own =
+        COMMONS.replace("title = \"Ice Age Commons\"", theme).replace("yields = 2500", "yields = 2500\nretired = true");
+    for world in [WorldSpec::ice_age(), WorldSpec::parse("own", &own).unwrap()] {
+        assert_eq!(WorldSpec::parse("rendered", &world.to_string()).as_ref(), Ok(&world));
+        assert_eq!(rmp_serde::from_slice::<Ruleset>(&rmp_serde::to_vec(&world.rules).unwrap()).unwrap(), world.rules);
+    }
+}
+
+#[test]
+fn rules_without_mechanics_are_encoded_as_their_rule_book() {
+    let book = small().rules;
+    assert_eq!(rmp_serde::to_vec(&Ruleset::from(book.clone())).unwrap(), rmp_serde::to_vec(&book).unwrap());
+}

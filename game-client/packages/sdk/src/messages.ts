@@ -52,6 +52,11 @@ logins: Array<string>, };
 export type AccountAnswer = { outcome: "ok", player: Account, };
 
 /**
+ * Effects that a character has on these terrains, or with these crops.
+ */
+export type Affinity = { on: Array<string>, with: Array<string>, effects: Effects, };
+
+/**
  * A false receipt.
  */
 export type Alarm = { 
@@ -186,6 +191,32 @@ bound_ms: Spread | null,
  * How stale the stale answers were, at least.
  */
 staleness_ms: Spread | null, };
+
+/**
+ * A building's effects on the other fields within this radius in its chunk. Each kind of building counts once for a field.
+ */
+export type Aura = { radius: number, effects: Effects, };
+
+/**
+ * A player gets land only in a chunk where the player has a camp, which may be built on a free field.
+ */
+export type Camps = { 
+/**
+ * The building that is a camp.
+ */
+building: string, 
+/**
+ * The price of the first camp held, of the second, and so on. There is no camp beyond the last.
+ */
+costs: number[], 
+/**
+ * Within this radius of a camp, only the camp's owner can claim fields.
+ */
+reserves: number, 
+/**
+ * The most camps in one chunk.
+ */
+per_chunk: number, };
 
 /**
  * Where a cheer is stored.
@@ -368,7 +399,22 @@ tending: number,
 /**
  * The kinds of terrain that it grows on.
  */
-grows_on: Array<string>, };
+grows_on: Array<string>, 
+/**
+ * Present if the entry can no longer be chosen.
+ */
+retired?: boolean, };
+
+export type Currency = { one: string, many: string, };
+
+/**
+ * An order for `count` harvests of a crop on a terrain.
+ */
+export type DailyOrder = { id: number, crop: string, terrain: string, count: number, 
+/**
+ * The harvests so far.
+ */
+done: number, pays: number, delivered: boolean, };
 
 /**
  * The answer to `claim` and the other commands.
@@ -461,7 +507,23 @@ export type Entry = { name: string, glyph: string, about: string, effects: Effec
 /**
  * What a building costs, in acorns.
  */
-costs?: number, };
+costs?: number, 
+/**
+ * Where a character has further effects.
+ */
+thrives?: Affinity, 
+/**
+ * What a building does for the fields around it.
+ */
+around?: Aura, 
+/**
+ * The level that a player needs for a building.
+ */
+level?: number, 
+/**
+ * Present if the entry can no longer be chosen.
+ */
+retired?: boolean, };
 
 /**
  * Where a player has land.
@@ -703,6 +765,19 @@ seen?: Array<[number, bigint]>,
 renews?: boolean, };
 
 /**
+ * A player with land in a chunk may `tend` another player's crop there.
+ */
+export type Helping = { 
+/**
+ * How much that shortens the time that is left, in percent.
+ */
+tending: number, 
+/**
+ * The percentage of the crop's yield, rounded up, that the helper gets when the crop is harvested.
+ */
+pays: number, };
+
+/**
  * A change that the cluster carries out by itself.
  */
 export type Job = { id: number, 
@@ -766,6 +841,19 @@ acorns?: number, };
  * `[0, bx, by, whole, receipt, owners, rows]`
  */
 export type Land = [0, number, number, boolean, ReceiptRow, Array<string>, Array<Row>];
+
+/**
+ * Each acorn from a harvest, from helping or from an order is a point.
+ */
+export type Levels = { 
+/**
+ * The points for level 2, level 3 and so on.
+ */
+points: number[], 
+/**
+ * The percentage that each level above the first adds to the pay of orders.
+ */
+order_bonus: number, };
 
 /**
  * How players can enter.
@@ -902,6 +990,8 @@ why?: string, };
  */
 export type NowAndThen = { now: number, then: number, };
 
+export type OrderTemplate = { crop: string, terrain: string, count: number, pays: number, };
+
 /**
  * Another gateway that the client can use.
  */
@@ -947,7 +1037,7 @@ export type PlayerExport = { outcome: "ok", player: Account, fields: Array<Field
 /**
  * The open trades, and the last ones that have ended.
  */
-trades: Array<Trade>, 
+trades: Array<Trade>, progress: Progress, 
 /**
  * What operators and services have done to the player, the latest first.
  */
@@ -1030,6 +1120,44 @@ retry_after_ms?: number,
  * With `cursor-gone`: the earliest cursor that works.
  */
 oldest?: string, };
+
+/**
+ * Level, daily orders, camps and blocked names.
+ */
+export type Progress = { level: number, 
+/**
+ * The acorns earned by harvests, helping and orders; 0 in a world without levels.
+ */
+points: number, 
+/**
+ * The points at which this level began.
+ */
+level_points: number, 
+/**
+ * The points at which the next level begins; `null` at the highest.
+ */
+next_level_points: number | null, 
+/**
+ * Today's three orders; none in a world without orders.
+ */
+orders: Array<DailyOrder>, 
+/**
+ * When the orders are replaced; `null` if there are none.
+ */
+orders_until_ms: number | null, camps: number, 
+/**
+ * `null` if the player cannot found a further camp.
+ */
+next_camp_costs: number | null, 
+/**
+ * The players whose offers are refused.
+ */
+blocked: Array<string>, };
+
+/**
+ * A player's progress.
+ */
+export type ProgressAnswer = { outcome: "ok", progress: Progress, };
 
 /**
  * A part of a ranking.
@@ -1227,6 +1355,10 @@ id?: number,
  */
 kind?: string, 
 /**
+ * The level that the building needs.
+ */
+level?: number, 
+/**
  * The highest number allowed.
  */
 limit?: number, 
@@ -1297,7 +1429,19 @@ export type Row = [number, number, number | null, number | null, CropCell | null
 /**
  * The rule book.
  */
-export type Rules = { name: string, version: number, starting_acorns: number, fields_per_chunk: number, max_price: number, characters: Array<Entry>, crops: Array<CropEntry>, buildings: Array<Entry>, };
+export type Rules = { name: string, version: number, starting_acorns: number, fields_per_chunk: number, max_price: number, characters: Array<Entry>, crops: Array<CropEntry>, buildings: Array<Entry>, theme?: Theme, helping?: Helping, levels?: Levels, 
+/**
+ * The pool from which each player's daily orders are drawn.
+ */
+orders?: Array<OrderTemplate>, camps?: Camps, 
+/**
+ * A player's land in a chunk becomes free after this many hours without a command of the player there.
+ */
+lapses_after_h?: number, 
+/**
+ * Present if purchases and trades must leave the starting acorns in the wallet.
+ */
+binds_starting_acorns?: boolean, };
 
 /**
  * A shard.
@@ -1349,6 +1493,17 @@ nodes: number,
  * The regions that it cannot lose.
  */
 needs: Array<string>, };
+
+export type TerrainLook = { terrain: string, name?: string, 
+/**
+ * As `#rrggbb`.
+ */
+colour?: string, };
+
+/**
+ * The world's own words and colours.
+ */
+export type Theme = { title?: string, currency?: Currency, hints: Array<string>, terrains: Array<TerrainLook>, };
 
 /**
  * `[1, level, bx, by, whole, bound_ms, rows]`, where a row is `[offset, banner, count, banner, count, ...]`

@@ -69,7 +69,7 @@ async fn submit(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = app.require_player(&headers).await?;
-    let rules = client.rules();
+    let rules = client.ruleset();
     let arguments = arguments(verb, body, verb == Verb::Buy)?;
     let command = commands::parse(verb, field, &arguments, &rules)?;
     let purchase = arguments.purchase(command);
@@ -124,7 +124,7 @@ async fn submit_each(
 ) -> Result<Response, Problem> {
     let client = app.client()?;
     let player = app.require_player(&headers).await?;
-    let rules = client.rules();
+    let rules = client.ruleset();
     let fields = fields(body.remove(FIELDS))?;
     let arguments = arguments(verb, body, false)?;
     let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));

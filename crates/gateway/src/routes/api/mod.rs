@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `players` | registration, wallets and land holdings |
+//! | `progress` | level, daily orders and blocked names |
 //! | `logins` | external identities, and signing out everywhere |
 //! | `keyed`, `moderation`, `service_auth` | keyed commands; accounts and the audit log; their callers |
 //! | `fields`, `view` | reading one field, or a rectangle |
@@ -27,6 +28,7 @@ mod logins;
 mod moderation;
 mod openapi;
 mod players;
+mod progress;
 mod responses;
 mod service_auth;
 mod session;
@@ -58,6 +60,10 @@ pub fn routes(app: Arc<AppState>) -> Router {
         .route("/v1/players", post(players::enter))
         .route("/v1/players/{name}", get(players::player))
         .route("/v1/players/{name}/land", get(players::land))
+        .route("/v1/progress", get(progress::progress))
+        .route("/v1/orders/{id}/deliver", post(progress::deliver))
+        .route("/v1/players/{name}/block", post(progress::block))
+        .route("/v1/players/{name}/unblock", post(progress::unblock))
         .route("/v1/players/{name}/sign-out", post(logins::sign_out))
         .route("/v1/logins", get(logins::options).post(logins::enter))
         .route("/v1/logins/start", post(logins::start))

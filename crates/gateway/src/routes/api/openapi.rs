@@ -1,7 +1,7 @@
 //! `/openapi.json`: the OpenAPI document, generated from the handlers' annotations.
 
 use super::commands::{self, Verbs};
-use super::{admin, cheers, fields, history, keyed, logins, moderation, players, trades, view, world};
+use super::{admin, cheers, fields, history, keyed, logins, moderation, players, progress, trades, view, world};
 use axum::http::header;
 use axum::response::IntoResponse;
 use std::sync::LazyLock;
@@ -27,6 +27,7 @@ use utoipa::{Modify, OpenApi};
         (name = "fields", description = "Looking at fields"),
         (name = "commands", description = "What a player may do with a field"),
         (name = "trades", description = "Fields and acorns that change hands between players"),
+        (name = "progress", description = "A player's level, daily orders and blocked names"),
         (name = "history", description = "Events and rankings. Without a history service, these routes answer 503 `no-history`"),
         (name = "world", description = "The rule book; nodes and shards"),
         (name = "services", description = "For a studio's own servers and its moderators: keyed commands, accounts, the audit log"),
@@ -40,6 +41,7 @@ use utoipa::{Modify, OpenApi};
         logins::options, logins::start, logins::enter, logins::sign_out, keyed::grant, keyed::charge, keyed::take, keyed::spoil,
         moderation::account, moderation::export, moderation::ban, moderation::unban, moderation::revoke, moderation::delete,
         moderation::revoke_token, moderation::audit, history::events, history::inbox, history::area, history::ranking,
+        progress::progress, progress::deliver, progress::block, progress::unblock,
     ),
     modifiers(&Tokens, &Verbs, &Sessions)
 )]
@@ -81,7 +83,11 @@ impl Modify for Sessions {
         for (_, item) in document.paths.paths.iter_mut().filter(|(path, _)| has_session(path)) {
             let is_for_players = |operation: &&mut Operation| {
                 operation.operation_id.as_deref() != Some("signOut")
-                    && operation.tags.iter().flatten().all(|tag| tag != "services" && tag != "history")
+                    && operation
+                        .tags
+                        .iter()
+                        .flatten()
+                        .all(|tag| !["services", "history", "progress"].contains(&tag.as_str()))
             };
             for operation in [&mut item.get, &mut item.post].into_iter().flatten().filter(is_for_players) {
                 operation.parameters.get_or_insert_default().push(RefOr::T(parameter.clone()));

@@ -53,6 +53,35 @@ pub enum PlayerErrors {
     KeyReused(Details),
 }
 
+/// Errors of the routes about the caller's own progress.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum OwnErrors {
+    #[response(
+        status = 400,
+        description = "The path is malformed, or the cluster is below feature level 3.",
+        content_type = "application/problem+json"
+    )]
+    Invalid(Details),
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token is not a player's, or the player is banned.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+    #[response(
+        status = 409,
+        description = "`no_such_order`, `order_unfinished` or `too_many_blocked`; nothing has changed."
+    )]
+    Rejected(json::Rejected),
+}
+
 /// Errors of reads that may be restricted to operators.
 #[derive(IntoResponses)]
 #[expect(dead_code, reason = "only describes responses for OpenAPI")]

@@ -10,13 +10,13 @@ use std::sync::Arc;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::{ClientId, RequestNo};
-use world::{Command, Purchase, RuleBook, Verb};
+use world::{Command, Purchase, Ruleset, Verb};
 
 /// What all commands of a message have in common.
 #[derive(Clone)]
 pub struct CommandBatch {
     pub app: Arc<AppState>,
-    pub rules: Arc<RuleBook>,
+    pub rules: Arc<Ruleset>,
     pub player: Player,
     /// The client that has numbered the commands, and its lowest number without an answer.
     pub client: ClientId,

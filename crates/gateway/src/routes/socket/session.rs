@@ -170,7 +170,7 @@ async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId
     };
     let player = credential.as_ref().map(Credential::player);
     let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
-    let rules = client.rules();
+    let rules = client.ruleset();
     let welcome = Welcome {
         protocol: PROTOCOL,
         cluster,
@@ -307,7 +307,7 @@ impl Session {
     }
 
     async fn deliver(&mut self, socket: &mut WebSocket, delivery: Delivery) -> Result<(), Close> {
-        let (mut frames, rules) = (delivery.frames, self.client.rules());
+        let (mut frames, rules) = (delivery.frames, self.client.ruleset());
         if rules.version != self.rules {
             self.rules = rules.version;
             frames.push(new_rules(&rules));
@@ -402,7 +402,7 @@ impl Session {
             )));
         }
         let verb = each.r#do.parse().map_err(Problem::bad_request)?;
-        let rules = self.client.rules();
+        let rules = self.client.ruleset();
         let command = |&(x, y): &(u32, u32)| {
             let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
             commands::parse(verb, field, &each.words, &rules)

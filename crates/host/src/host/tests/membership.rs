@@ -370,7 +370,7 @@ fn a_roster_of_the_same_version_restores_the_rules_after_a_restart() {
     let mut nodes = Nodes::tuned((1, 1, 1), |config| config.roster = roster(None));
     let now = nodes.now();
     let host = nodes.host(N1);
-    let rules = RuleBook { version: 9, ..host.membership.first_rules().clone() };
-    host.handle_roster(now.mono, roster(Some(Box::new(rules))));
+    let rules = RuleBook { version: 9, ..host.membership.first_rules().book.clone() };
+    host.handle_roster(now.mono, roster(Some(Box::new(rules.into()))));
     assert_eq!(host.cluster.roster().rules.as_ref().map(|rules| rules.version), Some(9));
 }

@@ -21,7 +21,7 @@ use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use storage::{DataDir, DataError, StoreOptions};
-use world::{FeatureLevel, Millis, World};
+use world::{FeatureLevel, Millis, WorldSpec};
 
 /// `icefarm admin restore`.
 #[derive(Clone, Debug, clap::Args)]
@@ -157,7 +157,7 @@ async fn restore(
 fn world_file(world: &Replay, source: Source) -> Result<WorldText, Error> {
     let rules = world.rules().cloned().ok_or_else(|| Error::Inconsistent("it has no rules".to_owned()))?;
     let policies = world.policies().map(ToString::to_string).unwrap_or_default();
-    let world = World { name: rules.name.clone(), seed: source.seed, rules };
+    let world = WorldSpec::new(rules.name.clone(), source.seed, rules);
     Ok(WorldText { file: "the archived world".to_owned(), text: format!("{world}\n{policies}"), world })
 }
 

@@ -14,7 +14,7 @@ use world::{Acorns, Bucket, Command, CropId, PlayerName};
 /// This many payments in flight, each from its own bucket.
 fn owed(count: u16) -> BTreeMap<Channel, Payment> {
     let player: PlayerName = "scrat".parse().expect("a name");
-    let payment = |from| ((from, player), Payment { from, player, seq: 1, amount: Acorns(1) });
+    let payment = |from| ((from, player), Payment::new(from, player, 1, Acorns(1)));
     (0..count).map(Bucket).map(payment).collect()
 }
 
@@ -79,7 +79,7 @@ fn queued_payments_and_acks_are_deduplicated() {
 
 /// A payment from another shard's land to `player`.
 fn payment(player: PlayerName, seq: u64) -> ShardMessage {
-    let payment = Payment { from: Bucket(9), player, seq, amount: Acorns(5) };
+    let payment = Payment::new(Bucket(9), player, seq, Acorns(5));
     ShardMessage::Payment { sender: (N2, ShardId(2)), payment, causes: Vec::new() }
 }
 

@@ -95,7 +95,7 @@ fn invented_report(errand: &Errand) -> Report {
     let mut report = Report::new(errand.id, Outcome::Agreed, Acorns::ZERO);
     let unanswered = |trade: TradeId| Outcome::Rejected(Rejection::Unanswered { trade });
     match &errand.chore {
-        Chore::Do(..) | Chore::Buy(..) => {
+        Chore::Do(..) | Chore::Camp(..) | Chore::Buy(..) => {
             let field = errand.chore.command().and_then(|command| command.field());
             report.outcome = field.map_or(Outcome::Agreed, |field| Outcome::Rejected(Rejection::TooLate { field }));
         }

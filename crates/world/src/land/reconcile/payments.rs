@@ -20,7 +20,7 @@ impl Reconciler<'_, '_> {
         }
         for (from, player, seq) in self.forgotten_by_wallets() {
             self.note(player, Discrepancy::LostPayment);
-            self.land_mut(Site::Home(player)).receive(&Payment { from, player, seq, amount: Acorns::ZERO });
+            self.land_mut(Site::Home(player)).receive(&Payment::new(from, player, seq, Acorns::ZERO));
         }
     }
 
@@ -39,11 +39,10 @@ impl Reconciler<'_, '_> {
     /// The acknowledged payments that a recovered wallet lacks.
     fn forgotten_by_wallets(&self) -> Vec<Numbered> {
         let channels = self.lands().flat_map(|land| land.outbox.channels());
-        let acknowledged = channels.map(|((from, player), channel)| {
-            (*from, *player, channel.seq - u64::from(channel.in_flight != Acorns::ZERO))
-        });
+        let acknowledged =
+            channels.map(|((from, player), channel)| (*from, *player, channel.seq - u64::from(channel.is_sending())));
         let is_forgotten = |&(from, player, seq): &Numbered| {
-            let (home, payment) = (Site::Home(player), Payment { from, player, seq, amount: Acorns::ZERO });
+            let (home, payment) = (Site::Home(player), Payment::new(from, player, seq, Acorns::ZERO));
             seq > 0 && self.is_recovered(home) && !self.land(home).has_received(&payment)
         };
         acknowledged.filter(is_forgotten).collect()
@@ -56,7 +55,7 @@ impl Land {
         while let Some(payment) = self.payment(from, player) {
             self.settle(from, &player, payment.seq);
         }
-        self.outbox.restore(from, player, Channel { seq, ..Channel::default() });
+        self.outbox.restore(from, player, Channel::idle(seq));
         self.changes.channels.insert((from, player));
     }
 }

@@ -12,9 +12,12 @@ use crate::{AccountStatus, TokenId};
 
 const NINETY_DAYS: u64 = 90 * 24;
 
+pub(super) fn request(key: &str, action: Action) -> ActionRequest {
+    ActionRequest { action, key: key.to_owned(), actor: Actor::default(), reason: "a test".to_owned() }
+}
+
 pub(super) fn act(land: &mut Land, key: &str, action: Action) -> Acted {
-    let request = ActionRequest { action, key: key.to_owned(), actor: Actor::default(), reason: "a test".to_owned() };
-    land.act(Millis(20), &request).0
+    land.act(Millis(20), &request(key, action)).0
 }
 
 fn keyed(land: &mut Land, key: &str, command: KeyedCommand) -> Acted {

@@ -3,6 +3,7 @@
 mod actions;
 mod errands;
 mod farming;
+mod mechanics;
 mod pages;
 mod payments;
 mod random;

@@ -21,7 +21,10 @@ pub(super) fn checkpoint(land: &mut Land, store: &mut Pages) {
 
 /// The land that comes back from a store, with all its chunks in memory.
 pub(super) fn reopen(store: &Pages) -> Result<Land, PageError> {
-    let world = small();
+    reopen_with(store, small().rules.into())
+}
+
+pub(super) fn reopen_with(store: &Pages, rules: Ruleset) -> Result<Land, PageError> {
     let (mut stored, mut others) = (Vec::new(), Vec::new());
     for (key, page) in store {
         match (key, PageKey::needed(&key.to_bytes(), page)) {
@@ -29,7 +32,7 @@ pub(super) fn reopen(store: &Pages) -> Result<Land, PageError> {
             (_, needed) => others.push((*key, &page[..needed.unwrap_or(page.len())])),
         }
     }
-    Land::restore(world.seed, world.rules, others, stored)
+    Land::restore(small().seed, rules, others, stored)
 }
 
 pub(super) fn load_all(land: &mut Land, store: &Pages) {
@@ -59,7 +62,7 @@ fn lived_in() -> (Land, Pages, Vec<FieldId>) {
         done(land.apply(Millis(now), &sid, &command));
     }
     let from = Bucket(77);
-    land.receive(&Payment { from, player: sid, seq: 4, amount: Acorns(9) });
+    land.receive(&Payment::new(from, sid, 4, Acorns(9)));
     let mut store = Pages::new();
     checkpoint(&mut land, &mut store);
     (land, store, fields)
@@ -108,7 +111,7 @@ fn a_restored_land_is_the_land_that_was_written() {
     load_all(&mut restored, &store);
     assert_eq!(everything(&restored), everything(&land));
     assert_eq!(restored.player(&name("sid")), land.player(&name("sid")));
-    restored.receive(&Payment { from: Bucket(77), player: name("sid"), seq: 4, amount: Acorns(9) });
+    restored.receive(&Payment::new(Bucket(77), name("sid"), 4, Acorns(9)));
     assert_eq!(restored.totals(), land.totals(), "it remembers which payments it took");
     assert_eq!(restored.take_changes(), [], "and has nothing new to write");
     let world = small();
@@ -328,7 +331,7 @@ fn random_bytes_are_never_a_panic() {
 
 #[test]
 fn impossible_chunks_are_refused_with_what_is_impossible() {
-    use super::super::page::{Page, PlotPage, Sown};
+    use super::super::page::{Page, PlotPage, Sown, SownPage};
     let (_, store, fields) = lived_in();
     let chunk = fields[0].chunk();
     let plot = |offset, row| PlotPage {
@@ -361,7 +364,11 @@ fn impossible_chunks_are_refused_with_what_is_impossible() {
             vec![PlotPage { owner: Some((0, CharacterId(9))), ..plot(1, 0) }],
             "a character that the rule book lacks",
         ),
-        (sid(), vec![PlotPage { sown: Some(moss(CropId(9))), ..plot(1, 0) }], "a crop that the rule book lacks"),
+        (
+            sid(),
+            vec![PlotPage { sown: Some(SownPage::new(moss(CropId(9)), None)), ..plot(1, 0) }],
+            "a crop that the rule book lacks",
+        ),
         (
             sid(),
             vec![PlotPage { structures: vec![crate::BuildingId(9)], ..plot(1, 0) }],

@@ -26,7 +26,7 @@ fn a_payment_is_taken_once_however_often_it_comes() {
     home.apply(Millis(0), &name("sid"), &Command::Register);
     harvest(&mut source, "sid", field);
     let payments: Vec<Payment> = source.payments().collect();
-    assert_eq!(payments, [Payment { from, player: name("sid"), seq: 1, amount: Acorns(11) }]);
+    assert_eq!(payments, [Payment::new(from, name("sid"), 1, Acorns(11))]);
     for _ in 0..3 {
         home.receive(&payments[0]);
         assert_eq!(wallet(&home, "sid"), Some(Acorns(111)));
@@ -84,7 +84,7 @@ fn payments_from_two_buckets_do_not_shadow_each_other() {
     let mut home = land();
     home.apply(Millis(0), &name("sid"), &Command::Register);
     for (from, seq) in [(9, 1), (3, 1), (9, 2), (3, 1), (9, 1)] {
-        home.receive(&Payment { from: Bucket(from), player: name("sid"), seq, amount: Acorns(10) });
+        home.receive(&Payment::new(Bucket(from), name("sid"), seq, Acorns(10)));
     }
     assert_eq!(wallet(&home, "sid"), Some(Acorns(130)));
 }
@@ -92,7 +92,7 @@ fn payments_from_two_buckets_do_not_shadow_each_other() {
 #[test]
 fn a_payment_without_a_number_was_never_sent() {
     let mut home = land();
-    home.receive(&Payment { from: Bucket(1), player: name("sid"), seq: 0, amount: Acorns(10) });
+    home.receive(&Payment::new(Bucket(1), name("sid"), 0, Acorns(10)));
     assert_eq!((home.totals(), home.take_changes()), (Totals::default(), vec![]));
 }
 
@@ -142,7 +142,7 @@ fn the_audit_notices_acorns_from_nowhere_and_acorns_gone() {
     audit(&[&source, &home]).unwrap();
 
     let mut forged = home.clone();
-    forged.receive(&Payment { from: Bucket(from.0 ^ 1), player: name("sid"), seq: 1, amount: Acorns(5) });
+    forged.receive(&Payment::new(Bucket(from.0 ^ 1), name("sid"), 1, Acorns(5)));
     let law = "wallets + outboxes + set aside + gone = granted + harvested";
     assert_eq!(audit(&[&source, &forged]), Err(Imbalance { law, left: 116, right: 111 }));
 

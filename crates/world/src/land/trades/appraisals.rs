@@ -99,7 +99,8 @@ impl Land {
     /// Returns the version at which a field is offered, and has the field track its losses.
     pub(crate) fn appraise(&mut self, &Transfer { field, from, .. }: &Transfer) -> u32 {
         let chunk = self.chunks.get_mut(&field.chunk());
-        let Some(plot) = chunk.and_then(|chunk| chunk.owned_plot(field.offset(), &from).ok()) else {
+        let chunk = chunk.filter(|chunk| chunk.owner(field.offset()) == Some(from));
+        let Some(plot) = chunk.and_then(|chunk| chunk.plot_mut(field.offset())) else {
             // A player may offer a field before getting it. If the next change gives it to that player, nothing on it was lost.
             return self.field(field).version.saturating_add(1);
         };

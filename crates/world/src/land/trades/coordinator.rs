@@ -7,6 +7,7 @@
 use super::transfers;
 use crate::errand::{Chore, Concluded, Debt, Mark, Site};
 use crate::land::{Land, errand_sender::PendingErrand, ledger::plus};
+use crate::progress::Tally;
 use crate::trade::TradeState;
 use crate::{
     Acorns, Asker, Bucket, Errand, ErrandId, EventKind, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
@@ -105,6 +106,7 @@ impl Land {
         if offer.with != player {
             return Err(Rejection::NoSuchTrade { trade: id });
         }
+        self.check_gift(player, offer.wants.acorns)?;
         self.admit_errand(player, offer.wants.acorns)?;
         let versions = self.activities.get(&player).and_then(|activity| activity.book().appraisals.versions(id));
         let prepares = transfers(&offer).into_iter().map(|(chunk, fields)| match versions {
@@ -273,7 +275,7 @@ impl Land {
         self.release_escrow(player, amount, amount);
         self.totals.brought = plus(self.totals.brought, amount);
         let from = Bucket::of_player(self.seed, &player);
-        self.earn(from, to, amount);
+        self.earn(from, to, amount, Tally::NONE);
         (amount > Acorns::ZERO).then_some((from, to))
     }
 }

@@ -20,12 +20,13 @@ mod offers;
 mod participant;
 
 use crate::errand::Transfer;
-use crate::{Acorns, ChunkId, Millis, Offer, Trade, TradeId, TradeState};
+use crate::{Acorns, ChunkId, Millis, Offer, PlayerName, Trade, TradeId, TradeState};
 use appraisals::Appraisals;
 pub use coordinator::Decided;
 pub(super) use coordinator::{Transaction, resolution_of};
 pub(super) use intents::{Intent, IntentIndex};
 use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The limit on active offers from one player, and to one player.
@@ -161,6 +162,28 @@ impl TradeBook {
         for (_, id) in expired {
             self.set_state(id, TradeState::Expired);
         }
+    }
+
+    /// The open offer that must make room for `new`, if the offers to its recipient have reached their limit.
+    ///
+    /// Senders share the book fairly: the one with the most offers loses the one that expires first, if that sender has more than the new
+    /// offer's. A *partner*, with whom the recipient has traded or to whom the recipient has made an offer, comes before every stranger.
+    fn displaced_by(&self, now: Millis, new: &Offer) -> Option<TradeId> {
+        let is_active = |trade: &&Trade| matches!(trade.state_at(now), TradeState::Open | TradeState::UnderWay);
+        let incoming: Vec<&Trade> =
+            self.trades().filter(|trade| trade.offer.with == new.with).filter(is_active).collect();
+        if incoming.len() < MAX_OFFERS as usize {
+            return None;
+        }
+        let crowding = |sender: PlayerName| {
+            let is_partner = self.trades().any(|Trade { offer, state }| {
+                offer.with == sender || offer.id.by == sender && *state == TradeState::Done
+            });
+            (!is_partner, incoming.iter().filter(|trade| trade.offer.id.by == sender).count())
+        };
+        let open = incoming.iter().filter(|trade| trade.state == TradeState::Open).map(|trade| &trade.offer);
+        let loser = open.max_by_key(|offer| (crowding(offer.id.by), Reverse(offer.until)))?;
+        (crowding(loser.id.by) > crowding(new.id.by)).then_some(loser.id)
     }
 
     /// Adds an open offer, unless the active offers that match `which` have reached their limit.

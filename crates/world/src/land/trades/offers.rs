@@ -2,13 +2,13 @@
 
 use super::MAX_OFFERS;
 use crate::errand::Chore::{
-    self, Appraise, Buy, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
+    self, Appraise, Buy, Camp, Do, End, HoldAcorns, HoldAppraised, HoldFields, Settle, Tell, TellAppraised,
 };
 use crate::errand::Versions;
 use crate::land::{Land, errand_sender::PendingErrand};
 use crate::trade::{self, Bargain, LONGEST_MS, Offer, TradeState};
 use crate::{
-    Acorns, Asker, ErrandId, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
+    Acorns, Asker, Denial, ErrandId, EventKind, FeatureLevel, Millis, Outcome, PlayerName, Rejection, Trade, TradeId,
     WorldEvent,
 };
 
@@ -29,9 +29,15 @@ impl Land {
         trades.any(|trade| trade.state == TradeState::UnderWay)
     }
 
-    /// Withdraws or declines all open offers of a player, as far as the limit on errands allows. Returns the first notification.
-    pub(in crate::land) fn decline_all(&mut self, now: Millis, player: PlayerName) -> Option<ErrandId> {
-        let open = self.trades(&player, now).into_iter().filter(|trade| trade.state == TradeState::Open);
+    /// Withdraws or declines the chosen open offers of a player, as far as the limit on errands allows. Returns the first notification.
+    pub(in crate::land) fn decline_all(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        is_chosen: impl Fn(&Offer) -> bool,
+    ) -> Option<ErrandId> {
+        let open = self.trades(&player, now).into_iter();
+        let open = open.filter(|trade| trade.state == TradeState::Open && is_chosen(&trade.offer));
         let begun: Vec<ErrandId> =
             open.filter_map(|trade| self.decline(now, player, trade.offer.id, Asker::default()).ok()).collect();
         begun.first().copied()
@@ -169,21 +175,27 @@ impl Land {
                 };
                 (&trade.offer, *state)
             }
-            Do(..) | Buy(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..) | Settle(..) => {
+            Do(..) | Camp(..) | Buy(..) | Appraise(..) | HoldAcorns(_) | HoldFields(..) | HoldAppraised(..)
+            | Settle(..) => {
                 return None;
             }
         };
         Some(Outcome::Trade(Box::new(Trade { offer: offer.clone(), state })))
     }
 
+    /// Adds an offer to its recipient's book. Returns the notification of the offer that it has displaced.
     pub(crate) fn receive_offer(
         &mut self,
         now: Millis,
         offer: &Offer,
         versions: Option<&Versions>,
-    ) -> Result<(), Rejection> {
+    ) -> Result<Option<ErrandId>, Rejection> {
         let player = offer.with;
         self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
+        if self.progress(&player).blocked.contains(&offer.id.by) {
+            return Err(Denial::Blocked(player).into());
+        }
+        let displaced = self.make_room(now, offer);
         let has_room = self.update_activity(player, |activity| {
             let book = activity.book_mut();
             let has_room = book.add(now, offer.clone(), |other| other.with == player);
@@ -196,7 +208,18 @@ impl Land {
             let trade = || Trade { offer: offer.clone(), state: TradeState::Open };
             self.emit(|_| WorldEvent::of_trade(EventKind::TradeOffered, offer.id.by, trade()));
         }
-        has_room.then_some(()).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
+        has_room.then_some(displaced).ok_or(Rejection::TooManyTrades { player, limit: MAX_OFFERS })
+    }
+
+    /// From feature level 3 on, expires the offer that `offer` displaces from a full book, and notifies its sender.
+    fn make_room(&mut self, now: Millis, offer: &Offer) -> Option<ErrandId> {
+        let player = offer.with;
+        let activity = self.activities.get(&player).filter(|_| self.level >= FeatureLevel::THIRD)?;
+        let id = activity.book().displaced_by(now, offer)?;
+        self.admit_errand(player, Acorns::ZERO).ok()?;
+        self.set_trade_state(player, id, TradeState::Expired);
+        self.emit_trade(EventKind::TradeDisplaced, player, id);
+        Some(self.send(player, PendingErrand::unfunded(End(id, id.by, TradeState::Expired), Asker::default(), None)))
     }
 
     /// Applies the other player's notice that an offer has ended.

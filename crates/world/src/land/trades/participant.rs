@@ -17,6 +17,7 @@ impl Land {
             return Err(Rejection::NoSuchTrade { trade: id });
         }
         let amount = offer.gives.acorns;
+        self.check_gift(id.by, amount)?;
         self.escrow(id.by, amount)?;
         self.set_trade_state(id.by, id, TradeState::UnderWay);
         Ok(Intent::Acorns(id, amount))
@@ -24,7 +25,6 @@ impl Land {
 
     /// The intent for these fields, if they are unlocked, have the expected owners, and fit the recipients' limits.
     pub(crate) fn prepare_fields(&self, fields: &[Transfer]) -> Result<Intent, Rejection> {
-        let limit = self.rules.fields_per_chunk;
         for &Transfer { field, from, to } in fields {
             if self.intents.contains(field) {
                 return Err(Rejection::BeingTraded { field });
@@ -34,6 +34,8 @@ impl Land {
             if owner != Some(from) {
                 return Err(Rejection::NotOwner { field, owner });
             }
+            self.check_not_camp(field)?;
+            let limit = self.field_limit(field.chunk(), &to);
             let count = |which: fn(&Transfer) -> PlayerName| fields.iter().filter(|other| which(other) == to).count();
             let has = self.fields_with_incoming(field.chunk(), &to);
             if has + count(|other| other.to) > limit as usize + count(|other| other.from) {

@@ -1,0 +1,77 @@
+//! A player's level, daily orders and blocked names.
+
+use super::{Player, mismatched_answer};
+use crate::error::{ActionError, Error};
+use wire::accounts::{RecordQuery, RecordReply};
+use world::action::{Action, ActionOutcome, OwnAction};
+use world::{Acorns, DailyOrder, PlayerName, Progress};
+
+/// A player's progress, by the rules in force and the cluster's clock.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ProgressReport {
+    /// The level, from 1.
+    pub level: u32,
+    /// The acorns earned by harvests, helping and orders; 0 in a world without levels.
+    pub points: u64,
+    /// The points at which this level began.
+    pub level_points: u64,
+    /// The points at which the next level begins, if there is one.
+    pub next_level_points: Option<u64>,
+    /// Today's three orders; none in a world without orders.
+    pub orders: Vec<DailyOrder>,
+    /// The number of the player's camps.
+    pub camps: u16,
+    /// The price of the next camp; `None` if the player cannot found one.
+    pub next_camp_costs: Option<Acorns>,
+    /// The players whose offers are refused.
+    pub blocked: Vec<PlayerName>,
+}
+
+/// These methods need feature level 3. Each is safe to repeat.
+impl Player {
+    /// The player's level, orders, camps and blocked names. A harvest counts once its acorns have reached the wallet.
+    pub async fn progress(&self) -> Result<ProgressReport, Error> {
+        match self.client.service().record(RecordQuery::Progress(self.name)).await? {
+            RecordReply::Progress(progress) => Ok(self.report(progress)),
+            _ => Err(mismatched_answer()),
+        }
+    }
+
+    /// Collects the pay for the finished order with this [`id`](DailyOrder::id).
+    pub async fn deliver(&self, order: u64) -> Result<ProgressReport, ActionError> {
+        self.act(OwnAction::Deliver(order)).await
+    }
+
+    /// Declines the open offers of `other`, and refuses further ones.
+    pub async fn block(&self, other: PlayerName) -> Result<ProgressReport, ActionError> {
+        self.act(OwnAction::Block(other)).await
+    }
+
+    /// Takes offers from `other` again.
+    pub async fn unblock(&self, other: PlayerName) -> Result<ProgressReport, ActionError> {
+        self.act(OwnAction::Unblock(other)).await
+    }
+
+    async fn act(&self, action: OwnAction) -> Result<ProgressReport, ActionError> {
+        match self.client.service().act(Action::Own(self.name, action)).await? {
+            ActionOutcome::Progress(progress) => Ok(self.report(*progress)),
+            _ => Err(mismatched_answer().into()),
+        }
+    }
+
+    fn report(&self, progress: Progress) -> ProgressReport {
+        let mechanics = &self.client.ruleset().mechanics;
+        let level = mechanics.level(progress.points);
+        ProgressReport {
+            level,
+            points: progress.points,
+            level_points: mechanics.points_for(level).unwrap_or(0),
+            next_level_points: mechanics.points_for(level + 1),
+            orders: progress.orders(mechanics, &self.name, self.client.time()),
+            camps: progress.camps,
+            next_camp_costs: progress.next_camp_costs(mechanics),
+            blocked: progress.blocked,
+        }
+    }
+}

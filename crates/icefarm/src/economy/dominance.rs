@@ -1,0 +1,140 @@
+//! Finds the characters, crops and buildings that no player has a reason to choose.
+
+use super::income::{Cycle, Style, offered, sowings};
+use json::{character_name, crop_name};
+use world::command::EntryKind;
+use world::rules::TotalEffects;
+use world::{BuildingId, CharacterId, CropId, Ruleset, Terrain};
+
+/// A building must earn its price within this time, on the fields where it earns most.
+const PAYBACK_DAYS: u128 = 30;
+
+/// A choice that is never the best.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Finding {
+    pub kind: EntryKind,
+    pub name: String,
+    pub why: String,
+}
+
+/// What is sown where, and the interval at which the player comes.
+type Situation = ((CropId, Terrain), u64);
+
+pub fn findings(rules: &Ruleset) -> Vec<Finding> {
+    let of = |kind, check: fn(&Ruleset, u8) -> Option<String>| {
+        offered(rules, kind).filter_map(move |id| {
+            Some(Finding { kind, name: rules.entry_name(kind, id).to_owned(), why: check(rules, id)? })
+        })
+    };
+    of(EntryKind::Character, character)
+        .chain(of(EntryKind::Crop, crop))
+        .chain(of(EntryKind::Building, building))
+        .collect()
+}
+
+fn situations(rules: &Ruleset) -> impl Iterator<Item = Situation> {
+    sowings(rules).flat_map(|sowing| Style::ALL.map(|style| (sowing, style.interval_ms())))
+}
+
+fn rate(
+    rules: &Ruleset,
+    (sowing, interval): Situation,
+    (character, own): (CharacterId, &[BuildingId]),
+    in_reach: &[BuildingId],
+) -> u128 {
+    Cycle::new(rules, sowing.0, rules.effects_on(sowing, (character, own), in_reach), interval).rate()
+}
+
+/// A character must earn more than every other in some situation.
+fn character(rules: &Ruleset, id: u8) -> Option<String> {
+    let mut rivals = Vec::new();
+    for situation in situations(rules) {
+        let earns = |id: &u8| rate(rules, situation, (CharacterId(*id), &[]), &[]);
+        let best = offered(rules, EntryKind::Character).filter(|other| *other != id).max_by_key(earns);
+        rivals.push(character_name(rules, CharacterId(best.filter(|best| earns(best) >= earns(&id))?)));
+    }
+    Some(format!("with every crop and terrain, {} earns as much or more", either(rivals)))
+}
+
+/// A crop must earn more than every other on some terrain, for a player who comes just when it is ripe, or in some other style.
+fn crop(rules: &Ruleset, id: u8) -> Option<String> {
+    let (entry, none) = (&rules.crops[usize::from(id)], TotalEffects::default());
+    let own_pace = [entry.ripens_after_ms, none.left_when_tended(entry, entry.ripens_after_ms)].map(u64::from);
+    let mut rivals = Vec::new();
+    for terrain in entry.grows_on.iter() {
+        for interval in own_pace.into_iter().chain(Style::ALL.map(Style::interval_ms)) {
+            let earns = |crop: &CropId| Cycle::new(rules, *crop, none, interval).rate();
+            let others = sowings(rules).filter(|(crop, on)| *on == terrain && crop.0 != id);
+            let best = others.map(|(crop, _)| crop).max_by_key(earns);
+            rivals.push(crop_name(rules, best.filter(|best| earns(best) >= earns(&CropId(id)))?));
+        }
+    }
+    Some(format!("wherever it grows and however often a player comes, {} earns as much or more", either(rivals)))
+}
+
+/// Buildings add up, so a building competes only with keeping its price.
+fn building(rules: &Ruleset, id: u8) -> Option<String> {
+    let (id, mechanics) = (BuildingId(id), &rules.mechanics);
+    if mechanics.camp(id).is_some() {
+        return None;
+    }
+    let side = mechanics.auras.get(&id).map_or(1, |aura| 2 * u32::from(aura.radius) + 1);
+    let around = u128::from((side * side).min(rules.fields_per_chunk) - 1);
+    let gain = |situation| {
+        let earns =
+            |own: &[BuildingId], near: &[BuildingId]| rate(rules, situation, (rules.first_character(), own), near);
+        let bare = earns(&[], &[]);
+        earns(&[id], &[]) - bare + around * (earns(&[], &[id]) - bare)
+    };
+    let earned = situations(rules).map(gain).max().unwrap_or(0) * 24 * PAYBACK_DAYS / 1_000_000;
+    let costs = rules.building(id)?.costs;
+    match earned {
+        0 => Some("it raises no income".to_owned()),
+        _ if earned < costs.0.into() => {
+            Some(format!("it costs {costs}, and earns at most {earned} in {PAYBACK_DAYS} days"))
+        }
+        _ => None,
+    }
+}
+
+fn either(mut names: Vec<String>) -> String {
+    names.sort_unstable();
+    names.dedup();
+    names.join(" or ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use world::{Acorns, WorldSpec};
+
+    fn named(rules: &Ruleset) -> Vec<String> {
+        findings(rules).into_iter().map(|finding| finding.name).collect()
+    }
+
+    #[test]
+    fn both_shipped_worlds_have_no_choice_that_is_never_the_best() {
+        let commons = WorldSpec::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap();
+        assert_eq!(findings(&commons.rules), []);
+        assert_eq!(findings(&WorldSpec::ice_age().rules), []);
+    }
+
+    #[test]
+    fn without_its_mechanics_the_default_world_has_useless_characters_and_buildings() {
+        let found = named(&WorldSpec::ice_age().rules.book.into());
+        for name in ["dire-wolf", "snow-owl", "totem"] {
+            assert!(found.contains(&name.to_owned()), "{found:?}");
+        }
+        assert!(!found.contains(&"mammoth".to_owned()), "{found:?}");
+    }
+
+    #[test]
+    fn a_slower_crop_with_no_higher_yield_and_an_overpriced_building_are_found_unless_retired() {
+        let mut rules = WorldSpec::ice_age().rules;
+        rules.book.crops[1].yields = Acorns(2);
+        rules.book.buildings[2].costs = Acorns(1_000_000);
+        assert_eq!(named(&rules), ["snow-moss", "fence"]);
+        rules.mechanics.retired.push((EntryKind::Crop, 1));
+        assert_eq!(named(&rules), ["fence"]);
+    }
+}

@@ -1,0 +1,86 @@
+//! `icefarm orders` and `deliver`, and `trade block` and `unblock`.
+
+use crate::output::{Exit, Failure, stdout, text};
+use crate::session::Session;
+use client::{ActionError, Player, ProgressReport};
+use json::{Refusal, crop_name};
+use world::{DailyOrder, PlayerName};
+
+pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
+    let report = player(session)?.progress().await.map_err(|error| session.explain("orders", &error))?;
+    print(session, &report, &describe(session, &report))
+}
+
+/// Delivers every finished order. Having none is no failure, so that a script can repeat the command.
+pub async fn deliver(session: &Session<'_>) -> Result<(), Failure> {
+    let player = player(session)?;
+    let mut report = player.progress().await.map_err(|error| session.explain("deliver", &error))?;
+    let finished: Vec<DailyOrder> = report.orders.iter().copied().filter(is_due).collect();
+    for order in &finished {
+        report = player.deliver(order.id).await.map_err(|error| explain(session, "deliver", error))?;
+    }
+    let delivered = text::count(finished.len() as u64, "order");
+    print(session, &report, &format!("delivered {delivered}\n{}", describe(session, &report)))
+}
+
+pub async fn block(session: &Session<'_>, name: PlayerName, is_blocked: bool) -> Result<(), Failure> {
+    let (player, name) = (player(session)?, session.resolve(name).await);
+    let (action, result, line) = if is_blocked {
+        ("trade block", player.block(name).await, format!("{name} can make you no offers\n"))
+    } else {
+        ("trade unblock", player.unblock(name).await, format!("{name} can make you offers\n"))
+    };
+    print(session, &result.map_err(|error| explain(session, action, error))?, &line)
+}
+
+fn is_due(order: &DailyOrder) -> bool {
+    order.done == order.count && !order.is_delivered
+}
+
+fn player(session: &Session<'_>) -> Result<Player, Failure> {
+    session.client.player(session.require_player()?.as_str()).map_err(Failure::usage)
+}
+
+fn explain(session: &Session<'_>, action: &str, error: ActionError) -> Failure {
+    match error {
+        ActionError::Rejected(rejection, receipt) => Failure::new(Exit::Rejected, format!("{action}: {rejection}"))
+            .with_refusal(Refusal::of_action(rejection, receipt.as_ref())),
+        other => session.explain(action, &other.into()),
+    }
+}
+
+fn print(session: &Session<'_>, report: &ProgressReport, words: &str) -> Result<(), Failure> {
+    if session.globals.json {
+        stdout::json(&json::ProgressAnswer::new(report, &session.rules()))
+    } else {
+        stdout::text(words)
+    }
+}
+
+fn describe(session: &Session<'_>, report: &ProgressReport) -> String {
+    let next = report.next_level_points.map(|points| format!("; the next begins at {points}")).unwrap_or_default();
+    let mut lines = vec![format!("level {}, with {}{next}", report.level, text::count(report.points, "point"))];
+    if let Some(price) = report.next_camp_costs {
+        lines.push(format!("{}; the next costs {price}", text::count(report.camps.into(), "camp")));
+    }
+    if !report.blocked.is_empty() {
+        lines.push(format!("blocked: {}", text::list(report.blocked.iter())));
+    }
+    let Some(first) = report.orders.first() else { return lines.join("\n") + "\nthis world has no orders\n" };
+    let row = |order: &DailyOrder| {
+        let state = match order {
+            _ if order.is_delivered => "delivered".to_owned(),
+            _ if is_due(order) => "finished: icefarm deliver".to_owned(),
+            _ => format!("{} of {}", order.done, order.count),
+        };
+        vec![crop_name(&session.rules(), order.crop), order.terrain.to_string(), order.pays.to_string(), state]
+    };
+    let head = ["order", "on", "pays", "harvests"].map(str::to_owned).to_vec();
+    let rows: Vec<_> = std::iter::once(head).chain(report.orders.iter().map(row)).collect();
+    format!(
+        "{}\n\n{}\nnew orders {}\n",
+        lines.join("\n"),
+        text::table(&rows),
+        text::until(first.until, session.client.time())
+    )
+}

@@ -1,0 +1,106 @@
+//! The [progress](crate::progress) of this land's players: delivering orders, blocking names, and what a player may spend.
+
+use super::Land;
+use super::actions::{ActionEffects, Outcome};
+use super::ledger::{minus, plus};
+use crate::action::{ActionOutcome, ActionRejection, MAX_BLOCKED, OwnAction};
+use crate::progress::Tally;
+use crate::{Acorns, BuildingId, Denial, EventKind, FieldId, Millis, PlayerName, Progress, Rejection, WorldEvent};
+
+impl Land {
+    /// The progress of a player whose bucket belongs to this land.
+    pub fn progress(&self, player: &PlayerName) -> Progress {
+        self.profiles.get(player).map(|profile| profile.progress.clone()).unwrap_or_default()
+    }
+
+    pub(super) fn progress_mut(&mut self, player: PlayerName) -> &mut Progress {
+        &mut self.profile_mut(player).progress
+    }
+
+    pub(super) fn apply_own(
+        &mut self,
+        now: Millis,
+        player: PlayerName,
+        action: OwnAction,
+        effects: &mut ActionEffects,
+    ) -> Outcome {
+        self.open_wallet(player)?;
+        match action {
+            OwnAction::Deliver(id) => self.deliver(now, player, id)?,
+            OwnAction::Block(other) => {
+                let blocked = &mut self.progress_mut(player).blocked;
+                if !blocked.contains(&other) {
+                    if blocked.len() >= MAX_BLOCKED {
+                        return Err(ActionRejection::TooManyBlocked);
+                    }
+                    blocked.push(other);
+                }
+                effects.begun = self.decline_all(now, player, |offer| offer.with == player && offer.id.by == other);
+            }
+            OwnAction::Unblock(other) => self.progress_mut(player).blocked.retain(|name| *name != other),
+        }
+        Ok(ActionOutcome::Progress(Box::new(self.progress(&player))))
+    }
+
+    /// Pays for a finished order, once. The totals book the pay like a grant.
+    fn deliver(&mut self, now: Millis, player: PlayerName, id: u64) -> Result<(), ActionRejection> {
+        let orders = self.progress(&player).orders(&self.rules.mechanics, &player, now);
+        let order = orders.into_iter().find(|order| order.id == id).ok_or(ActionRejection::NoSuchOrder)?;
+        if order.is_delivered {
+            return Ok(());
+        }
+        // An order of no harvests would be delivered on a day that the progress has not begun.
+        if order.done < order.count.max(1) {
+            return Err(ActionRejection::OrderUnfinished(order.count - order.done));
+        }
+        let tally = Tally::of_earnings(&self.rules.mechanics, order.pays);
+        let progress = self.progress_mut(player);
+        progress.mark_delivered(id);
+        progress.add(now, tally);
+        self.grant(player, order.pays);
+        self.emit(|_| WorldEvent {
+            crop: Some(order.crop),
+            ..WorldEvent::of_wallet(EventKind::OrderDelivered, player, order.pays)
+        });
+        Ok(())
+    }
+
+    /// Refuses a building that needs a higher level than the player has.
+    pub(super) fn check_level(
+        &self,
+        player: &PlayerName,
+        field: FieldId,
+        building: BuildingId,
+    ) -> Result<(), Rejection> {
+        let mechanics = &self.rules.mechanics;
+        match mechanics.required_levels.get(&building) {
+            Some(&level) if mechanics.level(self.progress(player).points) < level.into() => {
+                Err(Denial::Locked(field, level).into())
+            }
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    /// The acorns that purchases and trades must leave in a wallet.
+    pub(super) fn bound_acorns(&self) -> Acorns {
+        if self.rules.mechanics.binds_starting_acorns { self.rules.starting_acorns } else { Acorns::ZERO }
+    }
+
+    /// Refuses to give another player an amount that the wallet holds only with the starting acorns.
+    pub(super) fn check_gift(&self, player: PlayerName, amount: Acorns) -> Result<(), Rejection> {
+        let has = self.player(&player).map_or(Acorns::ZERO, |player| player.acorns);
+        if minus(has, self.bound_acorns()) < amount && amount <= has {
+            return Err(Denial::StartingAcorns(player, amount).into());
+        }
+        Ok(())
+    }
+
+    /// Why a player whose purchase has escrowed `funds` could not pay `price`.
+    pub(super) fn purchase_shortfall(&self, player: PlayerName, funds: Acorns, price: Acorns) -> Rejection {
+        let at_most = plus(funds, self.bound_acorns());
+        if price <= at_most {
+            return Denial::StartingAcorns(player, price).into();
+        }
+        Rejection::TooFewAcorns { player, has: if funds == Acorns::ZERO { funds } else { at_most }, needs: price }
+    }
+}

@@ -1,0 +1,187 @@
+//! A player's progress: points and level, daily orders, and the number of camps. It lives in the player's shard.
+//!
+//! A field's shard reports to it with a [`Tally`] that travels in a payment, and so arrives exactly once. A player's orders are a function
+//! of the name and the day. So the field's shard knows which order a harvest fills, and a tally has a fixed size.
+
+use crate::rules::Mechanics;
+use crate::rules::mechanics::OrderTemplate;
+use crate::{Acorns, CropId, Millis, PlayerName, Terrain};
+use serde::{Deserialize, Serialize};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// The number of a player's orders on one day.
+pub const DAILY_ORDERS: usize = 3;
+const DAY_MS: u64 = 86_400_000;
+
+/// The day of `time` in UTC, counted from the Unix epoch.
+pub(crate) fn day_of(time: Millis) -> u32 {
+    u32::try_from(time.0 / DAY_MS).unwrap_or(u32::MAX)
+}
+
+/// Three orders of `pool` that differ in crop and terrain. The first has the terrain of the pool's first, where newcomers begin. Whether
+/// there is a result does not depend on `random`.
+pub(crate) fn draw_orders(pool: &[OrderTemplate], random: u64) -> Option<[OrderTemplate; DAILY_ORDERS]> {
+    let home = pool.first()?.terrain;
+    let fits = |order: &OrderTemplate, drawn: &[OrderTemplate]| match drawn {
+        [] => order.terrain == home,
+        _ => drawn.iter().all(|other| other.crop != order.crop && other.terrain != order.terrain),
+    };
+    // Every order that fits, beginning at a random one.
+    let candidates = |drawn: &[OrderTemplate]| {
+        let mut fitting: Vec<OrderTemplate> = pool.iter().copied().filter(|order| fits(order, drawn)).collect();
+        let first = usize::from((random >> (16 * drawn.len())).to_le_bytes()[0]).checked_rem(fitting.len());
+        fitting.rotate_left(first.unwrap_or(0));
+        fitting.into_iter()
+    };
+    candidates(&[]).find_map(|first| {
+        candidates(&[first]).find_map(|second| candidates(&[first, second]).next().map(|third| [first, second, third]))
+    })
+}
+
+impl Mechanics {
+    fn orders_of(&self, player: &PlayerName, day: u32) -> Option<[OrderTemplate; DAILY_ORDERS]> {
+        draw_orders(&self.orders, xxh3_64_with_seed(player.as_bytes(), day.into()))
+    }
+}
+
+/// What a payment adds to its player's [`Progress`].
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct Tally {
+    points: u64,
+    /// The day of `harvests`.
+    day: u32,
+    /// The harvests for each of that day's orders.
+    harvests: [u16; DAILY_ORDERS],
+    camps_lost: u16,
+}
+
+impl Tally {
+    /// The tally that changes nothing.
+    pub const NONE: Self = Self { points: 0, day: 0, harvests: [0; DAILY_ORDERS], camps_lost: 0 };
+    pub(crate) const CAMP_LOST: Self = Self { camps_lost: 1, ..Self::NONE };
+
+    /// Whether this is [`Tally::NONE`].
+    pub fn is_empty(&self) -> bool {
+        *self == Self::NONE
+    }
+
+    /// The points for earning these acorns, if the world has levels.
+    pub(crate) fn of_earnings(mechanics: &Mechanics, acorns: Acorns) -> Self {
+        Self { points: if mechanics.levels.is_some() { acorns.0 } else { 0 }, ..Self::NONE }
+    }
+
+    /// Adds a harvest at `now` to the player's order that it fills, if there is one.
+    #[must_use]
+    pub(crate) fn with_harvest(
+        mut self,
+        mechanics: &Mechanics,
+        (player, now): (&PlayerName, Millis),
+        harvest: (CropId, Terrain),
+    ) -> Self {
+        let is_filled = |order: &OrderTemplate| (order.crop, order.terrain) == harvest;
+        if mechanics.orders.iter().any(is_filled)
+            && let Some(slot) = mechanics.orders_of(player, day_of(now)).and_then(|all| all.iter().position(is_filled))
+        {
+            (self.day, self.harvests[slot]) = (day_of(now), 1);
+        }
+        self
+    }
+
+    /// Adds a later tally. The harvests of an earlier day are dropped, since their orders have expired.
+    pub(crate) fn add(&mut self, later: Self) {
+        self.points = self.points.saturating_add(later.points);
+        self.camps_lost = self.camps_lost.saturating_add(later.camps_lost);
+        if later.day > self.day {
+            (self.day, self.harvests) = (later.day, later.harvests);
+        } else if later.day == self.day {
+            add_harvests(&mut self.harvests, later.harvests);
+        }
+    }
+}
+
+fn add_harvests(sum: &mut [u16; DAILY_ORDERS], more: [u16; DAILY_ORDERS]) {
+    for (sum, more) in sum.iter_mut().zip(more) {
+        *sum = sum.saturating_add(more);
+    }
+}
+
+/// A player's progress. The rules and the time turn it into a level and orders.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Progress {
+    /// The acorns earned by harvests, helping and orders, in a world with levels.
+    pub points: u64,
+    /// The player's camps, including those that are being founded.
+    pub camps: u16,
+    /// The players whose offers are refused.
+    pub blocked: Vec<PlayerName>,
+    /// The day of `harvests` and `delivered`.
+    day: u32,
+    harvests: [u16; DAILY_ORDERS],
+    delivered: [bool; DAILY_ORDERS],
+}
+
+/// One of a player's daily orders.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct DailyOrder {
+    /// Identifies the order among all of this player's, on any day.
+    pub id: u64,
+    /// The crop to harvest.
+    pub crop: CropId,
+    /// The terrain on which it must have grown.
+    pub terrain: Terrain,
+    /// The harvests that the order needs.
+    pub count: u16,
+    /// The harvests so far; at most `count`.
+    pub done: u16,
+    /// The pay at the player's level.
+    pub pays: Acorns,
+    /// Whether the player has delivered the order, and was paid.
+    pub is_delivered: bool,
+    /// When the order expires.
+    pub until: Millis,
+}
+
+impl Progress {
+    /// The orders of `player`, whose progress this is, at `now`; none if the world has no orders.
+    pub fn orders(&self, mechanics: &Mechanics, player: &PlayerName, now: Millis) -> Vec<DailyOrder> {
+        let day = day_of(now).max(self.day);
+        let (harvests, delivered) = if day == self.day { (self.harvests, self.delivered) } else { Default::default() };
+        let per_level = mechanics.levels.as_ref().map_or(0, |levels| u64::from(levels.order_bonus));
+        let percent = 100 + per_level * u64::from(mechanics.level(self.points) - 1);
+        let order = |(slot, OrderTemplate { crop, terrain, count, pays }): (usize, OrderTemplate)| DailyOrder {
+            id: u64::from(day) * DAILY_ORDERS as u64 + slot as u64,
+            crop,
+            terrain,
+            count,
+            done: harvests[slot].min(count),
+            pays: Acorns(pays.0.saturating_mul(percent) / 100),
+            is_delivered: delivered[slot],
+            until: Millis((u64::from(day) + 1) * DAY_MS),
+        };
+        mechanics.orders_of(player, day).into_iter().flatten().enumerate().map(order).collect()
+    }
+
+    /// The price of the player's next camp; `None` if the world has no camps, or the player has as many as it allows.
+    pub fn next_camp_costs(&self, mechanics: &Mechanics) -> Option<Acorns> {
+        mechanics.camps.as_ref()?.costs.get(usize::from(self.camps)).copied()
+    }
+
+    /// Adds a tally that arrives at `now`. Around midnight the sender's clock may be a day ahead; a wrong clock must not end more orders.
+    pub(crate) fn add(&mut self, now: Millis, tally: Tally) {
+        self.points = self.points.saturating_add(tally.points).min(Acorns::MAX_TRADED.0);
+        self.camps = self.camps.saturating_sub(tally.camps_lost);
+        if (self.day.saturating_add(1)..=day_of(now).saturating_add(1)).contains(&tally.day) {
+            (self.day, self.harvests, self.delivered) = (tally.day, Default::default(), Default::default());
+        }
+        if tally.day == self.day {
+            add_harvests(&mut self.harvests, tally.harvests);
+        }
+    }
+
+    /// Marks an order of the current day as delivered.
+    pub(crate) fn mark_delivered(&mut self, id: u64) {
+        self.delivered[usize::try_from(id % DAILY_ORDERS as u64).expect("below three")] = true;
+    }
+}

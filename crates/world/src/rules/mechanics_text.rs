@@ -1,0 +1,105 @@
+//! The mechanics as the keys of a world file. Writing a file and comparing two rulesets both use this list.
+
+use super::render::{effects, quoted};
+use super::{CropId, Mechanics, Ruleset};
+use crate::Terrain;
+use crate::command::EntryKind;
+
+/// One key of a world file.
+pub(super) struct Setting {
+    /// The table or entry that has the key, like `camps`, `buildings.totem` or `orders.1`.
+    pub owner: String,
+    pub key: String,
+    /// The value as TOML.
+    pub value: String,
+}
+
+fn list(values: impl Iterator<Item = String>) -> String {
+    format!("[{}]", values.collect::<Vec<_>>().join(", "))
+}
+
+impl Ruleset {
+    /// The keys that turn on this ruleset's mechanics. Those of one owner follow each other, unless the owner is an entry of the rule book.
+    pub(super) fn settings(&self) -> Vec<Setting> {
+        let Mechanics {
+            theme,
+            retired,
+            affinities,
+            auras,
+            required_levels,
+            helping,
+            levels,
+            orders,
+            camps,
+            lapses_after_h,
+            binds_starting_acorns,
+        } = &self.mechanics;
+        let mut settings = Vec::new();
+        let mut set = |owner: &str, key: &str, value: String| {
+            settings.push(Setting { owner: owner.to_owned(), key: key.to_owned(), value });
+        };
+        let entry = |kind, id| format!("{kind}s.{}", self.entry_name(kind, id));
+        let crop = |id: CropId| quoted(self.entry_name(EntryKind::Crop, id.0));
+        let terrain = |terrain: Terrain| quoted(terrain.word());
+        if let Some(hours) = lapses_after_h {
+            set(
+                "rules",
+                "lapses_after",
+                quoted(&if hours % 24 == 0 { format!("{}d", hours / 24) } else { format!("{hours}h") }),
+            );
+        }
+        if *binds_starting_acorns {
+            set("rules", "binds_starting_acorns", true.to_string());
+        }
+        for (kind, id) in retired {
+            set(&entry(*kind, *id), "retired", true.to_string());
+        }
+        for (id, it) in affinities {
+            let (on, with) = (list(it.on.iter().map(terrain)), list(it.with.iter().copied().map(crop)));
+            let value = format!("{{ on = {on}, with = {with}, effects = {} }}", effects(it.effects));
+            set(&entry(EntryKind::Character, id.0), "thrives", value);
+        }
+        for (id, it) in auras {
+            let value = format!("{{ radius = {}, effects = {} }}", it.radius, effects(it.effects));
+            set(&entry(EntryKind::Building, id.0), "around", value);
+        }
+        for (id, level) in required_levels {
+            set(&entry(EntryKind::Building, id.0), "level", level.to_string());
+        }
+        if let Some(theme) = theme {
+            theme.title.iter().for_each(|title| set("theme", "title", quoted(title)));
+            if let Some((one, many)) = &theme.currency {
+                set("theme", "currency", format!("{{ one = {}, many = {} }}", quoted(one), quoted(many)));
+            }
+            set("theme", "hints", list(theme.hints.iter().map(|hint| quoted(hint))));
+            for (terrain, look) in &theme.terrains {
+                let keys = [("name", &look.name), ("colour", &look.colour)].into_iter();
+                let keys: Vec<_> =
+                    keys.filter_map(|(key, text)| Some(format!("{key} = {}", quoted(text.as_ref()?)))).collect();
+                set("theme", &format!("terrains.{terrain}"), format!("{{ {} }}", keys.join(", ")));
+            }
+        }
+        if let Some(helping) = helping {
+            set("helping", "tending", helping.tending.to_string());
+            set("helping", "pays", helping.pays.to_string());
+        }
+        if let Some(levels) = levels {
+            set("levels", "points", list(levels.points.iter().map(u64::to_string)));
+            set("levels", "order_bonus", levels.order_bonus.to_string());
+        }
+        if let Some(camps) = camps {
+            set("camps", "building", quoted(self.entry_name(EntryKind::Building, camps.building.0)));
+            set("camps", "costs", list(camps.costs.iter().map(ToString::to_string)));
+            set("camps", "reserves", camps.reserves.to_string());
+            set("camps", "per_chunk", camps.per_chunk.to_string());
+        }
+        for (number, order) in (1..).zip(orders) {
+            let owner = format!("orders.{number}");
+            set(&owner, "crop", crop(order.crop));
+            set(&owner, "terrain", terrain(order.terrain));
+            set(&owner, "count", order.count.to_string());
+            set(&owner, "pays", order.pays.to_string());
+        }
+        settings
+    }
+}
