@@ -127,6 +127,11 @@ function draw(cluster: Cluster, now: Sample): void {
   drawChosen(cluster, load);
 }
 
+/** The class that gives a node's card and the shards that it leads their colour. */
+function colourOf(nth: number): string {
+  return `hue-${nth % 8}`;
+}
+
 function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
   const busiest = Math.max(1, ...nodes.map(({ leads }) => leads));
   const regions = new Map<string, HTMLElement[]>();
@@ -159,7 +164,7 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
       h(
         "h3",
         {},
-        h("span", { class: `chip banner-${nth % 8}`, "aria-hidden": "true" }),
+        h("span", { class: `chip ${colourOf(nth)}`, "aria-hidden": "true" }),
         `${node.node} `,
         h("span", { class: "aside" }, node.state),
       ),
@@ -187,7 +192,7 @@ function drawNodes({ nodes, missing }: Cluster, now: Sample): void {
  */
 function drawShards({ nodes, shards }: Cluster, load: ReadonlyMap<number, number>): void {
   const busiest = Math.max(1, ...load.values());
-  const colours = new Map(nodes.map(({ node }, nth) => [node, nth % 8]));
+  const colours = new Map(nodes.map(({ node }, nth) => [node, colourOf(nth)]));
   const rows = Math.ceil(shards.length / ROW);
   const picture = document.createElementNS(SVG, "svg");
   picture.setAttribute("viewBox", `0 0 ${ROW * TILE} ${rows * TILE}`);
@@ -203,7 +208,7 @@ function drawShards({ nodes, shards }: Cluster, load: ReadonlyMap<number, number
     tile.setAttribute("height", String(TILE - 4));
     tile.setAttribute("rx", "5");
     const health = healthOf(shard);
-    const colour = shard.leader === null ? "none" : `fill-${colours.get(shard.leader) ?? 7}`;
+    const colour = shard.leader === null ? "none" : (colours.get(shard.leader) ?? colourOf(7));
     tile.setAttribute("class", `${colour} ${health}${shard.shard === chosen ? " picked" : ""}`);
     tile.setAttribute("tabindex", "0");
     tile.setAttribute("role", "button");
