@@ -23,18 +23,23 @@ export function drawings(): Plugin {
   };
 }
 
+function svg(width: number, height: number, body: string): string {
+  return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">${body}</svg>`;
+}
+
 function source(): string {
   const require = createRequire(import.meta.url);
   const read = (name: string) =>
     JSON.parse(readFileSync(require.resolve(`@iconify-json/${name}/icons.json`), "utf8")) as Collection;
   const collections = { "fluent-emoji-flat": read("fluent-emoji-flat"), "game-icons": read("game-icons") };
   const drawn = (drawing: Drawn): string => {
+    if (drawing.from === "here") return svg(32, 32, drawing.body);
     const collection = collections[drawing.from];
     const icon = collection.icons[drawing.icon];
     if (!icon) throw new Error(`${drawing.from} has no ${drawing.icon}`);
     const [width, height] = [icon.width ?? collection.width ?? 16, icon.height ?? collection.height ?? 16];
     const body = "colour" in drawing ? icon.body.replaceAll("currentColor", drawing.colour) : icon.body;
-    return `<svg xmlns="http://www.w3.org/2000/svg" width="${width}" height="${height}" viewBox="0 0 ${width} ${height}">${body}</svg>`;
+    return svg(width, height, body);
   };
   const all = Object.fromEntries(Object.entries(DRAWN).map(([name, drawing]) => [name, drawn(drawing)]));
   return `export const drawings = ${JSON.stringify(all)};`;
