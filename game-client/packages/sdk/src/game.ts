@@ -5,6 +5,7 @@
 
 import { Accounts } from "./accounts.ts";
 import { type NewDeed, toDeed } from "./amounts.ts";
+import { type ChunkFields, Room } from "./camps.ts";
 import { type CheerCount, CheerCounts, CheerPoll, MAX_CHEER_FIELDS } from "./cheers.ts";
 import type { AnyFrame, FieldState, FreshFrame, Receipt } from "./codec.ts";
 import { type Answer, Commands, type Place } from "./commands.ts";
@@ -18,6 +19,8 @@ import {
   countBlocks,
   cutToWorld,
   fieldKey,
+  GRID,
+  offsetOf,
   onGrid,
   type Rect,
 } from "./grid.ts";
@@ -43,9 +46,9 @@ import {
 } from "./messages.ts";
 import { predict } from "./predict.ts";
 import { REQUEST_IDS, Requests } from "./requests.ts";
-import { stateOf } from "./rules.ts";
+import { type Site, siteOf, stateOf } from "./rules.ts";
 import { type Ranked, type ReadLevel, type ReadOptions, ranked, readKeys } from "./sla.ts";
-import { TerrainMap } from "./terrain.ts";
+import { TERRAINS, TerrainMap } from "./terrain.ts";
 
 /** A field as it should be shown. */
 export interface Shown {
@@ -350,6 +353,29 @@ export class Game extends Emitter<Events> {
     return { state, pending: pending !== undefined, seen: this.#sight(x, y) };
   }
 
+  /** What the place of a field adds to its effects. The buildings around it count only if its chunk has been seen. */
+  site(x: number, y: number): Site | undefined {
+    const { rules, terrain } = this;
+    return rules && terrain && siteOf(this.#chunk(x, y), offsetOf(x, y), TERRAINS[terrain.at(x, y)] ?? "", rules);
+  }
+
+  /** What the player may still get in the chunk of a field, counting unanswered commands; `undefined` without a player. */
+  room(x: number, y: number): Room | undefined {
+    const { player, rules } = this;
+    if (player === undefined || rules === undefined) return undefined;
+    const fields = new Map(this.#chunk(x, y));
+    for (const [key, states] of this.#pending) {
+      const [px, py, state] = [key % GRID, Math.floor(key / GRID), states.at(-1)];
+      const isHere = px - (px % BLOCK) === x - (x % BLOCK) && py - (py % BLOCK) === y - (y % BLOCK);
+      if (isHere && state) fields.set(offsetOf(px, py), state);
+    }
+    return new Room(fields, player, rules);
+  }
+
+  #chunk(x: number, y: number): ChunkFields {
+    return this.land.fields(Math.floor(x / BLOCK), Math.floor(y / BLOCK)) ?? new Map();
+  }
+
   /**
    * Sends a command for a field. Its predicted result is shown at once, and taken back if the world rejects the command. Commands for the
    * same field are carried out in order. Rejects if the command cannot be sent at all: the game is closed, the gateway refuses the player,
@@ -459,7 +485,7 @@ export class Game extends Emitter<Events> {
   /** Shows what a command will most likely lead to. */
   #expect({ x, y }: Place, deed: Deed, { player, rules }: Giver): FieldState {
     const key = fieldKey(x, y);
-    const state = predict(this.shown(x, y).state, deed, player, rules, this.now());
+    const state = predict(this.shown(x, y).state, deed, player, rules, this.now(), this.site(x, y));
     this.#pending.set(key, [...(this.#pending.get(key) ?? []), state]);
     this.#touched(x, y);
     return state;

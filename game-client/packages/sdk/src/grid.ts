@@ -70,6 +70,12 @@ export function cellOf({ bx, by }: Omit<BlockAt, "level">, offset: number): { re
   return { x: bx * BLOCK + (offset % BLOCK), y: by * BLOCK + Math.floor(offset / BLOCK) };
 }
 
+/** How far two positions within a block are from each other, in a king's moves. */
+export function apart(one: number, other: number): number {
+  const rows = Math.floor(one / BLOCK) - Math.floor(other / BLOCK);
+  return Math.max(Math.abs((one % BLOCK) - (other % BLOCK)), Math.abs(rows));
+}
+
 /** Whether the field exists. */
 export function onGrid(x: number, y: number): boolean {
   return Number.isInteger(x) && Number.isInteger(y) && x >= 0 && y >= 0 && x < GRID && y < GRID;

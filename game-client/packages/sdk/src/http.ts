@@ -22,6 +22,7 @@ import type {
   Goods,
   Player,
   PlayerAnswer,
+  ProgressAnswer,
   Receipt,
   Registered,
   Trade,
@@ -38,6 +39,11 @@ export interface ViewAnswer {
   readonly fields: Field[];
   readonly receipts: Receipt[];
 }
+
+/** A player's level, daily orders, camps and blocked names. */
+export type Progress = ProgressAnswer["progress"];
+/** One of the day's orders. */
+export type Order = Progress["orders"][number];
 
 /** Proves that the caller is an existing player. */
 export interface Proof {
@@ -149,6 +155,30 @@ export class Api {
   /** Declines a trade, or takes an offer of one's own back. */
   declineTrade(token: string, trade: string): Promise<TradeAnswer> {
     return this.#command(`/v1/trades/${encodeURIComponent(trade)}/decline`, token, {});
+  }
+
+  /** The level, the orders, the camps and the blocked names of the token's player. */
+  async progress(token: string): Promise<Progress> {
+    return (await this.#http.ask<ProgressAnswer>("/v1/progress", { token })).progress;
+  }
+
+  /** Delivers a finished order, which pays into the wallet. A repeat pays nothing. */
+  deliver(token: string, order: number): Promise<Progress> {
+    return this.#progressAfter(`/v1/orders/${order}/deliver`, token);
+  }
+
+  /** Declines the open offers of the player called `name`, and refuses further ones. */
+  block(token: string, name: string): Promise<Progress> {
+    return this.#progressAfter(`${playerPath(name)}/block`, token);
+  }
+
+  /** Takes offers from the player called `name` again. */
+  unblock(token: string, name: string): Promise<Progress> {
+    return this.#progressAfter(`${playerPath(name)}/unblock`, token);
+  }
+
+  async #progressAfter(path: string, token: string): Promise<Progress> {
+    return (await this.#command<ProgressAnswer>(path, token, {})).progress;
   }
 
   /** The public events and the rankings; with a player's token, also the events that name the player. */

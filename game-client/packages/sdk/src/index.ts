@@ -3,6 +3,7 @@
 export { Accounts, type FirstLogin, Login, type PendingLogin } from "./accounts.ts";
 export type { Amount, NewDeed } from "./amounts.ts";
 export { BANNERS, bannerOf } from "./banner.ts";
+export { type Camp, type ChunkFields, campsIn, heldIn, isCamp, type Obstacle, Room } from "./camps.ts";
 export { type CheerCount, MAX_CHEER_FIELDS } from "./cheers.ts";
 export * from "./codec.ts";
 export { type Answer, Commands, type Place } from "./commands.ts";
@@ -19,14 +20,37 @@ export {
   type PastQuery,
   type RankingQuery,
 } from "./history.ts";
-export { Api, ApiError, type Feature, type NewGoods, type NewTrade, type Proof, type ViewAnswer } from "./http.ts";
+export {
+  Api,
+  ApiError,
+  type Feature,
+  type NewGoods,
+  type NewTrade,
+  type Order,
+  type Progress,
+  type Proof,
+  type ViewAnswer,
+} from "./http.ts";
 export type { Gateways } from "./http-client.ts";
 export { Land } from "./land.ts";
 export type * as messages from "./messages.ts";
 export { ALL_SHARDS, type Deed, MAX_BLOCKS, MAX_EACH, MAX_SIDE, PROTOCOL } from "./messages.ts";
 export { predict } from "./predict.ts";
 export { drawId } from "./random.ts";
-export { growth, harvestOf, ripensIn, stateOf, tended, tendedLeft, yieldOf } from "./rules.ts";
+export {
+  growth,
+  harvestOf,
+  helpedLeft,
+  helpPays,
+  ripensIn,
+  type Site,
+  siteOf,
+  stateOf,
+  tended,
+  tendedLeft,
+  thrives,
+  yieldOf,
+} from "./rules.ts";
 export { type AuditQuery, type FieldChange, Service, type ServiceOptions, type WalletChange } from "./service.ts";
 export type { Ranked, ReadLevel, ReadOptions, Sla, SlaRank } from "./sla.ts";
 export { claimable, TERRAINS, type Terrain, TerrainMap } from "./terrain.ts";

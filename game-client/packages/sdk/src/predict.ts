@@ -2,7 +2,7 @@
 
 import type { FieldState } from "./codec.ts";
 import type { Deed, Rules } from "./messages.ts";
-import { ripensIn, tendedLeft } from "./rules.ts";
+import { helpedLeft, ripensIn, type Site, tendedLeft } from "./rules.ts";
 
 const FREE: FieldState = { version: 0, owner: null, character: null, crop: null, structures: [], price: null };
 
@@ -13,6 +13,7 @@ export function predict(
   player: string,
   rules: Rules,
   nowMs: number,
+  site?: Site,
 ): FieldState {
   const before = field ?? FREE;
   const indexOf = (entries: readonly { name: string }[], name: string | undefined) =>
@@ -21,23 +22,30 @@ export function predict(
       entries.findIndex((entry) => entry.name === name),
     );
   switch (deed.do) {
-    case "claim":
-      return { ...FREE, version: before.version, owner: player, character: indexOf(rules.characters, deed.character) };
+    case "claim": {
+      const name = deed.character ?? rules.characters.find(({ retired }) => !retired)?.name;
+      return { ...FREE, version: before.version, owner: player, character: indexOf(rules.characters, name) };
+    }
     case "abandon":
       return { ...FREE, version: before.version };
     case "plant": {
       const kind = indexOf(rules.crops, deed.crop);
-      return { ...before, crop: { kind, plantedMs: nowMs, ripeMs: nowMs + ripensIn(before, kind, rules) } };
+      return { ...before, crop: { kind, plantedMs: nowMs, ripeMs: nowMs + ripensIn(before, kind, rules, site) } };
     }
     case "tend": {
       if (!before.crop) return before;
       const left = Math.max(0, before.crop.ripeMs - nowMs);
-      return { ...before, crop: { ...before.crop, ripeMs: nowMs + tendedLeft(before, left, rules) } };
+      const helps = rules.helping !== undefined && before.owner !== player;
+      const rest = helps ? helpedLeft(left, rules) : tendedLeft(before, left, rules, site);
+      return { ...before, crop: { ...before.crop, ripeMs: nowMs + rest } };
     }
     case "harvest":
       return { ...before, crop: null };
-    case "build":
-      return { ...before, structures: [...before.structures, indexOf(rules.buildings, deed.building)] };
+    case "build": {
+      const founds = before.owner === null && deed.building === rules.camps?.building;
+      const own = founds ? predict(before, { do: "claim" }, player, rules, nowMs) : before;
+      return { ...own, structures: [...own.structures, indexOf(rules.buildings, deed.building)] };
+    }
     case "offer":
       return { ...before, price: deed.price };
     case "buy":

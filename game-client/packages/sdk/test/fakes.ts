@@ -1,6 +1,7 @@
 /** A fake gateway in the same process: it keeps what a client sends, and tests supply its messages by hand. */
 
 import { decode, encode } from "@msgpack/msgpack";
+import type { FieldState } from "../src/codec.ts";
 import type { Socket } from "../src/connection.ts";
 import type { Rules } from "../src/messages.ts";
 
@@ -19,6 +20,61 @@ export const rules: Rules = {
   ],
   buildings: [{ name: "igloo", glyph: "o", about: "", effects: { harvest: 0, ripening: 90, tending: 0 } }],
 };
+
+const NONE = { harvest: 0, ripening: 0, tending: 0 };
+
+/** A rule book with every optional mechanic. */
+export const fullRules: Rules = {
+  ...rules,
+  starting_acorns: 100,
+  characters: [
+    { name: "dodo", glyph: "D", about: "", effects: NONE, retired: true },
+    { name: "mammoth", glyph: "M", about: "", effects: NONE },
+    {
+      name: "owl",
+      glyph: "O",
+      about: "",
+      effects: { ...NONE, harvest: 10 },
+      thrives: { on: ["pine"], with: ["oak"], effects: { ...NONE, harvest: 40 } },
+    },
+  ],
+  crops: [
+    { name: "moss", glyph: "m", about: "", ripens_after_ms: 100_000, yields: 25, tending: 30, grows_on: ["snow"] },
+    { name: "oak", glyph: "k", about: "", ripens_after_ms: 86_400_000, yields: 100, tending: 10, grows_on: ["pine"] },
+    {
+      name: "holly",
+      glyph: "h",
+      about: "",
+      ripens_after_ms: 1_000,
+      yields: 1,
+      tending: 0,
+      grows_on: ["snow"],
+      retired: true,
+    },
+  ],
+  buildings: [
+    { name: "camp", glyph: "A", about: "", effects: NONE, costs: 0 },
+    {
+      name: "spring",
+      glyph: "~",
+      about: "",
+      effects: { ...NONE, ripening: 25 },
+      costs: 200,
+      level: 3,
+      around: { radius: 2, effects: { ...NONE, ripening: 10 } },
+    },
+  ],
+  helping: { tending: 20, pays: 10 },
+  levels: { points: [300, 5_000], order_bonus: 20 },
+  camps: { building: "camp", costs: [0, 2_000], reserves: 3, per_chunk: 2 },
+  lapses_after_h: 48,
+  binds_starting_acorns: true,
+};
+
+/** A field of `owner` under `fullRules`, on which a mammoth lives. */
+export function owned(owner: string, more: Partial<FieldState> = {}): FieldState {
+  return { version: 1, owner, character: 1, crop: null, structures: [], price: null, ...more };
+}
 
 export const gone = { type: "urn:icefarm:problem:bad-token", title: "This token is not valid here", status: 401 };
 
