@@ -3,7 +3,7 @@
 import { gzipSync } from "node:zlib";
 import type { Plugin } from "vite";
 
-/** All but the drawings, compressed, in bytes. */
+/** What the pages load at once, compressed, in bytes. Code that is imported on demand does not count, and neither do the drawings. */
 const MOST = 100 * 1_024;
 
 export function budget(): Plugin {
@@ -11,10 +11,18 @@ export function budget(): Plugin {
     name: "budget",
     apply: "build",
     writeBundle(_, bundle) {
-      const weights = Object.values(bundle)
-        .filter((file) => /\.(js|css|html)$/.test(file.fileName) && !file.fileName.includes("drawings"))
+      const files = Object.values(bundle);
+      const chunks = files.filter((file) => file.type === "chunk");
+      const first = new Set(chunks.filter(({ isEntry }) => isEntry).map(({ fileName }) => fileName));
+      // (A set's iteration includes what is added meanwhile.)
+      for (const name of first) {
+        for (const imported of chunks.find(({ fileName }) => fileName === name)?.imports ?? []) first.add(imported);
+      }
+      const weights = files
+        .filter((file) => (file.type === "chunk" ? first.has(file.fileName) : /\.(js|css|html)$/.test(file.fileName)))
         .map((file) => gzipSync(file.type === "chunk" ? file.code : file.source).length);
       const weight = weights.reduce((sum, bytes) => sum + bytes, 0);
+      this.info(`the first load weighs ${weight} of ${MOST} bytes`);
       if (weight > MOST)
         throw new Error(`the page weighs ${weight} bytes compressed, without drawings: at most ${MOST}`);
     },

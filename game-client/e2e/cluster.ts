@@ -16,6 +16,9 @@ export const PROGRAM =
 /** A name for this machine that browsers trust less than its own address. */
 export const NAMED = "farm.example";
 
+/** Arguments for the smallest cluster, which starts fastest. */
+export const ONE_NODE = ["--nodes", "1", "--voters", "1"];
+
 export class Cluster {
   readonly #up: ChildProcess;
   readonly #data: string;
@@ -33,6 +36,13 @@ export class Cluster {
   /** Starts a cluster of three nodes; `more` are arguments for `icefarm up`. */
   static async start(...more: readonly string[]): Promise<Cluster> {
     return Cluster.#run(mkdtempSync(join(tmpdir(), "icefarm-page-")), ["--http", "127.0.0.1:0", ...more]);
+  }
+
+  /** Starts a cluster for the world in this text. */
+  static async of(world: string, ...more: readonly string[]): Promise<Cluster> {
+    const data = mkdtempSync(join(tmpdir(), "icefarm-page-"));
+    writeFileSync(join(data, "world.toml"), world);
+    return Cluster.#run(data, ["--http", "127.0.0.1:0", "--world", join(data, "world.toml"), ...more]);
   }
 
   static async #run(data: string, more: readonly string[]): Promise<Cluster> {

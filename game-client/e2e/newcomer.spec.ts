@@ -1,25 +1,16 @@
 /** What new players see, and players who have not played for a while. */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { expect, type Page, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, follow, owner, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, drag, follow, owner, press, sit } from "./seat.ts";
 import { SIZES, WIDE } from "./sizes.ts";
 import { HASTY } from "./worlds.ts";
 
-let folder: string;
 let cluster: Cluster;
 test.beforeAll(async () => {
-  folder = mkdtempSync(join(tmpdir(), "icefarm-world-"));
-  writeFileSync(join(folder, "hasty.toml"), HASTY);
-  cluster = await Cluster.start("--world", join(folder, "hasty.toml"));
+  cluster = await Cluster.of(HASTY);
 });
-test.afterAll(async () => {
-  await cluster.stop();
-  rmSync(folder, { recursive: true, force: true });
-});
+test.afterAll(() => cluster.stop());
 
 async function give(token: string, x: number, y: number, deed: string, body: object = {}): Promise<void> {
   const headers = { authorization: `Bearer ${token}`, "content-type": "application/json" };
@@ -54,7 +45,7 @@ test("who comes back without a link stands before the own land, ripe fields firs
   await page.goto(cluster.at(1));
   const heading = page.locator("#panel h2");
   await expect(heading).toHaveText("Field 30930, 8190");
-  await expect(page.getByRole("button", { name: /^Harvest/ })).toBeVisible();
+  await expect(page.locator("#panel").getByRole("button", { name: /^Harvest/ })).toBeVisible();
   // The next press leads to the rest of the player's land.
   await page.locator("#map").focus();
   await page.keyboard.press("j");
@@ -102,6 +93,25 @@ test("the first steps go on when the page is loaded again, and the view stays wh
   await page.reload();
   await expect(page.locator("#purse")).toContainText("1 field");
   await expect(guide).toBeHidden();
+});
+
+test("the recovery code is offered after the first harvest, and the first drag leaves room", async ({ page }) => {
+  await page.goto(`${cluster.at(1)}/#30730,8135,28`);
+  await enter(page, "peaches");
+  await press(page, "Claim this field");
+  await page.getByRole("button", { name: /^Plant lichen/ }).click();
+  await expect(page.locator("#notice")).toBeHidden();
+  await page.locator('#panel [data-do="harvest"]').click();
+  await press(page, "Show my code");
+  await expect(page.locator("dialog output")).toHaveText(/^\w{4}(-\w{4}){3}$/);
+  await press(page, "Close");
+  await expect(page.locator("#guide")).toContainText("Choose several");
+  await drag(page, 8, 28);
+  await expect(page.locator("#several")).toContainText("leaves room for 39 more");
+  await press(page, "Claim 24");
+  await expect(page.locator("#purse")).toContainText("25 fields");
+  await expect(page.locator("#several")).toContainText("you have 64 of 64 fields in this area.");
+  await expect(page.locator("#guide")).toBeHidden();
 });
 
 test("the first field may be bought, with what grows on it", async ({ browser }) => {
@@ -228,7 +238,18 @@ test("on screens of every size nothing lies over anything else and the main acti
       if (x === 30_960)
         await expect(page.getByRole("button", { name: "Claim this field" })).toBeInViewport({ ratio: 1 });
       const wrong = await page.evaluate(() => {
-        const cards = ["panel", "guide", "purse", "trades", "leaders", "minimap", "badge", "news"].flatMap((id) => {
+        const cards = [
+          "panel",
+          "notice",
+          "guide",
+          "orders",
+          "purse",
+          "trades",
+          "leaders",
+          "minimap",
+          "badge",
+          "news",
+        ].flatMap((id) => {
           const card = document.getElementById(id);
           return card && card.offsetParent !== null ? [{ id, box: card.getBoundingClientRect() }] : [];
         });

@@ -129,9 +129,6 @@ test("land is planted, tended, built on, offered, and given up only after a ques
   await panel.getByText("Sell or give up").click();
   const price = panel.getByLabel("Price in acorns");
   await expect(panel.locator(".pending")).toHaveCount(0);
-  await price.fill("0");
-  await panel.getByRole("button", { name: "Offer" }).click();
-  await expect(price).toHaveJSProperty("validationMessage", "Enter a price of at least 1 acorn.");
   await price.fill("2.5e2");
   await panel.getByRole("button", { name: "Offer" }).click();
   await expect(panel).toContainText("250 acorns");

@@ -1,6 +1,6 @@
 /** Opens pages and uses them as a player does. */
 
-import { type BrowserContext, expect, type Page } from "@playwright/test";
+import { type BrowserContext, expect, type Locator, type Page } from "@playwright/test";
 import type { Cluster } from "./cluster.ts";
 
 /** Marks a test that promises a time, or counts what is painted meanwhile: no other test runs beside it. */
@@ -14,7 +14,17 @@ export async function sit(
   name: string,
   place: string,
 ): Promise<Page> {
-  const token = await cluster.player(name);
+  return sitAs(context, cluster, node, { name, token: await cluster.player(name) }, place);
+}
+
+/** Does the same for a player who has entered before. */
+export async function sitAs(
+  context: BrowserContext,
+  cluster: Cluster,
+  node: number,
+  { name, token }: { readonly name: string; readonly token: string },
+  place: string,
+): Promise<Page> {
   const page = await context.newPage();
   page.on("pageerror", (error) => {
     throw error;
@@ -52,9 +62,27 @@ export async function chooseMiddle(page: Page): Promise<void> {
   await expect(page.locator("#panel")).toBeVisible();
 }
 
+/** Chooses the fields from the middle of the view to `across` fields to the right and below, where a field is `size` pixels wide. */
+export async function drag(page: Page, across: number, size: number): Promise<void> {
+  const box = await page.locator("#map").boundingBox();
+  if (!box) throw new Error("the map is there");
+  const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
+  await page.keyboard.down("Shift");
+  await page.mouse.move(x, y);
+  await page.mouse.down();
+  await page.mouse.move(x + across * size, y + across * size, { steps: 4 });
+  await page.mouse.up();
+  await page.keyboard.up("Shift");
+}
+
+/** What the panel shows under a heading. */
+export function fact(page: Page, name: string): Locator {
+  return page.locator("#panel dt", { hasText: name }).locator("xpath=following-sibling::dd[1]");
+}
+
 /** The owner as the panel shows it. */
-export function owner(page: Page): ReturnType<Page["locator"]> {
-  return page.locator("#panel dt", { hasText: "Owner" }).locator("xpath=following-sibling::dd[1]");
+export function owner(page: Page): Locator {
+  return fact(page, "Owner");
 }
 
 /** The painted fields around the middle, up to `pixels` CSS pixels in each direction, and nothing else. */

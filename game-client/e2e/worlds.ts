@@ -2,11 +2,46 @@
 
 import { readFileSync } from "node:fs";
 
-const WORLD = readFileSync(new URL("../../maps/worlds/ice-age.toml", import.meta.url), "utf8");
+/** A shipped world with some of its text replaced. */
+function shipped(name: string, ...changes: readonly (readonly [string | RegExp, string])[]): string {
+  const world = readFileSync(new URL(`../../maps/worlds/${name}.toml`, import.meta.url), "utf8");
+  return changes.reduce((text, [old, fresh]) => {
+    if (text.replace(old, fresh) === text) throw new Error(`${name}.toml has no ${old}`);
+    return text.replace(old, fresh);
+  }, world);
+}
+
+const lichenTakes = (time: string) => ['ripens_after = "20s"', `ripens_after = "${time}"`] as const;
 
 /** The default world, except that lichen ripens in three seconds. */
-export const HASTY = WORLD.replace('ripens_after = "20s"', 'ripens_after = "3s"');
-if (HASTY === WORLD) throw new Error("no crop of the default world is ripe after 20 s");
+export const HASTY = shipped("ice-age", lichenTakes("3s"));
 
 /** The same, except that lichen ripens in one second, the shortest time. */
-export const HASTIEST = WORLD.replace('ripens_after = "20s"', 'ripens_after = "1s"');
+export const HASTIEST = shipped("ice-age", lichenTakes("1s"));
+
+/** The world for public servers, with lichen that is as fast. */
+export const COMMONS = shipped("commons", lichenTakes("1s"));
+
+const THEME = `[theme]
+title = "Red <b>Acres</b>"
+currency = { one = "credit", many = "credits" }
+hints = ["Mind the <i>dust</i>."]
+terrains.snow = { name = "dust", colour = "#c1693c" }
+`;
+
+/** There are only three orders, so every player gets these. The first pays for level 2. */
+const ORDERS = [
+  ["lichen", "snow"],
+  ["tundra-root", "tundra"],
+  ["pine-nut", "pine"],
+].map(([crop, terrain]) => `[[orders]]\ncrop = "${crop}"\nterrain = "${terrain}"\ncount = 2\npays = 400\n`);
+
+/** A team's own world: it has a theme, a retired crop, short orders, and room for only six fields in a chunk. */
+export const MARS = shipped(
+  "ice-age",
+  lichenTakes("1s"),
+  [/^\[theme\]\n(.+\n)+/m, THEME],
+  [/^\[\[orders\]\].*/ms, ORDERS.join("\n")],
+  ['name = "snow-moss"', 'name = "snow-moss"\nretired = true'],
+  ["fields_per_chunk = 64", "fields_per_chunk = 6"],
+);

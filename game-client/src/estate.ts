@@ -7,9 +7,6 @@ import type { At } from "./map/marks.ts";
 const SOON_MS = 400;
 /** The number of chunks whose fields are compared before one is chosen. */
 const LOOKED_AT = 8;
-/** The number of chunks that are searched for ripe fields in one round, and how often while somebody looks; in milliseconds. */
-const SEARCHED = 24;
-const SEARCH_MS = 10_000;
 
 type Found = At & { readonly state: FieldState };
 
@@ -26,11 +23,6 @@ export class Estate {
   #told = 0;
   /** The chunks that `next` has visited since it last started over. */
   #visited = new Set<string>();
-  /** How many fields were ripe in each chunk when it was last searched; the chunk whose turn was last is at the end. */
-  #ripe: ReadonlyMap<string, number> = new Map();
-  /** The chunks in which less is ripe since the last round began: their turn is first. */
-  #harvested = new Set<string>();
-  #searchedAt = Number.NEGATIVE_INFINITY;
 
   /** `changed` is called when the list of chunks has been updated. */
   constructor(game: Game, changed: () => void) {
@@ -41,8 +33,7 @@ export class Estate {
       if (listed !== this.#listed) this.#ask(0);
       this.#listed = listed;
     });
-    game.on("settled", ({ x, y, deed, done }) => {
-      if (done && deed.do === "harvest") this.#harvested.add(named({ x, y }));
+    game.on("settled", ({ deed, done }) => {
       if (done && (deed.do === "claim" || deed.do === "abandon" || deed.do === "buy")) this.#ask(SOON_MS);
     });
   }
@@ -50,32 +41,6 @@ export class Estate {
   /** The chunks in which the player owns land. */
   get chunks(): readonly messages.EstateChunk[] {
     return this.#chunks;
-  }
-
-  /** How many of the player's fields in this chunk are ripe, as far as is known. */
-  ripeIn(chunk: At): number {
-    return this.#ripe.get(named(chunk)) ?? 0;
-  }
-
-  /** Looks for ripe fields where that was not done for the longest time, unless there was a round a moment ago. */
-  async search(): Promise<void> {
-    if (performance.now() - this.#searchedAt < SEARCH_MS) return;
-    this.#searchedAt = performance.now();
-    const now = this.#game.now();
-    const count = async (chunk: At): Promise<readonly [string, number]> => {
-      const ripe = (await this.#ownIn(chunk)).filter(({ state }) => state.crop && growth(state, now) >= 1);
-      return [named(chunk), ripe.length];
-    };
-    const turns = new Map([...this.#ripe.keys()].map((name, nth) => [name, nth]));
-    const harvested = this.#harvested;
-    this.#harvested = new Set();
-    const turn = (chunk: At) => (harvested.has(named(chunk)) ? -1 : (turns.get(named(chunk)) ?? -1));
-    const inTurn = [...this.#chunks].sort((one, other) => turn(one) - turn(other));
-    const found = await Promise.all(inTurn.slice(0, SEARCHED).map(count));
-    // What earlier rounds have found stays, unless the land is gone.
-    const rest = inTurn.slice(SEARCHED).map((chunk) => [named(chunk), this.ripeIn(chunk)] as const);
-    this.#ripe = new Map([...rest, ...found]);
-    this.#changed();
   }
 
   /** The field in a chunk that needs the player most; `undefined` if the player no longer owns land there. */

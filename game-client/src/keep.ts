@@ -1,10 +1,11 @@
 /**
- * What the browser remembers between visits: the player, the trades that stood, and the settings. For one tab only, it remembers the
- * operator's token, a login that has begun, and how far a new player has come in the first steps: a page that is opened elsewhere by a link
- * begins without them.
+ * What the browser remembers between visits: the player, the land and the trades as they were, and the settings. For one tab only, it
+ * remembers the operator's token, a login that has begun, and how far a new player has come in the first steps: a page that is opened
+ * elsewhere by a link begins without them.
  */
 
 import { onGrid, type PendingLogin } from "@icefarm/sdk";
+import type { Memory } from "./changes.ts";
 import type { At } from "./map/marks.ts";
 
 /** A player, and the token that proves the player's identity. */
@@ -35,6 +36,9 @@ const CHARACTER = "icefarm.character";
 const READ = "icefarm.read";
 const OPERATOR = "icefarm.operator";
 const TRADES = "icefarm.trades";
+const MEMORY = "icefarm.land";
+const CODE = "icefarm.code-offered";
+const TENDED = "icefarm.tended";
 const DEPARTURE = "icefarm.login";
 const SIGNED_OUT = "icefarm.signed-out";
 
@@ -68,12 +72,13 @@ export function onIdentity(entered: (player: Identity) => void): () => void {
 /** Forgets a player whose token is void for good. A newer token, which another tab may have stored, stays. */
 export function forgetIdentity({ name, token }: Identity, cluster: string | undefined): void {
   remove((key) => key.startsWith(PLAYER) && parsed(read(key))?.token === token);
-  if (cluster !== undefined && !identityIn(cluster)) remove((key) => key === `${TRADES}:${cluster}:${name}`);
+  if (cluster === undefined || identityIn(cluster)) return;
+  remove((key) => [TRADES, MEMORY, CODE, TENDED].some((personal) => key === `${personal}:${cluster}:${name}`));
 }
 
 /** Forgets everything about all players, and tells the other tabs. */
 export function forgetPlayers(): void {
-  remove((key) => [PLAYER, TRADES, CHARACTER].some((personal) => key.startsWith(personal)));
+  remove((key) => [PLAYER, TRADES, MEMORY, CODE, TENDED, CHARACTER].some((personal) => key.startsWith(personal)));
   write(SIGNED_OUT, "now");
   remove((key) => key === SIGNED_OUT);
 }
@@ -127,6 +132,36 @@ export function keepTrades(whose: string, names: readonly string[]): void {
   const key = `${TRADES}:${whose}`;
   // If there is no room for them, the names from before must go too: their news would be told again at every visit.
   if (!write(key, JSON.stringify(names))) write(key, "[]");
+}
+
+/** The player's land as it was last seen; `whose` names the cluster and the player. */
+export function memory(whose: string): Memory | undefined {
+  const { atMs, chunks } = object<Memory>(read(`${MEMORY}:${whose}`));
+  return typeof atMs === "number" && Array.isArray(chunks) ? { atMs, chunks } : undefined;
+}
+
+export function keepMemory(whose: string, memory: Memory): void {
+  const key = `${MEMORY}:${whose}`;
+  // If there is no room for it, the memory from before must go too: its news would be told again at every visit.
+  if (!write(key, JSON.stringify(memory))) write(key, "null");
+}
+
+/** The crops that the player has tended lately. */
+export function tendedBefore(whose: string): string[] {
+  return read(`${TENDED}:${whose}`)?.split(",") ?? [];
+}
+
+export function keepTended(whose: string, crops: readonly string[]): void {
+  write(`${TENDED}:${whose}`, crops.join());
+}
+
+/** Whether the player has seen the recovery code, or was offered it. */
+export function wasOfferedCode(whose: string): boolean {
+  return read(`${CODE}:${whose}`) !== undefined;
+}
+
+export function keepOfferedCode(whose: string): void {
+  write(`${CODE}:${whose}`, "yes");
 }
 
 /** The members of an object in JSON; none if the text is not ours, or from another version. */

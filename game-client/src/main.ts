@@ -1,11 +1,17 @@
 /** The page: combines the world, the map and everything around it. */
 
-import { BLOCK, type Deed, drawId, Game, type messages, offsetOf, type Place, type ReadLevel } from "@icefarm/sdk";
+import { BLOCK, type Deed, drawId, Game, type messages, offsetOf, type ReadLevel } from "@icefarm/sdk";
 import { fieldAt, linkTo, placeIn } from "./address.ts";
 import { Sprites } from "./art/sprites.ts";
+import { Away } from "./away.ts";
+import { Care } from "./care.ts";
+import { changesIn, sentences } from "./changes.ts";
 import { Cheering } from "./cheering.ts";
 import { Estate } from "./estate.ts";
+import { Giving, type Job } from "./giving.ts";
+import { type Farm, Harvest } from "./harvest.ts";
 import { Pulse } from "./health.ts";
+import { Holdings } from "./holdings.ts";
 import { livingLand } from "./homing.ts";
 import {
   type Departure,
@@ -16,32 +22,42 @@ import {
   identityIn,
   keepDeparture,
   keepIdentity,
+  keepOfferedCode,
   onReadLevel,
   onSignOut,
   readLevel,
+  wasOfferedCode,
 } from "./keep.ts";
 import { type Camera, farthest, zoomed } from "./map/camera.ts";
-import { WORLD } from "./map/ground.ts";
 import { HEARTS_FROM } from "./map/hearts.ts";
 import { attach, letterOf, SEVERAL } from "./map/input.ts";
 import { WorldMap } from "./map/map.ts";
 import type { At, Patch } from "./map/marks.ts";
-import { Minimap } from "./map/minimap.ts";
+import { mountNeighbours } from "./neighbours/mount.ts";
+import { News } from "./news.ts";
+import { Career } from "./progress.ts";
 import { watchSales } from "./sales.ts";
-import { CREDITS, grouped, text, write } from "./text/index.ts";
+import { grouped, text, write } from "./text/index.ts";
+import { setTheme } from "./text/theme.ts";
 import { leave, type Seat, showAccount, showBan, showCode, showCodeOnce } from "./ui/account.ts";
 import { Badge } from "./ui/badge.ts";
-import { button, byId, h } from "./ui/dom.ts";
+import { button, byId } from "./ui/dom.ts";
 import { askName, type Entered, loginOptions } from "./ui/entrance.ts";
 import { returnFocus } from "./ui/focus.ts";
 import { askSure, Guide } from "./ui/guide.ts";
+import { showHelp } from "./ui/help.ts";
+import { showMyLand } from "./ui/my-land.ts";
+import { Notices } from "./ui/notices.ts";
+import { Orders } from "./ui/orders.ts";
 import { Panel } from "./ui/panel.ts";
-import { Leaders, Purse } from "./ui/people.ts";
 import { watchPresses } from "./ui/press.ts";
+import { Purse } from "./ui/purse.ts";
 import { Sight } from "./ui/reveal.ts";
 import { Several } from "./ui/several.ts";
+import { Toasts } from "./ui/toasts.ts";
 import { Trades } from "./ui/trades.ts";
-import { described, isUnknownToken, outcome, outcomeOfAll, whyNothing, whyVoid } from "./words.ts";
+import { whereIs } from "./where.ts";
+import { described, isUnknownToken, whyNothing, whyVoid } from "./words.ts";
 
 /** How far the link in the address bar lags behind the view, in milliseconds. */
 const LINK_MS = 250;
@@ -49,43 +65,61 @@ const LINK_MS = 250;
 const BEGIN_Z = 28;
 /** How long to wait before requesting the drawings again if they could not be loaded, in milliseconds. */
 const DRAWINGS_AGAIN_MS = 5_000;
-/** How often the small map learns where people live, and how soon again if there was no answer; in milliseconds. */
-const SETTLED_MS = 300_000;
-const SETTLED_AGAIN_MS = 30_000;
-/** How long a message stays visible, in milliseconds. */
-const TOAST_MS = 6_000;
 
 write(document);
 /** The address that this page was loaded from: a proxy may serve it under a path of its own. */
 const home = new URL("./", location.href).href.replace(/\/$/, "");
 const game = new Game({ gateways: [home], client: drawId() });
+// This listener is the first, because all others speak in the world's words.
+for (const event of ["welcome", "rules"] as const) {
+  game.on(event, () => {
+    setTheme(game.rules?.theme);
+    document.title = text.title;
+    byId("title", HTMLHeadingElement).textContent = text.title;
+  });
+}
 const sprites = new Sprites();
 const dialog = byId("dialog", HTMLDialogElement);
 const canvas = byId("map", HTMLCanvasElement);
 const spoken = byId("cursor", HTMLParagraphElement);
-const toasts = byId("toasts", HTMLDivElement);
+const toasts = new Toasts(byId("toasts", HTMLDivElement), byId("busy", HTMLDivElement));
+const notices = new Notices(byId("notice", HTMLElement), () => canvas.focus());
 const play = byId("play", HTMLButtonElement);
 /** The elements that may cover parts of the map. */
-const cards = ["panel", "several", "purse", "trades", "guide", "leaders", "minimap", "news"].map((id) =>
-  byId(id, HTMLElement),
+const cards = ["panel", "several", "purse", "trades", "notice", "guide", "orders", "leaders", "minimap", "news"].map(
+  (id) => byId(id, HTMLElement),
 );
 
-let minimap: Minimap | undefined;
 const map = new WorldMap(canvas, game, sprites, () => {
-  minimap?.draw();
   keepLink();
   followCheers();
 });
-minimap = new Minimap(byId("minimap", HTMLCanvasElement), map, (at, drags) => go(at, drags));
+const neighbours = mountNeighbours({ game, map, sprites, go, visit, say: toast });
 const estate = new Estate(game, () => {
-  const homes = estate.chunks.map(({ x, y }) => ({ x: x + BLOCK / 2, y: y + BLOCK / 2 }));
-  map.marks.homes = homes;
-  if (minimap) minimap.homes = homes;
+  map.marks.homes = estate.chunks.map(({ x, y }) => ({ x: x + BLOCK / 2, y: y + BLOCK / 2 }));
   purse.draw();
 });
-const purse = new Purse(byId("purse", HTMLElement), game, estate, {
+const holdings = new Holdings(game, () => estate.chunks);
+const giving = new Giving(game, holdings, map.marks, toasts);
+const farm: Farm = { game, estate, holdings, giving, notices, say: toast };
+const harvest = new Harvest(farm);
+const news = new News(game);
+const away = new Away(farm, news, harvestAll);
+const care = new Care(game);
+const career = new Career(game, toast);
+const orders = new Orders(byId("orders", HTMLElement), game, sprites, career, { dialog, showWhere });
+const purse = new Purse(byId("purse", HTMLElement), game, career, {
   home: () => void estate.next().then(visit),
-  goTo: (chunk) => void estate.fieldIn(chunk).then((at) => visit(at ?? chunk)),
+  hasLand: () => estate.chunks.length > 0,
+  ripe: () => holdings.ripe.length,
+  mayHarvest: () => possible() && !harvest.isBusy,
+  harvestAll,
+  myLand: () =>
+    showMyLand(seat, farm, career.progress, {
+      goTo: (chunk) => void estate.fieldIn(chunk).then((at) => visit(at ?? chunk)),
+      harvestAll,
+    }),
+  orders: () => orders.open(),
   playElsewhere: () => void playElsewhere(),
   account: openAccount,
 });
@@ -93,10 +127,11 @@ const trades = new Trades(byId("trades", HTMLElement), game, {
   token: () => playing?.token,
   say: toast,
   goTo: visit,
-  confirm: (question, yes) => askSure(dialog, question, yes),
+  confirm: (question, yes, no) => askSure(dialog, question, yes, no),
   closed: () => canvas.focus(),
   ended: () => void estate.refresh(),
-  acorns: () => purse.acorns,
+  acorns: () => purse.wallet?.acorns,
+  block: (name) => career.block(name),
 });
 const pulse = new Pulse(game, () => badge?.draw());
 const cheering = new Cheering(game, toast);
@@ -112,15 +147,22 @@ const panel = new Panel(byId("panel", HTMLElement), game, sprites, {
     canvas.focus();
   },
   possible,
-  acorns: () => purse.acorns,
+  acorns: () => purse.wallet?.acorns,
+  progress: () => career.progress,
+  mayTend: (at, state) => care.mayTend(at, state),
+  showWhere,
+  timelapse: (owner, at) => void neighbours.timelapse(owner, at),
 });
 const several = new Several(byId("several", HTMLElement), game, sprites, {
-  give: (places, deed) => void giveEach(places, deed),
+  give: (places, deed) => void giveEach({ places, deed }),
   closed: () => {
     chooseSeveral(undefined);
     canvas.focus();
   },
   possible,
+  fields: () => purse.wallet?.fields,
+  progress: () => career.progress,
+  mayTend: (at, state) => care.mayTend(at, state),
 });
 const guide = new Guide(byId("guide", HTMLElement), game, (at, before) => {
   map.marks.hint = at;
@@ -128,7 +170,6 @@ const guide = new Guide(byId("guide", HTMLElement), game, (at, before) => {
   const chosen = map.marks.cursor;
   if (at && (!chosen || (chosen.x === before?.x && chosen.y === before.y))) show(at);
 });
-new Leaders(byId("leaders", HTMLElement), game, map);
 let badge: Badge | undefined;
 badge = new Badge(byId("badge", HTMLOutputElement), byId("banner", HTMLDivElement), game, pulse);
 const severalToggle = byId("choose", HTMLButtonElement);
@@ -156,7 +197,32 @@ function possible(): boolean {
 
 /** Shows how to continue on another device. */
 async function playElsewhere(): Promise<void> {
-  if (playing) await showCode(seat, playing);
+  if (!playing) return;
+  keepOfferedCode(`${game.cluster}:${playing.name}`);
+  notices.close("code");
+  await showCode(seat, playing);
+}
+
+/** Offers the recovery code, once: after a harvest the player has something to lose. */
+function offerCode(): void {
+  const whose = `${game.cluster}:${game.player}`;
+  if (wasOfferedCode(whose) || notices.has("code")) return;
+  notices.show("code", {
+    title: text.keepFarm,
+    lines: [text.keepFarmWhy],
+    action: { label: text.showCode, does: () => void playElsewhere() },
+    closes: text.later,
+    answered: () => keepOfferedCode(whose),
+  });
+}
+
+function harvestAll(): void {
+  void harvest.all().finally(() => purse.draw());
+  purse.draw();
+}
+
+function showWhere(terrains: readonly string[]): void {
+  void whereIs(farm, fieldAt(map.camera), terrains).then(visit);
 }
 
 function openAccount(): void {
@@ -239,17 +305,14 @@ function key(letter: string): boolean {
 }
 
 function give(at: At, deed: Deed): void {
-  map.marks.pending(at, true);
-  void game.give(at.x, at.y, deed).finally(() => panel.refresh());
+  void giving.one(at, deed).finally(() => panel.refresh());
   panel.refresh();
 }
 
-async function giveEach(places: readonly Place[], deed: Deed): Promise<void> {
-  for (const at of places) map.marks.pending(at, true);
-  const settled = game.giveEach(places, deed);
+async function giveEach(job: Job): Promise<void> {
+  const given = giving.each([job]);
   several.refresh();
-  const all = await settled;
-  toast(outcomeOfAll(all, game.player), !all.some(({ done }) => done));
+  await given;
   several.refresh();
 }
 
@@ -267,12 +330,18 @@ function followCheers(): void {
 
 document.addEventListener("visibilitychange", followCheers);
 game.on("cheers", () => panel.refresh());
-game.on("settled", (settled) => {
-  const at = { x: settled.x, y: settled.y };
-  map.marks.pending(at, game.shown(at.x, at.y).pending);
-  map.marks.happened(at, settled.done ? "done" : "refused");
-  if (settled.together === 1) toast(outcome(settled, game.player), !settled.done);
+game.on("settled", ({ deed, done }) => {
+  if (done && deed.do === "harvest") offerCode();
   panel.refresh();
+});
+game.on("wallet", () => document.hidden || void holdings.round());
+career.on("changed", () => panel.refresh());
+news.on("trades", () => void trades.refresh());
+news.on("land", (events) => {
+  // A sale in view has been told already.
+  const untold = events.filter(({ type, field }) => type !== "bought" || !field || game.shown(...field).seen !== "now");
+  for (const sentence of sentences(changesIn(untold))) toast(sentence, false);
+  game.refreshWallet();
 });
 game.on("land", ({ block, offsets }) => {
   const at = map.marks.cursor;
@@ -296,6 +365,7 @@ function playAs(player: Identity | undefined): void {
 const seat: Seat = {
   game,
   dialog,
+  career,
   get player() {
     return playing;
   },
@@ -335,6 +405,7 @@ function lookOn(): void {
   playAs(undefined);
   play.hidden = false;
   guide.end();
+  notices.closeAll();
   choose(undefined, false);
 }
 
@@ -361,14 +432,8 @@ function playedHere(): Identity | undefined {
   return game.cluster === undefined ? undefined : identityIn(game.cluster);
 }
 
-function toast(text: string, bad: boolean): void {
-  const line = h("p", { class: bad ? "bad" : "good" }, text);
-  toasts.append(line);
-  while (toasts.children.length > 4) toasts.firstElementChild?.remove();
-  const fade = () => void setTimeout(() => line.remove(), TOAST_MS);
-  // Nobody reads it before the page is in sight again.
-  if (document.hidden) document.addEventListener("visibilitychange", fade, { once: true });
-  else fade();
+function toast(words: string, bad: boolean): void {
+  toasts.say(words, bad);
 }
 
 let linkDue = false;
@@ -413,6 +478,8 @@ async function takeSeat(entered: Entered | undefined): Promise<void> {
   choose(undefined, false);
   await estate.refresh();
   const own = await estate.next();
+  if (entered.newCode === undefined) void away.tell();
+  else away.begin();
   if (own) {
     // A player has returned who has land already.
     if (map.camera === begun) visit(own);
@@ -445,23 +512,8 @@ severalToggle.addEventListener("click", () => {
   if (severalToggle.ariaPressed === "true") toast(text.severalHow(grouped(SEVERAL)), false);
 });
 byId("help", HTMLButtonElement).addEventListener("click", () => {
-  dialog.replaceChildren(
-    h("h2", {}, text.help),
-    h("ul", {}, ...text.rules(grouped(game.rules?.fields_per_chunk ?? 0)).map((rule) => h("li", {}, rule))),
-    matchMedia("(any-hover: hover)").matches ? h("p", {}, text.keys) : "",
-    playing
-      ? h(
-          "div",
-          { class: "buttons" },
-          button(text.otherDevice, {}, () => void playElsewhere()),
-          button(text.account, {}, openAccount),
-        )
-      : "",
-    h("p", { class: "aside" }, CREDITS),
-    h("p", { class: "aside" }, h("a", { href: "./console" }, text.operators)),
-    button(text.close, { autofocus: true }, () => dialog.close()),
-  );
-  dialog.showModal();
+  const own = [button(text.otherDevice, {}, () => void playElsewhere()), button(text.account, {}, openAccount)];
+  showHelp(seat, playing ? own : []);
 });
 
 /** Where the page began by itself, unless that was on the player's own land. */
@@ -488,6 +540,8 @@ async function begin(): Promise<void> {
   // Whoever follows a link stays there, wherever the guide points.
   const learns = game.player === undefined ? undefined : guide.resume();
   map.marks.hint = learns;
+  if (learns) away.begin();
+  else void away.tell();
   if (!place) {
     await estate.refresh();
     const own = learns ?? (await estate.next());
@@ -523,14 +577,7 @@ async function draw(): Promise<void> {
   }
   map.repaint();
   panel.refresh();
+  orders.draw();
 }
 
 void begin();
-void map.arrived.then(showSettled);
-
-/** Shows on the small map where people live, now and again later. */
-async function showSettled(): Promise<void> {
-  const settled = document.hidden ? undefined : await game.glimpse(WORLD);
-  if (minimap && settled) minimap.settled = settled;
-  setTimeout(() => void showSettled(), settled ? SETTLED_MS : SETTLED_AGAIN_MS);
-}

@@ -22,8 +22,8 @@ export function watchSales(game: Game, sold: (at: Place, buyer: string, price: b
       const key = `${at.x},${at.y}`;
       const before = prices.get(key);
       prices.delete(key);
-      if (owner === game.player) price && prices.set(key, price);
-      else if (owner && before) sold(at, owner, before);
+      if (owner === game.player) typeof price === "bigint" && prices.set(key, price);
+      else if (owner && before !== undefined) sold(at, owner, before);
     }
   });
 }

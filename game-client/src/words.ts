@@ -1,8 +1,9 @@
 /** Sentences about the outcome of a command, and about the state of a field. */
 
-import type { Deed, FieldState, messages, Settled, Shown } from "@icefarm/sdk";
-import { bannerOf, claimable, growth } from "@icefarm/sdk";
-import { groundNamed, grouped, named, text } from "./text/index.ts";
+import type { Deed, FieldState, messages, Shown } from "@icefarm/sdk";
+import { ApiError, bannerOf, claimable, growth } from "@icefarm/sdk";
+import { isUnsure, type Result } from "./doubts.ts";
+import { groundNamed, grouped, listed, named, text } from "./text/index.ts";
 
 /** Whether the problem is that the gateway does not know the token. */
 export function isUnknownToken(problem: messages.ProblemDetails): boolean {
@@ -14,27 +15,31 @@ export function whyVoid({ reason = "" }: messages.ProblemDetails): string | unde
   return Object.hasOwn(text.voided, reason) ? text.voided[reason as keyof typeof text.voided] : undefined;
 }
 
-/** The outcome of a command of `player`. */
-export function outcome({ x, y, deed, answer, done }: Settled, player: string | undefined): string {
-  if (done) return text.done[deedOf(deed)](text.field(x, y), grouped("acorns" in answer ? (answer.acorns ?? 0) : 0));
-  const said = "problem" in answer ? answer.problem : answer;
-  if ("applied" in said && said.applied === "unknown") return text.unanswered;
-  if ("problem" in answer) return answer.problem.status === 429 ? text.tooFast : text.tryAgain;
-  if (answer.outcome === "rejected") return refused(answer, player);
-  return text.tryAgain;
+/** What a command has earned. */
+function brought({ answer, brings = 0 }: Result): number {
+  return ("acorns" in answer ? answer.acorns : undefined) ?? brings;
 }
 
-/** The outcome of one kind of command that `player` has given for several fields. */
-export function outcomeOfAll(all: readonly Settled[], player: string | undefined): string {
+/** The outcome of a command of `player`. */
+export function outcome(result: Result, player: string | undefined, rules?: messages.Rules): string {
+  const { x, y, deed, answer, done, before } = result;
+  if (done && deed.do === "build" && deed.building === rules?.camps?.building) return text.founded;
+  const helped = deed.do === "tend" && before?.owner !== player ? before?.owner : undefined;
+  if (done && helped) return text.helpDone(helped, grouped(result.brings ?? 0));
+  if (done) return text.done[deedOf(deed)](text.field(x, y), grouped(brought(result)));
+  if (isUnsure(result)) return text.unanswered;
+  if ("problem" in answer) return answer.problem.status === 429 ? text.tooFast : text.tryAgain;
+  if (answer.outcome !== "rejected") return text.tryAgain;
+  return helped && answer.reason === "already_tended" ? text.helpedAlready : refused(answer, player);
+}
+
+/** The outcome of one kind of command that `player` has wanted for `wanted` fields, and has given for `all`. */
+export function outcomeOfAll(all: readonly Result[], player: string | undefined, wanted = all.length): string {
   const refused = all.find(({ done }) => !done);
   const count = all.filter(({ done }) => done).length;
-  const kind = all[0]?.deed.do ?? "";
-  const says = refused ? undefined : text.doneEach[kind as keyof typeof text.doneEach];
-  if (says) {
-    const brings = all.reduce((sum, { answer }) => sum + ("acorns" in answer ? (answer.acorns ?? 0) : 0), 0);
-    return says(grouped(count), grouped(brings));
-  }
-  const some = text.doneSeveral(grouped(count), grouped(all.length));
+  const says = count < wanted ? undefined : text.doneEach[(all[0]?.deed.do ?? "") as keyof typeof text.doneEach];
+  if (says) return says(grouped(count), grouped(all.reduce((sum, result) => sum + brought(result), 0)));
+  const some = text.doneSeveral(grouped(count), grouped(wanted));
   return refused ? `${some} ${outcome(refused, player)}` : some;
 }
 
@@ -42,11 +47,29 @@ function deedOf(deed: Deed): keyof typeof text.done {
   return deed.do === "offer" && deed.price === null ? "withdraw" : deed.do;
 }
 
-function refused({ reason, owner, limit }: messages.Rejected, player: string | undefined): string {
+function refused({ reason, owner, limit, level }: messages.Rejected, player: string | undefined): string {
+  if (reason === "locked" && level !== undefined) return `${text.needsLevel(level)}.`;
   if (reason === "too_many_in_chunk" && limit !== undefined) return text.areaFull(grouped(limit));
   if (reason === "already_owned" && owner !== player) return text.tooLate(owner ?? text.somebody);
   if (reason === "not_owner" && owner) return text.belongsTo(owner);
   return text.refused[reason as keyof typeof text.refused] ?? text.impossible;
+}
+
+/** Why a request over HTTP, such as a trade, has failed. `unanswered` is said if it may have worked. */
+export function whyNot(error: unknown, player: string | undefined, unanswered = text.tradeUnanswered): string {
+  if (!(error instanceof ApiError)) return text.tryAgain;
+  const { kind, problem, rejected } = error;
+  // (Status 0: the connection broke, perhaps after the trade was made.)
+  if (problem.applied === "unknown" || problem.status === 0) return unanswered;
+  if (problem.status === 429) return text.tooFast;
+  if (!problem.type.includes(":rejected:")) return problem.status === 400 ? text.nameBad : text.tryAgain;
+  if (kind === "too_few_acorns" && rejected?.player !== undefined && rejected.player !== player)
+    return text.theyLackAcorns(rejected.player);
+  return (
+    text.notTraded[kind as keyof typeof text.notTraded] ??
+    text.refused[kind as keyof typeof text.refused] ??
+    text.impossible
+  );
 }
 
 /** Why a player can do nothing of this kind on a field now. */
@@ -79,11 +102,28 @@ export function tradeNews(
 }
 
 /** The effects of a character or a building on its field. */
-export function effects({ effects }: messages.Entry, without: string): string {
+export function effects({ effects }: { readonly effects: messages.Effects }, without: string): string {
   const said = (["harvest", "ripening", "tending"] as const).flatMap((of) =>
     effects[of] > 0 ? [text.effects[of](effects[of])] : [],
   );
   return said.join(", ") || without;
+}
+
+/** Where a character thrives, and what it adds there; nothing if it thrives nowhere. */
+export function thriving({ thrives }: messages.Entry): string {
+  if (!thrives) return "";
+  const where = [
+    thrives.on.length > 0 && text.thrivesOn(listed(thrives.on.map(groundNamed), "disjunction")),
+    thrives.with.length > 0 && text.thrivesWith(listed(thrives.with.map(named), "disjunction")),
+  ].filter((part) => part !== false);
+  return text.thrives(listed(where, "disjunction"), effects(thrives, ""));
+}
+
+/** What a building costs, and what it does on its field and around it. */
+export function aboutBuilding(building: messages.Entry): string {
+  const { costs, around } = building;
+  const does = [effects(building, ""), around ? text.around(around.radius, effects(around, "")) : ""];
+  return `${costs ? `${text.price(grouped(costs))}: ` : ""}${does.filter(Boolean).join("; ") || text.noUse}`;
 }
 
 /** A field in one sentence, for people who use a screen reader. */

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import { en } from "../src/text/en.ts";
-import { amountIn, readAmount, readPrice } from "../src/ui/amount.ts";
+import { amountIn, readAmount } from "../src/ui/amount.ts";
 
 it.each([
   ["250", 250],
@@ -21,7 +21,7 @@ it.each([
   expect(amountIn(typed)).toBe(amount);
 });
 
-it("nothing is sold for 0 acorns, though a trade may be without any", () => {
+it("an amount may be 0, but not above the limit", () => {
   const said: string[] = [];
   const typed = (value: string) =>
     ({
@@ -29,8 +29,8 @@ it("nothing is sold for 0 acorns, though a trade may be without any", () => {
       setCustomValidity: (why: string) => said.push(why),
       reportValidity: () => false,
     }) as unknown as HTMLInputElement;
-  expect([readAmount(typed("0"), 9), readPrice(typed("1"), 9), readPrice(typed("9"), 9)]).toEqual([0, 1, 9]);
+  expect([readAmount(typed("0"), 9), readAmount(typed("9"), 9)]).toEqual([0, 9]);
   expect(said).toEqual([]);
-  expect([readPrice(typed("0"), 9), readPrice(typed("10"), 9)]).toEqual([undefined, undefined]);
-  expect(said).toEqual([en.noPrice, en.noAmount("9")]);
+  expect(readAmount(typed("10"), 9)).toBeUndefined();
+  expect(said).toEqual([en.noAmount("9")]);
 });

@@ -1,12 +1,22 @@
 /** Everything the page says to players, in German. */
 
 import type { Text } from "./en.ts";
+import { currency, terrainName, theme } from "./theme.ts";
 
-const acorns = (count: string) => `${count} ${count === "1" ? "Eichel" : "Eicheln"}`;
+const TITLES = new Map([
+  ["Ice Age Farmland", "Eiszeit-Farmland"],
+  ["Ice Age Commons", "Eiszeit-Allmende"],
+]);
+const ACORN = { one: "Eichel", many: "Eicheln" };
+const money = () => currency(ACORN).many;
+const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
 const fields = (count: string) => `${count} ${count === "1" ? "Feld" : "Felder"}`;
 
 export const de: Text = {
-  title: "Eiszeit-Farmland",
+  get title() {
+    const title = theme()?.title ?? "Ice Age Farmland";
+    return TITLES.get(title) ?? title;
+  },
   intro:
     "Eine Welt für alle, eine Million Felder breit. Nimm dir ein Feld, pflanze etwas an und lerne deine Nachbarn kennen.",
   chooseName: "Such dir einen Namen aus",
@@ -56,7 +66,7 @@ export const de: Text = {
   download: "Meine Daten herunterladen",
   delete: "Mein Konto löschen",
   deleteSure: (name) =>
-    `Dein Land und deine Eicheln sind dann für immer weg. Gib zur Bestätigung deinen Namen ein: ${name}`,
+    `Dein Land und deine ${money()} sind dann für immer weg. Gib zur Bestätigung deinen Namen ein: ${name}`,
   codeToo: "Gib auch deinen Wiederherstellungscode ein.",
   banned: "Dein Konto ist in dieser Welt gesperrt. Du kannst dich weiter umsehen.",
   voided: {
@@ -81,25 +91,38 @@ export const de: Text = {
     "Mit „Mehrere wählen“ wählen die Pfeiltasten mehr Felder.",
   rules: (perArea) => [
     `Nimm dir freie Felder, bis zu ${perArea} in jedem Gebiet von 64 × 64.`,
-    "Bepflanze und pflege sie. Eine helle Scheibe zeigt, was reif ist und Eicheln bringt.",
-    "Eicheln bezahlen Gebäude und Felder mit Preisschild.",
+    `Bepflanze und pflege sie. Eine helle Scheibe zeigt, was reif ist und ${money()} bringt.`,
+    `${money()} bezahlen Gebäude und Felder mit Preisschild.`,
     "Wähle ein Feld, um es zu verkaufen oder zu tauschen. Für viele drück „Mehrere wählen“ und zieh.",
   ],
+  hints: "Tipps",
+  fastest: (crop) => `Am schnellsten reif: ${crop}.`,
+  beforeBed: (crop, time, grounds) => `Für lange Pausen: ${crop} (${time}), auf ${grounds}.`,
+  helpRule: "Pflege, was bei deinen Nachbarn wächst: Es reift schneller, und bei der Ernte wirst du bezahlt.",
+  ordersRule: "Jeden Tag kommen drei neue Aufträge. Sie brauchen verschiedene Pflanzen und Böden.",
+  campRule: "Für Land in einem Gebiet brauchst du dort ein Lager. Die Felder ringsum bleiben für dich frei.",
+  lapseRule: (time) => `Tust du in einem Gebiet ${time} lang nichts, wird dein Land dort frei.`,
+  boundRule: (count) => `Zahlst du an andere, müssen dir ${acorns(count)} bleiben. Bauen darfst du damit.`,
   operators: "Für Betreiber",
   minimap: "Die ganze Welt. Klick, um dorthin zu kommen.",
 
   steps: {
     claim: "Dieses Feld ist frei. Such aus, wer hier wohnen soll, und nimm es dir.",
-    plant: "Es gehört dir! Jetzt pflanz etwas an. Flechten wachsen am schnellsten.",
+    camp: "Jeder Hof beginnt mit einem Lager. Gründe deines hier: Die Felder ringsum bleiben für dich frei.",
+    plant: "Es gehört dir! Jetzt pflanz etwas an.",
     harvest: "Pflege es einmal, dann reift es schneller. Danach erntest du.",
   },
   stepOf: (step, steps) => `${step} von ${steps}`,
-  stepsDone: "Drück jetzt „Mehrere wählen“, zieh und nimm dir viele Felder.",
+  stepsDone: "Drück jetzt „Mehrere wählen“, zieh und nimm dir mehr Felder.",
+  keepFarm: "Sichere deinen Hof",
+  keepFarmWhy: "Nur dieser Browser kennt dich. Mit deinem Wiederherstellungscode kommst du auf jedem Gerät zurück.",
+  showCode: "Meinen Code zeigen",
+  later: "Jetzt nicht",
   gotIt: "Alles klar",
   skip: "Überspringen",
 
   you: "du",
-  acorns: "Eicheln",
+  currency: (count) => (count === 1 ? currency(ACORN).one : money()),
   pending: (count) => `+${count} unterwegs`,
   fields: (count) => (count === 1 ? "Feld" : "Felder"),
   toMyLand: "Zu meinem Land",
@@ -107,9 +130,62 @@ export const de: Text = {
   place: (x, y, fields) => `${x}, ${y}: ${fields}`,
   ripeHere: (count) => `${count} reif`,
   morePlaces: (count) => `und ${count} weitere`,
+  ofLimit: (held, limit) => `${held} von ${limit}`,
+  ofFields: (held, limit) => `${held} von ${limit} Feldern`,
+  nextRipe: (time) => `nächste Ernte in ${time}`,
+  fallow: (count) => `${count} unbepflanzt`,
+  harvestAll: (count) => `Alles ernten (${count})`,
+  sowAgain: (count) => `${fields(count)} wieder genauso bepflanzen?`,
+  sowAgainYes: "Wieder pflanzen",
+  nothingRipe: "Gerade ist nichts reif.",
+  landUnread: "Ein Teil deines Landes ist nicht erreichbar. Versuch es später noch einmal.",
   mostFields: "Die meisten Felder hier",
-  farmsHere: "Höfe hier",
   nobodyHere: "Hier wohnt noch niemand.",
+
+  away: "Während du weg warst",
+  news: {
+    ripe: (count, brings) => `${fields(count)} ${count === "1" ? "ist" : "sind"} reif: ${acorns(brings)}.`,
+    sold: (who, count, price) => `${fields(count)} für ${acorns(price)} an ${who} verkauft.`,
+    cheered: (who) => `Applaus für deinen Hof von ${who}.`,
+    cheers: (count) => `Dein Hof hat ${count}-mal Applaus bekommen.`,
+    helped: (who, count) => `${fields(count)} für dich gepflegt: ${who}.`,
+    rewarded: (pays) => `Deine Hilfe bei den Nachbarn hat dir ${acorns(pays)} eingebracht.`,
+    neighbours: (who) => `Neu nebenan: ${who}.`,
+    lapsed: (count) => `${fields(count)} ${count === "1" ? "wurde" : "wurden"} frei, weil du zu lange weg warst.`,
+    lost: (count) => `${fields(count)} ${count === "1" ? "gehört" : "gehören"} dir nicht mehr.`,
+  },
+  neighbours: "Nachbarn",
+  others: (count) => `${count} weitere`,
+
+  orders: "Aufträge",
+  todaysOrders: "Heutige Aufträge",
+  order: (crop, ground) => `${crop} auf ${ground}`,
+  orderHow: "Ernte diese Pflanzen auf diesem Boden, dann liefere.",
+  newOrdersIn: (time) => `Zeit bis zu neuen Aufträgen: ${time}`,
+  deliver: "Liefern",
+  delivered: "Geliefert",
+  deliveredFor: (pays) => `Geliefert! Du hast ${acorns(pays)} verdient.`,
+  orderReady: (order) => `Du kannst einen Auftrag liefern: ${order}.`,
+  forOrder: "für einen Auftrag",
+  showWhere: "Zeig mir, wo",
+  ownGround: (ground) => `Dieses Feld von dir liegt auf ${ground}.`,
+  nearest: (ground) => `Hier ist freies Land auf ${ground}.`,
+  noneNear: (ground) => `${ground} war in der Nähe nicht zu finden.`,
+  level: (level) => `Stufe ${level}`,
+  toLevel: (points, level) => `Verdiene noch ${acorns(points)}, um Stufe ${level} zu erreichen.`,
+  topLevel: "Du hast die höchste Stufe erreicht.",
+  levelUp: (level) => `Du hast Stufe ${level} erreicht!`,
+  unlocks: (level) => `Stufe ${level} bringt`,
+  orderBonus: (percent) => `Aufträge zahlen ${percent} % mehr`,
+  needsLevel: (level) => `Ab Stufe ${level}`,
+
+  found: "Hier dein Lager gründen",
+  forFree: "Kostenlos",
+  founded: "Dein Lager steht! Die Felder ringsum bleiben für dich frei.",
+  reservedFor: (owner) => `Dieses Feld bleibt für das Lager von ${owner} frei.`,
+  noRoomForCamp: "Hier ist kein Platz für ein weiteres Lager. Such etwas weiter weg.",
+  camps: (held, most) => `Du hast ${held} von ${most} Lagern.`,
+  nextCamp: (price) => `Dein nächstes Lager kostet ${acorns(price)}.`,
 
   field: (x, y) => `Feld ${x}, ${y}`,
   ground: "Boden",
@@ -120,6 +196,9 @@ export const de: Text = {
   livesHere: "Bewohner",
   growing: "Hier wächst",
   built: "Gebäude",
+  nearby: "In der Nähe",
+  thisArea: "Gebiet",
+  yoursOf: (held, limit) => `du hast ${held} von ${limit} Feldern`,
   forSale: "Zu verkaufen",
   price: acorns,
   lastSeen: "Das kann sich geändert haben.",
@@ -135,12 +214,18 @@ export const de: Text = {
   several: (count) => `${count} Felder`,
   nothingHere: "Mit denen kannst du gerade nichts tun.",
   claimSeveral: (count) => `${count} nehmen`,
+  firstClaim: (left) => `Das reicht für den Anfang und lässt in diesem Gebiet Platz für ${left} weitere.`,
+  thenYours: (held, limit) => `Mit den neuen hast du in diesem Gebiet ${held} von ${limit} Feldern.`,
+  helpSeveral: (count, pays) => `Nachbarn auf ${count} helfen: ${acorns(pays)} bei deren Ernte`,
   severalHow: (most) => `Zieh über bis zu ${most} Felder.`,
   areaFull: (limit) => `In diesem Gebiet darfst du ${limit} Felder haben. Nimm dir andere weiter weg.`,
   plantSeveral: (count, crop, brings, time) => `${crop} auf ${count} pflanzen: ${acorns(brings)} in ${time}`,
   tendSeveral: (count) => `${count} pflegen`,
   harvestSeveral: (count, brings) => `${count} ernten: ${acorns(brings)}`,
   doneSeveral: (done, all) => `Auf ${done} von ${all} Feldern erledigt.`,
+  toGo: (count) => `Wird gespeichert … noch ${fields(count)}.`,
+  unsure: (count) => `Noch keine Antwort für ${fields(count)}. Du erfährst es, sobald die Welt antwortet.`,
+  foundOut: "Die Welt hat geantwortet.",
   doneEach: {
     claim: (count) => `${fields(count)} genommen!`,
     plant: (count) => `${fields(count)} bepflanzt.`,
@@ -154,14 +239,24 @@ export const de: Text = {
   brings: (brings, time) => `${acorns(brings)} in ${time}`,
   tend: "Pflegen",
   tended: (time) => `Reift ${time} früher`,
+  helpOwner: "Für deinen Nachbarn pflegen",
+  helpGains: (time, pays) => `Reift ${time} früher, und ${acorns(pays)} für dich bei der Ernte`,
+  helpedAlready: "Hier hat schon ein Nachbar geholfen.",
+  helpNeedsLand: "Mit einem Feld in diesem Gebiet könntest du hier helfen und würdest dafür bezahlt.",
+  helpDone: (owner, pays) => `Du hast ${owner} geholfen! Bei der Ernte bekommst du ${acorns(pays)}.`,
+  elsewhere: "Wächst anderswo",
+  growsOn: (crop, grounds) => `${crop} gibt es auf ${grounds}. Zeig mir, wo`,
   harvest: (brings) => `${acorns(brings)} ernten`,
   build: "Bauen",
   buildThis: (building, effect) => `${building} bauen: ${effect}`,
   buy: (price) => `Für ${acorns(price)} kaufen`,
   sell: "Verkaufen oder aufgeben",
-  priceInAcorns: "Preis in Eicheln",
+  get priceInAcorns() {
+    return `Preis in ${money()}`;
+  },
   noAmount: (most) => `Gib eine ganze Zahl bis ${most} ein.`,
-  noPrice: "Gib einen Preis von mindestens 1 Eichel ein.",
+  giftSure: "Dieses Feld umsonst anbieten? Jeder kann es sich sofort nehmen, mit allem, was darauf ist.",
+  giftYes: "Umsonst anbieten",
   offer: "Zum Verkauf anbieten",
   withdraw: "Nicht verkaufen",
   askFor: "Einen Tausch dafür anbieten",
@@ -175,6 +270,11 @@ export const de: Text = {
     ripening: (percent) => `reift ${percent} % schneller`,
     tending: (percent) => `Pflege hilft ${percent} % mehr`,
   },
+  thrivesOn: (grounds) => `auf ${grounds}`,
+  thrivesWith: (crops) => `mit ${crops}`,
+  thrives: (where, effects) => `Blüht ${where} auf: ${effects}`,
+  thrivesHere: "blüht hier auf",
+  around: (radius, effects) => `${effects}, ${fields(String(radius))} weit ringsum`,
   noEffect: "gute Gesellschaft",
   noUse: "sieht gut aus",
 
@@ -196,13 +296,26 @@ export const de: Text = {
   takeBack: "Zurückziehen",
   newOffer: "Ein neues Angebot",
   partner: "Mitspieler",
-  yourAcorns: "Eicheln von dir",
-  theirAcorns: "Eicheln für dich",
+  get yourAcorns() {
+    return `${money()} von dir`;
+  },
+  get theirAcorns() {
+    return `${money()} für dich`;
+  },
+  block: "Sperren",
+  blockSure: (player) =>
+    `Alle Angebote von ${player} ablehnen, auch künftige? Unter „Konto“ kannst du das zurücknehmen.`,
+  blocked: (player) => `${player} kann dir keine Angebote mehr schicken.`,
+  blockedNames: "Gesperrte Mitspieler",
+  unblock: (player) => `${player} entsperren`,
+  unblocked: (player) => `${player} kann dir wieder Angebote schicken.`,
+  noRoomToBuy: "Kaufen kannst du dieses Feld nicht, weil du keinen Platz dafür hast.",
+  swapOnly: (limit) => `In diesem Gebiet darfst du nur ${limit} Felder haben. Gib bei einem Tausch eines davon ab.`,
   leaveOut: (x, y) => `${x}, ${y} weglassen`,
   sendOffer: "Anbieten",
   discard: "Verwerfen",
   haveOnly: (has) => `Du hast nur ${acorns(has)}.`,
-  theyLackAcorns: (player) => `${player} hat dafür gerade nicht genug Eicheln.`,
+  theyLackAcorns: (player) => `${player} hat dafür gerade nicht genug ${money()}.`,
   insteadSure: (before, now) =>
     `Dein Angebot an ${before} ist noch nicht abgeschickt. Verwerfen und eines an ${now} anfangen?`,
   insteadYes: "Neues Angebot anfangen",
@@ -227,6 +340,9 @@ export const de: Text = {
     being_traded: "Etwas aus diesem Tausch wechselt gerade den Besitzer. Versuch es gleich noch einmal.",
     unanswered: "Etwas aus diesem Tausch ist nicht erreichbar. Das Angebot gilt, versuch es später noch einmal.",
     too_many_trades: "Es stehen zu viele Angebote aus. Kümmere dich erst um einige davon.",
+    no_camp: "Wer ein Feld bekommt, braucht in dessen Gebiet ein Lager.",
+    blocked: "Dieser Mitspieler nimmt keine Angebote von dir an.",
+    too_many_blocked: "Mehr Mitspieler kannst du nicht sperren. Entsperre erst jemanden unter „Konto“.",
     odd_trade: "Wähle einen Mitspieler und 1 bis 32 Dinge.",
   },
 
@@ -254,7 +370,9 @@ export const de: Text = {
   refused: {
     already_owned: "Dieses Feld gehört dir schon.",
     not_owner: "Nimm dir dieses Feld zuerst.",
-    not_claimable: "Seen und Felsen können niemandem gehören.",
+    get not_claimable() {
+      return `${terrainName("lake") ?? "Seen"} und ${terrainName("rock") ?? "Felsen"} können niemandem gehören.`;
+    },
     already_planted: "Hier wächst schon etwas.",
     nothing_planted: "Hier wächst nichts.",
     already_tended: "Das hast du schon gepflegt.",
@@ -266,7 +384,21 @@ export const de: Text = {
     not_for_sale: "Dieses Feld steht nicht mehr zum Verkauf.",
     field_changed: "Dieses Feld hat sich gerade verändert. Sieh noch einmal hin.",
     costs_more: "Der Preis ist gestiegen. Sieh noch einmal hin.",
-    too_few_acorns: "Dafür hast du nicht genug Eicheln.",
+    get too_few_acorns() {
+      return `Dafür hast du nicht genug ${money()}.`;
+    },
+    get starting_acorns() {
+      return `Die ${money()} vom Anfang können nicht an andere gehen. Ernte erst etwas mehr.`;
+    },
+    no_camp: "Du brauchst erst ein Lager in diesem Gebiet. Wähle ein freies Feld, um eines zu gründen.",
+    reserved: "Das liegt zu nah am Lager von jemand anderem.",
+    camp_stays:
+      "Ein Lager lässt sich weder verkaufen noch tauschen. Aufgeben kannst du es als dein letztes Feld im Gebiet.",
+    too_many_camps: "Du hast schon so viele Lager wie erlaubt.",
+    locked: "Dafür brauchst du eine höhere Stufe.",
+    retired: "Das gibt es in dieser Welt nicht mehr.",
+    order_unfinished: "Dieser Auftrag ist noch nicht erfüllt.",
+    no_such_order: "Dieser Auftrag ist abgelaufen. Es gibt neue.",
     too_many_errands: "Du hast vieles auf einmal bezahlt. Warte einen Moment.",
     being_traded: "Dieses Feld wechselt gerade den Besitzer. Versuch es gleich noch einmal.",
   },
@@ -313,6 +445,10 @@ export const de: Text = {
     totem: "Totem",
     "hot-spring": "Heiße Quelle",
     granary: "Speicher",
+    windbreak: "Windschutz",
+    "bee-log": "Bienenstock",
+    "stone-circle": "Steinkreis",
+    camp: "Lager",
   },
   banners: [
     "braune Streifen",

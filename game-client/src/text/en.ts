@@ -1,12 +1,20 @@
 /** Everything that the page says to players, in English. Each further language is another file with the same keys. */
 
-/** An amount of acorns, in which prices and harvests are given. */
-const acorns = (count: string) => `${count} ${count === "1" ? "acorn" : "acorns"}`;
+import { currency, terrainName, theme } from "./theme.ts";
+
+const ACORN = { one: "acorn", many: "acorns" };
+/** The name of the world's currency. Texts that use it are functions or getters, because the world is known only later. */
+const money = () => currency(ACORN).many;
+/** An amount of it, in which prices and harvests are given. */
+const acorns = (count: string) => `${count} ${count === "1" ? currency(ACORN).one : money()}`;
+const capital = (words: string) => words.charAt(0).toUpperCase() + words.slice(1);
 const fields = (count: string) => `${count} ${count === "1" ? "field" : "fields"}`;
 
 export const en = {
   // Signing in.
-  title: "Ice Age Farmland",
+  get title(): string {
+    return theme()?.title ?? "Ice Age Farmland";
+  },
   intro: "One shared world, a million fields wide. Claim a field, plant something, and meet your neighbours.",
   chooseName: "Choose a name",
   yourName: "Your name",
@@ -57,7 +65,7 @@ export const en = {
   stayHere: "No answer yet. Keep this open and try again.",
   download: "Download my data",
   delete: "Delete my account",
-  deleteSure: (name: string) => `Your land and acorns will be gone for good. To confirm, type your name: ${name}`,
+  deleteSure: (name: string) => `Your land and ${money()} will be gone for good. To confirm, type your name: ${name}`,
   codeToo: "Enter your recovery code too.",
   banned: "Your account is banned from this world. You can still look around.",
   /** Why a token no longer works. */
@@ -82,28 +90,43 @@ export const en = {
     "Arrow keys move the cursor, ten fields with Shift. W, A, S and D move the map, plus and minus zoom. Enter opens a field. " +
     "C claims, P plants, T tends, H harvests. J goes to your land. Shift while you drag, or “Choose several”, chooses more fields.",
   rules: (perArea: string): readonly string[] => [
-    `Claim free fields, up to ${perArea} in each area of 64 × 64.`,
-    "Plant and tend them. A bright disc marks what is ripe: harvest it for acorns.",
-    "Acorns pay for buildings, and for fields with a price tag.",
+    `Claim free fields, up to ${perArea} in each area of 64\u00a0×\u00a064.`,
+    `Plant and tend them. A bright disc marks what is ripe: harvest it for ${money()}.`,
+    `${capital(money())} pay for buildings, and for fields with a price tag.`,
     "Choose a field to sell or trade it. To farm many at once, press “Choose several” and drag.",
   ],
+  hints: "Hints",
+  fastest: (crop: string) => `${capital(crop)} grows fastest.`,
+  beforeBed: (crop: string, time: string, grounds: string) =>
+    `${capital(crop)} takes ${time}: sow it before you leave. It grows on ${grounds}.`,
+  helpRule: "Tend a neighbour’s crop: it ripens sooner, and you are paid when it’s harvested.",
+  ordersRule: "Three new orders come every day. They need different crops and ground.",
+  campRule: "To own land in an area, you need a camp there. The fields around it are kept for you.",
+  lapseRule: (time: string) => `If you do nothing in an area for ${time}, your land there becomes free.`,
+  boundRule: (count: string) =>
+    `When you pay another player, ${acorns(count)} must stay with you. You can build with them.`,
   operators: "For operators",
   minimap: "The whole world. Click to go there.",
 
   // The first steps.
   steps: {
     claim: "This field is free. Choose who should live here, then claim it.",
-    plant: "It’s yours! Now plant something. Lichen grows fastest.",
+    camp: "Every farm begins with a camp. Found yours here: the fields around it will be kept for you.",
+    plant: "It’s yours! Now plant something.",
     harvest: "Tend it once and it ripens sooner. Then harvest.",
   },
   stepOf: (step: number, steps: number) => `${step} of ${steps}`,
-  stepsDone: "Now press “Choose several”, drag, and claim many fields at once.",
+  stepsDone: "Now press “Choose several”, drag, and claim more fields at once.",
+  keepFarm: "Keep your farm safe",
+  keepFarmWhy: "Only this browser knows you. With your recovery code, you get your farm back on any device.",
+  showCode: "Show my code",
+  later: "Not now",
   gotIt: "Got it",
   skip: "Skip tutorial",
 
   // The player.
   you: "you",
-  acorns: "acorns",
+  currency: (count: number): string => (count === 1 ? currency(ACORN).one : money()),
   pending: (count: string) => `+${count} on the way`,
   fields: (count: number): string => (count === 1 ? "field" : "fields"),
   toMyLand: "Go to my land",
@@ -111,9 +134,66 @@ export const en = {
   place: (x: number, y: number, fields: string) => `${x}, ${y}: ${fields}`,
   ripeHere: (count: string) => `${count} ripe`,
   morePlaces: (count: string) => `and ${count} more`,
+  ofLimit: (held: string, limit: string) => `${held} of ${limit}`,
+  ofFields: (held: string, limit: string) => `${held} of ${limit} fields`,
+  nextRipe: (time: string) => `next ripe in ${time}`,
+  fallow: (count: string) => `${count} unplanted`,
+  harvestAll: (count: string) => `Harvest all (${count})`,
+  sowAgain: (count: string) => `Sow the same again on ${fields(count)}?`,
+  sowAgainYes: "Sow again",
+  nothingRipe: "Nothing is ripe right now.",
+  landUnread: "Some of your land can’t be reached. Please try again later.",
   mostFields: "Most fields here",
-  farmsHere: "Farms here",
   nobodyHere: "Nobody lives here yet.",
+
+  // What has happened while the player was away, or happens out of sight.
+  away: "While you were away",
+  news: {
+    ripe: (count: string, brings: string) =>
+      `${fields(count)} ${count === "1" ? "is" : "are"} ripe: ${acorns(brings)}.`,
+    sold: (who: string, count: string, price: string) => `${who} bought ${fields(count)} for ${acorns(price)}.`,
+    cheered: (who: string) => `${who} cheered your farm.`,
+    cheers: (count: string) => `Your farm has ${count} new ${count === "1" ? "cheer" : "cheers"}.`,
+    helped: (who: string, count: string) => `${who} tended ${count} of your crops.`,
+    rewarded: (pays: string) => `Helping your neighbours has earned you ${acorns(pays)}.`,
+    neighbours: (who: string) => `New next door: ${who}.`,
+    lapsed: (count: string) => `${fields(count)} became free, because you stayed away too long.`,
+    lost: (count: string) => `${fields(count)} ${count === "1" ? "is" : "are"} no longer yours.`,
+  },
+  neighbours: "Neighbours",
+  others: (count: string) => `${count} others`,
+
+  // Orders and levels.
+  orders: "Orders",
+  todaysOrders: "Today’s orders",
+  order: (crop: string, ground: string) => `${capital(crop)} on ${ground}`,
+  orderHow: "Harvest these crops on this ground, then deliver.",
+  newOrdersIn: (time: string) => `New orders in ${time}.`,
+  deliver: "Deliver",
+  delivered: "Delivered",
+  deliveredFor: (pays: string) => `Delivered! You’ve earned ${acorns(pays)}.`,
+  orderReady: (order: string) => `An order is ready to deliver: ${order}.`,
+  forOrder: "for an order",
+  showWhere: "Show me where",
+  ownGround: (ground: string) => `This field of yours is on ${ground}.`,
+  nearest: (ground: string) => `Here is free land on ${ground}.`,
+  noneNear: (ground: string) => `No ${ground} was found near here.`,
+  level: (level: number) => `Level ${level}`,
+  toLevel: (points: string, level: number) => `Earn ${acorns(points)} more to reach level ${level}.`,
+  topLevel: "You’ve reached the highest level.",
+  levelUp: (level: number) => `You’ve reached level ${level}!`,
+  unlocks: (level: number) => `Level ${level} brings`,
+  orderBonus: (percent: number) => `Orders pay ${percent} % more`,
+  needsLevel: (level: number) => `Needs level ${level}`,
+
+  // Camps.
+  found: "Found your camp here",
+  forFree: "Free of charge",
+  founded: "Your camp stands! The fields around it are kept for you.",
+  reservedFor: (owner: string) => `This field is kept for ${owner}’s camp.`,
+  noRoomForCamp: "There’s no room for another camp here. Look a little further away.",
+  camps: (held: string, most: string) => `You have ${held} of ${most} camps.`,
+  nextCamp: (price: string) => `Your next camp costs ${acorns(price)}.`,
 
   // A field.
   field: (x: number, y: number) => `Field ${x}, ${y}`,
@@ -125,6 +205,9 @@ export const en = {
   livesHere: "Lives here",
   growing: "Growing",
   built: "Buildings",
+  nearby: "Nearby",
+  thisArea: "This area",
+  yoursOf: (held: string, limit: string) => `you have ${held} of ${limit} fields`,
   forSale: "For sale",
   price: acorns,
   lastSeen: "This may have changed.",
@@ -141,6 +224,9 @@ export const en = {
   several: (count: string) => `${count} fields`,
   nothingHere: "There’s nothing you can do with these now.",
   claimSeveral: (count: string) => `Claim ${count}`,
+  firstClaim: (left: string) => `That’s plenty to begin with, and leaves room for ${left} more in this area.`,
+  thenYours: (held: string, limit: string) => `After claiming, you have ${held} of ${limit} fields in this area.`,
+  helpSeveral: (count: string, pays: string) => `Help neighbours on ${count}: ${acorns(pays)} at their harvest`,
   severalHow: (most: string) => `Drag over up to ${most} fields.`,
   areaFull: (limit: string) => `You can have ${limit} fields in this area. Claim more further away.`,
   plantSeveral: (count: string, crop: string, brings: string, time: string) =>
@@ -148,6 +234,9 @@ export const en = {
   tendSeveral: (count: string) => `Tend ${count}`,
   harvestSeveral: (count: string, brings: string) => `Harvest ${count}: ${acorns(brings)}`,
   doneSeveral: (done: string, all: string) => `Done on ${done} of ${all} fields.`,
+  toGo: (count: string) => `Saving… ${fields(count)} to go.`,
+  unsure: (count: string) => `No answer yet for ${fields(count)}. You’ll be told as soon as the world answers.`,
+  foundOut: "The world has answered.",
   doneEach: {
     claim: (count: string, _: string) => `${fields(count)} claimed!`,
     plant: (count: string, _: string) => `${fields(count)} planted.`,
@@ -162,14 +251,24 @@ export const en = {
   brings: (brings: string, time: string) => `${acorns(brings)} in ${time}`,
   tend: "Tend it",
   tended: (time: string) => `Ripe ${time} sooner`,
+  helpOwner: "Tend it for your neighbour",
+  helpGains: (time: string, pays: string) => `Ripe ${time} sooner, and ${acorns(pays)} for you at the harvest`,
+  helpedAlready: "A neighbour has tended this crop already.",
+  helpNeedsLand: "With a field in this area, you could tend this crop and be paid for it.",
+  helpDone: (owner: string, pays: string) => `You’ve helped ${owner}! You get ${acorns(pays)} at the harvest.`,
+  elsewhere: "Grows elsewhere",
+  growsOn: (crop: string, grounds: string) => `${capital(crop)} grows on ${grounds}. Show me where`,
   harvest: (brings: string) => `Harvest ${acorns(brings)}`,
   build: "Build",
   buildThis: (building: string, effect: string) => `Build ${building}: ${effect}`,
   buy: (price: string) => `Buy it for ${acorns(price)}`,
   sell: "Sell or give up",
-  priceInAcorns: "Price in acorns",
+  get priceInAcorns(): string {
+    return `Price in ${money()}`;
+  },
   noAmount: (most: string) => `Enter a whole number of at most ${most}.`,
-  noPrice: "Enter a price of at least 1 acorn.",
+  giftSure: "Offer this field for nothing? Anyone can take it at once, with everything on it.",
+  giftYes: "Offer it for nothing",
   offer: "Offer for sale",
   withdraw: "Don’t sell",
   askFor: "Ask for it in a trade",
@@ -183,6 +282,11 @@ export const en = {
     ripening: (percent: number) => `ripens ${percent} % sooner`,
     tending: (percent: number) => `tending helps ${percent} % more`,
   },
+  thrivesOn: (grounds: string) => `on ${grounds}`,
+  thrivesWith: (crops: string) => `with ${crops}`,
+  thrives: (where: string, effects: string) => `Thrives ${where}: ${effects}`,
+  thrivesHere: "thrives here",
+  around: (radius: number, effects: string) => `${effects} up to ${fields(String(radius))} around it`,
   noEffect: "good company",
   noUse: "looks good",
 
@@ -206,13 +310,27 @@ export const en = {
   takeBack: "Take it back",
   newOffer: "A new offer",
   partner: "The other player",
-  yourAcorns: "Acorns from you",
-  theirAcorns: "Acorns for you",
+  get yourAcorns(): string {
+    return `${capital(money())} from you`;
+  },
+  get theirAcorns(): string {
+    return `${capital(money())} for you`;
+  },
+  block: "Block",
+  blockSure: (player: string) =>
+    `Decline all offers from ${player}, now and in future? You can undo this under “Account”.`,
+  blocked: (player: string) => `${player} can’t send you offers any more.`,
+  blockedNames: "Blocked players",
+  unblock: (player: string) => `Unblock ${player}`,
+  unblocked: (player: string) => `${player} can send you offers again.`,
+  noRoomToBuy: "You can’t buy this field, because you have no room for it.",
+  swapOnly: (limit: string) =>
+    `You can have only ${limit} fields in this area. In a trade, give one of them in return.`,
   leaveOut: (x: number, y: number) => `Leave out ${x}, ${y}`,
   sendOffer: "Send the offer",
   discard: "Discard",
   haveOnly: (has: string) => `You have only ${acorns(has)}.`,
-  theyLackAcorns: (player: string) => `${player} doesn’t have enough acorns for that right now.`,
+  theyLackAcorns: (player: string) => `${player} doesn’t have enough ${money()} for that right now.`,
   insteadSure: (before: string, now: string) =>
     `You haven’t sent your offer to ${before} yet. Discard it, and start one to ${now}?`,
   insteadYes: "Start a new offer",
@@ -238,6 +356,9 @@ export const en = {
     being_traded: "Part of this trade is changing hands right now. Please try again.",
     unanswered: "Part of this trade can’t be reached. The offer still stands, so please try again later.",
     too_many_trades: "Too many offers are waiting. Deal with some of them first.",
+    no_camp: "Whoever gets a field needs a camp in its area.",
+    blocked: "That player isn’t taking offers from you.",
+    too_many_blocked: "You can’t block any more players. Unblock somebody under “Account” first.",
     odd_trade: "Choose another player and 1 to 32 things.",
   },
 
@@ -266,7 +387,10 @@ export const en = {
   refused: {
     already_owned: "This field is already yours.",
     not_owner: "Claim this field first.",
-    not_claimable: "Nobody can claim lakes and rocks.",
+    get not_claimable(): string {
+      const [lake, rock] = [terrainName("lake"), terrainName("rock")];
+      return `Nobody can claim ${lake ?? "lakes"} and ${rock ?? "rocks"}.`;
+    },
     already_planted: "Something is growing here already.",
     nothing_planted: "Nothing is growing here.",
     already_tended: "You’ve already tended this crop.",
@@ -278,7 +402,20 @@ export const en = {
     not_for_sale: "This field isn’t for sale any more.",
     field_changed: "This field has just changed. Have another look.",
     costs_more: "The price has gone up. Have another look.",
-    too_few_acorns: "You don’t have enough acorns for that.",
+    get too_few_acorns(): string {
+      return `You don’t have enough ${money()} for that.`;
+    },
+    get starting_acorns(): string {
+      return `The ${money()} that a player starts with can’t go to others. Earn more by harvesting first.`;
+    },
+    no_camp: "You need a camp in this area first. Choose a free field to found one.",
+    reserved: "That’s too close to somebody else’s camp.",
+    camp_stays: "A camp can’t be sold or traded. You can give it up once it’s your last field in its area.",
+    too_many_camps: "You have as many camps as anyone can have.",
+    locked: "You need a higher level for that.",
+    retired: "That isn’t available in this world any more.",
+    order_unfinished: "That order isn’t complete yet.",
+    no_such_order: "That order has run out. There are new ones.",
     too_many_errands: "You’ve paid for many things at once. Wait a moment.",
     being_traded: "This field is changing hands right now. Please try again.",
   },

@@ -4,6 +4,7 @@ import { TERRAINS } from "@icefarm/sdk";
 import { departure } from "../keep.ts";
 import { de } from "./de.ts";
 import { en, type Text } from "./en.ts";
+import { terrainName } from "./theme.ts";
 
 const LANGUAGES: Readonly<Record<string, Text>> = { en, de };
 
@@ -53,19 +54,24 @@ export function span(ms: number): string {
 
 /** The name of a character, a crop or a building of the rule book: `woolly-rhino` becomes "woolly rhino". */
 export function named(entry: string): string {
-  return text.names[entry] ?? entry.replaceAll("-", " ");
+  return (Object.hasOwn(text.names, entry) ? text.names[entry] : undefined) ?? entry.replaceAll("-", " ");
 }
 
-/** The name of a terrain. */
-export function groundNamed(terrain: number): string {
-  const word = TERRAINS[terrain];
-  return word === undefined ? "" : text.terrain[word];
+/** The name of a terrain, by its number or by its word in the rule book. */
+export function groundNamed(terrain: number | string): string {
+  const word = TERRAINS.find((word, nth) => word === terrain || nth === terrain);
+  return word === undefined ? "" : (terrainName(word) ?? text.terrain[word]);
+}
+
+/** Joins words as in "a, b and c", or with "or". */
+export function listed(words: readonly string[], type: "conjunction" | "disjunction" = "conjunction"): string {
+  // The English texts are British, which has no comma before the last word.
+  return new Intl.ListFormat(language === "en" ? "en-GB" : language, { type }).format(words);
 }
 
 /** Fills in the texts that `data-text` and `data-label` name in the page. */
 export function write(root: Document): void {
   root.documentElement.lang = language;
-  root.title = text.title;
   const said = (key: string | undefined) => {
     const words = text[key as keyof Text];
     if (typeof words !== "string") throw new Error(`the page names a text that is not there: ${key}`);

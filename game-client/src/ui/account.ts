@@ -2,6 +2,7 @@
 
 import { ApiError, drawId, type Game } from "@icefarm/sdk";
 import { forgetPlayers, forgetTab, type Identity } from "../keep.ts";
+import type { Career } from "../progress.ts";
 import { text } from "../text/index.ts";
 import { button, h } from "./dom.ts";
 import { loginButton, loginOptions } from "./entrance.ts";
@@ -10,6 +11,7 @@ import { loginButton, loginOptions } from "./entrance.ts";
 export interface Seat {
   readonly game: Game;
   readonly dialog: HTMLDialogElement;
+  readonly career: Career;
   /** The player, with the latest token. */
   readonly player: Identity | undefined;
   playAs(player: Identity | undefined): void;
@@ -71,6 +73,7 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
   const { game } = seat;
   const problem = h("p", { class: "problem", role: "alert" });
   const logins = h("div", { class: "list", hidden: true });
+  const blocked = h("div", { class: "list menu", hidden: true });
   const action = (label: string, does: "signOutEverywhere" | "download" | "deleteAccount") =>
     button(label, does === "deleteAccount" ? { class: "danger" } : {}, () => {
       problem.textContent = "";
@@ -87,10 +90,22 @@ export async function showAccount(seat: Seat, player: Identity): Promise<void> {
     logins,
     action(text.delete, "deleteAccount"),
   ];
-  show(seat, `${text.account}: ${player.name}`, [h("div", { class: "list menu" }, ...actions), problem]);
+  show(seat, `${text.account}: ${player.name}`, [h("div", { class: "list menu" }, ...actions), blocked, problem]);
+  void seat.career.read().then(() => listBlocked(blocked, seat.career));
   const { providers } = await loginOptions(game);
   logins.hidden = providers.length === 0;
   logins.append(...providers.map((provider) => loginButton(game, provider, true, problem)));
+}
+
+/** Lists the names that the player has blocked, each with the way back. */
+function listBlocked(list: HTMLElement, career: Career): void {
+  const names = career.progress?.blocked ?? [];
+  const unblock = (name: string) => () => void career.unblock(name).then(() => listBlocked(list, career));
+  list.hidden = names.length === 0;
+  list.replaceChildren(
+    h("h3", {}, text.blockedNames),
+    ...names.map((name) => button(text.unblock(name), {}, unblock(name))),
+  );
 }
 
 /** Tells a player of a ban. */

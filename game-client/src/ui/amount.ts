@@ -32,17 +32,7 @@ export function amountIn(typed: string): number | undefined {
 export function readAmount(input: HTMLInputElement, most: number): number | undefined {
   const amount = amountIn(input.value);
   if (amount !== undefined && amount <= most) return amount;
-  return refuse(input, text.noAmount(grouped(most)));
-}
-
-/** Reads a price in the same way. It is not 0: somebody would take the field at once, and its owner would have nothing for it. */
-export function readPrice(input: HTMLInputElement, most: number): number | undefined {
-  const price = readAmount(input, most);
-  return price === 0 ? refuse(input, text.noPrice) : price;
-}
-
-/** Says at the input why what was typed there cannot be taken. */
-function refuse(input: HTMLInputElement, why: string): undefined {
-  input.setCustomValidity(why);
+  input.setCustomValidity(text.noAmount(grouped(most)));
   input.reportValidity();
+  return undefined;
 }

@@ -1,6 +1,8 @@
-/** The first minute: guides a new player through a first claim, planting and harvest, and points at what to press. */
+/** The first minute: guides a new player through a first claim or camp, planting and harvest, and points at what to press. */
 
-import { BLOCK, claimable, type Game, GRID, offsetOf, onGrid } from "@icefarm/sdk";
+import { BLOCK, claimable, type Game, GRID, offsetOf, onGrid, TERRAINS } from "@icefarm/sdk";
+import { fastestHint } from "../hints.ts";
+import { campSiteNear } from "../homing.ts";
 import { keepLesson, lesson } from "../keep.ts";
 import type { At } from "../map/marks.ts";
 import { text } from "../text/index.ts";
@@ -8,7 +10,12 @@ import { button, h } from "./dom.ts";
 import { isPressed } from "./press.ts";
 
 /** Asks for confirmation before something is lost. */
-export function askSure(dialog: HTMLDialogElement, question: string, yes: string): Promise<boolean> {
+export function askSure(
+  dialog: HTMLDialogElement,
+  question: string,
+  yes: string,
+  no = text.abandonNo,
+): Promise<boolean> {
   return new Promise((settle) => {
     let sure = false;
     const agree = button(yes, { class: "danger" }, () => {
@@ -21,7 +28,7 @@ export function askSure(dialog: HTMLDialogElement, question: string, yes: string
       h(
         "div",
         { class: "buttons" },
-        button(text.abandonNo, { autofocus: true }, () => dialog.close()),
+        button(no, { autofocus: true }, () => dialog.close()),
         agree,
       ),
     );
@@ -45,6 +52,7 @@ function isRoomy(game: Game, { x, y }: At): boolean {
 export function freeNear(game: Game, { x, y }: At): At | undefined {
   const { terrain } = game;
   if (!terrain) return undefined;
+  if (game.rules?.camps) return campSiteNear(game, { x, y });
   let narrow: At | undefined;
   for (let ring = 0; ring < 48; ring += 1) {
     for (let along = -ring; along <= ring; along += 1) {
@@ -107,12 +115,14 @@ export class Guide {
     });
     game.on("settled", ({ deed, done, x, y }) => {
       const step = STEPS[this.#step];
-      if (!step) return;
-      if (done && (deed.do === "claim" || deed.do === "buy")) this.#own({ x, y });
+      // The last card has been followed.
+      if (!step) return done && deed.do === "claim" && !root.hidden ? this.end() : undefined;
+      const gains = deed.do === "claim" || (deed.do === "build" && deed.building === game.rules?.camps?.building);
+      if (done && (gains || deed.do === "buy")) this.#own({ x, y });
       else if (done && deed.do === step) {
         this.#step += 1;
         this.#pointAt(this.#step < STEPS.length ? { x, y } : undefined);
-      } else if (!done && deed.do === "claim") this.#pointAt(freeNear(this.#game, { x, y }));
+      } else if (!done && gains) this.#pointAt(freeNear(this.#game, { x, y }));
       this.#draw();
     });
   }
@@ -121,8 +131,8 @@ export class Guide {
   #own(at: At): void {
     if (STEPS[this.#step] !== "claim") return;
     this.#step = STEPS.indexOf(this.#game.shown(at.x, at.y).state?.crop ? "harvest" : "plant");
-    this.#draw();
     this.#pointAt(at);
+    this.#draw();
   }
 
   #pointAt(at: At | undefined): void {
@@ -169,7 +179,15 @@ export class Guide {
       return;
     }
     this.#root.hidden = false;
-    this.#say(step, text.steps[step], text.skip, text.stepOf(this.#step + 1, STEPS.length));
+    this.#say(step, this.#words(step), text.skip, text.stepOf(this.#step + 1, STEPS.length));
+  }
+
+  #words(step: (typeof STEPS)[number]): string {
+    const { rules, terrain } = this.#game;
+    if (step === "claim" && rules?.camps) return text.steps.camp;
+    if (step !== "plant" || !rules) return text.steps[step];
+    const ground = this.#at && TERRAINS[terrain?.at(this.#at.x, this.#at.y) ?? -1];
+    return [text.steps.plant, ...fastestHint(rules, ground)].join(" ");
   }
 
   #say(step: string, says: string, ends: string, count = ""): void {

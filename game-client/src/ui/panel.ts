@@ -1,30 +1,39 @@
 /** The panel for the chosen field: what is there, and what the player can do with it. */
 
 import {
-  bannerOf,
   claimable,
   type Deed,
   type FieldState,
   type Game,
   growth,
   harvestOf,
+  helpedLeft,
+  helpPays,
+  isCamp,
   type messages,
+  offsetOf,
+  type Progress,
+  type Room,
   ripensIn,
-  type Shown,
-  TERRAINS,
-  tended,
+  type Site,
   tendedLeft,
+  thrives,
   yieldOf,
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import type { CheerState } from "../cheering.ts";
+import { groundsOf, limitsOf } from "../hints.ts";
 import { character, keepCharacter } from "../keep.ts";
 import type { At } from "../map/marks.ts";
-import { groundNamed, grouped, named, span, text } from "../text/index.ts";
-import { effects } from "../words.ts";
-import { amountInput, readPrice } from "./amount.ts";
+import { words } from "../neighbours/words.ts";
+import { current, hindered, resident, whyNotAbandon, whyNotPay } from "../offers.ts";
+import { isOrdered } from "../progress.ts";
+import { grouped, named, span, text } from "../text/index.ts";
+import { aboutBuilding, effects, thriving } from "../words.ts";
+import { amountInput, readAmount } from "./amount.ts";
 import { Bid } from "./bid.ts";
-import { button, chip, form, h, picture } from "./dom.ts";
+import { button, form, h, picture } from "./dom.ts";
+import { factsOf, heart, type Meter } from "./facts.ts";
 import { focusIn, nameOf, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
@@ -43,7 +52,23 @@ export interface Wishes {
   possible(): boolean;
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
+  progress(): Progress | undefined;
+  mayTend(at: At, state: FieldState): boolean;
+  /** Goes to the nearest land on one of these terrains. */
+  showWhere(terrains: readonly string[]): void;
+  timelapse(owner: string, at: At): void;
 }
+
+/** The chosen field, and all that decides what a player can do there. */
+interface Spot {
+  readonly at: At;
+  readonly rules: messages.Rules;
+  readonly site: Site;
+  readonly room: Room;
+}
+
+/** Nothing, where a part of the panel has nothing to show. */
+type Part = HTMLElement | false | undefined;
 
 /** The state of the panel's controls, which is kept when the panel is rebuilt. */
 interface Held {
@@ -95,9 +120,8 @@ function section(title: string, ...children: readonly HTMLElement[]): HTMLElemen
   return details;
 }
 
-function heart(): HTMLElement {
-  // The variation selector keeps phones from drawing an emoji.
-  return h("span", { class: "heart", "aria-hidden": "true" }, "♥\ufe0e");
+function note(words: string): HTMLElement {
+  return h("p", { class: "aside" }, words);
 }
 
 /** The panel for the chosen field. */
@@ -110,7 +134,7 @@ export class Panel {
   #shape = "";
   #builtAt: At | undefined;
   #bid = new Bid();
-  #meter: { readonly bar: HTMLProgressElement; readonly says: HTMLElement } | undefined;
+  #meter: Meter | undefined;
 
   constructor(root: HTMLElement, game: Game, sprites: Sprites, wishes: Wishes) {
     this.#root = root;
@@ -158,6 +182,8 @@ export class Panel {
     // Rebuild the panel only if something is different, so that a button that the player is about to press stays in place.
     const { player } = this.#game;
     const cheers = [this.#game.supports("cheers"), this.#game.cheers(at.x, at.y), this.#wishes.cheerState(at)];
+    const mayTend = shown.state?.crop && !ripe && player !== undefined && this.#wishes.mayTend(at, shown.state);
+    const [room, offset] = [this.#game.room(at.x, at.y), offsetOf(at.x, at.y)];
     const shape = JSON.stringify(
       [
         at,
@@ -169,12 +195,16 @@ export class Panel {
         this.#sprites.loaded,
         this.#wishes.possible(),
         this.#wishes.acorns(),
+        this.#wishes.progress(),
+        this.#game.site(at.x, at.y),
+        mayTend,
+        room && [room, room.toClaim(offset), room.toFound(offset)],
       ],
       (_, value: unknown) => (typeof value === "bigint" ? String(value) : value),
     );
     if (shape !== this.#shape && !isPressed(this.#root, () => this.refresh())) {
       this.#shape = shape;
-      this.#build(at, terrain.at(at.x, at.y), shown, ripe);
+      this.#build(at, terrain.at(at.x, at.y), rules, ripe);
     }
     if (this.#meter && shown.state?.crop) {
       const grown = growth(shown.state, now);
@@ -183,13 +213,15 @@ export class Panel {
     }
   }
 
-  #build(at: At, terrain: number, shown: Shown, ripe: boolean): void {
+  #build(at: At, terrain: number, rules: messages.Rules, ripe: boolean): void {
     const held = heldIn(this.#root);
     const isSame = same(at, this.#builtAt);
     const before = isSame ? held : { ...held, open: NOTHING.open, typed: NOTHING.typed };
     if (!isSame) this.#bid = new Bid();
     this.#builtAt = at;
-    this.#meter = undefined;
+    const { facts, meter } = factsOf(this.#game, this.#sprites, rules, at, terrain);
+    this.#meter = meter;
+    const owner = this.#game.shown(at.x, at.y).state?.owner;
     this.#root.replaceChildren(
       h(
         "header",
@@ -197,87 +229,105 @@ export class Panel {
         h("h2", {}, text.field(at.x, at.y)),
         button(text.close, { class: "quiet close" }, () => this.#wishes.closed(), "×"),
       ),
-      this.#facts(at, terrain, shown),
-      this.#actions(at, terrain, shown, ripe),
+      facts,
+      h("div", { class: "actions", tabindex: "-1" }, ...(claimable(terrain) ? this.#actions(at, rules, ripe) : [])),
+      owner ? button(words.timelapse, { class: "quiet more" }, () => this.#wishes.timelapse(owner, at)) : "",
     );
     keepOn(this.#root, before);
     if (!isSame) this.#root.scrollTop = 0;
   }
 
-  #facts(at: At, terrain: number, { state, pending, seen }: Shown): HTMLElement {
-    const { rules } = this.#game;
-    const facts = h("dl", {});
-    const fact = (name: string, ...value: readonly (Node | string)[]) =>
-      facts.append(h("dt", {}, name), h("dd", {}, ...value));
-    fact(text.owner, ...this.#owner(terrain, state, seen));
-    fact(text.ground, groundNamed(terrain));
-    const resident = state ? rules?.characters[state.character ?? -1] : undefined;
-    if (resident) fact(text.livesHere, picture(this.#sprites, resident), named(resident.name));
-    const crop = state?.crop ? rules?.crops[state.crop.kind] : undefined;
-    if (crop) {
-      const bar = h("progress", { max: "1", "aria-label": named(crop.name) });
-      const says = h("span", { class: "aside" });
-      this.#meter = { bar, says };
-      fact(text.growing, picture(this.#sprites, crop), named(crop.name), " ", says, bar);
-    }
-    const buildings = (state?.structures ?? []).flatMap((nth) => rules?.buildings[nth] ?? []);
-    if (buildings.length > 0) {
-      const built = (building: messages.Entry) =>
-        h("span", { class: "built" }, picture(this.#sprites, building), named(building.name));
-      fact(text.built, ...buildings.map(built));
-    }
-    if (state && state.price !== null) fact(text.forSale, text.price(grouped(state.price)));
-    const cheers = this.#game.cheers(at.x, at.y);
-    if (cheers > 0) fact(text.cheers, heart(), grouped(cheers));
-    if (pending) facts.append(h("dd", { class: "whole pending" }, text.saving));
-    else if (seen === "before") facts.append(h("dd", { class: "whole aside" }, text.lastSeen));
-    return facts;
+  #actions(at: At, rules: messages.Rules, ripe: boolean): Part[] {
+    const { state, seen } = this.#game.shown(at.x, at.y);
+    const [site, room] = [this.#game.site(at.x, at.y), this.#game.room(at.x, at.y)];
+    if (!room || !site)
+      return [button(text.play, { class: "primary", "data-do": "enter" }, () => this.#wishes.enter())];
+    if (!state && seen === "never") return [];
+    const spot = { at, rules, site, room };
+    if (!state || state.owner === null) return this.#free(spot);
+    if (state.owner !== this.#game.player) return this.#foreign(spot, state, state.owner, ripe);
+    const farming = state.crop ? [this.#growing(spot, state, ripe)] : [this.#planting(spot, state)];
+    const founding = room.needsCamp ? this.#founding(spot) : [];
+    const elsewhere = !state.crop && this.#elsewhere(spot);
+    return [...farming, ...founding, this.#building(spot, state), this.#selling(spot, state, state.owner), elsewhere];
   }
 
-  #owner(terrain: number, state: FieldState | undefined, seen: Shown["seen"]): readonly (Node | string)[] {
-    if (!claimable(terrain)) return [text.unclaimable];
-    if (!state && seen === "never") return [h("span", { class: "aside" }, text.notKnown)];
-    const owner = state?.owner ?? null;
-    if (owner === null) return [text.nobody];
-    if (owner === this.#game.player) return [chip("own"), text.you];
-    const banner = bannerOf(owner);
-    return [chip(banner), owner, h("span", { class: "hidden" }, `, ${text.banners[banner] ?? ""}`)];
+  #free(spot: Spot): Part[] {
+    const { at, rules, room } = spot;
+    const offset = offsetOf(at.x, at.y);
+    const keeper = room.reservedFor(offset);
+    if (keeper !== undefined) return [note(text.reservedFor(keeper))];
+    if (room.needsCamp) return this.#founding(spot);
+    const obstacle = room.toClaim(offset);
+    return obstacle ? [note(hindered(obstacle, rules))] : this.#claiming(spot);
   }
 
-  #actions(at: At, terrain: number, { state, seen }: Shown, ripe: boolean): HTMLElement {
-    const { player, rules } = this.#game;
-    const actions = h("div", { class: "actions", tabindex: "-1" });
-    const owner = state?.owner ?? null;
-    if (!claimable(terrain) || !rules) return actions;
-    if (player === undefined) {
-      actions.append(button(text.play, { class: "primary", "data-do": "enter" }, () => this.#wishes.enter()));
-    } else if (!state && seen === "never") return actions;
-    else if (owner === null) this.#claiming(actions, at, rules);
-    else if (owner === player && state) {
-      if (!state.crop) this.#planting(actions, at, terrain, state, rules);
-      else if (ripe) {
-        const label = text.harvest(grouped(harvestOf(state, rules)));
-        actions.append(this.#deed(at, label, { do: "harvest" }, "primary"));
-      } else if (!tended(state, rules)) {
-        const left = state.crop.ripeMs - this.#game.now();
-        const sooner = text.tended(span(left - tendedLeft(state, left, rules)));
-        actions.append(
-          this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, h("small", {}, sooner))),
-        );
-      }
-      this.#owning(actions, at, state, rules);
-    } else {
-      if (state && state.price !== null) {
-        this.#bid.shows(state.price);
-        this.#bid.showsVersion(state.version);
-        const buy = () => this.#wishes.give(at, { do: "buy", at_most: this.#bid.atMost, version: this.#bid.version });
-        const disabled = !this.#wishes.possible();
-        actions.append(button(text.buy(grouped(state.price)), { class: "primary", "data-do": "buy", disabled }, buy));
-      }
-      actions.append(button(text.askFor, { "data-do": "trade" }, () => this.#wishes.trade(at, owner)));
-      if (this.#game.supports("cheers")) actions.append(this.#cheer(at));
-    }
-    return actions;
+  /** The way to a camp in this chunk, with its price, or why there is none. */
+  #founding({ at, rules, room }: Spot): Part[] {
+    const progress = this.#wishes.progress();
+    const camp = rules.buildings.find(({ name }) => name === rules.camps?.building);
+    if (!camp || !progress) return [note(text.campRule)];
+    const costs = progress.next_camp_costs;
+    if (costs === null) return [note(`${text.campRule} ${text.refused.too_many_camps}`)];
+    if (room.toFound(offsetOf(at.x, at.y))) return [note(text.noRoomForCamp)];
+    const price = costs === 0 ? text.forFree : text.price(grouped(costs));
+    const about = h("span", {}, text.found, h("small", {}, price));
+    const deed = { do: "build", building: camp.name } as const;
+    const found = this.#deed(at, `${text.found}: ${price}`, deed, "primary row", picture(this.#sprites, camp), about);
+    const has = this.#wishes.acorns() ?? costs;
+    found.disabled ||= costs > has;
+    // The key that claims also founds.
+    found.dataset["do"] = "claim";
+    const next = rules.camps?.costs[progress.camps + 1];
+    const after = next === undefined ? "" : ` ${text.nextCamp(grouped(next))}`;
+    const notes = [text.campRule + after, ...(progress.camps === 0 ? limitsOf(rules) : [])];
+    return [found, costs > has && note(text.haveOnly(grouped(has))), ...notes.map(note)];
+  }
+
+  /** What can be done with the field of another player. */
+  #foreign(spot: Spot, state: FieldState, owner: string, ripe: boolean): Part[] {
+    const { at, rules, room } = spot;
+    const obstacle = room.toBuy();
+    // With a full allowance, a field can still be swapped for another one.
+    const trades = obstacle !== "no_camp" && !isCamp(state, rules);
+    return [
+      ...this.#buying(spot, state),
+      !ripe && this.#helping(spot, state),
+      trades && button(text.askFor, { "data-do": "trade" }, () => this.#wishes.trade(at, owner)),
+      trades && obstacle && note(text.swapOnly(grouped(rules.fields_per_chunk))),
+      this.#game.supports("cheers") && this.#cheer(at),
+    ];
+  }
+
+  #buying({ at, rules, room }: Spot, { price, version }: FieldState): Part[] {
+    if (price === null) return [];
+    const obstacle = room.toBuy();
+    if (obstacle) return [note(obstacle === "no_camp" ? hindered(obstacle, rules) : text.noRoomToBuy)];
+    this.#bid.shows(price);
+    this.#bid.showsVersion(version);
+    const buy = () => this.#wishes.give(at, { do: "buy", at_most: this.#bid.atMost, version: this.#bid.version });
+    const lacks = whyNotPay(Number(price), this.#wishes.acorns(), rules);
+    const disabled = !this.#wishes.possible() || lacks !== undefined;
+    const label = text.buy(grouped(price));
+    return [button(label, { class: "primary", "data-do": "buy", disabled }, buy), lacks !== undefined && note(lacks)];
+  }
+
+  #helping({ at, rules, room }: Spot, state: FieldState): Part {
+    if (!rules.helping || !state.crop) return undefined;
+    if (room.held === 0) return note(text.helpNeedsLand);
+    if (!this.#wishes.mayTend(at, state)) return undefined;
+    const left = state.crop.ripeMs - this.#game.now();
+    const gains = text.helpGains(span(left - helpedLeft(left, rules)), grouped(helpPays(state, rules)));
+    const about = h("span", {}, text.helpOwner, h("small", {}, gains));
+    return this.#deed(at, `${text.helpOwner}: ${gains}`, { do: "tend" }, state.price === null ? "primary" : "", about);
+  }
+
+  #growing({ at, rules, site }: Spot, state: FieldState, ripe: boolean): Part {
+    if (ripe) return this.#deed(at, text.harvest(grouped(harvestOf(state, rules, site))), { do: "harvest" }, "primary");
+    if (!state.crop || !this.#wishes.mayTend(at, state)) return undefined;
+    const left = state.crop.ripeMs - this.#game.now();
+    const sooner = text.tended(span(left - tendedLeft(state, left, rules, site)));
+    return this.#deed(at, text.tend, { do: "tend" }, "primary", h("span", {}, text.tend, h("small", {}, sooner)));
   }
 
   /** Unlike a command, a cheer is possible while the land cannot be changed: any node accepts it. */
@@ -299,84 +349,113 @@ export class Panel {
     );
   }
 
-  /** An option: a picture, a name, and what it is good for. */
-  #choice(at: At, entry: messages.Entry | messages.CropEntry, label: string, brings: string, deed: Deed) {
-    const about = h("span", {}, named(entry.name), h("small", {}, brings));
-    return this.#deed(at, label, deed, "row", picture(this.#sprites, entry), about);
+  /** An option: a picture, a name, what it is good for, and what is special about it here. */
+  #choice(at: At, entry: messages.Entry | messages.CropEntry, label: string, brings: string, deed: Deed, tag = "") {
+    const name = [named(entry.name), tag !== "" && h("b", { class: "tag" }, tag)];
+    const about = h("span", {}, ...name, h("small", {}, brings));
+    return this.#deed(at, tag ? `${label}, ${tag}` : label, deed, "row", picture(this.#sprites, entry), about);
   }
 
-  #claiming(actions: HTMLElement, at: At, { characters }: messages.Rules): void {
-    const kept = character();
-    let chosen = characters.find(({ name }) => name === kept) ?? characters[0];
+  #claiming({ at, rules, site }: Spot): Part[] {
+    let chosen = resident(rules, character());
     const claim = button(text.claim, { class: "primary", "data-do": "claim", disabled: !this.#wishes.possible() }, () =>
       this.#wishes.give(at, chosen === undefined ? { do: "claim" } : { do: "claim", character: chosen.name }),
     );
+    const isHome = (entry: messages.Entry) => thrives(entry, site.terrain, undefined);
     const about = h("p", { class: "aside" });
     const tell = () => {
-      about.textContent = chosen ? `${named(chosen.name)}: ${effects(chosen, text.noEffect)}` : "";
+      if (!chosen) return;
+      const special = h("small", { class: isHome(chosen) ? "gain reach" : "reach" }, thriving(chosen));
+      about.replaceChildren(`${named(chosen.name)}: ${effects(chosen, text.noEffect)}`, special);
     };
     tell();
-    const choices = characters.map((entry) => {
+    const choices = current(rules.characters).map((entry) => {
       const choice = h("input", { type: "radio", name: "character", value: entry.name, checked: entry === chosen });
       choice.addEventListener("change", () => {
         chosen = entry;
         keepCharacter(entry.name);
         tell();
       });
+      const name = isHome(entry) ? `${named(entry.name)}, ${text.thrivesHere}` : named(entry.name);
       return h(
         "label",
-        { title: named(entry.name) },
+        { title: name, class: isHome(entry) ? "thrives" : "" },
         choice,
         picture(this.#sprites, entry),
-        h("span", { class: "hidden" }, named(entry.name)),
+        h("span", { class: "hidden" }, name),
       );
     });
-    actions.append(claim, h("fieldset", { class: "choices" }, h("legend", {}, text.whoLives), ...choices, about));
+    return [claim, h("fieldset", { class: "choices" }, h("legend", {}, text.whoLives), ...choices, about)];
   }
 
-  #planting(actions: HTMLElement, at: At, terrain: number, state: FieldState, rules: messages.Rules): void {
-    const here = rules.crops.flatMap((crop, nth) =>
-      crop.grows_on.includes(TERRAINS[terrain] ?? "") ? [{ crop, nth }] : [],
-    );
-    const choices = here.map(({ crop, nth }) => {
-      const time = span(ripensIn(state, nth, rules));
-      const brings = grouped(yieldOf(state, nth, rules));
+  #planting({ at, rules, site }: Spot, state: FieldState): Part {
+    const choices = rules.crops.flatMap((crop, nth) => {
+      if (crop.retired || !crop.grows_on.includes(site.terrain)) return [];
+      const time = span(ripensIn(state, nth, rules, site));
+      const brings = grouped(yieldOf(state, nth, rules, site));
       const label = text.plant(named(crop.name), brings, time);
-      return this.#choice(at, crop, label, text.brings(brings, time), { do: "plant", crop: crop.name });
+      const tag = isOrdered(this.#wishes.progress(), crop.name, site.terrain) ? text.forOrder : "";
+      return this.#choice(at, crop, label, text.brings(brings, time), { do: "plant", crop: crop.name }, tag);
     });
-    actions.append(h("div", { class: "list", role: "group" }, ...choices));
+    return h("div", { class: "list", role: "group" }, ...choices);
   }
 
-  /** The actions that are always available on the player's own land. */
-  #owning(actions: HTMLElement, at: At, state: FieldState, rules: messages.Rules): void {
-    const missing = rules.buildings.filter((_, nth) => !state.structures.includes(nth));
-    if (missing.length > 0) {
-      const choices = missing.map((building) => {
-        const costs = building.costs ? `${text.price(grouped(building.costs))}: ` : "";
-        const brings = `${costs}${effects(building, text.noUse)}`;
+  /** The crops that need other ground, each with the way there. */
+  #elsewhere({ rules, site }: Spot): Part {
+    const rows = current(rules.crops)
+      .filter(({ grows_on }) => !grows_on.includes(site.terrain))
+      .map((crop) => {
+        const brings = text.brings(grouped(crop.yields), span(crop.ripens_after_ms));
+        const about = h("span", {}, `${named(crop.name)}: ${groundsOf(crop)}`, h("small", {}, brings));
+        const label = text.growsOn(named(crop.name), groundsOf(crop));
+        const go = () => this.#wishes.showWhere(crop.grows_on);
+        return button(
+          label,
+          { class: "row quiet far", title: text.showWhere },
+          go,
+          picture(this.#sprites, crop),
+          about,
+        );
+      });
+    return rows.length > 0 && h("div", { class: "elsewhere" }, h("h3", {}, text.elsewhere), ...rows);
+  }
+
+  #building({ at, rules }: Spot, state: FieldState): Part {
+    const level = this.#wishes.progress()?.level ?? 1;
+    const choices = rules.buildings
+      .filter(({ name, retired }, nth) => !retired && !state.structures.includes(nth) && name !== rules.camps?.building)
+      .sort((one, other) => (one.level ?? 1) - (other.level ?? 1))
+      .map((building) => {
+        const brings = aboutBuilding(building);
+        const needs = (building.level ?? 1) > level ? text.needsLevel(building.level ?? 1) : "";
         const label = text.buildThis(named(building.name), brings);
-        const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name });
-        choice.disabled ||= (building.costs ?? 0) > (this.#wishes.acorns() ?? Number.POSITIVE_INFINITY);
+        const choice = this.#choice(at, building, label, brings, { do: "build", building: building.name }, needs);
+        choice.disabled ||= needs !== "" || (building.costs ?? 0) > (this.#wishes.acorns() ?? Number.POSITIVE_INFINITY);
         return choice;
       });
-      actions.append(section(text.build, h("div", { class: "list" }, ...choices)));
-    }
-    const price = amountInput(text.priceInAcorns, state.price === null ? "" : String(state.price));
+    return choices.length > 0 && section(text.build, h("div", { class: "list" }, ...choices));
+  }
+
+  #selling({ at, rules, room }: Spot, state: FieldState, owner: string): Part {
     const disabled = !this.#wishes.possible();
-    const offer = () => {
-      const amount = readPrice(price, rules.max_price);
-      if (amount !== undefined) this.#wishes.give(at, { do: "offer", price: BigInt(amount) });
-    };
-    const withdraw = state.price !== null && this.#deed(at, text.withdraw, { do: "offer", price: null });
     const abandon = button(text.abandon, { class: "danger", "data-do": "abandon", disabled }, async () => {
       if (await this.#wishes.confirm(text.abandonSure(at.x, at.y), text.abandonYes))
         this.#wishes.give(at, { do: "abandon" });
     });
-    const { owner } = state;
-    const trade = owner !== null && button(text.putIn, { "data-do": "trade" }, () => this.#wishes.trade(at, owner));
+    if (isCamp(state, rules)) {
+      const stays = whyNotAbandon(state, room, rules);
+      return section(text.sell, stays ? note(stays) : h("div", { class: "selling" }, abandon));
+    }
+    const price = amountInput(text.priceInAcorns, state.price === null ? "" : String(state.price));
+    const offer = async () => {
+      const amount = readAmount(price, rules.max_price);
+      if (amount === undefined || (amount === 0 && !(await this.#wishes.confirm(text.giftSure, text.giftYes)))) return;
+      this.#wishes.give(at, { do: "offer", price: BigInt(amount) });
+    };
+    const withdraw = state.price !== null && this.#deed(at, text.withdraw, { do: "offer", price: null });
+    const trade = button(text.putIn, { "data-do": "trade" }, () => this.#wishes.trade(at, owner));
     const send = h("button", { type: "submit", "data-do": "offer", disabled }, text.offer);
-    const selling = form({ class: "selling" }, offer, price, send, withdraw);
-    const parting = h("div", { class: "selling" }, trade, abandon);
-    actions.append(section(text.sell, selling, parting));
+    const selling = form({ class: "selling" }, () => void offer(), price, send, withdraw);
+    return section(text.sell, selling, h("div", { class: "selling" }, trade, abandon));
   }
 }

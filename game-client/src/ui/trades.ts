@@ -1,16 +1,18 @@
 /** Trades with other players: the offers that stand, and the one that the player is putting together. */
 
-import { ApiError, type Game, type messages } from "@icefarm/sdk";
+import type { Game, messages } from "@icefarm/sdk";
+import { cornerOf } from "../holdings.ts";
 import type { At } from "../map/marks.ts";
+import { whyNotPay } from "../offers.ts";
 import { Standing } from "../standing.ts";
 import { grouped, text } from "../text/index.ts";
-import { tradeNews } from "../words.ts";
+import { tradeNews, whyNot } from "../words.ts";
 import { amountInput, readAmount } from "./amount.ts";
 import { button, form, h } from "./dom.ts";
 import { focusIn, refocus } from "./focus.ts";
 import { isPressed, pressOnce } from "./press.ts";
 
-/** How often the offers are read again while the page is in sight, in milliseconds. */
+/** How often the offers are read again while the page is in sight, because none ends with an event when it runs out; in milliseconds. */
 const OFTEN_MS = 10_000;
 /** The most acorns that can change hands at once. */
 const MOST = Number.MAX_SAFE_INTEGER;
@@ -30,13 +32,14 @@ export interface Wishes {
   token(): string | undefined;
   say(text: string, bad: boolean): void;
   goTo(at: At): void;
-  confirm(question: string, yes: string): Promise<boolean>;
+  confirm(question: string, yes: string, no?: string): Promise<boolean>;
   /** The card has gone, and the focus was in it. */
   closed(): void;
   /** A trade has ended, perhaps by changing hands. */
   ended(): void;
   /** The player's acorns, if they are known. */
   acorns(): number | undefined;
+  block(player: string): Promise<void>;
 }
 
 /** A field of the offer that the player is putting together. */
@@ -83,7 +86,13 @@ export class Trades {
     game.on("welcome", () => void this.#read(0));
     game.on("wallet", () => {
       if (!document.hidden) void this.#read(OFTEN_MS);
+      this.#draw();
     });
+  }
+
+  /** Reads the offers now. */
+  refresh(): Promise<void> {
+    return this.#read(0);
   }
 
   /** A field was chosen: where only one of the two has room, folds the card. */
@@ -135,7 +144,10 @@ export class Trades {
     // An answer that a later one has overtaken is old.
     if (known && asked > this.#told) {
       this.#told = asked;
+      const before = new Set(this.#known.map(({ trade }) => trade));
       this.#known = known.filter(({ state }) => STANDS.has(state));
+      const senders = this.#known.filter(({ trade, by }) => by !== player && !before.has(trade)).map(({ by }) => by);
+      for (const by of [...new Set(senders)].slice(0, NEWS)) this.#wishes.say(text.offerBy(by), false);
       const names = this.#known.map(({ trade }) => trade);
       const ended = this.#standing.ended(cluster, player, names);
       if (ended.length > 0) this.#wishes.ended();
@@ -152,7 +164,8 @@ export class Trades {
 
   #draw(): void {
     const { player } = this.#game;
-    const shown = JSON.stringify([player, this.#known, this.#basket, this.#busy]);
+    const lacks = this.#known.map((trade) => this.#whyNotAccept(trade));
+    const shown = JSON.stringify([player, this.#known, lacks, this.#basket, this.#busy]);
     if (shown === this.#shown || isPressed(this.#root, () => this.#draw())) return;
     this.#shown = shown;
     const focus = focusIn(this.#root);
@@ -160,6 +173,8 @@ export class Trades {
     if (this.#root.hidden && focus !== undefined) this.#wishes.closed();
     if (player === undefined) return;
     const offers = this.#known.map((trade) => this.#offer(trade, player));
+    const waits = this.#known.some(({ by }) => by !== player);
+    this.#root.classList.toggle("waits", waits);
     this.#count.textContent = offers.length > 0 ? ` (${grouped(offers.length)})` : "";
     this.#body.replaceChildren(
       offers.length > 0 ? h("ul", {}, ...offers) : "",
@@ -168,7 +183,16 @@ export class Trades {
     if (!this.#root.hidden) refocus(this.#root, focus);
   }
 
-  #offer({ trade, by, with: other, gives, wants, state }: messages.Trade, player: string): HTMLElement {
+  #whyNotAccept({ by, wants, state }: messages.Trade): string | undefined {
+    const { player, rules } = this.#game;
+    // The acorns of a trade that is under way have left the wallet already.
+    if (!rules || by === player || state !== "open") return undefined;
+    return whyNotPay(wants.acorns, this.#wishes.acorns(), rules);
+  }
+
+  #offer(offer: messages.Trade, player: string): HTMLElement {
+    const { trade, by, with: other, gives, wants, state } = offer;
+    const lacks = this.#whyNotAccept(offer);
     const own = by === player;
     const [give, get] = own ? [gives, wants] : [wants, gives];
     const disabled = this.#busy || state !== "open";
@@ -184,13 +208,21 @@ export class Trades {
       h("p", {}, own ? text.offerTo(other) : text.offerBy(by)),
       h("p", {}, `${text.youGive}: `, ...this.#goods(give)),
       h("p", {}, `${text.youGet}: `, ...this.#goods(get)),
+      lacks !== undefined && h("p", {}, h("small", {}, lacks)),
       h(
         "div",
         { class: "deals" },
-        !own && act(text.accept, "primary", accept, text.tradeDone(by)),
+        !own && lacks === undefined && act(text.accept, "primary", accept, text.tradeDone(by)),
         act(own ? text.takeBack : text.decline, "", decline, own ? text.tookBack : text.declined),
+        !own && button(text.block, { class: "quiet", disabled, "data-what": trade }, () => void this.#block(by)),
       ),
     );
+  }
+
+  async #block(sender: string): Promise<void> {
+    if (!(await this.#wishes.confirm(text.blockSure(sender), text.block, text.cancel))) return;
+    await this.#wishes.block(sender);
+    await this.#read(0);
   }
 
   /** Fields that can be visited, and acorns. */
@@ -217,6 +249,14 @@ export class Trades {
           ),
         );
     const disabled = this.#busy;
+    // The inputs are older than the page's knowledge of the world's currency.
+    for (const [input, label] of [
+      [this.#pays, text.yourAcorns],
+      [this.#gets, text.theirAcorns],
+    ] as const) {
+      input.ariaLabel = label;
+      input.placeholder = label;
+    }
     return form(
       { class: "composer" },
       () => void this.#send(player),
@@ -251,9 +291,10 @@ export class Trades {
       input.value.trim() === "" ? 0 : readAmount(input, MOST),
     );
     if (pays === undefined || gets === undefined) return;
-    const has = this.#wishes.acorns();
-    if (has !== undefined && pays > has) {
-      this.#wishes.say(text.haveOnly(grouped(has)), true);
+    const { rules } = this.#game;
+    const lacks = rules && (whyNotPay(pays, this.#wishes.acorns(), rules) ?? this.#lacksRoom(player, rules));
+    if (lacks) {
+      this.#wishes.say(lacks, true);
       return;
     }
     const fields = (own: boolean) =>
@@ -272,6 +313,16 @@ export class Trades {
     if (await this.#act(() => this.#game.api.offerTrade(token, offer), text.offered(other))) this.#discard();
   }
 
+  /** Says so if the offer would give the player more fields in a chunk than are allowed. */
+  #lacksRoom(player: string, rules: messages.Rules): string | undefined {
+    const gain = (at: At) =>
+      this.#basket
+        .filter((field) => cornerOf(field).x === cornerOf(at).x && cornerOf(field).y === cornerOf(at).y)
+        .reduce((sum, { owner }) => sum + (owner === player ? -1 : 1), 0);
+    const isFull = this.#basket.some((at) => gain(at) > (this.#game.room(at.x, at.y)?.left ?? 0));
+    return isFull ? text.swapOnly(grouped(rules.fields_per_chunk)) : undefined;
+  }
+
   /** Does something, and tells what came of it. */
   async #act(does: () => Promise<unknown>, says: string): Promise<boolean> {
     this.#busy = true;
@@ -287,21 +338,4 @@ export class Trades {
     this.#draw();
     return refused === undefined;
   }
-}
-
-/** Why nothing was traded, in a sentence. */
-export function whyNot(error: unknown, player: string | undefined): string {
-  if (!(error instanceof ApiError)) return text.tryAgain;
-  const { kind, problem, rejected } = error;
-  // (Status 0: the connection broke, perhaps after the trade was made.)
-  if (problem.applied === "unknown" || problem.status === 0) return text.tradeUnanswered;
-  if (problem.status === 429) return text.tooFast;
-  if (!problem.type.includes(":rejected:")) return problem.status === 400 ? text.nameBad : text.tryAgain;
-  if (kind === "too_few_acorns" && rejected?.player !== undefined && rejected.player !== player)
-    return text.theyLackAcorns(rejected.player);
-  return (
-    text.notTraded[kind as keyof typeof text.notTraded] ??
-    text.refused[kind as keyof typeof text.refused] ??
-    text.impossible
-  );
 }

@@ -1,0 +1,93 @@
+/**
+ * Knows who has tended a crop: its owner, a neighbour, or both. The server tells only the crop's times, so this combines what they allow
+ * with what the player is known to have done.
+ */
+
+import {
+  BLOCK,
+  type FieldState,
+  type Game,
+  helpedLeft,
+  type messages,
+  ripensIn,
+  type Site,
+  tendedLeft,
+} from "@icefarm/sdk";
+import { keepTended, tendedBefore } from "./keep.ts";
+import type { At } from "./map/marks.ts";
+
+/** The most crops that are remembered. */
+const KEPT = 1_024;
+
+/** Who has tended a crop. */
+export interface Cared {
+  readonly tended: boolean;
+  readonly helped: boolean;
+}
+
+/**
+ * What a crop's times prove. Tending takes a share off the time that is left, so it takes most at the sowing and least now. A cut outside
+ * that range cannot be the work of the owner alone, or of a helper alone.
+ */
+export function provenCare(state: FieldState, rules: messages.Rules, site: Site | undefined, nowMs: number): Cared {
+  const { crop } = state;
+  const full = crop ? ripensIn(state, crop.kind, rules, site) : 0;
+  if (!crop || crop.ripeMs - crop.plantedMs >= full) return { tended: false, helped: false };
+  if (!rules.helping) return { tended: true, helped: false };
+  const cut = full - (crop.ripeMs - crop.plantedMs);
+  // The page's clock may lag behind the cluster's.
+  const least = Math.max(0, full - (nowMs - crop.plantedMs) - 1_000);
+  const explains = (left: (ms: number) => number) => least - left(least) <= cut && cut <= full - left(full);
+  return {
+    tended: !explains((ms) => helpedLeft(ms, rules)),
+    helped: !explains((ms) => tendedLeft(state, ms, rules, site)),
+  };
+}
+
+/** See the module. */
+export class Care {
+  readonly #game: Game;
+  /** The crops that the player cannot tend again, by field and time of sowing. */
+  #spent = new Set<string>();
+  #whose = "";
+  #isSaved = true;
+
+  constructor(game: Game) {
+    this.#game = game;
+    game.on("welcome", () => {
+      const whose = `${game.cluster}:${game.player}`;
+      if (whose !== this.#whose) this.#spent = new Set(tendedBefore(whose));
+      this.#whose = whose;
+    });
+    game.on("settled", ({ x, y, deed, done, answer }) => {
+      if (deed.do !== "tend" || !(done || ("reason" in answer && answer.reason === "already_tended"))) return;
+      this.#spent.add(keyOf({ x, y }, game.land.field(x, y)));
+      this.#isSaved = false;
+    });
+    // A wallet follows every batch of commands, so this saves once for all of them.
+    game.on("wallet", () => {
+      if (!this.#isSaved) keepTended(this.#whose, [...this.#spent].slice(-KEPT));
+      this.#isSaved = true;
+    });
+  }
+
+  /** Whether the player may still tend the growing crop on a field, as its owner or as a neighbour. In doubt, the player may try. */
+  mayTend(at: At, state: FieldState): boolean {
+    const game = this.#game;
+    if (!game.rules || this.#spent.has(keyOf(at, state))) return false;
+    // A crop that is being tended has other times already than the confirmed one.
+    const confirmed = game.land.field(at.x, at.y)?.crop;
+    if (confirmed?.plantedMs === state.crop?.plantedMs && confirmed?.ripeMs !== state.crop?.ripeMs) return false;
+    const site = game.site(at.x, at.y);
+    const proven = (rules: messages.Rules) => provenCare(state, rules, site, game.now());
+    if (state.owner !== game.player) return !proven(game.rules).helped;
+    // Without neighbours, nobody can have helped.
+    const fields = game.land.fields(Math.floor(at.x / BLOCK), Math.floor(at.y / BLOCK))?.values() ?? [];
+    const { helping: _, ...alone } = game.rules;
+    return !proven([...fields].some(({ owner }) => owner && owner !== game.player) ? game.rules : alone).tended;
+  }
+}
+
+function keyOf({ x, y }: At, state: FieldState | undefined): string {
+  return `${x} ${y} ${state?.crop?.plantedMs}`;
+}

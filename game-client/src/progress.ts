@@ -1,0 +1,120 @@
+/** Follows the player's level, orders, camps and blocked names, and changes them. */
+
+import { type Api, Emitter, type Game, type messages, type Order, type Progress } from "@icefarm/sdk";
+import { groundNamed, grouped, named, text } from "./text/index.ts";
+import { whyNot } from "./words.ts";
+
+/** How often it is read if the wallet does not change, in milliseconds. */
+const OFTEN_MS = 60_000;
+
+/** An order in words. */
+export function orderNamed({ crop, terrain }: Order): string {
+  return text.order(named(crop), groundNamed(terrain));
+}
+
+/** Whether an order can be delivered now. */
+export function isReady({ done, count, delivered }: Order): boolean {
+  return done >= count && !delivered;
+}
+
+/** Whether a harvest of this crop on this terrain still counts for an order. */
+export function isOrdered(progress: Progress | undefined, crop: string, terrain: string | undefined): boolean {
+  return (progress?.orders ?? []).some((it) => it.crop === crop && it.terrain === terrain && it.done < it.count);
+}
+
+/** The good news between two states of a player's progress. */
+export function progressNews(before: Progress, now: Progress): string[] {
+  const isNew = ({ id }: Order) => before.orders.some((order) => order.id === id && order.done < order.count);
+  const ready = now.orders.filter((order) => isReady(order) && isNew(order));
+  const level = now.level > before.level ? [text.levelUp(now.level)] : [];
+  return [...ready.map((order) => text.orderReady(orderNamed(order))), ...level];
+}
+
+/** The next level that unlocks buildings, with those buildings. */
+export function nextUnlock(rules: messages.Rules, level: number): { level: number; buildings: messages.Entry[] } {
+  const locked = rules.buildings.filter((building) => !building.retired && (building.level ?? 1) > level);
+  const next = Math.min(...locked.map((building) => building.level ?? 1));
+  return { level: next, buildings: locked.filter((building) => building.level === next) };
+}
+
+/** See the module. */
+export class Career extends Emitter<{ changed: undefined }> {
+  readonly #game: Game;
+  readonly #say: (words: string, bad: boolean) => void;
+  #known: { readonly whose: string; readonly progress: Progress } | undefined;
+  /** The wallet at the last read, and when that was. */
+  #wallet = "";
+  #readAt = 0;
+  /** How many requests were made, and which of them has the latest answer. */
+  #asked = 0;
+  #told = 0;
+
+  constructor(game: Game, say: (words: string, bad: boolean) => void) {
+    super();
+    this.#game = game;
+    this.#say = say;
+    // Points and orders arrive together with their payment, so the wallet tells when to look.
+    game.on("wallet", (wallet) => {
+      const { levels, orders, camps, version } = game.rules ?? {};
+      const now = JSON.stringify([this.#whose, wallet, version]);
+      const isOld = performance.now() - this.#readAt > OFTEN_MS && !document.hidden;
+      if ((!levels && !orders && !camps) || (now === this.#wallet && !isOld)) return;
+      this.#wallet = now;
+      void this.read();
+    });
+  }
+
+  get #whose(): string {
+    return JSON.stringify([this.#game.cluster, this.#game.player]);
+  }
+
+  /** The player's progress, once it is known. */
+  get progress(): Progress | undefined {
+    return this.#known?.whose === this.#whose ? this.#known.progress : undefined;
+  }
+
+  async read(): Promise<void> {
+    this.#readAt = performance.now();
+    await this.#ask((api, token) => api.progress(token)).catch(() => {
+      // The next wallet leads to another attempt.
+      this.#wallet = "";
+    });
+  }
+
+  deliver(order: Order): Promise<void> {
+    return this.#change((api, token) => api.deliver(token, order.id), text.deliveredFor(grouped(order.pays)));
+  }
+
+  block(name: string): Promise<void> {
+    return this.#change((api, token) => api.block(token, name), text.blocked(name));
+  }
+
+  unblock(name: string): Promise<void> {
+    return this.#change((api, token) => api.unblock(token, name), text.unblocked(name));
+  }
+
+  async #change(request: (api: Api, token: string) => Promise<Progress>, says: string): Promise<void> {
+    try {
+      await this.#ask(request, says);
+    } catch (error) {
+      this.#say(whyNot(error, this.#game.player, text.noAnswer), true);
+      await this.read();
+    }
+    this.#game.refreshWallet();
+  }
+
+  async #ask(request: (api: Api, token: string) => Promise<Progress>, says?: string): Promise<void> {
+    const [{ api, token }, whose] = [this.#game, this.#whose];
+    if (token === undefined) return;
+    this.#asked += 1;
+    const asked = this.#asked;
+    const progress = await request(api, token);
+    if (says !== undefined) this.#say(says, false);
+    if (whose !== this.#whose || asked < this.#told) return;
+    this.#told = asked;
+    const before = this.progress;
+    this.#known = { whose, progress };
+    for (const news of before ? progressNews(before, progress) : []) this.#say(news, false);
+    this.emit("changed", undefined);
+  }
+}

@@ -1,0 +1,71 @@
+/** The upper part of the panel: what is on a field, and around it. */
+
+import { bannerOf, claimable, type Game, type messages, type Shown, TERRAINS, thrives } from "@icefarm/sdk";
+import type { Sprites } from "../art/sprites.ts";
+import type { At } from "../map/marks.ts";
+import { groundNamed, grouped, named, text } from "../text/index.ts";
+import { effects } from "../words.ts";
+import { chip, h, picture } from "./dom.ts";
+
+/** The parts that show a crop's growth, which change without a rebuild. */
+export interface Meter {
+  readonly bar: HTMLProgressElement;
+  readonly says: HTMLElement;
+}
+
+export function heart(): HTMLElement {
+  // The variation selector keeps phones from drawing an emoji.
+  return h("span", { class: "heart", "aria-hidden": "true" }, "♥\ufe0e");
+}
+
+function ownerOf(terrain: number, { state, seen }: Shown, player: string | undefined): readonly (Node | string)[] {
+  if (!claimable(terrain)) return [text.unclaimable];
+  if (!state && seen === "never") return [h("span", { class: "aside" }, text.notKnown)];
+  const owner = state?.owner ?? null;
+  if (owner === null) return [text.nobody];
+  if (owner === player) return [chip("own"), text.you];
+  const banner = bannerOf(owner);
+  return [chip(banner), owner, h("span", { class: "hidden" }, `, ${text.banners[banner] ?? ""}`)];
+}
+
+/** The facts of a field, and the meter among them if something grows there. */
+export function factsOf(game: Game, sprites: Sprites, rules: messages.Rules, at: At, terrain: number) {
+  const shown = game.shown(at.x, at.y);
+  const { state, pending, seen } = shown;
+  const facts = h("dl", {});
+  const fact = (name: string, ...value: readonly (Node | string | false)[]) =>
+    facts.append(h("dt", {}, name), h("dd", {}, ...value));
+  fact(text.owner, ...ownerOf(terrain, shown, game.player));
+  fact(text.ground, groundNamed(terrain));
+  const held = game.room(at.x, at.y)?.held ?? 0;
+  if (held > 0) {
+    const count = text.yoursOf(grouped(held), grouped(rules.fields_per_chunk));
+    fact(text.thisArea, held >= rules.fields_per_chunk ? h("b", { class: "full" }, count) : count);
+  }
+  const crop = rules.crops[state?.crop?.kind ?? -1];
+  const resident = rules.characters[state?.character ?? -1];
+  if (resident) {
+    const isHappy = thrives(resident, TERRAINS[terrain], crop?.name);
+    const happy = isHappy && h("small", { class: "gain" }, ` ${text.thrivesHere}`);
+    fact(text.livesHere, picture(sprites, resident), named(resident.name), happy);
+  }
+  let meter: Meter | undefined;
+  if (crop) {
+    meter = { bar: h("progress", { max: "1", "aria-label": named(crop.name) }), says: h("span", { class: "aside" }) };
+    fact(text.growing, picture(sprites, crop), named(crop.name), " ", meter.says, meter.bar);
+  }
+  const entries = (kinds: readonly number[] = []) => kinds.flatMap((nth) => rules.buildings[nth] ?? []);
+  const built = (building: messages.Entry) =>
+    h("span", { class: "built" }, picture(sprites, building), named(building.name));
+  if (state && state.structures.length > 0) fact(text.built, ...entries(state.structures).map(built));
+  const around = claimable(terrain) ? entries(game.site(at.x, at.y)?.around) : [];
+  const reach = ({ name, around }: messages.Entry) =>
+    h("small", { class: "gain reach" }, `${named(name)}: ${around ? effects(around, "") : ""}`);
+  if (around.length > 0) fact(text.nearby, ...around.map(reach));
+  if (state && state.price !== null) fact(text.forSale, text.price(grouped(state.price)));
+  const cheers = game.cheers(at.x, at.y);
+  if (cheers > 0) fact(text.cheers, heart(), grouped(cheers));
+  if (pending) facts.append(h("dd", { class: "whole pending" }, text.saving));
+  else if (seen === "before") facts.append(h("dd", { class: "whole aside" }, text.lastSeen));
+  return { facts, meter };
+}

@@ -1,0 +1,121 @@
+/** The player's card: name, wallet and level, and the ways to the player's land, orders and account. */
+
+import type { Game, messages } from "@icefarm/sdk";
+import { type Career, isReady } from "../progress.ts";
+import { grouped, text } from "../text/index.ts";
+import { button, chip, h } from "./dom.ts";
+
+/** Shown until the player's wallet is known. */
+const NOTHING = { acorns: 0, pending: 0, fields: 0 };
+
+/** What the purse needs from the page. */
+export interface Errands {
+  /** Goes to the next piece of the player's land. */
+  home(): void;
+  hasLand(): boolean;
+  /** How many of the player's fields are ripe. */
+  ripe(): number;
+  /** Whether a harvest can begin now. */
+  mayHarvest(): boolean;
+  harvestAll(): void;
+  myLand(): void;
+  orders(): void;
+  /** Continues on another device. */
+  playElsewhere(): void;
+  account(): void;
+}
+
+/** Sets the text of an element, unless it is already the same. */
+function put(element: HTMLElement, says: string): void {
+  if (element.textContent !== says) element.textContent = says;
+}
+
+/** See the module. */
+export class Purse {
+  readonly #root: HTMLElement;
+  readonly #game: Game;
+  readonly #career: Career;
+  readonly #errands: Errands;
+  #wallet: messages.Player | undefined;
+  // The same elements stay in place, because the player may be about to press one.
+  readonly #name = h("strong", { class: "name" });
+  readonly #acorns = h("b", {});
+  readonly #currency = h("span", {});
+  readonly #pending = h("small", {});
+  readonly #fields = h("b", {});
+  readonly #unit = h("span", {});
+  readonly #rank = h("span", {});
+  readonly #bar = h("progress", { max: "1", "aria-hidden": "true" });
+  readonly #level = h("button", { type: "button", class: "quiet level" }, this.#rank, this.#bar);
+  readonly #harvest = button("", { class: "primary reap" }, () => this.#errands.harvestAll());
+  readonly #jump = button(text.toMyLand, { class: "home" }, () => this.#errands.home());
+  readonly #land = button(text.myLand, {}, () => this.#errands.myLand());
+  readonly #orders = button("", { class: "orders" }, () => this.#errands.orders());
+
+  constructor(root: HTMLElement, game: Game, career: Career, errands: Errands) {
+    this.#root = root;
+    this.#game = game;
+    this.#career = career;
+    this.#errands = errands;
+    this.#level.addEventListener("click", () => errands.orders());
+    root.replaceChildren(
+      h("div", { class: "who" }, chip("own"), this.#name, this.#level),
+      h(
+        "div",
+        { class: "figures" },
+        h("span", { class: "figure" }, this.#acorns, this.#currency),
+        h("span", { class: "figure" }, this.#fields, this.#unit),
+        this.#pending,
+      ),
+      h("div", { class: "ways" }, this.#harvest, this.#jump, this.#land, this.#orders),
+      button(text.otherDevice, { class: "quiet leave" }, () => errands.playElsewhere()),
+      button(text.account, { class: "quiet leave" }, () => errands.account()),
+    );
+    game.on("wallet", (wallet) => {
+      this.#wallet = wallet;
+      this.draw();
+    });
+    game.on("welcome", () => this.draw());
+    career.on("changed", () => this.draw());
+    // Crops ripen without any message.
+    setInterval(() => document.hidden || this.draw(), 1_000);
+  }
+
+  /** The player's wallet, once it is known. */
+  get wallet(): messages.Player | undefined {
+    return this.#wallet?.name === this.#game.player ? this.#wallet : undefined;
+  }
+
+  draw(): void {
+    const { player } = this.#game;
+    this.#root.hidden = player === undefined;
+    if (player === undefined) return;
+    const { acorns, pending, fields } = this.wallet ?? NOTHING;
+    put(this.#name, player);
+    this.#name.title = player;
+    put(this.#acorns, grouped(acorns));
+    put(this.#currency, ` ${text.currency(acorns)}`);
+    put(this.#pending, pending > 0 ? text.pending(grouped(pending)) : "");
+    put(this.#fields, grouped(fields));
+    put(this.#unit, ` ${text.fields(fields)}`);
+    const ripe = this.#errands.ripe();
+    put(this.#harvest, text.harvestAll(grouped(ripe)));
+    this.#harvest.hidden = ripe === 0;
+    this.#harvest.disabled = !this.#errands.mayHarvest();
+    for (const way of [this.#jump, this.#land]) way.disabled = !this.#errands.hasLand();
+    this.#drawProgress();
+  }
+
+  #drawProgress(): void {
+    const { progress } = this.#career;
+    this.#level.hidden = !progress || !this.#game.rules?.levels;
+    this.#orders.hidden = !progress?.orders.length;
+    if (!progress) return;
+    const { level, points, level_points: from, next_level_points: to, orders } = progress;
+    put(this.#rank, text.level(level));
+    this.#bar.value = to === null ? 1 : (points - from) / Math.max(1, to - from);
+    const ready = orders.filter(isReady).length;
+    put(this.#orders, ready > 0 ? `${text.orders} (${ready})` : text.orders);
+    this.#orders.classList.toggle("ready", ready > 0);
+  }
+}

@@ -1,0 +1,60 @@
+import type { FieldState, Game } from "@icefarm/sdk";
+import { afterEach, expect, it, vi } from "vitest";
+import { owned, fullRules as rules } from "../packages/sdk/test/fakes.ts";
+import { Care, provenCare } from "../src/care.ts";
+
+/** Moss takes 100 s. Its owner takes 30 % off the time that is left, and a helper 20 %. */
+const moss = (owner: string, ripeMs: number) => owned(owner, { crop: { kind: 0, plantedMs: 0, ripeMs } });
+
+afterEach(() => vi.unstubAllGlobals());
+
+it.each([
+  ["nobody", 100_000, 10_000, false, false],
+  ["the owner at once", 70_000, 10_000, true, false],
+  ["a helper at once", 80_000, 10_000, false, true],
+  ["both", 56_000, 10_000, true, true],
+  ["a helper at once, or else the owner later", 80_000, 50_000, false, false],
+])("the times of a crop that was tended by %s", (_, ripeMs, nowMs, tended, helped) => {
+  expect(provenCare(moss("sid", ripeMs), rules, undefined, nowMs)).toEqual({ tended, helped });
+});
+
+function seat(fields: readonly FieldState[]) {
+  const listeners: Record<string, (event?: unknown) => void> = {};
+  const care = new Care({
+    cluster: "c1",
+    player: "scrat",
+    rules,
+    now: () => 50_000,
+    site: () => undefined,
+    land: { field: (x: number) => fields[x], fields: () => new Map(fields.entries()) },
+    on: (event: string, listener: () => void) => {
+      listeners[event] = listener;
+    },
+  } as unknown as Game);
+  listeners["welcome"]?.();
+  return { listeners, mayTend: (state = fields[0]) => state && care.mayTend({ x: 0, y: 0 }, state) };
+}
+
+it("in doubt the owner may tend, unless there is no neighbour who could have helped", () => {
+  expect(seat([moss("scrat", 80_000), owned("sid")]).mayTend()).toBe(true);
+  expect(seat([moss("scrat", 80_000)]).mayTend()).toBe(false);
+});
+
+it("a crop is not offered again while its tending has no answer", () => {
+  expect(seat([moss("sid", 100_000)]).mayTend(moss("sid", 90_000))).toBe(false);
+});
+
+it.each([
+  ["done", { done: true, answer: {} }],
+  ["refused as done already", { done: false, answer: { reason: "already_tended" } }],
+])("tending that was %s is remembered for the next visit, but not for the next crop", (_, outcome) => {
+  const stored = new Map<string, string>();
+  vi.stubGlobal("localStorage", { getItem: (key: string) => stored.get(key), setItem: stored.set.bind(stored) });
+  const fields = [moss("sid", 80_000)];
+  const { listeners, mayTend } = seat(fields);
+  expect(mayTend()).toBe(true);
+  listeners["settled"]?.({ x: 0, y: 0, deed: { do: "tend" }, ...outcome });
+  listeners["wallet"]?.();
+  expect([mayTend(), seat(fields).mayTend()]).toEqual([false, false]);
+  expect(seat([owned("sid", { crop: { kind: 0, plantedMs: 1, ripeMs: 100_001 } })]).mayTend()).toBe(true);
+});

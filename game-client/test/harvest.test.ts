@@ -1,0 +1,24 @@
+import { MAX_EACH } from "@icefarm/sdk";
+import { expect, it } from "vitest";
+import { owned, fullRules as rules } from "../packages/sdk/test/fakes.ts";
+import type { Result } from "../src/doubts.ts";
+import { partsOf } from "../src/giving.ts";
+import { sowingAgain } from "../src/harvest.ts";
+
+it("only what was harvested is sown again, and no retired crop", () => {
+  const harvest = (x: number, kind: number, done = true) =>
+    ({ x, y: 0, done, before: owned("scrat", { crop: { kind, plantedMs: 0, ripeMs: 1 } }) }) as Result;
+  expect(sowingAgain([harvest(0, 1), harvest(1, 0), harvest(2, 0, false), harvest(3, 2)], rules)).toEqual([
+    { places: [{ x: 1, y: 0 }], deed: { do: "plant", crop: "moss" } },
+    { places: [{ x: 0, y: 0 }], deed: { do: "plant", crop: "oak" } },
+  ]);
+});
+
+it("what does not fit into one message goes in small parts, each field once", () => {
+  const places = (length: number) => Array.from({ length }, (_, x) => ({ x, y: 0 }));
+  const parts = (count: number) =>
+    partsOf([{ places: places(count), deed: { do: "harvest" } }]).map((job) => job.places);
+  expect(parts(MAX_EACH)).toHaveLength(1);
+  expect(parts(300).map(({ length }) => length)).toEqual([64, 64, 64, 64, 44]);
+  expect(parts(300).flat()).toEqual(places(300));
+});
