@@ -1,4 +1,4 @@
-//! The optional mechanics of a rule book. A mechanic that is off is left out.
+//! The optional mechanics of a rule book.
 
 use crate::rules::Effects;
 use crate::{building_name, crop_name};
@@ -6,36 +6,7 @@ use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
 use world::rules::mechanics;
-use world::{RuleBook, Ruleset, Terrain};
-
-/// The mechanics that concern no single entry.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-pub struct Mechanics {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    theme: Option<Theme>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    helping: Option<Helping>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    levels: Option<Levels>,
-    /// The pool from which each player's daily orders are drawn.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    orders: Option<Vec<OrderTemplate>>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    camps: Option<Camps>,
-    /// A player's land in a chunk becomes free after this many hours without a command of the player there.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    lapses_after_h: Option<u32>,
-    /// Present if purchases and trades must leave the starting acorns in the wallet.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    #[ts(optional)]
-    binds_starting_acorns: Option<bool>,
-}
+use world::{RuleBook, Terrain};
 
 /// Effects that a character has on these terrains, or with these crops.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
@@ -54,7 +25,7 @@ pub struct Aura {
 
 /// The world's own words and colours.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-struct Theme {
+pub struct Theme {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     title: Option<String>,
@@ -85,7 +56,7 @@ struct TerrainLook {
 
 /// A player with land in a chunk may `tend` another player's crop there.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-struct Helping {
+pub struct Helping {
     /// How much that shortens the time that is left, in percent.
     tending: u8,
     /// The percentage of the crop's yield, rounded up, that the helper gets when the crop is harvested.
@@ -94,7 +65,7 @@ struct Helping {
 
 /// Each acorn from a harvest, from helping or from an order is a point.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-struct Levels {
+pub struct Levels {
     /// The points for level 2, level 3 and so on.
     #[ts(type = "number[]")]
     points: Vec<u64>,
@@ -103,7 +74,7 @@ struct Levels {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-struct OrderTemplate {
+pub struct OrderTemplate {
     crop: String,
     terrain: &'static str,
     count: u16,
@@ -113,7 +84,7 @@ struct OrderTemplate {
 
 /// A player gets land only in a chunk where the player has a camp, which may be built on a free field.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
-struct Camps {
+pub struct Camps {
     /// The building that is a camp.
     building: String,
     /// The price of the first camp held, of the second, and so on. There is no camp beyond the last.
@@ -125,30 +96,37 @@ struct Camps {
     per_chunk: u16,
 }
 
-impl Mechanics {
-    pub fn new(rules: &Ruleset) -> Self {
-        let all = &rules.mechanics;
-        let order = |it: &mechanics::OrderTemplate| OrderTemplate {
-            crop: crop_name(rules, it.crop),
-            terrain: it.terrain.word(),
-            count: it.count,
-            pays: it.pays.0,
-        };
-        let camps = |it: &mechanics::Camps| Camps {
-            building: building_name(rules, it.building),
-            costs: it.costs.iter().map(|price| price.0).collect(),
-            reserves: it.reserves,
-            per_chunk: it.per_chunk,
-        };
+impl OrderTemplate {
+    pub fn new(order: &mechanics::OrderTemplate, rules: &RuleBook) -> Self {
         Self {
-            theme: all.theme.as_ref().map(Theme::from),
-            helping: all.helping.map(|it| Helping { tending: it.tending, pays: it.pays }),
-            levels: all.levels.as_ref().map(|it| Levels { points: it.points.clone(), order_bonus: it.order_bonus }),
-            orders: (!all.orders.is_empty()).then(|| all.orders.iter().map(order).collect()),
-            camps: all.camps.as_ref().map(camps),
-            lapses_after_h: all.lapses_after_h,
-            binds_starting_acorns: all.binds_starting_acorns.then_some(true),
+            crop: crop_name(rules, order.crop),
+            terrain: order.terrain.word(),
+            count: order.count,
+            pays: order.pays.0,
         }
+    }
+}
+
+impl Camps {
+    pub fn new(camps: &mechanics::Camps, rules: &RuleBook) -> Self {
+        Self {
+            building: building_name(rules, camps.building),
+            costs: camps.costs.iter().map(|price| price.0).collect(),
+            reserves: camps.reserves,
+            per_chunk: camps.per_chunk,
+        }
+    }
+}
+
+impl From<mechanics::Helping> for Helping {
+    fn from(helping: mechanics::Helping) -> Self {
+        Self { tending: helping.tending, pays: helping.pays }
+    }
+}
+
+impl From<&mechanics::Levels> for Levels {
+    fn from(levels: &mechanics::Levels) -> Self {
+        Self { points: levels.points.clone(), order_bonus: levels.order_bonus }
     }
 }
 

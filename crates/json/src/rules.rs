@@ -1,6 +1,6 @@
 //! The rule book.
 
-use crate::mechanics::{Affinity, Aura, Mechanics};
+use crate::mechanics::{Affinity, Aura, Camps, Helping, Levels, OrderTemplate, Theme};
 use serde::Serialize;
 use ts_rs::TS;
 use utoipa::ToSchema;
@@ -14,7 +14,7 @@ pub struct RulesAnswer {
     rules: Rules,
 }
 
-/// The rule book.
+/// The rule book. A mechanic that is off is left out.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
 pub struct Rules {
     name: String,
@@ -27,9 +27,30 @@ pub struct Rules {
     characters: Vec<Entry>,
     crops: Vec<CropEntry>,
     buildings: Vec<Entry>,
-    #[serde(flatten)]
-    #[schema(inline)]
-    mechanics: Mechanics,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    theme: Option<Theme>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    helping: Option<Helping>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    levels: Option<Levels>,
+    /// The pool from which each player's daily orders are drawn.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    orders: Option<Vec<OrderTemplate>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    camps: Option<Camps>,
+    /// A player's land in a chunk becomes free after this many hours without a command of the player there.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    lapses_after_h: Option<u32>,
+    /// Present if purchases and trades must leave the starting acorns in the wallet.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    binds_starting_acorns: Option<bool>,
 }
 
 /// A character or a building.
@@ -135,6 +156,7 @@ impl Rules {
             grows_on: crop.grows_on.iter().map(world::Terrain::word).collect(),
             retired: retired(EntryKind::Crop, id),
         });
+        let orders: Vec<_> = mechanics.orders.iter().map(|order| OrderTemplate::new(order, rules)).collect();
         Self {
             name: rules.name.clone(),
             version: rules.version,
@@ -144,7 +166,13 @@ impl Rules {
             characters: characters.collect(),
             crops: crops.collect(),
             buildings: buildings.collect(),
-            mechanics: Mechanics::new(rules),
+            theme: mechanics.theme.as_ref().map(Theme::from),
+            helping: mechanics.helping.map(Helping::from),
+            levels: mechanics.levels.as_ref().map(Levels::from),
+            orders: (!orders.is_empty()).then_some(orders),
+            camps: mechanics.camps.as_ref().map(|camps| Camps::new(camps, rules)),
+            lapses_after_h: mechanics.lapses_after_h,
+            binds_starting_acorns: mechanics.binds_starting_acorns.then_some(true),
         }
     }
 }

@@ -426,6 +426,9 @@ pub enum ActionRejection {
     /// The player has blocked as many names as a player may.
     #[error("at most {MAX_BLOCKED} names can be blocked: unblock one first")]
     TooManyBlocked,
+    /// The field has a camp, and its owner has other fields in the chunk.
+    #[error("{0} has a camp: take its owner's other fields in the chunk first")]
+    CampStays(FieldId),
 }
 
 impl ActionRejection {
@@ -448,6 +451,7 @@ impl ActionRejection {
             Self::NoSuchOrder => "no_such_order",
             Self::OrderUnfinished(_) => "order_unfinished",
             Self::TooManyBlocked => "too_many_blocked",
+            Self::CampStays(_) => "camp_stays",
         }
     }
 
@@ -468,6 +472,7 @@ impl ActionRejection {
             | Self::NoSuchOrder
             | Self::OrderUnfinished(_)
             | Self::TooManyBlocked
+            | Self::CampStays(_)
             | Self::Revoked => None,
         }
     }

@@ -8,8 +8,10 @@ use crate::{Acorns, BuildingId, FieldId, PlayerName, Rejection, Terrain};
 
 /// No rule book has this many buildings.
 const NO_BUILDING: BuildingId = BuildingId(u8::MAX);
-/// No world file allows prices near this one. Those just below it encode a level.
+/// No world file allows this price.
 const UNAFFORDABLE: u64 = Acorns::MAX_TRADED.0;
+/// The amounts from this one on encode a level. No price and no trade reaches them.
+const LEVEL_ZERO: u64 = Acorns::MAX_TRADED.0 + 1;
 
 /// Why a mechanic has refused a command.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -27,14 +29,14 @@ pub enum Denial {
     /// The player has as many camps as the rules allow.
     #[error("no further camp is allowed: abandon one first")]
     TooManyCamps(FieldId),
-    /// The building needs this level.
+    /// The building needs this level, which the player lacks.
     #[error("that building needs level {1}")]
-    Locked(FieldId, u8),
+    Locked(PlayerName, u8),
     /// The entry can no longer be chosen.
     #[error("that {0} is retired")]
     Retired(EntryKind, u8),
-    /// The player could pay this amount only with the starting acorns.
-    #[error("{0} cannot give {1} acorns: starting acorns pay only for buildings, and the rest must be earned")]
+    /// The player has less than this amount beyond the starting acorns.
+    #[error("{0} has not earned the {1} acorns for this: starting acorns pay only for buildings")]
     StartingAcorns(PlayerName, Acorns),
     /// The recipient of an offer has blocked its sender.
     #[error("{0} takes no offers from this player")]
@@ -64,7 +66,10 @@ impl From<Denial> for Rejection {
             Denial::Reserved(field, terrain) => Self::NotClaimable { field, terrain },
             Denial::CampStays(field) => Self::AlreadyBuilt { field, building: NO_BUILDING },
             Denial::TooManyCamps(field) => Self::CostsMore { field, price: Acorns(UNAFFORDABLE) },
-            Denial::Locked(field, level) => Self::CostsMore { field, price: Acorns(UNAFFORDABLE - u64::from(level)) },
+            // Earlier programs that build whatever the rule book lists are prepared for this rejection.
+            Denial::Locked(player, level) => {
+                Self::TooFewAcorns { player, has: Acorns::ZERO, needs: Acorns(LEVEL_ZERO + u64::from(level)) }
+            }
             Denial::Retired(kind, id) => Self::Unknown { kind, id, rules: 0 },
             Denial::StartingAcorns(player, needs) => Self::TooFewAcorns { player, has: needs, needs },
             Denial::Blocked(player) => Self::TooManyTrades { player, limit: 0 },
@@ -79,12 +84,12 @@ impl Rejection {
             Self::TooManyInChunk { field, player, limit: 0 } => Denial::NoCamp(field, player),
             Self::NotClaimable { field, terrain } if terrain.claimable() => Denial::Reserved(field, terrain),
             Self::AlreadyBuilt { field, building: NO_BUILDING } => Denial::CampStays(field),
-            Self::CostsMore { field, price } => match u8::try_from(UNAFFORDABLE.checked_sub(price.0)?).ok()? {
-                0 => Denial::TooManyCamps(field),
-                level => Denial::Locked(field, level),
-            },
+            Self::CostsMore { field, price: Acorns(UNAFFORDABLE) } => Denial::TooManyCamps(field),
             Self::Unknown { kind, id, rules: 0 } => Denial::Retired(kind, id),
             Self::TooFewAcorns { player, has, needs } if has == needs => Denial::StartingAcorns(player, needs),
+            Self::TooFewAcorns { player, has: Acorns::ZERO, needs } => {
+                Denial::Locked(player, u8::try_from(needs.0.checked_sub(LEVEL_ZERO)?).ok()?)
+            }
             Self::TooManyTrades { player, limit: 0 } => Denial::Blocked(player),
             _ => return None,
         })
@@ -104,7 +109,7 @@ fn every_denial_survives_as_a_rejection_and_plain_rejections_are_none() {
         Denial::Reserved(field, Terrain::Snow),
         Denial::CampStays(field),
         Denial::TooManyCamps(field),
-        Denial::Locked(field, 2),
+        Denial::Locked(player, 2),
         Denial::Retired(EntryKind::Crop, 3),
         Denial::StartingAcorns(player, Acorns(5)),
         Denial::Blocked(player),
@@ -120,6 +125,7 @@ fn every_denial_survives_as_a_rejection_and_plain_rejections_are_none() {
         Rejection::CostsMore { field, price: Acorns(1_000_000_000) },
         Rejection::Unknown { kind: EntryKind::Crop, id: 9, rules: 1 },
         Rejection::TooFewAcorns { player, has: Acorns(4), needs: Acorns(5) },
+        Rejection::TooFewAcorns { player, has: Acorns::ZERO, needs: Acorns::MAX_TRADED },
         Rejection::TooManyTrades { player, limit: 8 },
     ] {
         assert_eq!(plain.denial(), None);

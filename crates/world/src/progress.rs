@@ -46,6 +46,7 @@ impl Mechanics {
 
 /// What a payment adds to its player's [`Progress`].
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename = "ProgressTally")]
 pub struct Tally {
     points: u64,
     /// The day of `harvests`.
@@ -63,6 +64,10 @@ impl Tally {
     /// Whether this is [`Tally::NONE`].
     pub fn is_empty(&self) -> bool {
         *self == Self::NONE
+    }
+
+    pub(crate) fn camps_lost(&self) -> u16 {
+        self.camps_lost
     }
 
     /// The points for earning these acorns, if the world has levels.

@@ -139,7 +139,8 @@ impl JsonAnswer {
             ("too_many_errands", _) => Rejection::TooManyErrands { player, limit: 0 },
             ("not_for_sale", _) => Rejection::NotForSale { field, owner: owner() },
             ("costs_more", _) => Rejection::CostsMore { field, price: Acorns(self.price) },
-            ("too_few_acorns", _) => {
+            // The SDK reports a building above the player's level in the same way.
+            ("too_few_acorns" | "locked", _) => {
                 Rejection::TooFewAcorns { player, has: Acorns(self.acorns), needs: Acorns(self.price) }
             }
             _ => return None,

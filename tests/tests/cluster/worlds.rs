@@ -52,8 +52,7 @@ fn a_harvest_fills_an_order_and_earns_a_level_once_although_nodes_are_killed() {
     let mut harvested = 0;
     let progress = until("the order is delivered", LONG, || {
         cli.json("plant 30980,8190 snow-moss --as scrat", 0);
-        harvest_when_ripe(&cli, "30980,8190", "scrat");
-        harvested += 9;
+        harvested += harvest_when_ripe(&cli, "30980,8190", "scrat")["acorns"].as_u64().expect("an amount");
         until("the points have arrived", LONG, || {
             let progress = cli.json("orders --as scrat", 0);
             if progress["progress"]["points"] == harvested { Ok(()) } else { Err(progress.to_string()) }
@@ -85,7 +84,7 @@ fn in_the_commons_land_needs_a_camp_and_starting_acorns_stay() {
     assert_eq!(reason(&script, (30_983, 8_190), "claim", json!({})), "reserved");
     scrat.command((30_983, 8_190), "claim", &json!({})).expect(200);
     let second = script.command((30_980, 8_193), "build", &camp).expect(409);
-    assert_eq!((&second["reason"], &second["needs"]), (&json!("too_few_acorns"), &json!(2_000)), "{second}");
+    assert_eq!((&second["reason"], &second["price"]), (&json!("too_few_acorns"), &json!(2_000)), "{second}");
     let progress = script.get("/v1/progress").expect(200)["progress"].take();
     assert_eq!((&progress["camps"], &progress["next_camp_costs"]), (&json!(1), &json!(2_000)));
 
@@ -116,7 +115,7 @@ fn bots_found_camps_and_farm_in_the_commons() {
 
 #[test]
 fn a_dry_run_says_what_happens_to_existing_land_and_a_retired_crop_can_be_harvested() {
-    let mut cluster = start("retired", (ICE_AGE, &[("\"2m\"", "\"1s\""), ("\"20s\"", "\"1s\"")]), &[]);
+    let mut cluster = start("retired", (ICE_AGE, &[("\"20s\"", "\"1s\"")]), &[]);
     let cli = cluster.cli();
     cli.json("claim 30980,8190 --as scrat", 0);
     cli.json("plant 30980,8190 lichen --as scrat", 0);
@@ -124,9 +123,11 @@ fn a_dry_run_says_what_happens_to_existing_land_and_a_retired_crop_can_be_harves
     let changes = [("version = 3", "version = 4"), ("yields = 2\n", "yields = 50\nretired = true\n"), (order, "")];
     let next = write(cluster.folder(), ICE_AGE, &changes);
     let planned = cli.words(&format!("admin rules apply {next} --dry-run")).expect(0);
-    let _ = planned.mentions(&["lichen that is growing or ripe now will yield 50, not 2", "can still be harvested"]);
+    for consequence in ["lichen that is growing or ripe now will yield 50, not 2", "can still be harvested"] {
+        assert!(planned.stdout.contains(consequence), "{planned:?}");
+    }
     cli.json(&format!("admin rules apply {next}"), 0);
-    assert_eq!(harvest_when_ripe(&cli, "30980,8190", "scrat")["acorns"], 60);
+    assert_eq!(harvest_when_ripe(&cli, "30980,8190", "scrat")["acorns"], 52, "with the squirrel's 5 %");
     assert_eq!(cli.json("plant 30980,8190 lichen --as scrat", 3)["reason"], "retired");
     cluster.down();
 }
@@ -142,5 +143,5 @@ fn rules_check_needs_no_cluster_and_fails_for_a_choice_that_is_never_the_best() 
         assert_eq!((&report["levels"][0]["level"], &report["never_best"]), (&json!(2), &json!([])));
     }
     let poor = write(folder.path(), ICE_AGE, &[("yields = 8\n", "yields = 2\n")]);
-    let _ = cli.words(&format!("rules check {poor}")).expect(3).mentions(&["the crop snow-moss"]);
+    assert_eq!(cli.json(&format!("rules check {poor}"), 3)["never_best"][0]["name"], "snow-moss");
 }

@@ -46,6 +46,7 @@ fn consequence(Difference { what, before, after }: &Difference, all: &[Differenc
         (["camps", "building"], _, Some(_)) => {
             "owners keep their land, but get no more in a chunk until they build the new camp there".to_owned()
         }
+        (["camps", "building"], _, None) => "camps stay as ordinary buildings, and reserve nothing".to_owned(),
         (["levels", "points"], Some(_), _) => "players keep their points, so their levels may rise or fall".to_owned(),
         (["orders", ..], Some(_), _) => "today's orders may change, and keep their counts of harvests".to_owned(),
         _ => return None,

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 use wire::{DirectoryAnswer, DirectoryAsk};
-use world::WorldSpec;
+use world::{Ruleset, WorldSpec};
 
 /// Long enough for a shard to elect a new leader.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
@@ -51,6 +51,7 @@ pub async fn apply(session: &Session<'_>, file: &Path, dry_run: bool) -> Result<
         now.check_successor(&next.rules).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         world::rules::version::check(Some(now.version), next.rules.version)
             .map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
+        check_camp(&now, &next.rules).map_err(|error| Failure::usage(format!("{}: {error}", file.display())))?;
         diff::print(session, &changes)?;
     }
     let consequences = consequences::of(&changes);
@@ -109,4 +110,25 @@ async fn wait(session: &Session<'_>, action: &str, wanted: u32) -> Result<(), Fa
         }
         tokio::time::sleep(POLL_INTERVAL).await;
     }
+}
+
+/// Refuses to make an existing building the camp. Fields may have it already, and no player's shard has counted those.
+fn check_camp(now: &Ruleset, next: &Ruleset) -> Result<(), String> {
+    let id = next.mechanics.camps.as_ref().map(|camps| camps.building).filter(|id| now.mechanics.camp(*id).is_none());
+    match id.and_then(|id| now.building(id)) {
+        Some(building) => Err(format!(
+            "fields may have a {} already, so it cannot become the camp: add a new building",
+            building.name
+        )),
+        None => Ok(()),
+    }
+}
+
+#[test]
+fn only_a_new_building_can_become_the_camp() {
+    let commons = WorldSpec::parse("commons", include_str!("../../../../maps/worlds/commons.toml")).unwrap().rules;
+    let (default, without_camps) = (WorldSpec::ice_age().rules, Ruleset::from(commons.book.clone()));
+    assert_eq!([&default, &commons].map(|now| check_camp(now, &commons)), [Ok(()), Ok(())]);
+    assert_eq!(check_camp(&commons, &without_camps), Ok(()));
+    assert!(check_camp(&without_camps, &commons).unwrap_err().contains("add a new building"));
 }

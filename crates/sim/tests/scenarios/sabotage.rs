@@ -157,7 +157,8 @@ fn a_replica_that_applies_at_another_feature_level_is_detected() {
 
 #[test]
 fn a_trade_of_changed_goods_is_detected() {
-    assert_detected(&["goods as offered"], 40, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
+    // About 3 % of the seeds accept an offer whose field has changed.
+    assert_detected(&["goods as offered"], 300, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
 }
 
 fn cheer(plan: &mut Plan) {

@@ -142,6 +142,9 @@ impl Land {
             }
             KeyedCommand::Take(field, version) => {
                 let owner = self.unlocked_owner(field, version)?;
+                if self.is_needed_camp(field, &owner) {
+                    return Err(ActionRejection::CampStays(field));
+                }
                 self.vacate(field, owner);
                 self.emit(|land| WorldEvent::of_field(EventKind::Taken, owner, land.field(field)));
                 effects.fields.push((field, Shift::between(Some(&owner), None)));

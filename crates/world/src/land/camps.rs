@@ -9,6 +9,7 @@ use super::farm::Context;
 use super::{Land, ledger::plus};
 use crate::command::EntryKind;
 use crate::errand::Chore;
+use crate::rules::Mechanics;
 use crate::rules::mechanics::Camps;
 use crate::{
     Acorns, Asker, BuildingId, ChunkId, Command, Deed, Denial, EventKind, FieldId, Outcome, PlayerName, Rejection,
@@ -39,6 +40,16 @@ impl Land {
             self.progress_mut(player).camps += 1;
         }
         outcome
+    }
+
+    /// Resets every count if the rules have ended the `former` camps, whose loss no shard would report.
+    pub(super) fn uncount_former_camps(&mut self, former: &Mechanics) {
+        if former.camps.as_ref().is_some_and(|camps| self.rules.mechanics.camp(camps.building).is_none()) {
+            for (player, profile) in self.profiles.iter_mut().filter(|(_, profile)| profile.progress.camps > 0) {
+                profile.progress.camps = 0;
+                self.changes.profiles.insert(*player);
+            }
+        }
     }
 
     /// Stops counting a camp whose errand was refused.
@@ -120,6 +131,11 @@ impl Land {
             let plot = self.chunks.get(&field.chunk()).and_then(|chunk| chunk.plot(field.offset()));
             plot.is_some_and(|plot| plot.structures().contains(&camps.building))
         })
+    }
+
+    /// Whether the field is a camp that its owner's other fields in the chunk depend on.
+    pub(super) fn is_needed_camp(&self, field: FieldId, owner: &PlayerName) -> bool {
+        self.is_camp(field) && self.fields_with_incoming(field.chunk(), owner) > 1
     }
 
     /// Refuses to let a camp change hands. Otherwise many names could each found a free camp, and give it to one player.

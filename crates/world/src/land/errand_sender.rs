@@ -198,7 +198,7 @@ impl Land {
     /// Begins the errand of a command that costs acorns.
     pub(super) fn send_command(&mut self, asker: Asker, now: Millis, player: PlayerName, command: &Command) -> Outcome {
         if let Command::BuildFor { field, building, .. } = *command {
-            if let Err(rejection) = self.check_level(&player, field, building) {
+            if let Err(rejection) = self.check_level(&player, building) {
                 return Outcome::Rejected(rejection);
             }
             if self.rules.mechanics.camp(building).is_some() {

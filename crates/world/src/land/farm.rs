@@ -256,7 +256,7 @@ impl Land {
     fn abandon(&mut self, context: Context) -> Result<Deed, Rejection> {
         let Context { field, player, .. } = context;
         self.own_plot(context)?;
-        if self.is_camp(field) && self.fields_with_incoming(field.chunk(), &player) > 1 {
+        if self.is_needed_camp(field, &player) {
             return Err(Denial::CampStays(field).into());
         }
         self.vacate(field, player);

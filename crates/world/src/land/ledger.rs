@@ -88,6 +88,12 @@ impl Channel {
         !self.is_sending() && (self.accruing != Acorns::ZERO || self.tallies.is_some())
     }
 
+    /// The lost camps that the channel has yet to report.
+    pub(super) fn camps_lost(&self) -> usize {
+        let (in_flight, accruing) = self.tallies();
+        usize::from(in_flight.camps_lost()) + usize::from(accruing.camps_lost())
+    }
+
     /// Everything the bucket owes the player, in flight or accruing.
     pub(super) fn owed(&self) -> Acorns {
         plus(self.in_flight, self.accruing)

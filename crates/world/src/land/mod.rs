@@ -232,7 +232,8 @@ impl Land {
 
     /// Replaces the rules.
     pub fn adopt(&mut self, rules: impl Into<Ruleset>) {
-        self.rules = rules.into();
+        let former = std::mem::replace(&mut self.rules, rules.into());
+        self.uncount_former_camps(&former.mechanics);
         self.align_tenures();
         self.emit(|_| WorldEvent::new(EventKind::RulesChanged));
     }

@@ -5,7 +5,7 @@ use super::actions::{ActionEffects, Outcome};
 use super::ledger::{minus, plus};
 use crate::action::{ActionOutcome, ActionRejection, MAX_BLOCKED, OwnAction};
 use crate::progress::Tally;
-use crate::{Acorns, BuildingId, Denial, EventKind, FieldId, Millis, PlayerName, Progress, Rejection, WorldEvent};
+use crate::{Acorns, BuildingId, Denial, EventKind, Millis, PlayerName, Progress, Rejection, WorldEvent};
 
 impl Land {
     /// The progress of a player whose bucket belongs to this land.
@@ -66,16 +66,11 @@ impl Land {
     }
 
     /// Refuses a building that needs a higher level than the player has.
-    pub(super) fn check_level(
-        &self,
-        player: &PlayerName,
-        field: FieldId,
-        building: BuildingId,
-    ) -> Result<(), Rejection> {
+    pub(super) fn check_level(&self, player: &PlayerName, building: BuildingId) -> Result<(), Rejection> {
         let mechanics = &self.rules.mechanics;
         match mechanics.required_levels.get(&building) {
             Some(&level) if mechanics.level(self.progress(player).points) < level.into() => {
-                Err(Denial::Locked(field, level).into())
+                Err(Denial::Locked(*player, level).into())
             }
             Some(_) | None => Ok(()),
         }
@@ -97,10 +92,11 @@ impl Land {
 
     /// Why a player whose purchase has escrowed `funds` could not pay `price`.
     pub(super) fn purchase_shortfall(&self, player: PlayerName, funds: Acorns, price: Acorns) -> Rejection {
-        let at_most = plus(funds, self.bound_acorns());
-        if price <= at_most {
+        let has = plus(funds, self.bound_acorns());
+        // Without funds, the wallet held the bound acorns or fewer.
+        if price <= has || (funds == Acorns::ZERO && has != funds) {
             return Denial::StartingAcorns(player, price).into();
         }
-        Rejection::TooFewAcorns { player, has: if funds == Acorns::ZERO { funds } else { at_most }, needs: price }
+        Rejection::TooFewAcorns { player, has, needs: price }
     }
 }

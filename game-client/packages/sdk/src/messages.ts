@@ -1427,7 +1427,7 @@ export type ReplicaMove = { shard: number, from: string, to: string, reason: str
 export type Row = [number, number, number | null, number | null, CropCell | null, Array<number>, bigint | null];
 
 /**
- * The rule book.
+ * The rule book. A mechanic that is off is left out.
  */
 export type Rules = { name: string, version: number, starting_acorns: number, fields_per_chunk: number, max_price: number, characters: Array<Entry>, crops: Array<CropEntry>, buildings: Array<Entry>, theme?: Theme, helping?: Helping, levels?: Levels, 
 /**

@@ -139,6 +139,7 @@ fn describe(concern: Concern) -> (&'static str, &'static str) {
         Concern::Settled(Discrepancy::ForgottenOffer) => ("forgotten_offer", "an offer can no longer be accepted"),
         Concern::Settled(Discrepancy::InterruptedTrade) => ("interrupted_trade", "a trade is completed or called off"),
         Concern::Settled(Discrepancy::PartialTrade) => ("partial_trade", "a trade may have taken effect in part"),
+        Concern::Settled(Discrepancy::LostCamp) => ("lost_camp", "loses a camp, and can found another for its price"),
     }
 }
 

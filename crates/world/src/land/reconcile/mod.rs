@@ -10,7 +10,9 @@
 //! | `errands` | the counters of errands and offers, and errands that have already run |
 //! | `trades` | transactions, forgotten votes, and intents without a transaction |
 //! | `payments` | the payment numbers of channels and wallets |
+//! | `camps` | the players' counts of their camps |
 
+mod camps;
 mod errands;
 mod payments;
 mod trades;
@@ -50,6 +52,8 @@ pub enum Discrepancy {
     InterruptedTrade,
     /// A trade may have taken effect in part.
     PartialTrade,
+    /// The player's shard counted a camp that no longer exists.
+    LostCamp,
 }
 
 /// The result of [`reconcile`].
@@ -73,6 +77,7 @@ pub fn reconcile(parts: &mut [WorldPart<'_>]) -> Reconciliation {
     world.conclude_errands();
     // Trades make payments that a wallet may already have.
     world.settle_payments();
+    world.uncount_lost_camps();
     world.book_difference();
     world.result
 }

@@ -26,7 +26,6 @@ pub use coordinator::Decided;
 pub(super) use coordinator::{Transaction, resolution_of};
 pub(super) use intents::{Intent, IntentIndex};
 use serde::{Deserialize, Serialize};
-use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 /// The limit on active offers from one player, and to one player.
@@ -166,7 +165,7 @@ impl TradeBook {
 
     /// The open offer that must make room for `new`, if the offers to its recipient have reached their limit.
     ///
-    /// Senders share the book fairly: the one with the most offers loses the one that expires first, if that sender has more than the new
+    /// Senders share the book fairly: the one with the most offers loses the one that expires last, if that sender has more than the new
     /// offer's. A *partner*, with whom the recipient has traded or to whom the recipient has made an offer, comes before every stranger.
     fn displaced_by(&self, now: Millis, new: &Offer) -> Option<TradeId> {
         let is_active = |trade: &&Trade| matches!(trade.state_at(now), TradeState::Open | TradeState::UnderWay);
@@ -182,7 +181,7 @@ impl TradeBook {
             (!is_partner, incoming.iter().filter(|trade| trade.offer.id.by == sender).count())
         };
         let open = incoming.iter().filter(|trade| trade.state == TradeState::Open).map(|trade| &trade.offer);
-        let loser = open.max_by_key(|offer| (crowding(offer.id.by), Reverse(offer.until)))?;
+        let loser = open.max_by_key(|offer| (crowding(offer.id.by), offer.until))?;
         (crowding(loser.id.by) > crowding(new.id.by)).then_some(loser.id)
     }
 

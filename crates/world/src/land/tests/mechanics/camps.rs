@@ -1,6 +1,7 @@
 //! Camps bound what many names can take, and starting acorns stay with their player.
 
 use super::*;
+use crate::action::KeyedCommand;
 
 pub(super) const CAMP: BuildingId = TOTEM;
 pub(super) const CAMPS: &str = "[camps]\nbuilding = 'totem'\ncosts = [0, 30, 60]\nreserves = 2\nper_chunk = 3";
@@ -82,6 +83,8 @@ fn a_camp_stays_with_its_owner_and_land_goes_only_to_players_with_a_camp() {
     for command in [Command::Offer { field: camp, price: Some(Acorns(1)) }, Command::Abandon { field: camp }] {
         assert_eq!(denial(valley.play("sid", command)), Denial::CampStays(camp));
     }
+    let taken = act(&mut valley.land, "ticket", Action::Keyed(KeyedCommand::Take(camp, None)));
+    assert_eq!(taken.outcome, Err(ActionRejection::CampStays(camp)));
     let give = |valley: &mut Valley, field| {
         let gives = Goods { fields: vec![field], acorns: Acorns::ZERO };
         let offer = valley
@@ -111,6 +114,9 @@ fn starting_acorns_pay_for_buildings_but_cannot_be_given_away() {
             .bargain("sid", &Bargain::Offer { with: name("scrat"), gives, wants: Goods::default(), for_ms: 9_000 })?;
         valley.bargain("scrat", &Bargain::Accept(offer.offer.id)).map(|trade| trade.state)
     };
+    valley.play("sid", Command::Offer { field: own, price: Some(Acorns(200)) }).unwrap();
+    let dear = valley.play("manny", Command::Buy { field: own, at_most: Acorns(200) });
+    assert_eq!(denial(dear), Denial::StartingAcorns(name("manny"), Acorns(200)));
     valley.grow("sid", own, MOSS);
     assert_eq!(denial(give(&mut valley, 12)), Denial::StartingAcorns(name("sid"), Acorns(12)));
     assert_eq!(denial(valley.play("sid", Command::Buy { field, at_most: Acorns(100) })).reason(), "starting_acorns");
@@ -119,4 +125,33 @@ fn starting_acorns_pay_for_buildings_but_cannot_be_given_away() {
         (valley.build("sid", own, BARN), valley.acorns("sid"), valley.acorns("scrat")),
         (Ok(Deed::Built), 30, 111)
     );
+}
+
+#[test]
+fn a_camp_that_a_recovery_has_lost_is_no_longer_counted() {
+    let mut valley = valley();
+    valley.build("scrat", valley.at(20, 0), CAMP).unwrap();
+    let earlier = valley.land.clone();
+    valley.build("sid", valley.at(0, 0), CAMP).unwrap();
+    valley.land = earlier;
+    for expected in [1, 0] {
+        let mut parts = [
+            WorldPart { land: &mut valley.land, first: Bucket(0), is_recovered: true },
+            WorldPart { land: &mut valley.home, first: Bucket(u16::MAX), is_recovered: false },
+        ];
+        let found = reconcile(&mut parts).discrepancies;
+        assert_eq!(found.values().filter(|it| it.contains(&Discrepancy::LostCamp)).count(), expected);
+    }
+    valley.pay();
+    assert_eq!([valley.progress("sid").camps, valley.progress("scrat").camps], [0, 1]);
+}
+
+#[test]
+fn rules_without_the_camp_reset_the_counts() {
+    let mut valley = valley();
+    valley.build("sid", valley.at(0, 0), CAMP).unwrap();
+    for (tables, camps) in [(CAMPS, 1), ("", 0)] {
+        valley.home.adopt(ruleset(&[], tables));
+        assert_eq!(valley.progress("sid").camps, camps);
+    }
 }

@@ -2,9 +2,11 @@
 
 use super::*;
 
+/// The offers of spammers last longest.
 fn offer(valley: &mut Valley, from: &str, to: &str) -> Result<crate::Trade, Rejection> {
+    let for_ms = if from.starts_with("spam") { 600_000 } else { 60_000 };
     let gives = Goods { fields: Vec::new(), acorns: Acorns(1) };
-    valley.bargain(from, &Bargain::Offer { with: name(to), gives, wants: Goods::default(), for_ms: 600_000 })
+    valley.bargain(from, &Bargain::Offer { with: name(to), gives, wants: Goods::default(), for_ms })
 }
 
 fn open(valley: &Valley, player: &str) -> usize {
@@ -31,12 +33,17 @@ fn a_friends_offer_displaces_one_of_a_flood() {
 }
 
 #[test]
-fn a_partner_gets_through_a_flood_of_single_offers() {
+fn a_friend_and_a_partner_get_through_a_flood_of_single_offers() {
     let mut valley = Valley::new(&ruleset(&[], ""));
     for stranger in (0..32).map(|number| format!("spam-{number}")) {
         valley.register(&stranger);
         offer(&mut valley, &stranger, "sid").unwrap();
     }
+    offer(&mut valley, "manny", "sid").unwrap();
+    for stranger in (0..32).map(|number| format!("spam-{number}")) {
+        _ = offer(&mut valley, &stranger, "sid");
+    }
+    assert_eq!(open(&valley, "manny"), 1);
     offer(&mut valley, "sid", "scrat").unwrap();
     for _ in 0..3 {
         offer(&mut valley, "scrat", "sid").unwrap();

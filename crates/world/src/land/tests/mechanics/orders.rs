@@ -89,7 +89,7 @@ fn harvests_that_wait_behind_a_payment_survive_a_restart() {
 #[test]
 fn a_building_waits_for_its_level() {
     let (mut valley, snow) = valley();
-    assert_eq!(denial(valley.build("sid", snow, SHRINE)), Denial::Locked(snow, 2));
+    assert_eq!(denial(valley.build("sid", snow, SHRINE)), Denial::Locked(name("sid"), 2));
     let unpaid = valley.play("sid", Command::Build { field: snow, building: SHRINE });
     assert_eq!(unpaid.unwrap_err().reason(), "costs_more");
     for _ in 0..3 {

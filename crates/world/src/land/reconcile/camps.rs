@@ -1,0 +1,39 @@
+//! Lowers each player's count of camps to what can exist. Otherwise a newcomer whose first camp was lost could never afford another.
+//!
+//! A camp needs land in its chunk, so the ownership index bounds the count without loading chunks. A count that is too low stays: the player
+//! gets a camp more cheaply.
+
+use super::{Discrepancy, Reconciler};
+use crate::errand::Chore;
+use crate::progress::Tally;
+use crate::{Acorns, PlayerName};
+use std::collections::BTreeMap;
+
+impl Reconciler<'_, '_> {
+    pub(super) fn uncount_lost_camps(&mut self) {
+        let Some(at) = self.parts.iter().position(|part| part.is_recovered) else { return };
+        for (player, excess) in self.excess_camps() {
+            self.note(player, Discrepancy::LostCamp);
+            // The player's shard may be running, so it gets a payment.
+            let part = &mut self.parts[at];
+            (0..excess).for_each(|_| part.land.earn(part.first, player, Acorns::ZERO, Tally::CAMP_LOST));
+        }
+    }
+
+    /// The counted camps beyond the player's chunks, the camps being founded, and the losses being reported.
+    fn excess_camps(&self) -> BTreeMap<PlayerName, usize> {
+        let profiles = self.lands().flat_map(|land| &land.profiles).filter(|(_, profile)| profile.progress.camps > 0);
+        let mut excess: BTreeMap<_, _> =
+            profiles.map(|(player, profile)| (*player, usize::from(profile.progress.camps))).collect();
+        for land in self.lands() {
+            let chunks = land.estates.players().map(|player| (player, land.estates.chunks_of(&player).len()));
+            let founding = land.errands_after(None).filter(|errand| matches!(errand.chore, Chore::Camp(..)));
+            let reported = land.outbox.channels().map(|((_, player), channel)| (*player, channel.camps_lost()));
+            for (player, explained) in chunks.chain(founding.map(|errand| (errand.id.player, 1))).chain(reported) {
+                excess.entry(player).and_modify(|count| *count = count.saturating_sub(explained));
+            }
+        }
+        excess.retain(|_, count| *count > 0);
+        excess
+    }
+}
