@@ -237,6 +237,23 @@ test("the console draws nodes, shards and consistency levels, and has no serious
   await barriers(page);
 });
 
+test("in the console a shard has the colour of the node that leads it", async ({ page }) => {
+  await page.goto(`${cluster.at(1)}/console`);
+  await expect(page.locator("svg.shards rect")).toHaveCount(16);
+  const { nodes, shards } = await page.evaluate(() => ({
+    nodes: [...document.querySelectorAll(".node h3")].map((title) => {
+      const { backgroundColor } = getComputedStyle(title.querySelector(".chip") ?? title);
+      return [title.textContent?.split(" ")[0] ?? "", backgroundColor] as const;
+    }),
+    shards: [...document.querySelectorAll("svg.shards rect")].map(
+      (tile) => [tile.ariaLabel?.match(/\bn\d\b/)?.[0] ?? "", getComputedStyle(tile).fill] as const,
+    ),
+  }));
+  const colours = new Map(nodes);
+  expect(new Set(colours.values()).size).toBe(3);
+  expect(shards).toEqual(shards.map(([leader]) => [leader, colours.get(leader)]));
+});
+
 test("the console explains an empty audit, and raises an alert for a false receipt", async ({ page }) => {
   // No sound cluster issues a false receipt, so the audit is made up.
   let audit: messages.Consistency = {

@@ -3,7 +3,7 @@
 import { BLOCK, CELLS, cellSide, GRID, TerrainMap } from "@icefarm/sdk";
 
 import type { GroundAnswer, GroundQuestion } from "./ground.ts";
-import { GROUND, shade } from "./palette.ts";
+import { type Rgb, shade } from "./palette.ts";
 
 /** By level, the number of samples along each side of a cell, whose mean is the cell's colour. Levels with fewer blocks can afford more. */
 const SAMPLES = [1, 2, 3, 3, 3, 3, 4, 8] as const;
@@ -17,8 +17,8 @@ self.onmessage = ({ data }: MessageEvent<GroundQuestion>) => {
     map = new TerrainMap(seed);
   }
   const { level, bx, by } = data;
-  const cells = level === 0 ? kinds(bx, by) : colours(level, bx, by);
-  const answer: GroundAnswer = { key: data.key, seed, cells };
+  const cells = level === 0 ? kinds(bx, by) : colours(level, bx, by, data.colours);
+  const answer: GroundAnswer = { key: data.key, edition: data.edition, cells };
   self.postMessage(answer, { transfer: [cells.buffer] });
 };
 
@@ -35,7 +35,7 @@ function kinds(bx: number, by: number): Uint8Array<ArrayBuffer> {
 }
 
 /** The mean colour of each cell of a block in a distant view, in four bytes; transparent beyond the world. */
-function colours(level: number, bx: number, by: number): Uint8Array<ArrayBuffer> {
+function colours(level: number, bx: number, by: number, grounds: readonly Rgb[]): Uint8Array<ArrayBuffer> {
   const cells = new Uint8Array(CELLS * 4);
   const side = cellSide(level);
   const samples = SAMPLES[level] ?? 3;
@@ -48,7 +48,7 @@ function colours(level: number, bx: number, by: number): Uint8Array<ArrayBuffer>
       const fx = x + Math.floor((((nth % samples) + 0.5) * side) / samples);
       const fy = y + Math.floor(((Math.floor(nth / samples) + 0.5) * side) / samples);
       if (fx >= GRID || fy >= GRID) continue;
-      const ground = GROUND[map.at(fx, fy)];
+      const ground = grounds[map.at(fx, fy)];
       if (!ground) continue;
       const [red, green, blue] = shade(ground, fx, fy);
       sum[0] = (sum[0] ?? 0) + red;

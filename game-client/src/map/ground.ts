@@ -1,15 +1,20 @@
 /** The terrain of the land, block by block, as a worker computes it. */
 
 import { BLOCK, type BlockAt, blockKey, COARSEST } from "@icefarm/sdk";
+import type { Rgb } from "./palette.ts";
 
 export interface GroundQuestion extends BlockAt {
   readonly key: number;
   readonly seed: bigint;
+  /** By terrain. */
+  readonly colours: readonly Rgb[];
+  /** Rises whenever the seed or the colours change, so that late answers can be told apart. */
+  readonly edition: number;
 }
 
 export interface GroundAnswer {
   readonly key: number;
-  readonly seed: bigint;
+  readonly edition: number;
   readonly cells: Uint8Array<ArrayBuffer>;
 }
 
@@ -29,12 +34,14 @@ export class Ground {
   #wanted: readonly BlockAt[] = [];
   #world: HTMLCanvasElement | undefined;
   #seed: bigint | undefined;
+  #colours: readonly Rgb[] = [];
+  #edition = 0;
 
   constructor(arrived: () => void) {
     this.#worker = new Worker(new URL("./ground-worker.ts", import.meta.url), { type: "module" });
     this.#worker.onmessage = ({ data }: MessageEvent<GroundAnswer>) => {
-      this.#asked.delete(data.key);
-      if (data.seed === this.#seed) {
+      if (data.edition === this.#edition) {
+        this.#asked.delete(data.key);
         this.#known.set(data.key, data.cells);
         arrived();
       }
@@ -46,10 +53,12 @@ export class Ground {
     return this.#seed;
   }
 
-  /** Sets the seed of the world. */
-  grow(seed: bigint): void {
-    if (seed === this.#seed) return;
+  /** Sets the seed of the world, and the colours of its terrains. */
+  grow(seed: bigint, colours: readonly Rgb[]): void {
+    if (seed === this.#seed && String(colours) === String(this.#colours)) return;
     this.#seed = seed;
+    this.#colours = colours;
+    this.#edition += 1;
     this.#known.clear();
     this.#asked.clear();
     this.#world = undefined;
@@ -98,7 +107,13 @@ export class Ground {
       const key = blockKey(block);
       if (this.#asked.has(key) || this.#known.has(key)) continue;
       this.#asked.add(key);
-      const question: GroundQuestion = { ...block, key, seed: this.#seed };
+      const question: GroundQuestion = {
+        ...block,
+        key,
+        seed: this.#seed,
+        colours: this.#colours,
+        edition: this.#edition,
+      };
       this.#worker.postMessage(question);
     }
   }

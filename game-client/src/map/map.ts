@@ -6,6 +6,7 @@
 import {
   BLOCK,
   type BlockAt,
+  blockKey,
   blocksIn,
   cellOf,
   cellSide,
@@ -18,14 +19,18 @@ import {
 } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
 import { Backdrop } from "./backdrop.ts";
+import { paintBounds } from "./bounds.ts";
 import { type Camera, type Screen, visible, within } from "./camera.ts";
 import { cellsSeen, type Detail, detail, STOPGAPS, sheetSide } from "./detail.ts";
 import { Easel } from "./easel.ts";
+import { Farms } from "./farms.ts";
 import { Ground, WORLD } from "./ground.ts";
 import { Hearts } from "./hearts.ts";
 import { Marks } from "./marks.ts";
 import { stage } from "./paint.ts";
+import { sceneryOf } from "./palette.ts";
 import { blockOf, Mosaic, markStale, repaint, type Sheet, Sheets } from "./sheets.ts";
+import { Signs } from "./signs.ts";
 
 /** The time that a frame may spend on painting, in milliseconds; the rest waits for the next frame. */
 const BUDGET_MS = 5;
@@ -47,6 +52,11 @@ const EDGES = Array.from({ length: BLOCK * BLOCK }, (_, offset) => offset).filte
 /** The map of the world. */
 export class WorldMap {
   readonly marks: Marks;
+  /** The names of farms and settlements. */
+  readonly signs: Signs;
+  /** Called after each frame, for whatever shows the same place. */
+  onFrame: () => void = () => {};
+  readonly #farms: Farms;
   readonly #canvas: HTMLCanvasElement;
   readonly #context: CanvasRenderingContext2D;
   readonly #game: Game;
@@ -91,14 +101,18 @@ export class WorldMap {
       this.draw();
     });
     this.marks = new Marks(() => this.draw());
+    this.#farms = new Farms(game, () => this.draw());
+    this.signs = new Signs(() => this.draw());
     game.on("land", ({ block, offsets }) => this.#changed(block, offsets));
     game.on("cheers", () => this.draw());
     const drawBy = (rules: messages.Rules) => {
+      const seed = this.ground.seed;
+      if (seed !== undefined) this.ground.grow(seed, sceneryOf(rules).colours);
       this.#easel.painter.rules = rules;
       this.repaint();
     };
     game.on("welcome", ({ seed, rules }) => {
-      this.ground.grow(seed);
+      this.ground.grow(seed, sceneryOf(rules).colours);
       drawBy(rules);
     });
     game.on("rules", drawBy);
@@ -124,6 +138,18 @@ export class WorldMap {
   /** The visible part of the world, in fields. */
   get visible(): Rect {
     return visible(this.#camera, this.#screen);
+  }
+
+  /** The cells of the current level that are in view. */
+  get cells(): Rect | undefined {
+    const { level } = this;
+    return cutToWorld(level, cellsSeen(level, this.#camera, this.#screen));
+  }
+
+  /** Whether a block is in view. */
+  shows(block: BlockAt): boolean {
+    const { cells } = this;
+    return !!cells && blocksIn(this.level, cells).some((seen) => blockKey(seen) === blockKey(block));
   }
 
   /** Sets the consistency level of the view. */
@@ -228,10 +254,23 @@ export class WorldMap {
       this.#game.look(detail.level, cells, this.#read);
       this.ground.want([...outwards(blocksIn(detail.level, cells), cells), WORLD]);
       this.#drawSheets(detail, cells);
-      this.#hearts.paint(this.#context, this.#camera, this.#screen, this.#ratio);
+      this.#drawOverlays(detail.level, cells, now);
     }
-    this.marks.paint(this.#context, this.#camera, { w: width, h: height }, this.#ratio, now);
     if (this.marks.moving(now)) this.draw();
+    this.onFrame();
+  }
+
+  #drawOverlays(level: number, cells: Rect, now: number): void {
+    const [to, camera, screen, ratio] = [this.#context, this.#camera, this.#screen, this.#ratio];
+    const view = { to, camera, screen, ratio };
+    const chunks = level === 0 ? this.#farms.of(blocksIn(0, cells)) : undefined;
+    if (chunks) {
+      paintBounds(view, this.#game, chunks, this.marks.cursor);
+      this.#hearts.paint(to, camera, screen, ratio);
+    } else this.signs.paintSettlements(view);
+    this.marks.paint(to, camera, { w: this.#canvas.width, h: this.#canvas.height }, ratio, now);
+    // Names come last, or the rings around a small farm would cross them out.
+    if (chunks) this.signs.paintFarms(view, chunks, this.#game.player, this.marks.cursor);
   }
 
   #drawSheets(detail: Detail, cells: Rect): void {

@@ -67,6 +67,10 @@ export class Marks {
     this.#draw();
   }
 
+  get homes(): readonly At[] {
+    return this.#homes;
+  }
+
   /** The places where the player owns land, which are marked when fields are too small to be visible. */
   set homes(homes: readonly At[]) {
     this.#homes = homes;

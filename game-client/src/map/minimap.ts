@@ -1,21 +1,28 @@
-/** The whole world in a corner, with the current view, the player's own land and the places where others live; a click goes there. */
+/** The whole world in a corner, with the current view, the player's own land and the settlements; a click goes there. */
 
-import { BLOCK, COARSEST, cellSide, GRID } from "@icefarm/sdk";
+import { COARSEST, cellSide, GRID, type Rect } from "@icefarm/sdk";
 import type { WorldMap } from "./map.ts";
 import type { At } from "./marks.ts";
-import { css, OWN, RIPE } from "./palette.ts";
+import { css, OWN } from "./palette.ts";
+import { Board, touches } from "./plates.ts";
+import type { Settlement } from "./settlements.ts";
+import { dotOf, paintDot } from "./signs.ts";
 
 /** The number of cells along each side of the world, which is one block at the coarsest level. */
 const ACROSS = GRID / cellSide(COARSEST);
+/** A press this near to a settlement means the settlement, and one that moves less is no drag; in CSS pixels. */
+const REACH = 9;
+/** There is one name for this many CSS pixels of width. */
+const ROOM = 44;
 
 /** The whole world in a corner. */
 export class Minimap {
   readonly #canvas: HTMLCanvasElement;
   readonly #context: CanvasRenderingContext2D;
   readonly #map: WorldMap;
-  /** The number of owned fields in each cell, by the cell's position in the world. */
-  #settled: ReadonlyMap<number, number> = new Map();
-  #homes: readonly At[] = [];
+  #names: (readonly [Rect, Settlement])[] = [];
+  /** What the last picture was made of. */
+  #drawn: readonly unknown[] = [];
 
   /** `go` is called for a press, and then for each place that the finger or the mouse drags the view to. */
   constructor(canvas: HTMLCanvasElement, map: WorldMap, go: (at: At, drags: boolean) => void) {
@@ -26,37 +33,43 @@ export class Minimap {
     this.#map = map;
     new ResizeObserver(() => this.#resized()).observe(canvas);
     this.#resized();
-    let held = false;
-    const to = (event: PointerEvent, drags: boolean) => {
-      const box = canvas.getBoundingClientRect();
-      const at = (part: number, whole: number) => Math.min(GRID - 1, Math.max(0, (part / whole) * GRID));
-      go({ x: at(event.clientX - box.left, box.width), y: at(event.clientY - box.top, box.height) }, drags);
+    /** The press, and the settlement that it is on for as long as it has not moved. */
+    let held: { readonly from: At; on: Settlement | undefined } | undefined;
+    const point = ({ offsetX, offsetY }: PointerEvent) => ({ x: offsetX, y: offsetY });
+    const place = ({ x, y }: At) => {
+      const field = (part: number) => Math.min(GRID - 1, Math.max(0, Math.floor((part / canvas.clientWidth) * GRID)));
+      return { x: field(x), y: field(y) };
     };
     canvas.addEventListener("pointerdown", (event) => {
-      held = true;
+      const from = point(event);
+      held = { from, on: this.#settlementAt(from) };
       canvas.setPointerCapture(event.pointerId);
-      to(event, false);
+      if (!held.on) go(place(from), false);
     });
     canvas.addEventListener("pointermove", (event) => {
-      if (held) to(event, true);
+      const now = point(event);
+      if (!held) canvas.title = this.#settlementAt(now)?.name ?? "";
+      else if (!held.on || Math.hypot(now.x - held.from.x, now.y - held.from.y) > REACH) {
+        go(place(now), !held.on);
+        held.on = undefined;
+      }
     });
     for (const end of ["pointerup", "pointercancel"]) {
       canvas.addEventListener(end, () => {
-        held = false;
+        if (held?.on && end === "pointerup") map.signs.onSettlement(held.on);
+        held = undefined;
       });
     }
   }
 
-  /** The inhabited places: for each cell of the world, the number of fields of each banner. */
-  set settled(cells: ReadonlyMap<number, readonly number[]>) {
-    const sum = (counts: readonly number[]) => counts.reduce((sum, count) => sum + count, 0);
-    this.#settled = new Map([...cells].map(([offset, counts]) => [offset, sum(counts)]));
-    this.draw();
-  }
-
-  set homes(homes: readonly At[]) {
-    this.#homes = homes;
-    this.draw();
+  /** A dot is thousands of fields wide, so it can hide several settlements: the larger ones attract a press from further away. */
+  #settlementAt(point: At): Settlement | undefined {
+    const scale = this.#canvas.clientWidth / GRID;
+    const far = ({ at, fields }: Settlement) =>
+      Math.hypot(at.x * scale - point.x, at.y * scale - point.y) - dotOf(fields) / 2;
+    const [nearest] = this.#map.signs.settlements.toSorted((one, other) => far(one) - far(other));
+    const named = this.#names.find(([box]) => touches(box, { ...point, w: 0, h: 0 }))?.[1];
+    return named ?? (nearest && far(nearest) < REACH ? nearest : undefined);
   }
 
   /** The minimap is smaller on a phone, and a phone can be turned. */
@@ -67,43 +80,56 @@ export class Minimap {
     if (w === 0 || (this.#canvas.width === width && this.#canvas.height === height)) return;
     this.#canvas.width = width;
     this.#canvas.height = height;
+    this.#drawn = [];
     this.draw();
   }
 
-  /** Draws the current position of the view. */
+  /** Draws the world and the position of the view, if either has changed. */
   draw(): void {
+    const { camera, screen, ground, signs, marks } = this.#map;
+    const { world } = ground;
+    const parts = [camera, screen, world, signs.settlements, marks.homes];
+    if (parts.every((part, nth) => part === this.#drawn[nth])) return;
+    this.#drawn = parts;
     const { width, height } = this.#canvas;
     const to = this.#context;
-    const { world } = this.#map.ground;
+    const ratio = Math.min(window.devicePixelRatio || 1, 2);
+    const scale = width / GRID;
     to.fillStyle = "#0b1a2b";
     to.fillRect(0, 0, width, height);
     if (world) to.drawImage(world, 0, 0, ACROSS, ACROSS, 0, 0, width, height);
-    this.#drawSettled(width / ACROSS);
+    // Where the world is crowded, the dots must leave the land visible.
+    const dots = (signs.settlements.length > 200 ? 0.25 : 0.7) * ratio;
+    for (const { at, fields } of signs.settlements.toReversed()) {
+      paintDot(to, at.x * scale, at.y * scale, dotOf(fields) * dots);
+    }
     to.fillStyle = css(OWN);
-    for (const { x, y } of this.#homes) to.fillRect((x / GRID) * width - 2, (y / GRID) * height - 2, 4, 4);
-    const { x, y, w, h } = this.#map.visible;
-    const [px, py] = [(x / GRID) * width, (y / GRID) * height];
+    for (const { x, y } of marks.homes) to.fillRect(x * scale - 2, y * scale - 2, 4, 4);
+    this.#drawNames(ratio);
     // Keep the frame large enough to be visible, however small the view is.
-    const [pw, ph] = [Math.max(6, (w / GRID) * width), Math.max(6, (h / GRID) * height)];
-    const [left, top] = [px + (w / GRID) * width * 0.5 - pw / 2, py + (h / GRID) * height * 0.5 - ph / 2];
-    to.lineWidth = 3;
-    to.strokeStyle = "#0b1a2b";
-    to.strokeRect(left, top, pw, ph);
-    to.lineWidth = 1.5;
-    to.strokeStyle = "#ffffff";
-    to.strokeRect(left, top, pw, ph);
+    const side = (extent: number) => Math.max(9 * ratio, (extent / camera.z) * scale);
+    const [w, h] = [side(screen.w), side(screen.h)];
+    for (const [line, ink] of [
+      [3, "#0b1a2b"],
+      [1.5, "#ffffff"],
+    ] as const) {
+      to.lineWidth = line;
+      to.strokeStyle = ink;
+      to.strokeRect(camera.x * scale - w / 2, camera.y * scale - h / 2, w, h);
+    }
   }
 
-  /** Draws a light for each inhabited cell. */
-  #drawSettled(cell: number): void {
-    const to = this.#context;
-    to.fillStyle = css(RIPE);
-    for (const [offset, fields] of this.#settled) {
-      const size = Math.min(cell * 2, 2 + Math.log10(fields) * cell * 0.4);
-      const [x, y] = [((offset % BLOCK) + 0.5) * cell, (Math.floor(offset / BLOCK) + 0.5) * cell];
-      to.beginPath();
-      to.arc(x, y, size / 2, 0, Math.PI * 2);
-      to.fill();
+  #drawNames(ratio: number): void {
+    const side = this.#canvas.width / ratio;
+    const board = new Board({ to: this.#context, screen: { w: side, h: side }, ratio });
+    this.#names = [];
+    for (const settlement of this.#map.signs.settlements.slice(0, Math.floor(side / ROOM))) {
+      const { name, at } = settlement;
+      if (name === undefined) continue;
+      const [x, y] = [(at.x / GRID) * side, (at.y / GRID) * side];
+      const words = { name, rim: "rgba(0,0,0,0)", size: 10 };
+      const box = board.put(words, { x, y: y - 5 }, 0) ?? board.put(words, { x, y: y + 20 }, 0);
+      if (box) this.#names.push([box, settlement]);
     }
   }
 }

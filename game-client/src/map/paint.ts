@@ -2,7 +2,7 @@
 
 import { type FieldState, growth, type messages } from "@icefarm/sdk";
 import type { Sprites } from "../art/sprites.ts";
-import { BANNER, blend, css, GROUND, GROWING, OWN, type Rgb, RIPE, SOIL, shade, speckle } from "./palette.ts";
+import { BANNER, blend, css, GROWING, OWN, type Rgb, RIPE, SOIL, sceneryOf, shade, speckle } from "./palette.ts";
 
 /** The number of visible stages in which a crop grows. */
 export const STAGES = 12;
@@ -42,15 +42,21 @@ export function colourOf(whose: Whose): Rgb | undefined {
 /** Paints fields. `rules` and `sprites` may be set later; then everything has to be painted again. */
 export class Painter {
   readonly #sprites: Sprites;
-  rules: messages.Rules | undefined;
+  #rules: messages.Rules | undefined;
+  #look = sceneryOf(undefined);
 
   constructor(sprites: Sprites) {
     this.#sprites = sprites;
   }
 
+  set rules(rules: messages.Rules) {
+    this.#rules = rules;
+    this.#look = sceneryOf(rules);
+  }
+
   /** Paints a field at a position on a sheet, `size` pixels wide. */
   field(to: Context, cell: Cell, px: number, py: number, size: number, nowMs: number): void {
-    const ground = shade(GROUND[cell.terrain] ?? [0, 0, 0], cell.x, cell.y);
+    const ground = shade(this.#look.colours[cell.terrain] ?? [0, 0, 0], cell.x, cell.y);
     const owner = colourOf(cell.whose);
     to.fillStyle = css(ground);
     to.fillRect(px, py, size, size);
@@ -80,7 +86,7 @@ export class Painter {
     whose: Whose,
     nowMs: number,
   ): readonly [outer: Rgb, inner: Rgb | undefined] {
-    const ground = shade(GROUND[terrain] ?? [0, 0, 0], x, y);
+    const ground = shade(this.#look.colours[terrain] ?? [0, 0, 0], x, y);
     const owner = colourOf(whose);
     const grown = stage(state, nowMs);
     const inner = grown < 0 ? undefined : grown >= STAGES ? RIPE : blend(SOIL, GROWING, grown / STAGES);
@@ -103,7 +109,8 @@ export class Painter {
       return;
     }
     const bare = cell.state?.owner === undefined || cell.state.owner === null;
-    const drawing = cell.terrain === PINE ? "land-pine" : cell.terrain === ROCK ? "land-rock" : undefined;
+    const foreign = this.#look.foreign[cell.terrain];
+    const drawing = cell.terrain === PINE && !foreign ? "land-pine" : cell.terrain === ROCK ? "land-rock" : undefined;
     if (drawing && bare && (cell.terrain === ROCK || (dice & 3) !== 0)) {
       const wide = Math.round(size * (0.62 + (dice & 7) * 0.03));
       const picture = this.#sprites.at(drawing, Math.round(size * 0.75));
@@ -111,7 +118,7 @@ export class Painter {
         to.drawImage(picture, px + (size - wide) * ((dice >> 3) & 1 ? 0.3 : 0.7), py + size - wide - unit, wide, wide);
       return;
     }
-    to.fillStyle = cell.terrain === 2 ? "rgba(84,104,56,.4)" : "rgba(120,160,196,.28)";
+    to.fillStyle = foreign ? "rgba(0,0,0,.13)" : cell.terrain === 2 ? "rgba(84,104,56,.4)" : "rgba(120,160,196,.28)";
     for (let nth = 0; nth < 3; nth += 1) {
       const at = speckle(cell.x * 3 + nth, cell.y * 5 - nth);
       to.fillRect(
@@ -143,7 +150,7 @@ export class Painter {
   }
 
   #inhabitants(to: Context, state: FieldState, px: number, py: number, size: number, nowMs: number): void {
-    const { rules } = this;
+    const rules = this.#rules;
     if (!rules) return;
     const put = (name: string, glyph: string, cx: number, cy: number, wide: number) => {
       const picture = this.#sprites.at(name, Math.max(8, Math.round(wide)), glyph);
@@ -159,12 +166,18 @@ export class Painter {
     const character = state.character === null ? undefined : rules.characters[state.character];
     const grown = stage(state, nowMs);
     const crop = state.crop ? rules.crops[state.crop.kind] : undefined;
-    state.structures.slice(0, 3).forEach((at, nth) => {
-      const building = rules.buildings[at];
-      if (building) put(building.name, building.glyph, size * (0.8 - nth * 0.28), size * 0.24, size * 0.36);
+    const buildings = state.structures.flatMap((at) => rules.buildings[at] ?? []);
+    // What concerns the neighbours too must be seen: it comes first, and fills a field on which nothing grows.
+    const matters = (building: messages.Entry) => Number(building.name === rules.camps?.building || !!building.around);
+    buildings.sort((one, other) => matters(other) - matters(one));
+    const landmark = !crop && buildings[0] && matters(buildings[0]) ? buildings.shift() : undefined;
+    if (landmark) put(landmark.name, landmark.glyph, size * 0.54, size * 0.56, size * 0.8);
+    buildings.slice(0, landmark ? 2 : 3).forEach((building, nth) => {
+      put(building.name, building.glyph, size * (0.8 - nth * 0.28), size * 0.24, size * 0.36);
     });
     if (!crop) {
-      if (character) put(character.name, character.glyph, size * 0.5, size * 0.56, size * 0.66);
+      if (character && landmark) put(character.name, character.glyph, size * 0.22, size * 0.24, size * 0.36);
+      else if (character) put(character.name, character.glyph, size * 0.5, size * 0.56, size * 0.66);
     } else {
       to.fillStyle = css(SOIL, 0.75);
       to.beginPath();

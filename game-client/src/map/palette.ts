@@ -4,6 +4,8 @@
  * Close up, each banner also has a pattern of its own.
  */
 
+import { type messages, TERRAINS } from "@icefarm/sdk";
+
 export type Rgb = readonly [red: number, green: number, blue: number];
 
 /** By terrain: ice, snow, tundra, pine, lake, rock. */
@@ -15,6 +17,29 @@ export const GROUND: readonly Rgb[] = [
   [66, 116, 168],
   [124, 124, 134],
 ];
+
+/** How a world shows its terrains. */
+export interface Scenery {
+  /** By terrain. */
+  readonly colours: readonly Rgb[];
+  /** The terrains that the world has renamed or recoloured. Trees and snowdrifts would be out of place on them. */
+  readonly foreign: readonly boolean[];
+}
+
+/** The scenery of a world: that of the ice age, except where its theme says otherwise. */
+export function sceneryOf(rules: Pick<messages.Rules, "theme"> | undefined): Scenery {
+  const themed = TERRAINS.map((name) => rules?.theme?.terrains.find(({ terrain }) => terrain === name));
+  return {
+    colours: GROUND.map((usual, terrain) => parsed(themed[terrain]?.colour) ?? usual),
+    foreign: themed.map((look) => Boolean(look?.name ?? look?.colour)),
+  };
+}
+
+function parsed(colour: string | null | undefined): Rgb | undefined {
+  if (!colour || !/^#[\da-f]{6}$/i.test(colour)) return undefined;
+  const all = Number.parseInt(colour.slice(1), 16);
+  return [all >> 16, (all >> 8) & 255, all & 255];
+}
 
 /** By banner. */
 export const BANNER: readonly Rgb[] = [

@@ -1,0 +1,127 @@
+/** Groups the fields of a chunk into farms, and finds its camps: what the map needs for names and borders. */
+
+import {
+  BLOCK,
+  type BlockAt,
+  blockKey,
+  campsIn,
+  cellOf,
+  type FieldState,
+  type Game,
+  type messages,
+} from "@icefarm/sdk";
+import type { At } from "./marks.ts";
+
+/** Fields of one owner in one chunk that touch, if only at a corner. */
+export interface Farm {
+  readonly owner: string;
+  /** Row by row. */
+  readonly fields: readonly At[];
+}
+
+export interface Camp extends At {
+  readonly owner: string;
+}
+
+export interface Chunk extends BlockAt {
+  readonly farms: readonly Farm[];
+  readonly camps: readonly Camp[];
+}
+
+type Fields = ReadonlyMap<number, FieldState>;
+
+/** How long a chunk that has changed may be shown as it was, in milliseconds. Busy land changes in every frame. */
+const AGAIN_MS = 250;
+/** The time that a frame may spend on grouping, in milliseconds. */
+const BUDGET_MS = 2;
+
+/** The farms of a chunk, the largest first. */
+export function farmsIn(block: Omit<BlockAt, "level">, fields: Fields): Farm[] {
+  const farms: Farm[] = [];
+  const seen = new Uint8Array(BLOCK * BLOCK);
+  for (const [first, { owner }] of fields) {
+    if (owner === null || seen[first]) continue;
+    seen[first] = 1;
+    const offsets = [first];
+    // The list grows while it is walked.
+    for (const offset of offsets) {
+      for (let nth = 0; nth < 9; nth += 1) {
+        const column = (offset % BLOCK) + (nth % 3) - 1;
+        const next = (Math.floor(offset / BLOCK) + Math.floor(nth / 3) - 1) * BLOCK + column;
+        if (column < 0 || column >= BLOCK || seen[next] || fields.get(next)?.owner !== owner) continue;
+        seen[next] = 1;
+        offsets.push(next);
+      }
+    }
+    farms.push({ owner, fields: offsets.sort((one, other) => one - other).map((offset) => cellOf(block, offset)) });
+  }
+  return farms.sort(largestFirst);
+}
+
+/** Names break ties, so that the order does not depend on the order in which fields have arrived. */
+export function largestFirst(one: Farm, other: Farm): number {
+  return other.fields.length - one.fields.length || (one.owner < other.owner ? -1 : Number(one.owner > other.owner));
+}
+
+/** The field of a farm that is nearest to its centre of gravity, which itself may lie outside. */
+export function middleOf(fields: readonly At[]): At | undefined {
+  const mean = (axis: "x" | "y") => fields.reduce((sum, at) => sum + at[axis], 0) / fields.length;
+  const [x, y] = [mean("x"), mean("y")];
+  const far = (at: At) => Math.hypot(at.x - x, at.y - y);
+  return fields.reduce<At | undefined>((best, at) => (best && far(best) <= far(at) ? best : at), undefined);
+}
+
+/** The camps of a chunk; none in a world without them. */
+function campsOf(block: Omit<BlockAt, "level">, fields: Fields, rules: messages.Rules | undefined): Camp[] {
+  return rules ? campsIn(fields, rules).map(({ offset, owner }) => ({ ...cellOf(block, offset), owner })) : [];
+}
+
+/** Remembers the farms of the chunks in view. */
+export class Farms {
+  readonly #game: Game;
+  readonly #draw: () => void;
+  #known = new Map<number, { readonly chunk: Chunk; readonly since: number; stale: boolean }>();
+  #due = false;
+
+  /** `draw` is called when chunks that were left as they were can be brought up to date. */
+  constructor(game: Game, draw: () => void) {
+    this.#game = game;
+    this.#draw = draw;
+    game.on("land", ({ block }) => {
+      const known = this.#known.get(blockKey(block));
+      if (known) known.stale = true;
+    });
+    for (const event of ["welcome", "rules"] as const) game.on(event, () => this.#known.clear());
+  }
+
+  /** These chunks, as far as they are known. All others are forgotten. */
+  of(blocks: readonly BlockAt[]): Chunk[] {
+    const now = performance.now();
+    const before = this.#known;
+    this.#known = new Map();
+    // The oldest come first, so that each has its turn.
+    const since = (block: BlockAt) => before.get(blockKey(block))?.since ?? 0;
+    for (const block of [...blocks].sort((one, other) => since(one) - since(other))) {
+      let known = before.get(blockKey(block));
+      const fields = this.#game.land.fields(block.bx, block.by);
+      if (fields && (!known || known.stale)) {
+        if (performance.now() - now > BUDGET_MS || (known && now - known.since < AGAIN_MS)) this.#later();
+        else {
+          const chunk = { ...block, farms: farmsIn(block, fields), camps: campsOf(block, fields, this.#game.rules) };
+          known = { chunk, since: now, stale: false };
+        }
+      }
+      if (known) this.#known.set(blockKey(block), known);
+    }
+    return blocks.flatMap((block) => this.#known.get(blockKey(block))?.chunk ?? []);
+  }
+
+  #later(): void {
+    if (this.#due) return;
+    this.#due = true;
+    setTimeout(() => {
+      this.#due = false;
+      this.#draw();
+    }, AGAIN_MS / 4);
+  }
+}

@@ -1,0 +1,116 @@
+/** Words on the map: dark plates, which can be read on any ground, and the room that they take. */
+
+import type { Rect } from "@icefarm/sdk";
+import type { Camera, Screen } from "./camera.ts";
+import type { At } from "./marks.ts";
+
+/** A frame that is being drawn. `ratio` is the number of device pixels per CSS pixel. */
+export interface View {
+  readonly to: CanvasRenderingContext2D;
+  readonly camera: Camera;
+  readonly screen: Screen;
+  readonly ratio: number;
+}
+
+export interface Words {
+  readonly name: string;
+  /** A smaller second line. */
+  readonly note?: string;
+  /** The colour of the plate's rim. */
+  readonly rim: string;
+  /** The size of the name, in CSS pixels. */
+  readonly size: number;
+}
+
+/** The number of plates that are kept: more than a screen has room for. */
+const KEPT = 256;
+/** The most letters of a player's name that a plate shows. */
+const LETTERS = 16;
+
+const plates = new Map<string, HTMLCanvasElement>();
+
+/** Where a place of the world is on the screen, in CSS pixels. */
+export function onScreen({ camera, screen }: Pick<View, "camera" | "screen">, x: number, y: number): At {
+  return { x: (x - camera.x) * camera.z + screen.w / 2, y: (y - camera.y) * camera.z + screen.h / 2 };
+}
+
+/** A name that is short enough for a plate. */
+export function shortened(name: string): string {
+  const letters = [...name];
+  return letters.length > LETTERS ? `${letters.slice(0, LETTERS - 1).join("")}…` : name;
+}
+
+/** Whether two rectangles are less than `gap` apart. */
+export function touches(one: Rect, other: Rect, gap = 0): boolean {
+  return (
+    one.x < other.x + other.w + gap &&
+    other.x < one.x + one.w + gap &&
+    one.y < other.y + other.h + gap &&
+    other.y < one.y + one.h + gap
+  );
+}
+
+/** The picture of a plate, in device pixels. Copying one is much faster than setting its text in every frame. */
+export function plate({ name, note, rim, size }: Words, ratio: number): HTMLCanvasElement {
+  const key = JSON.stringify([name, note, rim, size, ratio]);
+  const known = plates.get(key);
+  if (known) return known;
+  // The oldest canvas is used again, because browsers keep some memory for each that was ever created.
+  const [oldest] = plates.size >= KEPT ? plates : [];
+  if (oldest) plates.delete(oldest[0]);
+  const picture = oldest?.[1] ?? document.createElement("canvas");
+  plates.set(key, picture);
+  const to = picture.getContext("2d");
+  if (!to) return picture;
+  const em = size * ratio;
+  const lines = [[name, `600 ${em}px system-ui,sans-serif`, "#fff"]];
+  if (note) lines.push([note, `${em * 0.85}px system-ui,sans-serif`, "#c9dcee"]);
+  const widths = lines.map(([says = "", font = ""]) => {
+    to.font = font;
+    return to.measureText(says).width;
+  });
+  picture.width = Math.ceil(Math.max(...widths) + em);
+  picture.height = Math.ceil(em * (0.4 + 1.1 * lines.length));
+  to.fillStyle = "rgba(15,33,54,.86)";
+  to.strokeStyle = rim;
+  to.lineWidth = 1.5 * ratio;
+  to.roundRect(ratio, ratio, picture.width - 2 * ratio, picture.height - 2 * ratio, em * 0.5);
+  to.fill();
+  to.stroke();
+  to.textAlign = "center";
+  lines.forEach(([says = "", font = "", ink = ""], nth) => {
+    to.font = font;
+    to.fillStyle = ink;
+    to.fillText(says, picture.width / 2, em * 1.1 * (nth + 1));
+  });
+  return picture;
+}
+
+/** Draws plates on one frame, none over another. */
+export class Board {
+  readonly #view: Omit<View, "camera">;
+  readonly #taken: Rect[];
+
+  /** No plate will cover the rectangles in `kept`. */
+  constructor(view: Omit<View, "camera">, ...kept: readonly Rect[]) {
+    this.#view = view;
+    this.#taken = [...kept];
+  }
+
+  /**
+   * Draws a plate whose lower edge has its middle at a point, unless it would be less than `gap` from another one; returns where it is.
+   * At the sides of the screen it moves inwards.
+   */
+  put(words: Words, { x, y }: At, gap: number): Rect | undefined {
+    const { to, screen, ratio } = this.#view;
+    // Most plates of a crowded view find no room; they are not worth a picture.
+    if (this.#taken.some((other) => touches({ x: x - 8, y: y - 12, w: 16, h: 12 }, other, gap))) return undefined;
+    const picture = plate(words, ratio);
+    const [w, h] = [picture.width / ratio, picture.height / ratio];
+    const box = { x: Math.max(0, Math.min(screen.w - w, x - w / 2)), y: y - h, w, h };
+    if (box.y < 0 || y > screen.h || this.#taken.some((other) => touches(box, other, gap))) return undefined;
+    this.#taken.push(box);
+    to.drawImage(picture, Math.round(box.x * ratio), Math.round(box.y * ratio));
+    return box;
+  }
+}

@@ -1,0 +1,137 @@
+/** The names on the map: of owners where fields are known, and of settlements further out. */
+
+import { bannerOf, type Rect } from "@icefarm/sdk";
+import { visible } from "./camera.ts";
+import { type Chunk, type Farm, largestFirst } from "./farms.ts";
+import type { At } from "./marks.ts";
+import { BANNER, css, OWN, RIPE } from "./palette.ts";
+import { Board, onScreen, shortened, touches, type View } from "./plates.ts";
+import type { Settlement } from "./settlements.ts";
+import { about } from "./words.ts";
+
+/** The screen has room for one name in this many square CSS pixels. */
+const ROOM = 24_000;
+/** An owner's name is not repeated within this distance, in CSS pixels. */
+const REPEAT = 320;
+/** A finger hits a settlement's dot from this far away, in CSS pixels. */
+const REACH = 16;
+
+/** The size of a settlement's dot, as a radius in CSS pixels. */
+export function dotOf(fields: number): number {
+  return Math.min(8, 3 + Math.log10(fields));
+}
+
+/** Draws a settlement's dot; all numbers are device pixels. */
+export function paintDot(to: CanvasRenderingContext2D, x: number, y: number, radius: number): void {
+  to.fillStyle = css(RIPE);
+  to.strokeStyle = "#12263a";
+  to.lineWidth = radius / 2.5;
+  to.beginPath();
+  to.arc(x, y, radius, 0, Math.PI * 2);
+  to.fill();
+  to.stroke();
+}
+
+/** The middle of the upper edge of what is seen of a farm, in fields. */
+export function gateOf({ fields }: Farm, seen: Rect): At | undefined {
+  const isSeen = ({ x, y }: At) => x + 1 > seen.x && x < seen.x + seen.w && y >= seen.y && y < seen.y + seen.h;
+  const first = fields.findIndex(isSeen);
+  const top = fields[first];
+  if (!top) return undefined;
+  let wide = 1;
+  for (let next = fields[first + 1]; next?.y === top.y && next.x === top.x + wide && isSeen(next); ) {
+    wide += 1;
+    next = fields[first + wide];
+  }
+  return { x: top.x + wide / 2, y: top.y };
+}
+
+/** The names on the map. */
+export class Signs {
+  /** Called when a settlement is clicked. */
+  onSettlement: (settlement: Settlement) => void = () => {};
+  readonly #draw: () => void;
+  #settlements: readonly Settlement[] = [];
+  /** Where the last frame can be clicked, plates before dots. */
+  #targets: (readonly [Rect, Settlement])[] = [];
+
+  constructor(draw: () => void) {
+    this.#draw = draw;
+  }
+
+  get settlements(): readonly Settlement[] {
+    return this.#settlements;
+  }
+
+  /** The largest first. */
+  set settlements(settlements: readonly Settlement[]) {
+    this.#settlements = settlements;
+    this.#draw();
+  }
+
+  /** The settlement at a point of the screen. */
+  settlementAt({ x, y }: At): Settlement | undefined {
+    return this.#targets.find(([box]) => touches(box, { x, y, w: 0, h: 0 }))?.[1];
+  }
+
+  /** Handles a click; returns whether it was on a settlement. */
+  press(point: At): boolean {
+    const settlement = this.settlementAt(point);
+    if (settlement) this.onSettlement(settlement);
+    return settlement !== undefined;
+  }
+
+  /** Names the player's farms, and then the largest others that there is room for. The chosen field is never covered. */
+  paintFarms(view: View, chunks: readonly Chunk[], player: string | undefined, chosen: At | undefined): void {
+    this.#targets = [];
+    const { camera, screen } = view;
+    const { z } = camera;
+    const size = z < 12 ? 11 : z < 48 ? 12 : 14;
+    const seen = visible(camera, screen);
+    // A name stands above its farm, so the topmost strip of the screen has no room for one.
+    const below = { ...seen, y: seen.y + (size * 1.5) / z };
+    const corner = chosen && onScreen(view, chosen.x, chosen.y);
+    const board = new Board(view, ...(corner ? [{ x: corner.x + 8, y: corner.y + 12, w: z - 16, h: z - 24 }] : []));
+    const farms = chunks.flatMap(({ farms }) => farms);
+    farms.sort(
+      (one, other) => Number(other.owner === player) - Number(one.owner === player) || largestFirst(one, other),
+    );
+    const named: (At & { readonly owner: string })[] = [];
+    for (const farm of farms) {
+      if (named.length >= (screen.w * screen.h) / ROOM) break;
+      const { owner } = farm;
+      const gate = gateOf(farm, below);
+      if (!gate) continue;
+      const { x, y } = onScreen(view, gate.x, gate.y);
+      if (named.some((other) => other.owner === owner && Math.hypot(other.x - x, other.y - y) < REPEAT)) continue;
+      const rim = css(owner === player ? OWN : (BANNER[bannerOf(owner)] ?? OWN));
+      // From afar, names keep their distance: they would hide the land that they are about.
+      const gap = z < 12 ? 14 : 4;
+      if (board.put({ name: shortened(owner), rim, size }, { x, y: y + Math.min(3, z / 8) }, gap))
+        named.push({ owner, x, y });
+    }
+  }
+
+  /** Marks every settlement in view, and names the largest that there is room for. */
+  paintSettlements(view: View): void {
+    const { to, screen, ratio } = view;
+    const inView = this.#settlements
+      .map((settlement) => ({ settlement, ...onScreen(view, settlement.at.x + 0.5, settlement.at.y + 0.5) }))
+      .filter(({ x, y }) => x >= 0 && y >= 0 && x <= screen.w && y <= screen.h);
+    for (const { settlement, x, y } of inView.toReversed()) {
+      paintDot(to, x * ratio, y * ratio, dotOf(settlement.fields) * ratio);
+    }
+    const board = new Board(view);
+    this.#targets = [];
+    for (const { settlement, x, y } of inView) {
+      const { name } = settlement;
+      if (name === undefined || this.#targets.length >= (screen.w * screen.h) / ROOM / 2) continue;
+      const words = { name, note: about(settlement), rim: css(RIPE), size: 13 };
+      const box = board.put(words, { x, y: y - 11 }, 4) ?? board.put(words, { x, y: y + 45 }, 4);
+      if (box) this.#targets.push([box, settlement]);
+    }
+    for (const { settlement, x, y } of inView) {
+      this.#targets.push([{ x: x - REACH, y: y - REACH, w: 2 * REACH, h: 2 * REACH }, settlement]);
+    }
+  }
+}

@@ -1,0 +1,71 @@
+/** What the directory and the timelapse say. */
+
+import { language } from "../text/index.ts";
+
+const en = {
+  findPlayer: "Player’s name",
+  find: "Visit",
+  nearby: "Nearby",
+  rankings: "Rankings",
+  lists: "Lists",
+  board: "Ranked by",
+  boards: { land: "Land", harvest: "Harvest", cheers: "Cheers" },
+  period: "Period",
+  periods: { all: "All time", week: "This week" },
+  part: "Part of the ranking",
+  parts: { top: "Top", me: "Around me" },
+  ranked: (count: string) => `Players in this ranking: ${count}`,
+  loading: "Loading…",
+  again: "Try again",
+  zoomIn: "Zoom in, or choose a settlement, to see who farms there.",
+  nobodyRanked: "Nobody is in this ranking yet. You could be the first.",
+  notRanked: "You aren’t in this ranking yet.",
+  typeAll: "Type the whole name and press Visit to find anybody in the world.",
+  noSuchPlayer: (name: string) => `Nobody is called “${name}”.`,
+  noLand: (name: string) => `${name} has no land at the moment.`,
+  noHistory:
+    "This world isn’t keeping its history right now, so there are no rankings or timelapses. You can still visit everybody.",
+  noAnswer: "The world didn’t answer. Try again in a moment.",
+  timelapseOf: (name: string) => `How ${name}’s farm grew`,
+  nothingKept: "The world’s history has nothing about this farm. This is how it looks now.",
+  partlyKept: "The beginning is missing: only the latest part of this farm’s history is shown.",
+  play: "Play",
+  pause: "Pause",
+  moment: "Moment",
+  now: "Now",
+};
+
+const de: typeof en = {
+  findPlayer: "Name suchen",
+  find: "Besuchen",
+  nearby: "In der Nähe",
+  rankings: "Ranglisten",
+  lists: "Listen",
+  board: "Geordnet nach",
+  boards: { land: "Land", harvest: "Ernte", cheers: "Applaus" },
+  period: "Zeitraum",
+  periods: { all: "Insgesamt", week: "Diese Woche" },
+  part: "Teil der Rangliste",
+  parts: { top: "Spitze", me: "Um mich" },
+  ranked: (count) => `In dieser Rangliste: ${count}`,
+  loading: "Wird geladen …",
+  again: "Noch einmal versuchen",
+  zoomIn: "Geh näher heran oder wähle eine Siedlung, um zu sehen, wer dort wohnt.",
+  nobodyRanked: "In dieser Rangliste steht noch niemand. Mach du den Anfang.",
+  notRanked: "Du stehst noch nicht in dieser Rangliste.",
+  typeAll: "Tipp den ganzen Namen ein und drück auf „Besuchen“, um jemanden irgendwo in der Welt zu finden.",
+  noSuchPlayer: (name) => `Niemand heißt „${name}“.`,
+  noLand: (name) => `${name} hat zurzeit kein Land.`,
+  noHistory:
+    "Diese Welt führt gerade keine Chronik, darum gibt es weder Ranglisten noch Zeitraffer. Besuchen kannst du trotzdem alle.",
+  noAnswer: "Die Welt hat nicht geantwortet. Versuch es gleich noch einmal.",
+  timelapseOf: (name) => `Wie der Hof von ${name} gewachsen ist`,
+  nothingKept: "In der Chronik steht nichts über diesen Hof. So sieht er jetzt aus.",
+  partlyKept: "Der Anfang fehlt: Zu sehen ist nur der jüngste Teil der Geschichte dieses Hofs.",
+  play: "Abspielen",
+  pause: "Anhalten",
+  moment: "Zeitpunkt",
+  now: "Jetzt",
+};
+
+export const says = language === "de" ? de : en;

@@ -1,0 +1,113 @@
+/** The list of who is in view: owners where fields are known, and settlements further out. A click goes there. */
+
+import { bannerOf, blocksIn, cellOf, type Game } from "@icefarm/sdk";
+import { middleOf } from "../map/farms.ts";
+import type { WorldMap } from "../map/map.ts";
+import type { At } from "../map/marks.ts";
+import type { Settlement } from "../map/settlements.ts";
+import { dwellers } from "../map/words.ts";
+import { grouped, text } from "../text/index.ts";
+import { button, chip, h } from "../ui/dom.ts";
+import { focusIn, refocus } from "../ui/focus.ts";
+import { isPressed } from "../ui/press.ts";
+import type { Atlas } from "./atlas.ts";
+import { words } from "./words.ts";
+
+/** The number of rows of the list beside the map. */
+const LISTED = 6;
+
+/** What the lists of neighbours need from the page. */
+export interface Around {
+  readonly game: Game;
+  readonly map: WorldMap;
+  readonly atlas: Atlas;
+  /** Goes to a field, and chooses it. */
+  visit(at: At | undefined): void;
+  /** Goes to the land of a settlement. */
+  enter(settlement: Settlement): void;
+}
+
+/** The owners of the fields in view, with these fields; who has the most comes first. None in a distant view. */
+export function ownersInView({ game, map }: Pick<Around, "game" | "map">): (readonly [string, readonly At[]])[] {
+  const { cells } = map;
+  if (!cells || map.level > 0) return [];
+  const owners = new Map<string, At[]>();
+  for (const block of blocksIn(0, cells)) {
+    for (const [offset, { owner }] of game.land.fields(block.bx, block.by) ?? []) {
+      const at = cellOf(block, offset);
+      if (owner === null || at.x < cells.x || at.y < cells.y) continue;
+      if (at.x >= cells.x + cells.w || at.y >= cells.y + cells.h) continue;
+      const fields = owners.get(owner) ?? [];
+      owners.set(owner, fields);
+      fields.push(at);
+    }
+  }
+  return [...owners].sort(([, one], [, other]) => other.length - one.length);
+}
+
+/** A button with a player's name and a figure. */
+export function playerButton(game: Game, name: string, figure: string, does: () => void): HTMLElement {
+  const own = name === game.player;
+  const label = h("span", { class: "name" }, own ? `${name} (${text.you})` : name);
+  const parts = [chip(own ? "own" : bannerOf(name)), label, h("b", {}, figure)];
+  return button(
+    [words.visit(name), figure].filter(Boolean).join(", "),
+    { class: "quiet entry", "data-do": `visit ${name}` },
+    does,
+    ...parts,
+  );
+}
+
+/** A button with a settlement's name and size. */
+export function settlementButton(settlement: Settlement, does: () => void): HTMLElement {
+  const { name = "", fields } = settlement;
+  const label = h("span", { class: "name" }, name, " ", h("small", {}, dwellers(settlement)));
+  const attributes = { class: "quiet entry", "data-do": `visit ${name}` };
+  return button(`${words.visit(name)}, ${grouped(fields)}`, attributes, does, label, h("b", {}, grouped(fields)));
+}
+
+/** Keeps the list beside the map up to date. */
+export function listNearby(root: HTMLElement, around: Around): void {
+  const { game, map, atlas } = around;
+  let shown = "";
+  const draw = () => {
+    if (document.hidden || root.offsetParent === null) return;
+    const isAfar = map.level > 0;
+    const rows = isAfar
+      ? atlas.inView
+          .filter(({ name }) => name !== undefined)
+          .slice(0, LISTED)
+          .map((settlement) => settlementButton(settlement, () => around.enter(settlement)))
+      : ownersInView(around)
+          .slice(0, LISTED)
+          .map(([name, fields]) => {
+            // The row may be kept while the view moves on.
+            const there = () => middleOf(ownersInView(around).find(([owner]) => owner === name)?.[1] ?? fields);
+            return playerButton(game, name, grouped(fields.length), () => around.visit(there()));
+          });
+    const parts = [
+      h("h2", {}, isAfar ? words.settlements : text.mostFields),
+      rows.length > 0
+        ? h("ol", {}, ...rows.map((row) => h("li", {}, row)))
+        : h("p", { class: "aside" }, isAfar && mayHaveFarms(around) ? words.searching : text.nobodyHere),
+    ];
+    const says = parts.map(({ textContent }) => textContent).join();
+    if (says === shown || isPressed(root, draw)) return;
+    shown = says;
+    const focused = focusIn(root);
+    root.replaceChildren(...parts);
+    refocus(root, focused);
+  };
+  setInterval(draw, 1_000);
+}
+
+/** Whether a distant view has owned land, or has not arrived yet. */
+function mayHaveFarms({ game, map }: Around): boolean {
+  const { level, cells } = map;
+  if (!cells) return false;
+  const isSeen = ({ x, y }: At) => x >= cells.x && y >= cells.y && x < cells.x + cells.w && y < cells.y + cells.h;
+  return blocksIn(level, cells).some((block) => {
+    const tiles = game.land.tiles(block);
+    return !tiles || [...tiles.keys()].some((offset) => isSeen(cellOf(block, offset)));
+  });
+}

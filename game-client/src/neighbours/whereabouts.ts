@@ -1,0 +1,35 @@
+/** Finds a player's farm. */
+
+import { ApiError, BLOCK, type Game } from "@icefarm/sdk";
+import { type Farm, farmsIn } from "../map/farms.ts";
+import { says } from "./dialog-words.ts";
+import { peek } from "./peek.ts";
+
+/** The largest farm in the chunk where a player has the most land, or else a sentence that says why there is none. */
+export async function farmOf(game: Game, typed: string): Promise<Farm | string> {
+  try {
+    // A typed name finds its player in any letter case; land is listed under the exact one.
+    const { name } = await game.api.player(typed);
+    const chunks = await game.api.land(name);
+    for (const { x, y } of chunks.sort((one, other) => other.fields - one.fields).slice(0, 3)) {
+      const [bx, by] = [x / BLOCK, y / BLOCK];
+      const fields = await peek(game, { x: bx, y: by });
+      if (!fields) return says.noAnswer;
+      const farm = farmsIn({ bx, by }, fields).find(({ owner }) => owner === name);
+      if (farm) return farm;
+    }
+    return says.noLand(name);
+  } catch (error) {
+    // A name that nobody could have is refused as a bad request.
+    const isUnknown = error instanceof ApiError && [400, 404, 410, 422].includes(error.problem.status);
+    return isUnknown ? says.noSuchPlayer(typed) : says.noAnswer;
+  }
+}
+
+/** The names that contain what was typed, in any letter case; those that begin with it first. */
+export function matching(names: Iterable<string>, typed: string): string[] {
+  const position = (name: string) => name.toLowerCase().indexOf(typed.toLowerCase());
+  return [...new Set(names)]
+    .filter((name) => position(name) >= 0)
+    .sort((one, other) => position(one) - position(other) || one.length - other.length || one.localeCompare(other));
+}
