@@ -138,9 +138,10 @@ fn a_disk_full_of_log_kept_for_a_dead_node_is_cleaned_up_by_its_own_node() {
     let Some((mut cluster, disk)) = cluster_with_small_disk("full-log", 3, N1) else { return };
     cluster.up();
     cluster.kill(N3);
-    // Leave space for a few segments, which is more than the land itself takes.
-    disk.fill_but(3 << 20);
-    let plan = Plan { clients: 64, distinct: 20_000, contested: 25_000, timeout: Duration::from_secs(50) };
+    // The space must be too small for the log, and hold the land twice: a checkpoint copies the pages that it replaces. A contested field
+    // puts two claims into the log.
+    disk.fill_but(3_328 << 10);
+    let plan = Plan { clients: 64, distinct: 2_000, contested: 34_000, timeout: Duration::from_secs(50) };
     let history = Workload::start(cluster.profile(), plan).finish();
     assert!(cluster.log(N1).contains("the disk is full"), "the workload was too small to fill the disk");
     assert!(cluster.log(N1).contains("there is space on the disk again"));
