@@ -2,19 +2,23 @@
 
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
-use client::{ActionError, Player, ProgressReport};
+use client::{ActionError, Error, Player, ProgressReport, ReadOptions};
 use json::{Refusal, crop_name};
-use world::{DailyOrder, PlayerName};
+use std::time::Duration;
+use world::{Acorns, DailyOrder, PlayerName};
+
+/// How often, and at which interval, to check whether the player's harvests have been credited.
+const SETTLE_CHECKS: (u32, Duration) = (20, Duration::from_millis(50));
 
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
-    let report = player(session)?.progress().await.map_err(|error| session.explain("orders", &error))?;
+    let report = settled(session, &player(session)?).await.map_err(|error| session.explain("orders", &error))?;
     print(session, &report, &describe(session, &report))
 }
 
 /// Delivers every finished order. Having none is no failure, so that a script can repeat the command.
 pub async fn deliver(session: &Session<'_>) -> Result<(), Failure> {
     let player = player(session)?;
-    let mut report = player.progress().await.map_err(|error| session.explain("deliver", &error))?;
+    let mut report = settled(session, &player).await.map_err(|error| session.explain("deliver", &error))?;
     let finished: Vec<DailyOrder> = report.orders.iter().copied().filter(is_due).collect();
     for order in &finished {
         report = player.deliver(order.id).await.map_err(|error| explain(session, "deliver", error))?;
@@ -31,6 +35,19 @@ pub async fn block(session: &Session<'_>, name: PlayerName, is_blocked: bool) ->
         ("trade unblock", player.unblock(name).await, format!("{name} can make you offers\n"))
     };
     print(session, &result.map_err(|error| explain(session, action, error))?, &line)
+}
+
+/// The progress once no payment is under way, so that it counts the harvests of the previous command. A busy player gets it after a second.
+async fn settled(session: &Session<'_>, player: &Player) -> Result<ProgressReport, Error> {
+    for _ in 0..SETTLE_CHECKS.0 {
+        let summary = session.client.player_summary(player.name().as_str(), ReadOptions::strong()).await;
+        // Another shard may be unavailable, and the progress needs only the player's own.
+        if !summary.is_ok_and(|summary| summary.holdings.pending > Acorns::ZERO) {
+            break;
+        }
+        tokio::time::sleep(SETTLE_CHECKS.1).await;
+    }
+    player.progress().await
 }
 
 fn is_due(order: &DailyOrder) -> bool {
