@@ -41,9 +41,7 @@ export function squareAround({ x, y }: At, radius: number): Rect {
 export function paintBounds(view: View, game: Game, chunks: readonly Chunk[], chosen: At | undefined): void {
   const { player, rules, terrain } = game;
   if (!rules) return;
-  const held = chunks.map(({ farms }) =>
-    farms.reduce((sum, { owner, fields }) => sum + (owner === player ? fields.length : 0), 0),
-  );
+  const held = chunks.map(({ own }) => own.reduce((sum, { fields }) => sum + fields.length, 0));
   const areas = chunks.map(({ bx, by }) => cutToWorld(0, { x: bx * BLOCK, y: by * BLOCK, w: BLOCK, h: BLOCK }));
   for (const area of areas) if (area && view.camera.z >= BORDERS_FROM) outline(view, area, css(NIGHT, 0.22), 1);
   areas.forEach((area, nth) => {

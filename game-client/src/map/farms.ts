@@ -24,14 +24,19 @@ export interface Camp extends At {
 }
 
 export interface Chunk extends BlockAt {
-  readonly farms: readonly Farm[];
+  /** The player's farms and those of others, each with the largest first. */
+  readonly own: readonly Farm[];
+  readonly others: readonly Farm[];
   readonly camps: readonly Camp[];
 }
 
 type Fields = ReadonlyMap<number, FieldState>;
 
-/** How long a chunk that has changed may be shown as it was, in milliseconds. Busy land changes in every frame. */
-const AGAIN_MS = 250;
+/**
+ * How long a chunk that has changed may be shown as it was, in milliseconds for each chunk in view. Busy land changes in every frame, and
+ * this keeps the cost of grouping the same however much of it is seen.
+ */
+const AGAIN_MS = 150;
 /** The time that a frame may spend on grouping, in milliseconds. */
 const BUDGET_MS = 2;
 
@@ -105,15 +110,26 @@ export class Farms {
       let known = before.get(blockKey(block));
       const fields = this.#game.land.fields(block.bx, block.by);
       if (fields && (!known || known.stale)) {
-        if (performance.now() - now > BUDGET_MS || (known && now - known.since < AGAIN_MS)) this.#later();
+        if (performance.now() - now > BUDGET_MS || (known && now - known.since < AGAIN_MS * blocks.length))
+          this.#later();
         else {
-          const chunk = { ...block, farms: farmsIn(block, fields), camps: campsOf(block, fields, this.#game.rules) };
-          known = { chunk, since: now, stale: false };
+          known = { chunk: this.#group(block, fields), since: now, stale: false };
         }
       }
       if (known) this.#known.set(blockKey(block), known);
     }
     return blocks.flatMap((block) => this.#known.get(blockKey(block))?.chunk ?? []);
+  }
+
+  #group(block: BlockAt, fields: Fields): Chunk {
+    const { player, rules } = this.#game;
+    const farms = farmsIn(block, fields);
+    return {
+      ...block,
+      own: farms.filter(({ owner }) => owner === player),
+      others: farms.filter(({ owner }) => owner !== player),
+      camps: campsOf(block, fields, rules),
+    };
   }
 
   #later(): void {
@@ -122,6 +138,6 @@ export class Farms {
     setTimeout(() => {
       this.#due = false;
       this.#draw();
-    }, AGAIN_MS / 4);
+    }, AGAIN_MS / 2);
   }
 }

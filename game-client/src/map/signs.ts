@@ -13,6 +13,8 @@ import { about } from "./words.ts";
 const ROOM = 24_000;
 /** An owner's name is not repeated within this distance, in CSS pixels. */
 const REPEAT = 320;
+/** The most farms that compete for names in a frame. A crowded view has tens of thousands. */
+const CANDIDATES = 400;
 /** A finger hits a settlement's dot from this far away, in CSS pixels. */
 const REACH = 16;
 
@@ -44,6 +46,16 @@ export function gateOf({ fields }: Farm, seen: Rect): At | undefined {
     next = fields[first + wide];
   }
   return { x: top.x + wide / 2, y: top.y };
+}
+
+/** The first farms that are in view, with their gates. */
+function firstSeen(farms: readonly Farm[], seen: Rect, most: number): (Farm & { readonly gate: At })[] {
+  const found = [];
+  for (const farm of farms) {
+    const gate = gateOf(farm, seen);
+    if (gate && found.push({ ...farm, gate }) === most) break;
+  }
+  return found;
 }
 
 /** The names on the map. */
@@ -92,16 +104,13 @@ export class Signs {
     const below = { ...seen, y: seen.y + (size * 1.5) / z };
     const corner = chosen && onScreen(view, chosen.x, chosen.y);
     const board = new Board(view, ...(corner ? [{ x: corner.x + 8, y: corner.y + 12, w: z - 16, h: z - 24 }] : []));
-    const farms = chunks.flatMap(({ farms }) => farms);
-    farms.sort(
-      (one, other) => Number(other.owner === player) - Number(one.owner === player) || largestFirst(one, other),
+    const most = Math.ceil(CANDIDATES / chunks.length);
+    const farms = (["own", "others"] as const).flatMap((whose) =>
+      chunks.flatMap((chunk) => firstSeen(chunk[whose], below, most)).sort(largestFirst),
     );
     const named: (At & { readonly owner: string })[] = [];
-    for (const farm of farms) {
+    for (const { owner, gate } of farms) {
       if (named.length >= (screen.w * screen.h) / ROOM) break;
-      const { owner } = farm;
-      const gate = gateOf(farm, below);
-      if (!gate) continue;
       const { x, y } = onScreen(view, gate.x, gate.y);
       if (named.some((other) => other.owner === owner && Math.hypot(other.x - x, other.y - y) < REPEAT)) continue;
       const rim = css(owner === player ? OWN : (BANNER[bannerOf(owner)] ?? OWN));
