@@ -345,7 +345,8 @@ test("a tap chooses a field, presses nothing in the panel that opens there, and 
   await expect(page.locator("#panel")).toBeVisible();
   await expect.poll(() => isCovered(page)).toBe(false);
   await expect(owner(page)).toContainText("nobody yet");
-  await page.getByRole("button", { name: "Claim this field" }).tap();
+  // At the same point it could count as the second half of a double tap, which the panel ignores.
+  await page.getByRole("button", { name: "Claim this field" }).tap({ position: { x: 20, y: claim.height / 2 } });
   await expect(owner(page)).toContainText("you");
   await expect(page.locator("#panel h2")).toBeInViewport({ ratio: 1 });
   await context.close();
