@@ -5,9 +5,9 @@ import { createServer, type Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { extname } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type messages, PROTOCOL } from "@icefarm/sdk";
 import { decode, encode } from "@msgpack/msgpack";
 import { type WebSocket, WebSocketServer } from "ws";
+import { blocksIn, type messages, PROTOCOL } from "../packages/sdk/src/index.ts";
 import { DRAWN } from "../src/art/names.ts";
 
 /** Between two messages with changes, in milliseconds: as a gateway gathers them. */
@@ -87,12 +87,9 @@ export class StrawGateway {
   }
 
   #look(look: Record<string, number>, say: (value: unknown) => void): void {
-    const [left, top] = [(look["x"] ?? 0) / 64, (look["y"] ?? 0) / 64];
+    const { x = 0, y = 0, w = 0, h = 0 } = look;
     const before = new Set(this.#blocks.map(String));
-    this.#blocks = [];
-    for (let by = 0; by < (look["h"] ?? 0) / 64; by += 1) {
-      for (let bx = 0; bx < (look["w"] ?? 0) / 64; bx += 1) this.#blocks.push([left + bx, top + by]);
-    }
+    this.#blocks = blocksIn(0, { x, y, w, h }).map(({ bx, by }) => [bx, by]);
     for (const block of this.#blocks.filter((block) => !before.has(String(block)))) {
       const rows = Array.from({ length: 4_096 }, (_, offset) => offset).filter(() => this.#roll(2) === 0);
       say([this.#frame(block, true, rows)]);
