@@ -53,7 +53,11 @@ test("every crop is shown with its ground and the way there, except a retired on
   await expect(page.locator("#panel")).not.toContainText("moss");
   await action(page, /^Pine nut grows on/).click();
   await expect(fact(page, "Ground")).toHaveText("pine forest");
-  await expect(action(page, /^Claim this field/)).toBeEnabled();
+  // Other ground has another best character.
+  await page.getByTitle("dire wolf, thrives here").click();
+  await expect(page.locator("#panel")).toContainText("Thrives on pine forest: 15 % more to harvest");
+  await press(page, "Claim this field");
+  await expect(action(page, /^Plant pine nut: 650 credits/)).toBeVisible();
 });
 
 test("an order is delivered, and its level unlocks a building that helps the fields around it", async ({ context }) => {
