@@ -3,10 +3,31 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@playwright/test";
 import { Cluster } from "../e2e/cluster.ts";
-import { sit } from "../e2e/seat.ts";
+import { chooseMiddle, follow, sit, sitAs } from "../e2e/seat.ts";
+import { settle } from "./village.ts";
 
 const to = (name: string) => fileURLToPath(new URL(`../docs/${name}.jpg`, import.meta.url));
 const ZOOMS = [64, 24, 8, 1.2, 0.05] as const;
+
+test("the game at a glance", async ({ browser }) => {
+  test.setTimeout(180_000);
+  const cluster = await Cluster.start("--bots", "50");
+  try {
+    const player = await settle(cluster);
+    const context = await browser.newContext({ viewport: { width: 1440, height: 860 } });
+    const page = await sitAs(context, cluster, 1, player, "#30985,8215,36");
+    // The village grows, and the moss ripens.
+    await page.waitForTimeout(120_000);
+    await follow(page, "#30987,8217,38");
+    await chooseMiddle(page);
+    await page.locator(":focus").blur();
+    await page.waitForTimeout(2_500);
+    await page.screenshot({ path: to("game"), type: "jpeg", quality: 80 });
+    await context.close();
+  } finally {
+    await cluster.stop();
+  }
+});
 
 test("screenshots", async ({ browser }) => {
   test.setTimeout(180_000);
