@@ -83,6 +83,7 @@ fn in_the_commons_land_needs_a_camp_and_starting_acorns_stay() {
     script.command((30_987, 8_190), "build", &camp).expect(200);
     assert_eq!(reason(&script, (30_983, 8_190), "claim", json!({})), "reserved");
     scrat.command((30_983, 8_190), "claim", &json!({})).expect(200);
+    assert_eq!(script.get("/v1/players/SCRAT/land?read=strong").expect(200)["chunks"][0]["fields"], 2);
     let second = script.command((30_980, 8_193), "build", &camp).expect(409);
     assert_eq!((&second["reason"], &second["price"]), (&json!("too_few_acorns"), &json!(2_000)), "{second}");
     let progress = script.get("/v1/progress").expect(200)["progress"].take();

@@ -24,7 +24,7 @@ const VILLAGE: (u32, u32) = (30_960, 8_180);
 const RESERVED: (RangeInclusive<u32>, RangeInclusive<u32>) = (30_978..=30_985, 8_187..=8_193);
 /// The width of the area in which bots choose a home.
 const SPREAD: u64 = 60;
-/// How far a bot walks from home.
+/// How far from home a bot looks for neighbours.
 const RADIUS: u64 = 6;
 /// Attempts to find a claimable field.
 const MAX_TRIES: usize = 16;
@@ -94,15 +94,20 @@ impl Bot {
         }
     }
 
-    /// A field near home that can be claimed, unless somebody has been first.
+    /// A field beside the bot's land that can be claimed, unless somebody has been first. The nearest to home of a few keeps farms compact.
     fn nearby(&mut self) -> Option<FieldId> {
-        (0..MAX_TRIES).find_map(|_| {
-            let (x, y) =
-                (self.home.0 + self.random_below(2 * RADIUS + 1), self.home.1 + self.random_below(2 * RADIUS + 1));
-            let field = self.claimable((x.checked_sub(RADIUS)?, y.checked_sub(RADIUS)?))?;
+        let (owned, home): (Vec<FieldId>, _) = (self.land.keys().copied().collect(), self.home);
+        if owned.is_empty() {
+            return self.claimable(home);
+        }
+        let candidates = (0..MAX_TRIES).filter_map(|_| {
+            let (from, (dx, dy)) = (self.pick(&owned)?, *self.pick(&[(-1, 0), (1, 0), (0, -1), (0, 1)])?);
+            let field =
+                self.claimable((from.x().checked_add_signed(dx)?.into(), from.y().checked_add_signed(dy)?.into()))?;
             let is_in_reach = !self.has_camp || self.is_in_home_chunk(field);
             (is_in_reach && !self.land.contains_key(&field)).then_some(field)
-        })
+        });
+        candidates.take(4).min_by_key(|field| home.0.abs_diff(field.x().into()).max(home.1.abs_diff(field.y().into())))
     }
 
     fn claimable(&self, (x, y): (u64, u64)) -> Option<FieldId> {
@@ -124,7 +129,7 @@ impl Bot {
             let Some(command) = self.take_turn().await else { continue };
             match self.player.command(command).await {
                 Ok(done) => self.see(&done.field),
-                Err(Error::Rejected(rejection, _)) => self.learn(command, rejection),
+                Err(Error::Rejected(rejection, _)) => self.learn(rejection),
                 Err(Error::Closed) => return,
                 Err(Error::Unavailable { .. } | Error::NotAllowed { .. } | Error::Invalid { .. }) => {
                     sleep(RETRY_INTERVAL).await;
@@ -147,6 +152,9 @@ impl Bot {
         if view.owner != Some(self.player.name()) {
             self.land.remove(&view.field);
             return;
+        }
+        if self.land.is_empty() {
+            self.home = (view.field.x().into(), view.field.y().into());
         }
         self.land.insert(view.field, view.crop.map(|crop| crop.ripe));
         if view.structures.iter().any(|building| self.rules.mechanics.camp(*building).is_some()) {
@@ -197,7 +205,7 @@ impl Bot {
         let empty = self.land.iter().find(|(_, ripe)| ripe.is_none()).map(|(&field, _)| field);
         let any = self.land.keys().nth(usize::try_from(self.rng >> 8).unwrap_or(0) % self.land.len().max(1)).copied();
         match (self.random_below(10), empty, any) {
-            (0..=3, Some(field), _) => {
+            (0..=3 | 8, Some(field), _) => {
                 let (terrain, rules) = (self.client.terrain().at(field), self.rules.clone());
                 let grows = |id| rules.crop(CropId(id)).is_some_and(|crop| crop.grows_on.contains(terrain));
                 Some(Command::Plant { field, crop: CropId(self.entry(EntryKind::Crop, grows)?) })
@@ -277,7 +285,7 @@ impl Bot {
     }
 
     /// Corrects the bot's knowledge of its land after a rejection.
-    fn learn(&mut self, command: Command, rejection: Rejection) {
+    fn learn(&mut self, rejection: Rejection) {
         match rejection {
             // Its camp has lapsed, or an operator has taken it.
             _ if matches!(rejection.denial(), Some(Denial::NoCamp(field, _)) if self.is_in_home_chunk(field)) => {
@@ -302,9 +310,8 @@ impl Bot {
             Rejection::NothingPlanted { field } => {
                 self.land.insert(field, None);
             }
-            // There is little room left here.
-            _ if self.rules.mechanics.camps.is_some() && !self.has_camp => self.choose_home(),
-            _ if matches!(command, Command::Claim { .. }) && !self.has_camp => self.choose_home(),
+            // There is no room for a first field, or for a camp.
+            _ if self.land.is_empty() || (self.rules.mechanics.camps.is_some() && !self.has_camp) => self.choose_home(),
             _ => {}
         }
     }

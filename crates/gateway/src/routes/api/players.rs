@@ -201,8 +201,20 @@ pub async fn land(
     let options = level(page.read.as_deref())?;
     let client = app.fan_out_client(options.level)?;
     app.charge(peer, FAN_OUT_COST)?;
-    let query = client::Read::Estate(parse_name(&name)?);
-    match session.read(&client, query, options, |options| client.estate(&name, options)).await {
+    let read_as = async |player: PlayerName| {
+        session
+            .read(&client, client::Read::Estate(player), options, |options| client.estate(player.as_str(), options))
+            .await
+    };
+    let typed = parse_name(&name)?;
+    let mut read = read_as(typed).await;
+    if read.as_ref().is_ok_and(|read| read.chunks.is_empty())
+        && let Ok(Some(player)) = names::find(&client, &name).await
+        && player != typed
+    {
+        read = read_as(player).await;
+    }
+    match read {
         Ok(read) => {
             let answer = no_store(StatusCode::OK, &json::EstateAnswer::new(&read, after, CHUNKS_PER_PAGE));
             Ok(session.attach(answer, &read.receipts))
