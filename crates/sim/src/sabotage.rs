@@ -26,6 +26,8 @@ pub enum Sabotage {
     ForgedConfirmations,
     /// Payments between shards are increased in transit.
     InflatedPayments,
+    /// Payments between shards lose their points in transit.
+    LostTallies,
     /// Errands that prepare fields lose the versions at which the fields were offered.
     ForgottenAppraisals,
     /// Every so often an answer names another owner than the node gave.
@@ -101,6 +103,9 @@ impl Sabotage {
             match (self, message) {
                 (Self::InflatedPayments, PeerMessage::Pay { payment, .. }) => {
                     payment.amount = Acorns(payment.amount.0 + 1);
+                }
+                (Self::LostTallies, PeerMessage::Pay { payment, .. }) => {
+                    *payment = world::Payment::new(payment.from, payment.player, payment.seq, payment.amount);
                 }
                 (Self::ForgottenAppraisals, PeerMessage::Errand { errand, .. }) => {
                     if let Chore::HoldAppraised(.., versions) = &mut errand.chore {

@@ -161,6 +161,12 @@ fn a_trade_of_changed_goods_is_detected() {
     assert_detected(&["goods as offered"], 300, Sabotage::ForgottenAppraisals, |plan| plan.releases = Releases::Newest);
 }
 
+#[test]
+fn points_that_a_payment_loses_are_detected() {
+    let with_levels = |plan: &mut Plan| (plan.actions, plan.releases) = (true, Releases::Newest);
+    assert_detected(&["conservation"], 20, Sabotage::LostTallies, with_levels);
+}
+
 fn cheer(plan: &mut Plan) {
     (plan.cheers, plan.releases) = (true, Releases::Newest);
 }
