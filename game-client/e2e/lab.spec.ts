@@ -96,6 +96,8 @@ test("one dropped message aborts two-phase commit, but not Paxos", async ({ page
 
 test("the menus lead to each start of a fault and to the famous mistakes", async ({ page }) => {
   await page.goto(`${address}?protocol=2pc`);
+  // The menus are filled before the first run is shown, and another story keeps the protocol of the run that is shown.
+  await expect(status(page)).toContainText("Step 0");
   await page.getByLabel("Story", { exact: true }).selectOption("coordinator-dies");
   await expect(page.locator("#diagram")).toContainText("(block)");
   await page.getByLabel("Fault starts").selectOption("6");
