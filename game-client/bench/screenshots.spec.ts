@@ -3,7 +3,7 @@
 import { fileURLToPath } from "node:url";
 import { expect, test } from "@playwright/test";
 import { Cluster } from "../e2e/cluster.ts";
-import { chooseMiddle, follow, sit, sitAs } from "../e2e/seat.ts";
+import { chooseMiddle, sit, sitAs } from "../e2e/seat.ts";
 import { settle } from "./village.ts";
 
 const to = (name: string) => fileURLToPath(new URL(`../docs/${name}.jpg`, import.meta.url));
@@ -11,14 +11,13 @@ const ZOOMS = [64, 24, 8, 1.2, 0.05] as const;
 
 test("the game at a glance", async ({ browser }) => {
   test.setTimeout(180_000);
-  const cluster = await Cluster.start("--bots", "50");
+  const cluster = await Cluster.start("--bots", "80");
   try {
     const player = await settle(cluster);
     const context = await browser.newContext({ viewport: { width: 1440, height: 860 } });
-    const page = await sitAs(context, cluster, 1, player, "#30985,8215,36");
+    const page = await sitAs(context, cluster, 1, player, "#30987,8215,31");
     // The village grows, and the moss ripens.
     await page.waitForTimeout(120_000);
-    await follow(page, "#30987,8217,38");
     await chooseMiddle(page);
     await page.locator(":focus").blur();
     await page.waitForTimeout(2_500);
