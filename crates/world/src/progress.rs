@@ -3,6 +3,7 @@
 //! A field's shard reports to it with a [`Tally`] that travels in a payment, and so arrives exactly once. A player's orders are a function
 //! of the name and the day. So the field's shard knows which order a harvest fills, and a tally has a fixed size.
 
+use crate::action::{ActionRejection, MAX_BLOCKED};
 use crate::rules::Mechanics;
 use crate::rules::mechanics::OrderTemplate;
 use crate::{Acorns, CropId, Millis, PlayerName, Terrain};
@@ -112,14 +113,10 @@ fn add_harvests(sum: &mut [u16; DAILY_ORDERS], more: [u16; DAILY_ORDERS]) {
 
 /// A player's progress. The rules and the time turn it into a level and orders.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[non_exhaustive]
 pub struct Progress {
-    /// The acorns earned by harvests, helping and orders, in a world with levels.
-    pub points: u64,
-    /// The player's camps, including those that are being founded.
-    pub camps: u16,
-    /// The players whose offers are refused.
-    pub blocked: Vec<PlayerName>,
+    points: u64,
+    camps: u16,
+    blocked: Vec<PlayerName>,
     /// The day of `harvests` and `delivered`.
     day: u32,
     harvests: [u16; DAILY_ORDERS],
@@ -149,6 +146,21 @@ pub struct DailyOrder {
 }
 
 impl Progress {
+    /// The acorns earned by harvests, helping and orders, in a world with levels.
+    pub fn points(&self) -> u64 {
+        self.points
+    }
+
+    /// The player's camps, including those that are being founded.
+    pub fn camps(&self) -> u16 {
+        self.camps
+    }
+
+    /// The players whose offers are refused.
+    pub fn blocked(&self) -> &[PlayerName] {
+        &self.blocked
+    }
+
     /// The orders of `player`, whose progress this is, at `now`; none if the world has no orders.
     pub fn orders(&self, mechanics: &Mechanics, player: &PlayerName, now: Millis) -> Vec<DailyOrder> {
         let day = day_of(now).max(self.day);
@@ -176,13 +188,35 @@ impl Progress {
     /// Adds a tally that arrives at `now`. Around midnight the sender's clock may be a day ahead; a wrong clock must not end more orders.
     pub(crate) fn add(&mut self, now: Millis, tally: Tally) {
         self.points = self.points.saturating_add(tally.points).min(Acorns::MAX_TRADED.0);
-        self.camps = self.camps.saturating_sub(tally.camps_lost);
+        self.uncount_camps(tally.camps_lost);
         if (self.day.saturating_add(1)..=day_of(now).saturating_add(1)).contains(&tally.day) {
             (self.day, self.harvests, self.delivered) = (tally.day, Default::default(), Default::default());
         }
         if tally.day == self.day {
             add_harvests(&mut self.harvests, tally.harvests);
         }
+    }
+
+    pub(crate) fn count_camp(&mut self) {
+        self.camps = self.camps.saturating_add(1);
+    }
+
+    pub(crate) fn uncount_camps(&mut self, count: u16) {
+        self.camps = self.camps.saturating_sub(count);
+    }
+
+    pub(crate) fn block(&mut self, other: PlayerName) -> Result<(), ActionRejection> {
+        if !self.blocked.contains(&other) {
+            if self.blocked.len() >= MAX_BLOCKED {
+                return Err(ActionRejection::TooManyBlocked);
+            }
+            self.blocked.push(other);
+        }
+        Ok(())
+    }
+
+    pub(crate) fn unblock(&mut self, other: PlayerName) {
+        self.blocked.retain(|name| *name != other);
     }
 
     /// Marks an order of the current day as delivered.

@@ -33,7 +33,7 @@ impl Player {
     /// The player's level, orders, camps and blocked names. A harvest counts once its acorns have reached the wallet.
     pub async fn progress(&self) -> Result<ProgressReport, Error> {
         match self.client.service().record(RecordQuery::Progress(self.name)).await? {
-            RecordReply::Progress(progress) => Ok(self.report(progress)),
+            RecordReply::Progress(progress) => Ok(self.report(&progress)),
             _ => Err(mismatched_answer()),
         }
     }
@@ -55,23 +55,23 @@ impl Player {
 
     async fn act(&self, action: OwnAction) -> Result<ProgressReport, ActionError> {
         match self.client.service().act(Action::Own(self.name, action)).await? {
-            ActionOutcome::Progress(progress) => Ok(self.report(*progress)),
+            ActionOutcome::Progress(progress) => Ok(self.report(&progress)),
             _ => Err(mismatched_answer().into()),
         }
     }
 
-    fn report(&self, progress: Progress) -> ProgressReport {
+    fn report(&self, progress: &Progress) -> ProgressReport {
         let mechanics = &self.client.ruleset().mechanics;
-        let level = mechanics.level(progress.points);
+        let level = mechanics.level(progress.points());
         ProgressReport {
             level,
-            points: progress.points,
+            points: progress.points(),
             level_points: mechanics.points_for(level).unwrap_or(0),
             next_level_points: mechanics.points_for(level + 1),
             orders: progress.orders(mechanics, &self.name, self.client.time()),
-            camps: progress.camps,
+            camps: progress.camps(),
             next_camp_costs: progress.next_camp_costs(mechanics),
-            blocked: progress.blocked,
+            blocked: progress.blocked().to_vec(),
         }
     }
 }

@@ -11,7 +11,7 @@
 //! | `backup` | backup, restore, and recovery without a majority |
 //! | `verify_replicas` | compares the replicas of a running cluster |
 //! | `verify_data`, `adopt` | work on the data directories of stopped nodes |
-//! | `query`, `node_health`, `diff` | helpers of the above |
+//! | `query`, `node_health`, `diff`, `consequences` | helpers of the above |
 
 mod adopt;
 mod audit_log;

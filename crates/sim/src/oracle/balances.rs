@@ -106,7 +106,8 @@ impl Balances {
             let dues: Vec<Due> = lands.iter().flat_map(|land| land.dues(player)).collect();
             let (home, view) = lands.iter().find_map(|land| Some((land, land.player(player)?)))?;
             let lacks = home.lacks(player, &dues);
-            let (points, harvested) = (home.progress(player).points, self.harvested.get(player).copied().unwrap_or(0));
+            let (points, harvested) =
+                (home.progress(player).points(), self.harvested.get(player).copied().unwrap_or(0));
             // A payment that is under way may carry points.
             let possible = harvested.saturating_sub(lacks.0)..=harvested;
             if home.ruleset().mechanics.levels.is_some() && !possible.contains(&points) {

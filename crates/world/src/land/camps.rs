@@ -37,7 +37,7 @@ impl Land {
         }
         let outcome = self.send_funded(player, Chore::Camp(*command, now.plus(TIME_TO_LIVE.0)), price, asker);
         if let Outcome::UnderWay(_) = outcome {
-            self.progress_mut(player).camps += 1;
+            self.progress_mut(player).count_camp();
         }
         outcome
     }
@@ -45,8 +45,8 @@ impl Land {
     /// Resets every count if the rules have ended the `former` camps, whose loss no shard would report.
     pub(super) fn uncount_former_camps(&mut self, former: &Mechanics) {
         if former.camps.as_ref().is_some_and(|camps| self.rules.mechanics.camp(camps.building).is_none()) {
-            for (player, profile) in self.profiles.iter_mut().filter(|(_, profile)| profile.progress.camps > 0) {
-                profile.progress.camps = 0;
+            for (player, profile) in self.profiles.iter_mut().filter(|(_, profile)| profile.progress.camps() > 0) {
+                profile.progress.uncount_camps(u16::MAX);
                 self.changes.profiles.insert(*player);
             }
         }
@@ -55,8 +55,7 @@ impl Land {
     /// Stops counting a camp whose errand was refused.
     pub(super) fn conclude_camp(&mut self, player: PlayerName, outcome: &Outcome) {
         if let Outcome::Rejected(_) = outcome {
-            let progress = self.progress_mut(player);
-            progress.camps = progress.camps.saturating_sub(1);
+            self.progress_mut(player).uncount_camps(1);
         }
     }
 }

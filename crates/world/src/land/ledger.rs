@@ -74,8 +74,8 @@ impl Channel {
         self.tallies.as_deref().copied().unwrap_or_default()
     }
 
-    fn set_tallies(&mut self, tallies: (Tally, Tally)) {
-        self.tallies = (tallies != Default::default()).then(|| Box::new(tallies));
+    fn boxed(tallies: (Tally, Tally)) -> Option<Box<(Tally, Tally)>> {
+        (tallies != Default::default()).then(|| Box::new(tallies))
     }
 
     /// Whether a payment is in flight. It may have a tally and no acorns.
@@ -118,12 +118,12 @@ impl Outbox {
         if channel.is_sending() {
             let (in_flight, mut accruing) = channel.tallies();
             accruing.add(tally);
-            channel.set_tallies((in_flight, accruing));
+            channel.tallies = Channel::boxed((in_flight, accruing));
             channel.accruing = plus(channel.accruing, amount);
         } else {
             channel.seq += 1;
             channel.in_flight = amount;
-            channel.set_tallies((tally, Tally::NONE));
+            channel.tallies = Channel::boxed((tally, Tally::NONE));
             self.unsettled.insert((player, from));
         }
     }
@@ -136,7 +136,7 @@ impl Outbox {
         }
         let settled = channel.in_flight;
         channel.in_flight = std::mem::take(&mut channel.accruing);
-        channel.set_tallies((channel.tallies().1, Tally::NONE));
+        channel.tallies = Channel::boxed((channel.tallies().1, Tally::NONE));
         if channel.is_sending() {
             channel.seq += 1;
         } else {

@@ -3,7 +3,7 @@
 use super::Land;
 use super::actions::{ActionEffects, Outcome};
 use super::ledger::{minus, plus};
-use crate::action::{ActionOutcome, ActionRejection, MAX_BLOCKED, OwnAction};
+use crate::action::{ActionOutcome, ActionRejection, OwnAction};
 use crate::progress::Tally;
 use crate::{Acorns, BuildingId, Denial, EventKind, Millis, PlayerName, Progress, Rejection, WorldEvent};
 
@@ -28,16 +28,10 @@ impl Land {
         match action {
             OwnAction::Deliver(id) => self.deliver(now, player, id)?,
             OwnAction::Block(other) => {
-                let blocked = &mut self.progress_mut(player).blocked;
-                if !blocked.contains(&other) {
-                    if blocked.len() >= MAX_BLOCKED {
-                        return Err(ActionRejection::TooManyBlocked);
-                    }
-                    blocked.push(other);
-                }
+                self.progress_mut(player).block(other)?;
                 effects.begun = self.decline_all(now, player, |offer| offer.with == player && offer.id.by == other);
             }
-            OwnAction::Unblock(other) => self.progress_mut(player).blocked.retain(|name| *name != other),
+            OwnAction::Unblock(other) => self.progress_mut(player).unblock(other),
         }
         Ok(ActionOutcome::Progress(Box::new(self.progress(&player))))
     }
@@ -69,7 +63,7 @@ impl Land {
     pub(super) fn check_level(&self, player: &PlayerName, building: BuildingId) -> Result<(), Rejection> {
         let mechanics = &self.rules.mechanics;
         match mechanics.required_levels.get(&building) {
-            Some(&level) if mechanics.level(self.progress(player).points) < level.into() => {
+            Some(&level) if mechanics.level(self.progress(player).points()) < level.into() => {
                 Err(Denial::Locked(*player, level).into())
             }
             Some(_) | None => Ok(()),

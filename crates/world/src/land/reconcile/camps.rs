@@ -22,9 +22,9 @@ impl Reconciler<'_, '_> {
 
     /// The counted camps beyond the player's chunks, the camps being founded, and the losses being reported.
     fn excess_camps(&self) -> BTreeMap<PlayerName, usize> {
-        let profiles = self.lands().flat_map(|land| &land.profiles).filter(|(_, profile)| profile.progress.camps > 0);
+        let profiles = self.lands().flat_map(|land| &land.profiles).filter(|(_, profile)| profile.progress.camps() > 0);
         let mut excess: BTreeMap<_, _> =
-            profiles.map(|(player, profile)| (*player, usize::from(profile.progress.camps))).collect();
+            profiles.map(|(player, profile)| (*player, usize::from(profile.progress.camps()))).collect();
         for land in self.lands() {
             let chunks = land.estates.players().map(|player| (player, land.estates.chunks_of(&player).len()));
             let founding = land.errands_after(None).filter(|errand| matches!(errand.chore, Chore::Camp(..)));

@@ -192,7 +192,7 @@ impl Land {
     ) -> Result<Option<ErrandId>, Rejection> {
         let player = offer.with;
         self.player(&player).ok_or(Rejection::NoSuchPlayer { player })?;
-        if self.progress(&player).blocked.contains(&offer.id.by) {
+        if self.progress(&player).blocked().contains(&offer.id.by) {
             return Err(Denial::Blocked(player).into());
         }
         let displaced = self.make_room(now, offer);

@@ -39,7 +39,7 @@ fn many_names_cannot_take_a_whole_chunk() {
         let player = format!("script-{number}");
         valley.register(&player);
         let founded = valley.build(&player, valley.at(5 * number, 0), CAMP);
-        assert_eq!((founded.is_ok(), valley.progress(&player).camps), (number < 3, (number < 3).into()));
+        assert_eq!((founded.is_ok(), valley.progress(&player).camps()), (number < 3, (number < 3).into()));
         for x in 0..64 {
             _ = valley.claim(&player, valley.at(x, 1));
         }
@@ -56,10 +56,10 @@ fn further_camps_cost_more_also_when_they_are_founded_at_once() {
     }
     restart(&mut valley.home);
     valley.complete(Outcome::Agreed);
-    assert_eq!((valley.acorns("sid"), valley.progress("sid").camps), (10, 3));
+    assert_eq!((valley.acorns("sid"), valley.progress("sid").camps()), (10, 3));
     assert_eq!(denial(valley.play("sid", found(sites[3]))), Denial::TooManyCamps(sites[3]));
     valley.play("sid", Command::Abandon { field: sites[0] }).unwrap();
-    assert_eq!(valley.progress("sid").camps, 2);
+    assert_eq!(valley.progress("sid").camps(), 2);
     assert_eq!(valley.play("sid", found(sites[3])).unwrap_err().reason(), "too_few_acorns");
 }
 
@@ -71,7 +71,7 @@ fn a_camp_cannot_be_built_without_the_wallets_shard() {
     valley.claim("sid", field).unwrap();
     assert_eq!(valley.play("sid", Command::Build { field, building: CAMP }).unwrap_err().reason(), "costs_more");
     assert_eq!(valley.build("sid", field, CAMP).unwrap_err().reason(), "already_built");
-    assert_eq!((valley.acorns("sid"), valley.progress("sid").camps), (100, 1));
+    assert_eq!((valley.acorns("sid"), valley.progress("sid").camps()), (100, 1));
 }
 
 #[test]
@@ -143,7 +143,7 @@ fn a_camp_that_a_recovery_has_lost_is_no_longer_counted() {
         assert_eq!(found.values().filter(|it| it.contains(&Discrepancy::LostCamp)).count(), expected);
     }
     valley.pay();
-    assert_eq!([valley.progress("sid").camps, valley.progress("scrat").camps], [0, 1]);
+    assert_eq!([valley.progress("sid").camps(), valley.progress("scrat").camps()], [0, 1]);
 }
 
 #[test]
@@ -152,6 +152,6 @@ fn rules_without_the_camp_reset_the_counts() {
     valley.build("sid", valley.at(0, 0), CAMP).unwrap();
     for (tables, camps) in [(CAMPS, 1), ("", 0)] {
         valley.home.adopt(ruleset(&[], tables));
-        assert_eq!(valley.progress("sid").camps, camps);
+        assert_eq!(valley.progress("sid").camps(), camps);
     }
 }

@@ -55,7 +55,7 @@ fn a_finished_order_pays_once() {
     }
     restart(&mut valley.home);
     assert_eq!(valley.act("sid", deliver), Ok(()));
-    assert_eq!((valley.acorns("sid"), valley.progress("sid").points), (100 + 23 + 40, 23 + 40));
+    assert_eq!((valley.acorns("sid"), valley.progress("sid").points()), (100 + 23 + 40, 23 + 40));
     assert!(order(&valley).is_delivered);
 }
 
@@ -83,7 +83,7 @@ fn harvests_that_wait_behind_a_payment_survive_a_restart() {
     }
     restart(&mut valley.land);
     valley.pay();
-    assert_eq!((valley.progress("sid").points, order(&valley).done), (33, 2));
+    assert_eq!((valley.progress("sid").points(), order(&valley).done), (33, 2));
 }
 
 #[test]

@@ -30,7 +30,7 @@ fn land_that_is_left_alone_becomes_free_with_its_camp() {
     valley.land.tick(1);
     assert_eq!(lapse(&mut valley.land), 1);
     valley.pay();
-    assert_eq!([valley.progress("sid").camps, valley.progress("scrat").camps], [0, 1]);
+    assert_eq!([valley.progress("sid").camps(), valley.progress("scrat").camps()], [0, 1]);
     assert_eq!(valley.claim("scrat", field), Ok(Deed::Claimed));
 }
 
