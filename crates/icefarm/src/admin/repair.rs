@@ -63,7 +63,7 @@ fn report(session: &Session<'_>, node: NodeId, dry_run: bool, tasks: &[Task]) ->
     stdout::text(&format!("{node}: {} shards repaired\n", tasks.len()))
 }
 
-/// The remaining steps. Waits until all nodes have heard from `node`, and so know its incarnation, and until every shard has a leader.
+/// The remaining steps. Waits until all nodes hear `node`, and until every shard has a leader that knows its incarnation.
 async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure> {
     let action = format!("repairing {node}");
     let begin = Instant::now();
@@ -82,7 +82,16 @@ async fn tasks(session: &Session<'_>, node: NodeId) -> Result<Vec<Task>, Failure
             ))
         } else {
             let shards = session.client.shards().await.map_err(|error| session.explain(&action, &error))?;
-            match shards.shards.iter().find_map(|status| membership_unknown(&action, status)) {
+            let hears = if let NodeState::Up(report) = &status.state { &report.hears[..] } else { &[] };
+            let unheard = unheard_leader(node, hears, &shards.shards).map(|leader| {
+                Failure::unavailable(
+                    format!("{action}: it does not hear from {leader}"),
+                    Reason::NotConnected,
+                    &[leader],
+                )
+                .hint(advice(&status.state, node, &session.globals.cluster))
+            });
+            match shards.shards.iter().find_map(|status| membership_unknown(&action, status)).or(unheard) {
                 Some(obstacle) => obstacle,
                 None => return Ok(remaining_tasks(node, &shards.shards)),
             }
@@ -104,6 +113,12 @@ fn unreachable_reason(state: &NodeState, node: NodeId, nodes: &[NodeStatus]) -> 
         _ => None,
     });
     cut_off.min().map(|cut_off| format!("{cut_off} does not hear from it"))
+}
+
+/// A leader that has no connection to the node's current process. Just after a restart, that leader may still hear the former process, and
+/// report the node's votes as valid.
+fn unheard_leader(node: NodeId, hears: &[NodeId], shards: &[ShardStatus]) -> Option<NodeId> {
+    shards.iter().filter_map(|status| status.leader).find(|leader| *leader != node && !hears.contains(leader))
 }
 
 /// What to do about a node that others do not hear. A running node stays silent if its data may be an older copy.
@@ -175,6 +190,13 @@ mod tests {
     use crate::test_data::shard as status;
 
     const N3: NodeId = NodeId(3);
+
+    #[test]
+    fn a_repair_waits_for_each_leader_to_answer_the_restarted_node() {
+        let (shards, n1) = ([status(&[1, 2, 3], &[], &[])], NodeId(1));
+        assert_eq!(unheard_leader(N3, &[NodeId(2)], &shards), Some(n1));
+        assert_eq!([unheard_leader(N3, &[n1], &shards), unheard_leader(n1, &[], &shards)], [None, None]);
+    }
 
     #[test]
     fn an_interrupted_repair_continues_with_the_remaining_steps() {
