@@ -24,8 +24,9 @@ test("the tutorial founds a camp and explains the limits, in German on a phone",
   await expect(panel).toContainText(/Lager kostet 2\.000 Eicheln.*28 Tage.*100 Eicheln bleiben/);
   await press(page, "Hier dein Lager gründen: Kostenlos");
   await expect(page.locator("#guide")).toHaveAttribute("data-step", "plant");
-  await panel.locator('[data-what="lichen"]').tap();
-  await panel.locator('[data-do="harvest"]').tap();
+  // Playwright repeats a tap whose target was rebuilt meanwhile, and the panel ignores that as the second half of a double tap.
+  await panel.locator('[data-what="lichen"]').click();
+  await panel.locator('[data-do="harvest"]').click();
   await expect(page.locator("#notice")).toContainText("Sichere deinen Hof");
   await press(page, "Aufträge");
   await expect(page.getByRole("dialog").getByRole("button", { name: "Zeig mir, wo" })).toHaveCount(3);
