@@ -2,7 +2,7 @@
 
 import { expect, type Page, type Request, type Route, test } from "@playwright/test";
 import { Cluster } from "./cluster.ts";
-import { ALONE, chooseMiddle, follow, owner, painted, sit } from "./seat.ts";
+import { ALONE, chooseMiddle, drag, follow, owner, painted, sit } from "./seat.ts";
 
 let cluster: Cluster;
 test.beforeAll(async () => {
@@ -305,15 +305,7 @@ test("an offer stays in view when an older answer comes late", async ({ context 
 
 test("several fields are chosen by dragging, and farmed at once", async ({ context }) => {
   const page = await sit(context, cluster, 3, "lenny", at(field(24)));
-  const box = await page.locator("#map").boundingBox();
-  if (!box) throw new Error("the map is there");
-  const [x, y] = [box.x + box.width / 2, box.y + box.height / 2];
-  await page.keyboard.down("Shift");
-  await page.mouse.move(x, y);
-  await page.mouse.down();
-  await page.mouse.move(x + 50, y + 50, { steps: 4 });
-  await page.mouse.up();
-  await page.keyboard.up("Shift");
+  await drag(page, 1, 50);
   const several = page.locator("#several");
   await expect(several).toContainText("4 fields");
   await several.getByRole("button", { name: /^Claim/ }).click();

@@ -17,7 +17,7 @@ use world::PlayerName;
 /// The fewest checks between two sweeps for idle keys.
 const MIN_SWEEP_INTERVAL: usize = 65_536;
 /// The most commands in one request.
-const MAX_BATCH: NonZeroU32 = NonZeroU32::new(256).unwrap();
+pub const MAX_BATCH: NonZeroU32 = NonZeroU32::new(256).unwrap();
 
 /// The limits per address and per player. They can be replaced at run time.
 #[derive(Debug)]

@@ -1,6 +1,7 @@
 //! Parses players' commands and submits them to the cluster, for both HTTP and the WebSocket.
 
 use super::idempotency::{all_as_requested, for_key};
+use crate::access::rate_limits::MAX_BATCH;
 use crate::protocol::problem::{Kind, Problem};
 use client::{Answered, Client, Detailed, Error, Given};
 use json::{ArgumentError, Arguments};
@@ -8,7 +9,7 @@ use wire::RequestNo;
 use world::{Command, FieldId, PlayerName, Purchase, Ruleset, Verb};
 
 /// The most fields that one request may name.
-pub const MAX_FIELDS: usize = 256;
+pub const MAX_FIELDS: usize = MAX_BATCH.get() as usize;
 
 pub fn check_field_count(count: usize) -> Result<(), Problem> {
     if (1..=MAX_FIELDS).contains(&count) {

@@ -37,7 +37,7 @@ pub async fn block(session: &Session<'_>, name: PlayerName, is_blocked: bool) ->
     print(session, &result.map_err(|error| explain(session, action, error))?, &line)
 }
 
-/// The progress once no payment is under way, so that it counts the harvests of the previous command. A busy player gets it after a second.
+/// Reads the progress once no payment is in flight, so that it counts the previous command's harvests. Stops waiting after the last check.
 async fn settled(session: &Session<'_>, player: &Player) -> Result<ProgressReport, Error> {
     for _ in 0..SETTLE_CHECKS.0 {
         let summary = session.client.player_summary(player.name().as_str(), ReadOptions::strong()).await;
