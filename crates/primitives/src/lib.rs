@@ -7,6 +7,7 @@
 //! | [`birth`] | the birth numbers of accounts |
 //! | [`bucket`] | the hash space that shards divide |
 //! | [`cheer`] | cheers for fields |
+//! | [`compact`] | the decoder of messages and pages |
 //! | [`edition`] | successive editions of a configuration |
 //! | [`feature`] | feature levels |
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
@@ -21,6 +22,7 @@ pub mod actor;
 pub mod birth;
 pub mod bucket;
 pub mod cheer;
+pub mod compact;
 pub mod edition;
 pub mod feature;
 pub mod grid;

@@ -104,7 +104,8 @@ pub struct Request {
 impl Request {
     /// Decodes a frame from a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
-        codec::decode_hot("list of requests", bytes)
+        const WHAT: &str = "list of requests";
+        codec::decode(WHAT, bytes).or_else(|_| codec::decode_any_form(WHAT, bytes))
     }
 }
 
@@ -283,7 +284,7 @@ impl Answer {
 
     /// Decodes a frame to a client.
     pub fn decode_list(bytes: &[u8]) -> Result<Vec<Self>, CodecError> {
-        codec::decode_hot("list of answers", bytes)
+        codec::decode("list of answers", bytes)
     }
 }
 

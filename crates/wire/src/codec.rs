@@ -2,11 +2,11 @@
 //! is allocated merely because a length was announced: the frame's size was checked before, and MessagePack's sequences
 //! grow as they are read.
 
-mod lean;
 pub mod packed;
 
 use bytes::Bytes;
-use serde::de::{DeserializeOwned, IgnoredAny};
+use primitives::compact::{self, DecodeError};
+use serde::de::{DeserializeOwned, Error as _, IgnoredAny};
 use serde::{Deserialize, Deserializer, Serialize};
 
 /// The largest frame between nodes, in bytes.
@@ -29,7 +29,7 @@ pub enum CodecError {
         /// The number of bytes.
         bytes: usize,
         /// Where and why decoding failed.
-        source: rmp_serde::decode::Error,
+        source: DecodeError,
     },
     /// More bytes follow the value.
     #[error("{extra} trailing bytes after a {what}")]
@@ -63,20 +63,24 @@ pub fn encode_named<T: Serialize + ?Sized>(value: &T) -> Bytes {
     Bytes::from(rmp_serde::to_vec_named(value).expect("our types have a MessagePack form"))
 }
 
-/// Decodes a value in either form; errors call it `what`.
+/// Decodes what [`encode`] has written; errors call it `what`.
 ///
-/// Every crate that calls this compiles the decoder of `T` and of all types inside it, which takes tens of seconds for
-/// a message. So each message has a non-generic function beside its type, such as [`Frame::decode`](crate::peer::Frame).
+/// Every crate that calls this compiles the decoder of `T` and of all types inside it. So each message has a non-generic function beside
+/// its type, such as [`Frame::decode`](crate::peer::Frame).
 pub fn decode<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    let mut reader = Reader::from_read_ref(bytes);
+    let mut rest = bytes;
     let value =
-        T::deserialize(&mut reader).map_err(|source| CodecError::Malformed { what, bytes: bytes.len(), source })?;
-    if is_at_end(&mut reader) { Ok(value) } else { Err(CodecError::Trailing { what, extra: trailing(bytes) }) }
+        compact::decode(&mut rest).map_err(|source| CodecError::Malformed { what, bytes: bytes.len(), source })?;
+    if rest.is_empty() { Ok(value) } else { Err(CodecError::Trailing { what, extra: rest.len() }) }
 }
 
-/// Like [`decode`], with a fast path. It compiles a second decoder, so it is only for the messages on the path of a command.
-pub fn decode_hot<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
-    lean::decode(bytes).or_else(|_| decode(what, bytes))
+/// Decodes any MessagePack form of a value, such as that of [`encode_named`]. This compiles several times the code of [`decode`], so it is
+/// only for greetings and for what other people's programs send.
+pub(crate) fn decode_any_form<T: DeserializeOwned>(what: &'static str, bytes: &[u8]) -> Result<T, CodecError> {
+    let malformed = |error| CodecError::Malformed { what, bytes: bytes.len(), source: DecodeError::custom(error) };
+    let mut reader = Reader::from_read_ref(bytes);
+    let value = T::deserialize(&mut reader).map_err(malformed)?;
+    if is_at_end(&mut reader) { Ok(value) } else { Err(CodecError::Trailing { what, extra: trailing(bytes) }) }
 }
 
 type Reader<'a> = rmp_serde::Deserializer<rmp_serde::decode::ReadRefReader<'a, [u8]>>;

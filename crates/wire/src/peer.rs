@@ -59,7 +59,7 @@ impl Frame {
 
     /// Decodes a frame from a peer.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode_hot("peer's frame", bytes)
+        codec::decode("peer's frame", bytes)
     }
 }
 

@@ -139,7 +139,7 @@ impl packed::Entry for Item {
     }
 
     fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode_hot("item", bytes)
+        codec::decode("item", bytes)
     }
 }
 
@@ -162,7 +162,7 @@ impl Batch {
         if packed::is_packed(bytes) {
             packed::decode(bytes).map(|(time, items)| Self { time, items })
         } else {
-            codec::decode_hot("batch", bytes)
+            codec::decode("batch", bytes)
         }
     }
 }

@@ -28,7 +28,7 @@ pub struct Hello {
 impl Hello {
     /// Decodes a client's first frame.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("greeting", bytes)
+        codec::decode_any_form("greeting", bytes)
     }
 }
 
@@ -49,7 +49,7 @@ pub enum Greeting {
 impl Greeting {
     /// Decodes a node's first frame.
     pub fn decode(bytes: &[u8]) -> Result<Self, CodecError> {
-        codec::decode("greeting", bytes)
+        codec::decode_any_form("greeting", bytes)
     }
 }
 

@@ -14,7 +14,7 @@
 use super::CodecError;
 use crate::{ClientId, Envelope, RequestNo};
 use bytes::{BufMut, Bytes};
-use rmp_serde::decode::Error;
+use primitives::compact::DecodeError as Error;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 use world::{CharacterId, Command, CropId, FieldId, Millis, PlayerName};
@@ -135,7 +135,7 @@ struct Reader<'a> {
 
 #[cold]
 fn invalid(cause: impl std::fmt::Display) -> Error {
-    Error::Syntax(cause.to_string())
+    serde::de::Error::custom(cause)
 }
 
 impl<'a> Reader<'a> {
@@ -169,7 +169,7 @@ impl<'a> Reader<'a> {
         let floor = number.wrapping_sub(self.number()?);
         let deadline = Millis(self.time.0.wrapping_add(self.number()?));
         let [length] = self.array()?;
-        let name = std::str::from_utf8(self.take(length.into())?)?;
+        let name = std::str::from_utf8(self.take(length.into())?).map_err(invalid)?;
         let player = PlayerName::deserialize(StrDeserializer::<Error>::new(name))?;
         let field = FieldId::try_from(self.number()?).map_err(invalid)?;
         let command = match verb & !NEW_CLIENT {

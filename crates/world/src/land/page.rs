@@ -8,7 +8,7 @@ use super::plot::{OwnerIndex, Plot};
 use crate::action::BindingId;
 use crate::journal::EntryId;
 use crate::{Acorns, Bucket, BuildingId, CharacterId, ChunkId, CropId, Millis, PlayerName, RuleBook};
-use primitives::AccessKey;
+use primitives::{AccessKey, compact};
 use serde::{Deserialize, Serialize, Serializer, de::DeserializeOwned};
 
 /// Which part of the land a page holds. The kinds sort in the order of their tag bytes.
@@ -246,8 +246,7 @@ impl Page {
 
 /// Decodes a value that takes all of `bytes`.
 fn decode_exact<T: DeserializeOwned>(mut bytes: &[u8]) -> Result<T, PageFault> {
-    let value = T::deserialize(&mut rmp_serde::Deserializer::new(&mut bytes))
-        .map_err(|refused| PageFault::Decode(refused.to_string()))?;
+    let value = compact::decode(&mut bytes).map_err(|refused| PageFault::Decode(refused.to_string()))?;
     if bytes.is_empty() { Ok(value) } else { Err(PageFault::Trailing(bytes.len())) }
 }
 

@@ -31,7 +31,7 @@ pub const LAYERS: &[Layer] = &[
     layer("world", Pure, "primitives"),
     layer("paxos", Pure, ""),
     layer("placement", Pure, "primitives paxos"),
-    layer("wire", Pure, "world paxos placement"),
+    layer("wire", Pure, "primitives world paxos placement"),
     layer("shard", Pure, "primitives world paxos placement wire"),
     layer("host", Pure, "primitives world paxos placement wire shard"),
     layer("client-proto", Pure, "world paxos placement wire"),
