@@ -5,7 +5,8 @@ use cluster_tests::{Api, Cli, Cluster, LONG, N1, N2, N3, Program, SMALL, Signal,
 use icefarm_client::{Board, EventFilter, EventKind, PageStart, Period};
 use serde_json::{Value, json};
 
-fn events(cli: &Cli, options: &str) -> Vec<Value> {
+/// What `icefarm events` prints with these options.
+pub fn events(cli: &Cli, options: &str) -> Vec<Value> {
     let printed = cli.words(&format!("events --timeout 60s {options}")).expect(0).stdout;
     printed.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }

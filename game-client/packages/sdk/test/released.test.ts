@@ -8,6 +8,7 @@ import type { Frame, FromGateway, ToGateway } from "../src/messages.ts";
 import { PROTOCOL } from "../src/messages.ts";
 import * as first from "./released/1/messages.ts";
 import * as second from "./released/2/messages.ts";
+import * as third from "./released/3/messages.ts";
 
 /** Of today's messages those that a release knows by their name; it passes over the others. */
 type Known<Message, Released> = Extract<Message, { type: Released extends { type: infer Name } ? Name : never }>;
@@ -35,4 +36,14 @@ it("messages of the second release are understood, and it understands what it is
   ];
   expect(checked).toHaveLength(3);
   expect(PROTOCOL).toBe(second.PROTOCOL);
+});
+
+it("messages of the third release are understood, and it understands what it is sent", () => {
+  const checked = [
+    fits<ToGateway, third.ToGateway>("to the gateway"),
+    fits<third.FromGateway, Known<FromGateway, third.FromGateway>>("from the gateway"),
+    fits<third.Frame, Extract<Frame, readonly [0 | 1 | 2 | 3, ...unknown[]]>>("land"),
+  ];
+  expect(checked).toHaveLength(3);
+  expect(PROTOCOL).toBe(third.PROTOCOL);
 });

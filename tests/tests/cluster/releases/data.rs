@@ -1,6 +1,8 @@
 //! The data that a killed cluster of an earlier release left behind opens whole: every fact in its `facts.json` still holds.
 
 use super::{assert_includes, kept, kept_json};
+use crate::backups::restore;
+use crate::history::events;
 use cluster_tests::program::run_to_end;
 use cluster_tests::viewer::Viewer;
 use cluster_tests::{Api, Cli, Cluster, LONG, SMALL, http, until};
@@ -27,17 +29,69 @@ fn the_data_of_release_1_opens_whole_and_stays_whole_when_the_upgrade_is_finaliz
 #[test]
 fn the_data_of_release_2_opens_whole_with_trades_rules_splits_and_accounts() {
     let (cluster, facts) = open(2);
-    let cli = cluster.cli();
-    assert_trades(&cli, &facts["trades"]);
-    assert_includes("the rule book", &cli.json("rules", 0)["rules"], &facts["rules"]);
-    let shards = cli.json("admin shards", 0);
-    let shards = shards["shards"].as_array().expect("shards").iter();
-    let buckets: Map<_, _> = shards.map(|shard| (shard["shard"].to_string(), shard["buckets"].clone())).collect();
-    assert_eq!(Value::Object(buckets), facts["buckets"]);
+    assert_trades_rules_and_shards(&cluster.cli(), &facts);
     assert_account(&cluster.http(NodeId(1)), &facts["account"]);
     assert_a_page_can_buy(&cluster);
     assert_its_token_can_be_revoked(&cluster, &facts["account"]);
     cluster.end();
+}
+
+#[test]
+fn the_data_feed_and_backup_of_release_3_open_whole() {
+    let (mut cluster, facts) = open(3);
+    let cli = cluster.cli();
+    assert_feed(&cli, &facts);
+    assert_trades_rules_and_shards(&cli, &facts);
+    assert_journal_and_access_list(&cluster, &facts);
+    assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+
+    restore(&mut cluster, &cli, "old/archive", 3);
+    assert_fields_and_players(&cli, &facts);
+    assert_trades_rules_and_shards(&cli, &facts);
+    assert_journal_and_access_list(&cluster, &facts);
+    assert_account(&cluster.http(NodeId(1)), &facts["account"]);
+    cluster.end();
+}
+
+/// The history directory has the same events, cursors and rankings.
+fn assert_feed(cli: &Cli, facts: &Value) {
+    // With the default retention, the events would expire a month after the release.
+    let service = cli.spawn("history --data data/history --keep 36500d");
+    service.wait_stderr("following the cluster");
+
+    let ids_and_cursors = |options: &str| -> Vec<Value> {
+        events(cli, options).iter().map(|event| json!([event["id"], event["cursor"]])).collect()
+    };
+    let expected = facts["events"].as_array().expect("events");
+    assert_eq!(ids_and_cursors(""), *expected);
+    let middle = expected.len() / 2;
+    let cursor = expected[middle][1].as_str().expect("a cursor");
+    assert_eq!(ids_and_cursors(&format!("--after {cursor}")), expected[middle + 1..]);
+
+    for (board, expected) in facts["rankings"].as_object().expect("rankings") {
+        assert_includes(board, &cli.json(&format!("ranking {board}"), 0), expected);
+    }
+}
+
+/// A keyed command is not executed again, and banned or revoked tokens stay refused.
+fn assert_journal_and_access_list(cluster: &Cluster, facts: &Value) {
+    let grant: Vec<String> = serde_json::from_value(facts["grant"].clone()).expect("arguments");
+    assert_eq!(cluster.cli().json(&format!("admin grant {}", grant.join(" ")), 0)["repeated"], true);
+
+    for (status, token) in facts["refused"].as_object().expect("tokens") {
+        let player = Api::holding(cluster, NodeId(1), &json!({ "token": token }));
+        assert_eq!(player.command((30_981, 8_190), "claim", &json!({})).status.to_string(), *status);
+    }
+}
+
+fn assert_trades_rules_and_shards(cli: &Cli, facts: &Value) {
+    assert_trades(cli, &facts["trades"]);
+    assert_includes("the rule book", &cli.json("rules", 0)["rules"], &facts["rules"]);
+
+    let shards = cli.json("admin shards", 0);
+    let shards = shards["shards"].as_array().expect("shards").iter();
+    let buckets: Map<_, _> = shards.map(|shard| (shard["shard"].to_string(), shard["buckets"].clone())).collect();
+    assert_eq!(Value::Object(buckets), facts["buckets"]);
 }
 
 fn assert_its_token_can_be_revoked(cluster: &Cluster, account: &Value) {

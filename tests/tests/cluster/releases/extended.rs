@@ -25,7 +25,7 @@ fn each_release_s_command_line_plays_on_a_cluster_of_today_and_today_s_on_a_clus
             let who = client.display().to_string();
             let mut cluster = Cluster::prepare("release-clients", SMALL);
             cluster.set_program(server);
-            // Releases have no `--quic-port`.
+            // Releases before level 3 have no `--quic-port`.
             must(harness::Cluster::up(&mut cluster, &["--world", &world]));
             let cli = cluster.cli().with(client);
             let claimed = cli.json("claim 30980,8190 --as scrat --character mammoth", 0);

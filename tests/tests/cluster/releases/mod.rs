@@ -2,7 +2,7 @@
 //!
 //! | module | what it tests |
 //! |---|---|
-//! | `data` | a release's data directory opens whole |
+//! | `data` | a release's data directory, feed and backup open whole |
 //! | `programs` | programs written for a release's SDKs run unchanged |
 //! | `surface` | a release's flags, routes, JSON keys and metrics still exist |
 //! | `watches` | a watch of release 1 goes on while shards are split and merged |
@@ -19,7 +19,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 /// The releases, by the feature level that each introduced.
-const RELEASES: [u32; 2] = [1, 2];
+const RELEASES: [u32; 3] = [1, 2, 3];
 
 /// A file that was kept from a release.
 fn kept(level: u32, name: &str) -> PathBuf {

@@ -24,16 +24,20 @@ fn the_typescript_sdk_of_each_release_enters_claims_and_sees_it() {
 }
 
 #[test]
-fn the_rust_programs_of_release_2_run_unchanged() {
-    let cluster = start(2);
-    for (program, last_line) in [
-        ("examples/release_2_first_farm", "acorns are on their way to the wallet"),
-        ("examples/release_2_exhaustive", "every answer was rebuilt from its parts"),
-    ] {
-        let printed = run_to_end(program, Command::new(built(program)).arg(cluster.profile_file()));
-        assert!(printed.trim_end().ends_with(last_line), "{program}: {printed}");
+fn the_rust_programs_of_each_release_run_unchanged() {
+    // Release 1 has no Rust programs.
+    for level in RELEASES.into_iter().skip(1) {
+        let cluster = start(level);
+        for (name, last_line) in [
+            ("first_farm", "acorns are on their way to the wallet"),
+            ("exhaustive", "every answer was rebuilt from its parts"),
+        ] {
+            let program = format!("examples/release_{level}_{name}");
+            let printed = run_to_end(&program, Command::new(built(&program)).arg(cluster.profile_file()));
+            assert!(printed.trim_end().ends_with(last_line), "{program}: {printed}");
+        }
+        cluster.end();
     }
-    cluster.end();
 }
 
 /// Starts today's cluster with the world of a release, in which the fastest crop ripens in a second.

@@ -20,10 +20,8 @@ fn every_flag_route_key_and_metric_of_the_newest_release_still_exists() {
     let names = metrics.lines().filter_map(|line| line.strip_prefix("# TYPE ")?.split(' ').next());
     offered.extend(names.map(|name| format!("metric {name}")));
 
-    let mut promised: BTreeSet<String> =
+    let promised: BTreeSet<String> =
         serde_json::from_value(kept_json(RELEASES[RELEASES.len() - 1], "surface.json")).expect("a list");
-    // The list was read from the help, where a wrapped sentence about `icefarm up --regions` looks like a global flag.
-    promised.remove("icefarm --regions");
     assert_eq!(promised.difference(&offered).collect::<Vec<_>>(), [""; 0], "programs rely on these");
     cluster.end();
 }
