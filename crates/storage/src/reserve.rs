@@ -24,6 +24,8 @@ struct Inner {
     /// How many bytes to keep in reserve; 0 turns the reserve off.
     bytes: AtomicU64,
     held: AtomicBool,
+    /// Whether a write of the page store still needs the released space.
+    lent: AtomicBool,
     /// The file's path. Hold this lock to change the file or the counters.
     path: Mutex<PathBuf>,
 }
@@ -33,7 +35,7 @@ impl Reserve {
     pub(crate) fn found(path: &Path) -> Self {
         let bytes = fs::metadata(path).map_or(0, |file| file.len());
         let (bytes, held) = (AtomicU64::new(bytes), AtomicBool::new(bytes > 0));
-        Self(Arc::new(Inner { bytes, held, path: Mutex::new(path.to_owned()) }))
+        Self(Arc::new(Inner { bytes, held, lent: AtomicBool::new(false), path: Mutex::new(path.to_owned()) }))
     }
 
     /// Sets how much is kept in reserve from now on, as soon as there is space for it.
@@ -63,10 +65,22 @@ impl Reserve {
         self.0.held.swap(false, Relaxed) && fs::remove_file(&*path).is_ok()
     }
 
-    /// Takes the space again if there is enough. Returns whether the reserve is held.
+    /// Like [`Reserve::release_space`], and keeps the space free until [`Reserve::end_loan`]. Otherwise the log's thread could restore the
+    /// reserve before the write that needs the space is retried.
+    pub(crate) fn lend(&self) -> bool {
+        self.0.lent.store(true, Relaxed);
+        self.release_space()
+    }
+
+    /// The write for which the space was lent has succeeded.
+    pub(crate) fn end_loan(&self) {
+        self.0.lent.store(false, Relaxed);
+    }
+
+    /// Takes the space again if there is enough, and it is not lent. Returns whether the reserve is held.
     pub fn restore(&self) -> bool {
         let path = self.path();
-        if !self.is_held() {
+        if !self.is_held() && !self.0.lent.load(Relaxed) {
             let held = make(&path, self.0.bytes.load(Relaxed)).is_ok();
             self.0.held.store(held, Relaxed);
             if !held {

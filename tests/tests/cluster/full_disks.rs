@@ -77,6 +77,7 @@ fn a_leader_whose_disk_fills_up_gives_way_and_comes_back_when_there_is_space() {
     assert!(pause < FAILOVER_LIMIT, "the others took over only after {pause:?}");
     assert!(history.slowest() < FAILOVER_LIMIT, "a claim took {:?}", history.slowest());
     assert!(operator.led_by(N2).is_empty(), "n2 leads without a disk");
+    assert!(!cluster.log(N2).contains("checkpoints wait for space"), "the reserve's space must go to the checkpoint");
     history.assert_equal_at(&operator, [N1, N3].into_iter());
 
     disk.clear();

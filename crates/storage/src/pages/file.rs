@@ -162,10 +162,11 @@ impl FilePages {
         doing: &'static str,
         write: impl Fn(&Database) -> Result<T, redb::Error>,
     ) -> Result<T, PagesError> {
-        match self.try_write(doing, &write) {
-            Err(error) if error.is_full() && self.reserve.release_space() => self.try_write(doing, &write),
+        let written = match self.try_write(doing, &write) {
+            Err(error) if error.is_full() && self.reserve.lend() => self.try_write(doing, &write),
             done => done,
-        }
+        };
+        written.inspect(|_| self.reserve.end_loan())
     }
 
     fn try_write<T>(

@@ -281,6 +281,22 @@ fn on_a_full_disk_the_reserve_is_released_for_a_checkpoint_before_anything_is_re
 }
 
 #[test]
+fn the_reserve_is_not_restored_while_a_checkpoint_needs_its_space() {
+    let (dir, kept, faults) = (Scratch::new(), Scratch::new(), Faults::default());
+    let (reserve, _) = reserve_in(&kept);
+    let mut pages = on_faulty_disk(&dir, &faults).with_reserve(reserve.clone());
+    let next = [cut(1, 2, "two", &[("p", Some("y"))])];
+
+    faults.full.store(true, Ordering::Relaxed);
+    assert!(pages.commit(&next).is_err_and(|error| error.is_full()));
+    assert!(!reserve.restore());
+
+    faults.full.store(false, Ordering::Relaxed);
+    pages.commit(&next).expect("space again");
+    assert!(reserve.restore());
+}
+
+#[test]
 fn a_checkpoint_that_meets_a_full_disk_is_installed_whole_or_not_at_all() {
     let (dir, kept, faults) = (Scratch::new(), Scratch::new(), Faults::default());
     let (reserve, file) = reserve_in(&kept);
