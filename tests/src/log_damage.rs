@@ -55,11 +55,15 @@ impl Segment {
         self.write(&garbage, self.end);
     }
 
-    /// Cuts the last frame short, as if its end had never reached the disk.
-    pub fn tear_last_frame(&self) {
+    /// Appends the first half of a frame, as if the rest had never reached the disk.
+    ///
+    /// The frames that are there stay whole. A crash cannot tear a synced frame, and a node that has lost one counts as rolled back if a
+    /// peer has stored its log position.
+    pub fn append_torn_frame(&self) {
         let last = *self.frames.last().expect("a segment in use");
-        let from = last + (self.end - last) / 2;
-        self.write(&vec![0; self.end - from], from);
+        let mut half = vec![0; HEADER + (self.end - last - HEADER) / 2];
+        self.file().read_exact_at(&mut half, last as u64).expect("within the file");
+        self.write(&half, self.end);
     }
 
     /// Flips one bit in the records of a frame in the middle; returns its offset.

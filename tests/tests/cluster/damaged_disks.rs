@@ -17,11 +17,9 @@ fn three_nodes_all_killed_one_with_a_torn_log_tail_start_and_have_everything() {
 
     let damages: [(&str, Tear); 2] = [
         ("garbage behind the last frame", log_damage::Segment::append_garbage),
-        ("half of the last frame never written", log_damage::Segment::tear_last_frame),
+        ("half of the last frame never written", log_damage::Segment::append_torn_frame),
     ];
     for (what, damage) in damages {
-        // First let all nodes catch up, so that the data torn off one disk still has copies on the others.
-        cluster.operator().wait_caught_up(LONG);
         cluster.kill_together(&THREE);
         let segment = log_damage::newest_segment(&cluster.home(N2));
         damage(&segment);
