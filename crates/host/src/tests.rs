@@ -266,8 +266,8 @@ impl Nodes {
         if let Some(levels) = turn.levels {
             host.handle_levels_stored(levels);
         }
-        if turn.stores_boots {
-            host.handle_boots_stored();
+        if let Some(boots) = &turn.boots {
+            host.handle_boots_stored(boots);
             busy = true;
         }
         self.answers.extend(answers.into_iter().map(|answer| (node, answer)));

@@ -21,13 +21,6 @@ impl Cluster {
         }
     }
 
-    /// Repeats the exchange that follows the acceptance of `node`.
-    pub fn resynchronize(&mut self, node: NodeId, outbox: &mut Outbox) {
-        if let Some((_, speaks, _)) = self.vetting.accepted(node) {
-            self.accept(node, speaks, outbox);
-        }
-    }
-
     /// Returns whether the peer is accepted, so that its policy files count.
     pub fn handle_introduction(
         &mut self,

@@ -43,7 +43,7 @@ use placement::{Boot, Founding, KeyId, Location, PeerBoots, ShardId, WorldId};
 use policy_files::PolicyFiles;
 use primitives::FeatureLevel;
 use rollback::RollbackDetector;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use upgrade::Upgrade;
 use vetting::Vetting;
 use wire::peer::{HeartbeatHeader, PeerMessage, Probe, ProbeReply};
@@ -321,8 +321,8 @@ impl Cluster {
         self.rollback.handle_known_boots(from, self.incarnations.own(), (boots, is_confirmed));
     }
 
-    pub fn handle_boots_stored(&mut self) {
-        self.rollback.note_stored();
+    pub fn handle_boots_stored(&mut self, boots: &BTreeMap<NodeId, PeerBoots>) {
+        self.rollback.note_stored(boots);
     }
 
     pub fn handle_log_reached(&mut self, reached: u64) {

@@ -53,9 +53,10 @@ pub(crate) struct RollbackDetector {
     confirmed: BTreeSet<NodeId>,
     /// Peers whose programs store boots.
     storing_peers: BTreeSet<NodeId>,
-    /// Connected peers whose current boot is not reported yet, or not durable yet.
-    unstored_boots: BTreeSet<NodeId>,
-    being_stored: BTreeSet<NodeId>,
+    /// Peers that have not reported their boot on their current connection.
+    unreported: BTreeSet<NodeId>,
+    /// Peers whose last reported boot is not durable yet.
+    unstored: BTreeSet<NodeId>,
     /// The log position in the last announcement of this boot.
     announced: u64,
     is_discarded: bool,
@@ -88,7 +89,7 @@ impl RollbackDetector {
 
     /// Whether the current boot of `node` is durable here.
     pub fn is_boot_stored(&self, node: NodeId) -> bool {
-        !self.unstored_boots.contains(&node)
+        !self.unreported.contains(&node) && !self.unstored.contains(&node)
     }
 
     /// Whether this node votes and all peers have answered. Only then may peers rely on this disk when they discard theirs.
@@ -110,10 +111,11 @@ impl RollbackDetector {
     pub fn connected(&mut self, node: NodeId, speaks: FeatureLevel, outbox: &mut Outbox) {
         if speaks >= FeatureLevel::LEVELLED {
             self.storing_peers.insert(node);
-            self.unstored_boots.insert(node);
+            self.unreported.insert(node);
         } else {
             self.storing_peers.remove(&node);
-            self.unstored_boots.remove(&node);
+            self.unreported.remove(&node);
+            self.unstored.remove(&node);
             self.awaited.remove(&node);
         }
         self.send(node, outbox);
@@ -132,7 +134,8 @@ impl RollbackDetector {
         self.awaited.remove(&node);
         self.confirmed.remove(&node);
         self.storing_peers.remove(&node);
-        self.unstored_boots.remove(&node);
+        self.unreported.remove(&node);
+        self.unstored.remove(&node);
     }
 
     /// `from` reports the boots of this node that it knows, and whether its own disk is confirmed. `me` is this disk's incarnation.
@@ -152,12 +155,10 @@ impl RollbackDetector {
     /// `from` reports its current boot. Returns whether that boot is new to this node.
     pub fn handle_boot(&mut self, from: NodeId, incarnation: Incarnation, boot: Boot) -> bool {
         let is_new = self.records.peer_boots.entry(from).or_default().note(incarnation, boot);
-        if is_new {
-            self.being_stored.insert(from);
-        } else if !self.being_stored.contains(&from) {
-            self.unstored_boots.remove(&from);
-        }
-        self.is_dirty |= !self.being_stored.is_empty();
+        self.unreported.remove(&from);
+        self.unstored.extend(is_new.then_some(from));
+        // A peer repeats its report until the boot is stored, which retries a write that has found the disk full.
+        self.is_dirty |= !self.unstored.is_empty();
         is_new
     }
 
@@ -166,11 +167,10 @@ impl RollbackDetector {
         std::mem::take(&mut self.is_dirty).then(|| self.records.peer_boots.clone())
     }
 
-    /// The boots taken last are durable.
-    pub fn note_stored(&mut self) {
-        for node in std::mem::take(&mut self.being_stored) {
-            self.unstored_boots.remove(&node);
-        }
+    /// The `stored` boots are durable. Peers may have reported later ones since the write began.
+    pub fn note_stored(&mut self, stored: &BTreeMap<NodeId, PeerBoots>) {
+        let latest = |boots: &PeerBoots| boots.iter().last().map(|&(disk, boot)| (disk, boot.boot, boot.name));
+        self.unstored.retain(|node| stored.get(node).map(latest) != self.records.peer_boots.get(node).map(latest));
     }
 
     pub fn history(&self) -> &BootHistory {
@@ -233,14 +233,14 @@ impl RollbackDetector {
     pub fn send_all(&mut self, peers: &[NodeId], outbox: &mut Outbox) {
         let reached = self.records.history.boots().last().map_or(0, |boot| boot.reached);
         let grown = std::mem::replace(&mut self.announced, reached) != reached;
-        for &peer in peers.iter().filter(|peer| grown || self.unstored_boots.contains(peer)) {
+        for &peer in peers.iter().filter(|peer| grown || !self.is_boot_stored(**peer)) {
             self.send(peer, outbox);
         }
     }
 
     /// Sends `node` the boots of it that are known here, and this node's current boot.
     fn send(&self, node: NodeId, outbox: &mut Outbox) {
-        if self.unstored_boots.contains(&node) {
+        if !self.is_boot_stored(node) {
             let known = self.records.peer_boots.get(&node).cloned().unwrap_or_default();
             outbox.send(node, PeerMessage::KnownBoots { peer_boots: known, sure: self.is_confirmed() });
         }
@@ -252,5 +252,51 @@ impl RollbackDetector {
         let known = self.may_vote && self.storing_peers.contains(&to) && !self.awaited.contains(&to);
         let boot = self.records.history.boots().last().copied().filter(|_| known);
         outbox.greet(to, boot.map(PeerMessage::Booted));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const N2: NodeId = NodeId(2);
+    const N3: NodeId = NodeId(3);
+
+    fn connect(detector: &mut RollbackDetector, node: NodeId) {
+        detector.connected(node, FeatureLevel::NEWEST, &mut Outbox::default());
+    }
+
+    fn boot(detector: &mut RollbackDetector, node: NodeId, boot: u64) {
+        connect(detector, node);
+        detector.handle_boot(node, Incarnation(1), Boot { boot, name: boot, reached: 0 });
+    }
+
+    #[test]
+    fn a_write_does_not_cover_a_boot_that_was_reported_after_it_began() {
+        for late in [N2, N3] {
+            let mut detector = RollbackDetector::default();
+            boot(&mut detector, N2, 1);
+            let first = detector.take_unstored().unwrap();
+            boot(&mut detector, late, 2);
+            let second = detector.take_unstored().unwrap();
+
+            detector.note_stored(&first);
+            assert!(!detector.is_boot_stored(late));
+            detector.note_stored(&second);
+            assert!(detector.is_boot_stored(late));
+        }
+    }
+
+    #[test]
+    fn a_write_does_not_cover_a_peer_that_has_reconnected_and_not_reported_yet() {
+        let mut detector = RollbackDetector::default();
+        boot(&mut detector, N2, 1);
+        connect(&mut detector, N2);
+        let written = detector.take_unstored().unwrap();
+
+        detector.note_stored(&written);
+        assert!(!detector.is_boot_stored(N2), "it may have rebooted");
+        boot(&mut detector, N2, 1);
+        assert!(detector.is_boot_stored(N2));
     }
 }

@@ -4,10 +4,11 @@ use super::Host;
 use crate::clock::Now;
 use crate::effect::{LogRead, PartRead, Reader, StoredLevels};
 use paxos::{Incarnation, NodeId, Slot, Value};
-use placement::{Membership, ShardId};
+use placement::{Membership, PeerBoots, ShardId};
 use primitives::ChunkId;
 use shard::Restored;
 use shard::game::PageError;
+use std::collections::BTreeMap;
 use wire::BackupAnswer;
 use wire::peer::{PeerMessage, SnapshotPart};
 
@@ -110,9 +111,9 @@ impl Host {
         }
     }
 
-    /// The peers' boots are durable.
-    pub fn handle_boots_stored(&mut self) {
-        self.cluster.handle_boots_stored();
+    /// These boots of the peers are durable.
+    pub fn handle_boots_stored(&mut self, boots: &BTreeMap<NodeId, PeerBoots>) {
+        self.cluster.handle_boots_stored(boots);
     }
 
     /// These feature levels are durable.

@@ -18,11 +18,6 @@ impl Host {
         self.cluster.handle_connected(now.mono, node, key, speaks, &mut self.outbox);
     }
 
-    /// Repeats the exchange that follows the acceptance of `node`, so that the node reports its current boot again.
-    pub fn resynchronize(&mut self, node: NodeId) {
-        self.cluster.resynchronize(node, &mut self.outbox);
-    }
-
     /// A frame from a peer.
     pub fn handle_frame(&mut self, now: Now, from: NodeId, Frame { epoch, incarnation, mut messages }: Frame) {
         let sender = Sender { node: from, incarnation, epoch };

@@ -2,8 +2,9 @@
 
 use crate::{Effect, Host, LogRead, Now, PartRead, StoredLevels, Write};
 use paxos::{Incarnation, NodeId, Slot};
-use placement::{Founding, Membership, ShardId};
+use placement::{Founding, Membership, PeerBoots, ShardId};
 use shard::CheckpointDelta;
+use std::collections::BTreeMap;
 use wire::peer::{Frame, PeerMessage, SnapshotPart};
 use wire::{News, PeerRefusal};
 
@@ -22,7 +23,7 @@ pub(crate) struct Turn {
     pub incarnations: Vec<(NodeId, Incarnation)>,
     pub founding: Option<Founding>,
     pub levels: Option<StoredLevels>,
-    pub stores_boots: bool,
+    pub boots: Option<BTreeMap<NodeId, PeerBoots>>,
     pub trusted: bool,
     pub rolled_back_by: Option<NodeId>,
     pub diverged: Vec<(ShardId, Slot, NodeId)>,
@@ -52,7 +53,7 @@ impl Turn {
                 Effect::StoreIncarnation(node, incarnation) => turn.incarnations.push((node, incarnation)),
                 Effect::StoreFounding(founding) => turn.founding = Some(founding),
                 Effect::StoreLevels(levels) => turn.levels = Some(levels),
-                Effect::StoreBoots(_) => turn.stores_boots = true,
+                Effect::StoreBoots(boots) => turn.boots = Some(boots),
                 Effect::TrustDisk => turn.trusted = true,
                 Effect::DiscardDisk(by) => turn.rolled_back_by = Some(by),
                 Effect::Diverged(shard, slot, node) => turn.diverged.push((shard, slot, node)),

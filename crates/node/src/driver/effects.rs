@@ -64,7 +64,7 @@ impl Node {
             Effect::StoreIncarnation(node, incarnation) => {
                 self.metadata.pending().meetings.extend([(node, incarnation)]);
             }
-            Effect::StoreBoots(boots) => self.metadata.store_boots(boots),
+            Effect::StoreBoots(boots) => self.metadata.pending().boots = Some(boots),
             Effect::StoreCheers(cheers) => self.metadata.pending().cheers = Some(cheers),
             Effect::StoreAccess(records) => {
                 self.gate.enforce(records.iter().copied());

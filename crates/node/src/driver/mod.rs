@@ -177,7 +177,7 @@ impl Node {
         tokio::select! {
             done = self.log_done.recv() => self.log_done(done.ok_or(NodeError::Thread("log"))?)?,
             done = self.page_done.recv() => self.page_done(done.ok_or(NodeError::Thread("checkpoint"))?)?,
-            done = self.metadata.done() => self.metadata_done(clock::now(), done?),
+            done = self.metadata.done() => self.metadata_done(done?),
             _ = self.events.recv_many(events, MAX_EVENTS_PER_TURN), if accepts_events => {}
             Some(scrape) = self.scrapes.recv() => {
                 let disk = Disk { reserve: self.reserve.bytes(), free: storage::free_bytes(&self.data.path) };
@@ -261,13 +261,13 @@ impl Node {
             Event::PeerUp(node, key, reads) => {
                 tracing::info!(peer = %node, level = reads.0, "connected");
                 self.telemetry.add_peer(node);
-                self.peer_up(now, node, key, reads);
+                self.host.handle_connected(now, node, key, reads);
             }
             Event::PeerDown(node) => tracing::info!(peer = %node, "disconnected"),
             Event::PeerFrame { from, frame } => {
                 self.telemetry.frame_received(from, frame.len());
                 match Frame::decode(&frame) {
-                    Ok(frame) => self.peer_frame(now, from, frame),
+                    Ok(frame) => self.host.handle_frame(now, from, frame),
                     Err(error) => {
                         self.bad_frames += 1;
                         tracing::warn!(peer = %from, %error, "frame dropped");
@@ -320,7 +320,7 @@ impl Node {
             tokio::select! {
                 done = self.page_done.recv() => self.page_done(done.ok_or(NodeError::Thread("checkpoint"))?)?,
                 done = self.log_done.recv() => self.log_done(done.ok_or(NodeError::Thread("log"))?)?,
-                done = self.metadata.done() => self.metadata_done(clock::now(), done?),
+                done = self.metadata.done() => self.metadata_done(done?),
                 () = sleep_until(deadline) => {
                     tracing::warn!("stopping before all checkpoints are written: the next start replays more of the log");
                     return Ok(());

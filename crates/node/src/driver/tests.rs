@@ -91,10 +91,10 @@ fn slow_disk(node: &mut Node) -> SyncSender<()> {
 }
 
 /// Lets the disk finish a batch.
-async fn finish(node: &mut Node, disk: &SyncSender<()>, now: Now) {
+async fn finish(node: &mut Node, disk: &SyncSender<()>) {
     disk.send(()).expect("the disk is there");
     let durable = node.metadata.done().await.expect("sound");
-    node.metadata_done(now, durable);
+    node.metadata_done(durable);
 }
 
 /// Delivers a message from n2.
@@ -159,9 +159,9 @@ async fn heartbeats_continue_and_a_peer_counts_only_once_its_current_boot_is_dur
     // n2 reboots while its previous boot is still being written.
     boot_peer(&mut node, now, 2);
     assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true));
-    finish(&mut node, &disk, now).await;
+    finish(&mut node, &disk).await;
     assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, true), "only the first boot is durable");
-    finish(&mut node, &disk, now).await;
+    finish(&mut node, &disk).await;
     assert_eq!(probes_and_awaits_boot(&round(&mut node, &mut now)), (true, false));
 }
 
@@ -177,7 +177,7 @@ async fn a_new_disk_takes_no_events_until_it_has_stored_the_clusters_level() {
     receive(&mut node, now, PeerMessage::Version(Box::new(standing)));
     round(&mut node, &mut now);
     assert!(node.metadata.is_level_raise_pending(node.host.cluster_level()));
-    finish(&mut node, &disk, now).await;
+    finish(&mut node, &disk).await;
     assert!(!node.metadata.is_level_raise_pending(node.host.cluster_level()));
 }
 

@@ -20,10 +20,10 @@ impl Machine {
 
     /// Stores the recorded boots of the peers.
     pub fn store_peer_boots(&mut self, peer_boots: BTreeMap<NodeId, PeerBoots>) {
-        self.metadata.boots.peer_boots = peer_boots;
         if let Some(host) = self.host_mut() {
-            host.handle_boots_stored();
+            host.handle_boots_stored(&peer_boots);
         }
+        self.metadata.boots.peer_boots = peer_boots;
     }
 
     /// Stores the feature-level state. Returns whether the data's level was raised.
