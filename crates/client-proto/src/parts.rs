@@ -13,6 +13,10 @@ use wire::accounts::ActionCall;
 use wire::{Change, DirectoryAsk, Level, Query, RequestNo, UpgradeOrder};
 use world::{Bargain, Bucket, Cheer, Command, FeatureLevel, Millis, PlayerName, Purchase};
 
+/// The year 3000. A shard refuses a command with this deadline, and reveals its log time. A command gets this deadline only while none of
+/// its earlier attempts can take effect.
+pub(crate) const FAR_FUTURE: Millis = Millis(32_503_680_000_000);
+
 /// The label of an attempt is its number, shifted by this many bits, plus the index of its part.
 const INDEX_BITS: u32 = 24;
 /// How many different time-outs attempts have; each is twice the one before.
@@ -129,6 +133,11 @@ impl Part {
         // A node forwards a cheer before it knows whether it can store it, so even a refused one may be decided.
         let maybe = maybe || matches!(self.body, Body::Cheer(_)) && (flying || self.retries.last_failure.is_some());
         if maybe { Applied::Unknown } else { Applied::No }
+    }
+
+    /// Whether this is a command with the deadline [`FAR_FUTURE`].
+    pub fn probes_log_time(&self) -> bool {
+        matches!(self.body, Body::Command { deadline: FAR_FUTURE, .. })
     }
 
     /// Whether any replica can answer this at once and no attempt has been given up yet.

@@ -43,8 +43,8 @@ pub(crate) struct Row {
     /// The shard's leader, as far as answers have told.
     pub leader: Option<NodeId>,
     /// By how many milliseconds the shard's log is ahead of the nodes' clocks, as far as refusals have told. (That
-    /// happens after a clock was wrong, because log time never goes back.)
-    pub ahead_ms: i64,
+    /// happens after a clock was wrong, because log time never goes back.) `None` if it is ahead by an unknown amount.
+    pub ahead_ms: Option<i64>,
     /// The highest slot at which a view or watch of the shard was answered.
     shown: Slot,
     /// The parent shard, if this client knew it, and its `shown` slot when the client learned of the split. Every later answer of the
@@ -69,10 +69,6 @@ pub(crate) struct Routes {
 
 /// Runs are this short so that few of them contain the beginnings of several rows.
 const RUN_BITS: u32 = 6;
-/// The least skew assumed of a log that refuses a new command as forgotten.
-const MIN_ASSUMED_SKEW_MS: i64 = 600_000;
-/// The most skew assumed of such a log.
-const MAX_ASSUMED_SKEW_MS: i64 = 3_650 * 86_400_000;
 
 impl Routes {
     /// The rows of `map`, with what `old` knew about leaders.
@@ -114,7 +110,7 @@ impl Routes {
                 configuration,
                 read: info.read,
                 leader,
-                ahead_ms: known.map_or(0, |row| row.ahead_ms),
+                ahead_ms: known.map_or(Some(0), |row| row.ahead_ms),
                 shown,
                 from,
             });
@@ -309,14 +305,8 @@ impl Routes {
     }
 
     /// Notes by how much the log of the shard of `bucket` is ahead of the nodes' clocks.
-    pub fn set_log_skew(&mut self, bucket: Bucket, ahead_ms: i64) {
+    pub fn set_log_skew(&mut self, bucket: Bucket, ahead_ms: Option<i64>) {
         self.row_mut(bucket).ahead_ms = ahead_ms;
-    }
-
-    /// Notes that this log must have run ahead by an unknown amount, and more than was assumed.
-    pub fn grow_log_skew(&mut self, bucket: Bucket) {
-        let row = self.row_mut(bucket);
-        row.ahead_ms = row.ahead_ms.saturating_mul(2).clamp(MIN_ASSUMED_SKEW_MS, MAX_ASSUMED_SKEW_MS);
     }
 
     /// Notes that `node` is no longer believed to lead any shard.

@@ -5,7 +5,7 @@
 
 use super::ClientProto;
 use crate::api::{Applied, Failure, Reason, Success};
-use crate::parts::{Body, Part, Target};
+use crate::parts::{Body, FAR_FUTURE, Part, Target};
 use crate::read_batches::is_batch;
 use crate::scatter_gather::{self, ShardReply};
 use crate::slab::Key;
@@ -13,9 +13,6 @@ use crate::timers::Now;
 use paxos::NodeId;
 use wire::{Answer, AnswerBody, Query, Receipt, Refusal, Reply};
 use world::{Bucket, FieldId, Millis};
-
-/// The year 3000: no shard applies a command whose deadline is so far ahead.
-const FAR_FUTURE: Millis = Millis(32_503_680_000_000);
 
 impl ClientProto {
     /// Handles the answers that `node` sent.
@@ -254,17 +251,10 @@ impl ClientProto {
             Refusal::Invalid { reason } | Refusal::CannotChange { reason } => {
                 self.finish(op, Err(Failure::Invalid { reason }));
             }
-            Refusal::TooFarAhead { log_time } if part.applied() == Applied::No && is_command => {
-                let (asked, is_given) = (part.retries.asks_time, part.is_given());
-                part.retries.ask_time(false);
-                self.learn_time(key, log_time);
-                match is_given {
-                    // The client that numbered this command may have had it applied earlier, at another time. That
-                    // cannot be known here.
-                    true if asked => self.give_up(key, Reason::Forgotten),
-                    true => self.set_deadline(key, None),
-                    false => self.renumber_and_retry(key),
-                }
+            Refusal::TooFarAhead { log_time }
+                if part.probes_log_time() || part.applied() == Applied::No && is_command =>
+            {
+                self.retry_at_log_time(key, log_time);
             }
             // The command was sent only once, so it was never applied. Its deadline must be far behind a log that has
             // run ahead. A command dated far in the future is refused with the log's time, so send one to learn it.
@@ -294,11 +284,12 @@ impl ClientProto {
             Refusal::Forgotten if part.is_command() => {
                 part.retries.mark_outcome_unknown();
                 if let Some(bucket) = self.bucket(key) {
-                    // If that is too late, the next refusal tells the log's time.
-                    self.routes.grow_log_skew(bucket);
+                    // The next command probes the log time first.
+                    self.routes.set_log_skew(bucket, None);
                 }
                 self.give_up(key, Reason::Forgotten);
             }
+            &Refusal::TooFarAhead { log_time } if part.probes_log_time() => self.retry_at_log_time(key, log_time),
             Refusal::Deposed => part.retries.mark_outcome_unknown(),
             // Only this attempt is resolved; the one under way goes on.
             Refusal::NotLeader { .. }
@@ -318,6 +309,22 @@ impl ClientProto {
             | Refusal::DiskFull
             | Refusal::LeaseExpired
             | Refusal::BeingTraded => {}
+        }
+    }
+
+    /// Dates a command by the shard's `log_time`. No attempt so far can take effect.
+    fn retry_at_log_time(&mut self, key: Key, log_time: Millis) {
+        let part = self.parts.get_mut(key).expect("the caller has seen it");
+        let (was_forgotten, is_given) = (part.retries.asks_time, part.is_given());
+        part.retries.ask_time(false);
+        part.retries.resolve_all();
+        self.learn_time(key, log_time);
+
+        match is_given {
+            // The client that numbered this command may have had it applied earlier, at another time. That cannot be known here.
+            true if was_forgotten => self.give_up(key, Reason::Forgotten),
+            true => self.set_deadline(key, None),
+            false => self.renumber_and_retry(key),
         }
     }
 
@@ -343,7 +350,7 @@ impl ClientProto {
     fn learn_time(&mut self, key: Key, log_time: Millis) {
         if let Some(bucket) = self.bucket(key) {
             let ahead = i128::from(log_time.0) - i128::from(self.nodes.time(self.now).0);
-            self.routes.set_log_skew(bucket, i64::try_from(ahead).unwrap_or(0));
+            self.routes.set_log_skew(bucket, Some(i64::try_from(ahead).unwrap_or(0)));
         }
     }
 

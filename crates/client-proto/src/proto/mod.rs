@@ -25,7 +25,7 @@ use crate::nodes::{Nodes, WelcomeError};
 use crate::operations::{OpParts, Operations};
 use crate::options::Options;
 use crate::packed_fields::PackedFields;
-use crate::parts::{Body, Mutation, Part, Parts, Target};
+use crate::parts::{Body, FAR_FUTURE, Mutation, Part, Parts, Target};
 use crate::read_batches::ReadBatches;
 use crate::retry_budget::RetryBudget;
 use crate::routes::Routes;
@@ -393,7 +393,7 @@ impl ClientProto {
 
     /// The deadline of a command for this bucket, on the clock of its shard's log.
     fn deadline(&self, bucket: Bucket) -> Millis {
-        let ahead = self.routes.row(bucket).ahead_ms;
+        let Some(ahead) = self.routes.row(bucket).ahead_ms else { return FAR_FUTURE };
         let time = Millis(self.nodes.time(self.now).0.saturating_add_signed(ahead));
         time.plus(self.options.request_timeout_ms())
     }

@@ -1,6 +1,8 @@
 //! Wrong wall clocks must not disturb log time.
 
 use crate::harness::*;
+use client_proto::{Failure, Reason};
+use std::time::Duration;
 
 const MINUTE: i64 = 60_000;
 
@@ -62,4 +64,28 @@ fn a_leaders_clock_that_is_a_day_off_does_not_move_log_time() {
         assert!(ran.abs_diff(passed) < 3_000, "{ran} ms in {passed}");
         recover_and_check(&mut cluster);
     }
+}
+
+#[test]
+fn a_client_whose_attempts_overlap_learns_a_log_time_that_is_a_day_ahead() {
+    let mut plan = quiet(7, 3, 3, 1);
+    plan.options.attempt_timeout = Duration::from_millis(300);
+    let mut cluster = cluster_of(plan);
+    for ahead in [24 * 60 * MINUTE, 0] {
+        crash_all(&mut cluster, [N1, N2, N3]);
+        set_all(&mut cluster, ahead);
+        start_all(&mut cluster, [N1, N2, N3]);
+        cluster.run_for(5 * SECOND);
+        claim_nth(&mut cluster, 0, usize::from(ahead == 0));
+    }
+
+    // Each refusal arrives after the next attempt has left, so the client cannot rule out that its first claim was applied.
+    cluster.interceptor().answers(|_, _, _| Delivery::Delay(400 * MS));
+    let field = field(&cluster, 2);
+    let first = claim(&mut cluster, 1, field);
+    let first = result(&mut cluster, 1, first, 10);
+    assert!(matches!(first, Err(Failure::Unavailable { reason: Reason::Forgotten, .. })), "{first:?}");
+
+    must_claim(&mut cluster, 1, field);
+    recover_and_check(&mut cluster);
 }
