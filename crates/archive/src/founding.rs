@@ -6,13 +6,11 @@ use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use placement::directory::HOME;
-use placement::{Founding, Membership, PolicyBook, ShardMap};
+use placement::{Founding, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
 use world::{Millis, Ruleset};
 
-/// More slots than a lost history can have had.
-pub(crate) const SKIPPED_SLOTS: u64 = 1 << 32;
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
 const SLOTS_PER_MS: u64 = 100;
 const CONFIGURATION: u64 = 1;

@@ -57,7 +57,7 @@ pub use follower::{EventSink, Followed, Follower};
 pub use founding::NewCluster;
 pub use later_access::{LaterAccess, apply_later_access};
 pub use layout::{Point, Source};
-pub use nodes::{Nodes, Unanswered};
+pub use nodes::{Nodes, SLOW as SLOW_REQUEST_TIMEOUT, Unanswered};
 pub use prune::{Pruned, prune};
 pub use replay::Replay;
 pub use restore::{check_files, restore};

@@ -10,7 +10,7 @@ use world::Millis;
 /// The time-out of a request that a node answers from memory. A silent node delays each round by this much.
 pub(crate) const QUICK: Duration = Duration::from_millis(1_500);
 /// The time-out of a request that needs the disk, or has a large answer.
-pub(crate) const SLOW: Duration = Duration::from_secs(10);
+pub const SLOW: Duration = Duration::from_secs(10);
 
 /// Why a request has no answer.
 #[derive(Clone, Debug, PartialEq, Eq)]

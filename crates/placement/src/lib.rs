@@ -48,7 +48,7 @@ pub use founding::{Founding, FoundingMismatch};
 pub use homes::Homes;
 pub use keyring::{KeyKind, Keyring, Rotation, RotationStep};
 pub use layout::Layout;
-pub use map::{RECOVERY_CONFIGURATION_STEP, ShardId, ShardInfo, ShardMap};
+pub use map::{RECOVERY_CONFIGURATION_STEP, SKIPPED_SLOTS, ShardId, ShardInfo, ShardMap};
 pub use membership::Membership;
 pub use merged_shards::MergedShards;
 pub use partition::Partitioner;

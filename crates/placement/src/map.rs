@@ -106,6 +106,8 @@ pub struct ShardMap {
 /// A recovery without a majority raises its shards' configuration numbers this far above any other. That exceeds the changes of members in
 /// a lost history, and tells clients that splits and merges may have been lost.
 pub const RECOVERY_CONFIGURATION_STEP: u64 = 1 << 16;
+/// A restore or a recovery advances its shards' logs by this many slots, which is more than a lost history can have had.
+pub const SKIPPED_SLOTS: u64 = 1 << 32;
 
 /// The version increment for a split or merge. It outweighs membership changes, so the map that knows more splits and merges is the newer
 /// one.

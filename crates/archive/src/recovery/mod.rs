@@ -71,14 +71,23 @@ impl Recovery<'_> {
     /// Recovers the cluster. `scratch` is empty.
     pub async fn run(
         &self,
-        archived: Option<&mut Archived>,
+        mut archived: Option<&mut Archived>,
         mut scratch: Replay,
         progress: &dyn Fn(Step),
     ) -> Result<Report, Error> {
         install::fence(self.nodes, &Assessment::take(self, archived.as_deref()).await?, &self.lost).await?;
         progress(Step::Fenced);
         let assessment = Assessment::take(self, archived.as_deref()).await?;
-        let report = self.prepare(&assessment, archived, &mut scratch).await?;
+        let report = self.prepare(&assessment, archived.as_deref_mut(), &mut scratch).await?;
+
+        // Installing a shard that is running would undo what it has acknowledged since it was loaded.
+        let latest = Assessment::take(self, archived.as_deref()).await?;
+        if let Some(ShardLoss { shard, .. }) = report.recovered.iter().find(|loss| latest.is_healthy(loss.shard)) {
+            return Err(Error::Unavailable(format!(
+                "shard {shard} has gained a quorum meanwhile: repeat the recovery"
+            )));
+        }
+
         progress(Step::Reconciled);
         install::install_all(self.nodes, &assessment, &mut scratch, &report, progress).await?;
         install::expel(self.nodes, assessment.source.world, &self.lost, scratch.ended()).await?;

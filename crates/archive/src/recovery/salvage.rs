@@ -11,10 +11,11 @@ use paxos::{Accepted, Configuration, QuorumSystem, Slot, Value};
 use placement::ShardId;
 use shard::Batch;
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 use std::time::Duration;
 use wire::backup::Retention;
 use wire::{BackupAnswer, BackupAsk};
-use world::{Millis, PlayerName};
+use world::{Bucket, Millis, PlayerName};
 
 /// How long the healthy shards may take to elect their leaders.
 const PATIENCE: Duration = Duration::from_secs(30);
@@ -43,7 +44,7 @@ pub(super) async fn load(
 ) -> Result<BTreeMap<ShardId, Salvaged>, Error> {
     let hold = |keep_ms| Retention { archiver: id, archived: Vec::new(), replaces: true, keep_ms, point_age_ms: None };
     survey::retain(nodes, hold(HOLD_MS)).await;
-    let salvaged = Loader { nodes, assessment, world }.load(archived).await;
+    let salvaged = Loader { nodes, assessment, world, running: Vec::new() }.load(archived).await;
     survey::retain(nodes, hold(0)).await;
     salvaged
 }
@@ -52,12 +53,17 @@ struct Loader<'a> {
     nodes: &'a dyn Nodes,
     assessment: &'a Assessment,
     world: &'a mut Replay,
+    /// The buckets in the checkpoints of the healthy shards.
+    running: Vec<RangeInclusive<Bucket>>,
 }
 
 impl Loader<'_> {
     async fn load(&mut self, archived: Option<&mut Replay>) -> Result<BTreeMap<ShardId, Salvaged>, Error> {
         let from_archive = self.load_checkpoints(archived).await?;
+        let healthy = self.world.ranges().into_iter().filter(|(shard, _)| self.is_healthy(*shard));
+        self.running = healthy.map(|(_, (first, last))| first..=last).collect();
         retry(self.nodes, PATIENCE, async || self.catch_up().await).await?;
+
         // From right to left, so that a shard is complete before its left neighbour merges it in.
         let mut salvaged = BTreeMap::new();
         while let Some(shard) = self.last_without_quorum(|shard| !salvaged.contains_key(&shard)) {
@@ -68,9 +74,17 @@ impl Loader<'_> {
         Ok(salvaged)
     }
 
+    /// Whether `shard` has a quorum. A child that a healthy shard has split off since the assessment has its parent's.
+    fn is_healthy(&self, shard: ShardId) -> bool {
+        if self.assessment.configurations.contains_key(&shard) {
+            return self.assessment.is_healthy(shard);
+        }
+        shard.begins().is_some_and(|first| self.running.iter().any(|range| range.contains(&first)))
+    }
+
     fn last_without_quorum(&self, is_open: impl Fn(ShardId) -> bool) -> Option<ShardId> {
         let mut shards = self.world.ranges().into_iter().map(|(shard, _)| shard);
-        shards.rfind(|shard| is_open(*shard) && !self.assessment.is_healthy(*shard))
+        shards.rfind(|shard| is_open(*shard) && !self.is_healthy(*shard))
     }
 
     /// Returns the shards that were taken from the archive.
@@ -80,7 +94,7 @@ impl Loader<'_> {
         archived.as_deref_mut().map(Replay::checkpoint).transpose()?;
         let (mut from_archive, mut next) = (BTreeSet::new(), Some(FIRST_SHARD));
         while let Some(shard) = next {
-            let is_healthy = self.assessment.is_healthy(shard);
+            let is_healthy = self.is_healthy(shard);
             let is_ahead = |archived: &&mut Replay| {
                 !is_healthy && archived.get(shard).is_some_and(|it| it.slot > survey.chosen(shard))
             };
@@ -139,7 +153,7 @@ impl Loader<'_> {
 
     async fn catch_up(&mut self) -> Result<(), Error> {
         let cut = cut::advance(self.nodes, self.assessment.source.world, self.world, async |_| Ok(())).await?;
-        match cut.silent.into_iter().find(|shard| self.assessment.is_healthy(*shard)) {
+        match cut.silent.into_iter().find(|shard| self.is_healthy(*shard)) {
             Some(shard) => Err(Error::Unavailable(format!("shard {shard} has a quorum, but does not answer"))),
             None => Ok(()),
         }
@@ -176,7 +190,7 @@ impl Loader<'_> {
 
     /// Returns `false` if the value merges in a shard that keeps running, and so cannot be applied.
     fn apply(&mut self, shard: ShardId, value: &Value) -> Result<bool, Error> {
-        let is_unchangeable = |source| self.assessment.is_healthy(source);
+        let is_unchangeable = |source| self.is_healthy(source);
         let merged = decode(value).and_then(|batch| self.world.get(shard)?.state.merge_source(&batch));
         if merged.is_some_and(is_unchangeable) {
             return Ok(false);

@@ -36,6 +36,7 @@ use crate::refusals::{MOVED, OVERLOADED, not_leader};
 use crate::state::machine::StateMachine;
 use paxos::Slot;
 use paxos::replica::ReadTicket;
+use placement::SKIPPED_SLOTS;
 use primitives::{Bucket, ChunkId};
 use recent_changes::RecentChanges;
 use std::collections::{BTreeSet, VecDeque};
@@ -53,6 +54,15 @@ pub const MAX_WAIT: Micros = Micros::from_ms(250);
 const CACHED_FIELDS_PER_COST: usize = 32;
 /// The longest that a watcher waits for a change, in milliseconds, whatever it asks for.
 const MAX_WATCH_MS: u64 = 10_000;
+
+/// The floor of a session that has seen a child shard which this replica does not know to be merged.
+pub(crate) const UNKNOWN_FLOOR: Slot = Slot(u64::MAX);
+
+/// Whether a restore or a recovery has restarted the history of a shard at this slot. A client may then know of a split that the shard
+/// will never apply.
+pub(crate) fn may_have_lost_splits(applied: Slot) -> bool {
+    applied.0 >= SKIPPED_SLOTS
+}
 
 /// A query that waits for its answer.
 #[derive(Debug)]
@@ -360,6 +370,17 @@ impl Reads {
                 (None, None) if ask_quorum(read, paxos) => Verdict::Wait,
                 (None, None) => Verdict::Refuse(not_leader(paxos)),
             },
+            // No replica can tell a lost split from one that it has yet to apply. A confirmed read index covers both.
+            Level::Session if read.after == UNKNOWN_FLOOR && may_have_lost_splits(applied) => {
+                if let Some(ticket) = read.ticket.filter(|ticket| ticket.round <= self.confirmed) {
+                    read.after = ticket.index;
+                    self.verdict(read, paxos, applied, context)
+                } else if read.ticket.is_some() || ask_quorum(read, paxos) {
+                    Verdict::Wait
+                } else {
+                    Verdict::Refuse(not_leader(paxos))
+                }
+            }
             _ if read.after > applied && may_wait => Verdict::Wait,
             _ if read.after > applied => Verdict::Refuse(Refusal::Behind { applied }),
             Level::Bounded(ms) => {

@@ -7,7 +7,7 @@ use crate::exactly_once::Verdict;
 use crate::game::{ActionRequest, Input, Outcome, ShardSlot};
 use crate::log::Item;
 use crate::log::proposals::{MAX_QUEUED, Waiter};
-use crate::reads::Read;
+use crate::reads::{Read, UNKNOWN_FLOOR, may_have_lost_splits};
 use crate::refusals::{MOVED, OVERLOADED, not_leader};
 use paxos::{NodeId, Slot};
 use placement::ShardId;
@@ -102,7 +102,7 @@ impl Replica {
     /// The slot that this replica must have applied for a session that has seen slot `after` here, and has read from the merged shards
     /// `past`. A replica that has not applied one of those merges lags by an unknown amount.
     pub fn session_floor(&self, after: Slot, past: &[ShardId]) -> Slot {
-        if past.iter().all(|shard| self.state().ended().has(*shard)) { after } else { Slot(u64::MAX) }
+        if past.iter().all(|shard| self.state().ended().has(*shard)) { after } else { UNKNOWN_FLOOR }
     }
 
     /// Takes a client's query, which arrived before `now`. A session's answer must include slot `after`.
@@ -132,6 +132,8 @@ impl Replica {
         let was_merged = |last: Bucket| self.state().ended().began_at(Bucket(last.0 + 1));
         match self.machine.buckets().1 {
             here if here < last || here > last && was_merged(last) => self.effects.refuse(origin, MOVED),
+            // The client looks the shard up, and so learns of the recovery.
+            here if here > last && may_have_lost_splits(self.applied()) => self.effects.refuse(origin, MOVED),
             // This replica has yet to apply a split that the client knows of.
             here if here > last => self.effects.refuse(origin, Refusal::Behind { applied: self.applied() }),
             _ => self.handle_read(now, origin, query, level, after),

@@ -3,12 +3,16 @@
 use crate::harness::*;
 use archive::recovery::{Concern, Report};
 use client_proto::{Read, Success};
+use placement::ShardId;
 use sim::plan::BackupPlan;
 use sim::player::Operation;
 use sim::run::run;
+use std::cell::Cell;
+use std::rc::Rc;
 use wire::peer::PeerMessage;
+use wire::{BackupAsk, DirectoryAsk, RequestBody};
 use world::land::Discrepancy;
-use world::{Command, CropId, FieldId, PlayerName};
+use world::{Command, CropId, FieldId, PlayerName, Rect};
 
 /// Recovers the cluster without `lost`, and waits until it serves.
 fn recover(cluster: &mut Cluster, lost: &[NodeId]) -> Report {
@@ -101,6 +105,64 @@ fn a_payment_whose_harvest_is_lost_is_reported_and_its_number_is_not_used_again(
     must_do(&mut cluster, 0, Operation::Command(Command::Harvest { field }));
     cluster.run_for(SECOND);
     assert_eq!(acorns(&mut cluster), 100 + 2 * harvest, "the second payment was taken for a duplicate");
+}
+
+#[test]
+fn a_child_that_a_healthy_shard_splits_off_during_the_recovery_is_left_alone() {
+    let mut cluster = managed_cluster(7, 5, 4);
+    let (healthy, broken) = (ShardId(2), ShardId(3));
+    assert_eq!((voters(&cluster, healthy), voters(&cluster, broken)), (vec![N2, N3, N4], vec![N3, N4, N5]));
+    let is_change = |message: &PeerMessage| matches!(message, PeerMessage::Change { .. });
+    cluster.interceptor().frames(move |_, _, frame| drop_if(frame.messages.iter().any(is_change)));
+    cluster.run_for(3 * SECOND);
+    order(&mut cluster, DirectoryAsk::Split(healthy));
+    cluster.run_for(SECOND);
+
+    // The controller's request gets through between the checkpoints of the two shards.
+    let is_loading = Rc::new(Cell::new(false));
+    let flag = is_loading.clone();
+    cluster.interceptor().calls(move |_, body| {
+        let is_of_broken = |ask: &BackupAsk| matches!(ask, BackupAsk::Part { shard, .. } if *shard == broken);
+        let is_first = matches!(body, RequestBody::Backup(ask) if is_of_broken(ask)) && !flag.replace(true);
+        if is_first { Delivery::Delay(9 * SECOND) } else { Delivery::Normal }
+    });
+    cluster.lose(&[N4, N5]);
+    assert!(cluster.run_until(20 * SECOND, |_| is_loading.get()));
+    cluster.interceptor().clear();
+
+    cluster.run_to_end();
+    assert_no_violation(&cluster);
+    let report = cluster.salvage_report().unwrap();
+    let recovered: Vec<ShardId> = report.recovered.iter().map(|loss| loss.shard).collect();
+    assert_eq!((report.shards, recovered), (5, vec![broken, ShardId(4)]));
+}
+
+/// Recovers from a split that only client 1 knows of. Returns a field of the former child and one of its parent, which player 0 owns.
+fn lose_a_split() -> (Cluster, [FieldId; 2]) {
+    let mut cluster = managed_cluster_of(quiet(7, 5, 5, 1));
+    claim_many(&mut cluster, 8);
+    cluster.run_for(SECOND);
+    cluster.interceptor().frames(|from, to, _| drop_if((from < N4) != (to < N4)));
+    let child = split(&mut cluster, SHARD);
+    let fields = [child, SHARD].map(|shard| field_of(&cluster, shard, 0));
+    assert_owner(&mut cluster, 1, fields[0], 0, 10);
+
+    recover(&mut cluster, &[N1, N2, N3]);
+    (cluster, fields)
+}
+
+#[test]
+fn a_session_that_has_seen_the_child_of_a_lost_split_is_served() {
+    let (mut cluster, [in_child, _]) = lose_a_split();
+    let op = read(&mut cluster, 1, in_child, Level::Session, None);
+    assert_eq!(owner(result(&mut cluster, 1, op, 20)), Some(name(&cluster, 0)));
+}
+
+#[test]
+fn a_view_of_the_parent_of_a_lost_split_is_served() {
+    let (mut cluster, [_, in_parent]) = lose_a_split();
+    let view = Read::View(Rect::new(in_parent, 1, 1).unwrap());
+    must_do(&mut cluster, 1, Operation::Read(view, Level::Eventual, None));
 }
 
 /// The acorns in the wallet of player 0.
