@@ -52,6 +52,7 @@ impl Controller {
             return Err(too_early(ask.since(), reason));
         }
         let (directory, ask) = (state.directory(), resolve_range_task(map, ask).map_err(cannot)?);
+        let ask = with_mechanics_in_force(state, ask);
         if self.is_early(now, directory, &ask) {
             return Err(RETRY_SOON);
         }
@@ -108,10 +109,7 @@ impl Controller {
             DirectoryAsk::Home(shard, node) => {
                 return Ok(Reply::Propose(Order::Homes(vec![cluster.manual_home(shard, node)?])));
             }
-            DirectoryAsk::Adopt(book) => {
-                let mechanics = directory.rules().map(|rules| rules.mechanics.clone()).unwrap_or_default();
-                return adopt(&cluster, Box::new(Ruleset::new(*book, mechanics)));
-            }
+            DirectoryAsk::Adopt(book) => return adopt(&cluster, Box::new(Ruleset::from(*book))),
             DirectoryAsk::AdoptRuleset(rules) => return adopt(&cluster, rules),
             DirectoryAsk::Split(shard) | DirectoryAsk::Merge(shard, _) => {
                 return Err(format!("there is no shard {shard}"));
@@ -172,6 +170,17 @@ fn resolve_range_task(map: &ShardMap, ask: DirectoryAsk) -> Result<DirectoryAsk,
              (`icefarm admin shards` shows their buckets)"
         ),
     })
+}
+
+/// Completes a new rule book with the world's mechanics. The directory has rules only once an operator has changed the founding ones.
+fn with_mechanics_in_force(state: &State, ask: DirectoryAsk) -> DirectoryAsk {
+    let in_force = state.directory().rules().or_else(|| Some(state.game()?.rules()));
+    match (ask, in_force) {
+        (DirectoryAsk::Adopt(book), Some(rules)) => {
+            DirectoryAsk::AdoptRuleset(Box::new(Ruleset::new(*book, rules.mechanics.clone())))
+        }
+        (ask, _) => ask,
+    }
 }
 
 fn adopt(cluster: &ClusterView<'_>, rules: Box<Ruleset>) -> Result<Reply, String> {
