@@ -66,7 +66,7 @@ impl LoneNode {
                 Effect::Checkpoint(shard, delta) => host.handle_checkpointed(shard, delta.slot),
                 Effect::StoreIncarnation(node, incarnation) => host.handle_met(node, incarnation),
                 Effect::StoreLevels(levels) => host.handle_levels_stored(levels),
-                Effect::StoreBoots(_) => host.handle_boots_stored(),
+                Effect::StoreBoots(boots) => host.handle_boots_stored(&boots),
                 // The host waits for no other effect of a node without peers.
                 _ => {}
             }
