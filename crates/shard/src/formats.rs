@@ -14,26 +14,33 @@ use wire::{accounts, history};
 use world::FeatureLevel;
 use world::action;
 
-/// Structs that are encoded as maps, and may therefore gain fields.
-const NAMED: [&str; 2] = ["Hello", "Welcome"];
+/// Structs that may gain fields anywhere: those that are encoded as maps, and the list of the land's pages.
+const NAMED: [&str; 3] = ["Hello", "Welcome", "PageFormats"];
 /// Structs that carry a version number, and may gain trailing fields.
 const VERSIONED: [&str; 1] = ["Head"];
 
 /// Structs and variants that have gained trailing fields, with their original field count. The new fields are omitted at their
 /// defaults, so that the first release can still read such values.
-const EXTENDED: [(&str, usize); 12] = [
+const EXTENDED: [(&str, usize); 19] = [
     ("Answer", 2),
     ("Answers", 3),
     ("Building", 4),
+    ("Channel", 3),
+    ("ErrandHistory", 3),
+    ("LandHead", 4),
     ("Payment", 4),
     ("PeerMessage::Errand", 3),
     ("PeerMessage::Paid", 4),
     ("PeerMessage::Pay", 3),
+    ("PlotPage", 6),
     ("Report", 3),
     ("RequestBody::Read", 4),
     ("Roster", 5),
     ("RuleBook", 8),
+    ("SownPage", 4),
     ("Surveyed", 9),
+    ("TradeBook", 5),
+    ("Wallet", 3),
 ];
 
 /// What each feature level added.
@@ -56,6 +63,17 @@ fn formats_of_earlier_levels_are_still_read_and_new_formats_have_a_level() {
         new.is_empty(),
         "unlisted formats; if their `since` is level {newest}, add to formats/{newest}.txt:\n{new}"
     );
+}
+
+#[test]
+fn every_kind_of_page_has_a_listed_format() {
+    let lines = lines();
+    let kinds: Vec<&str> = lines.iter().filter_map(|line| line.strip_prefix("PageKey::")?.split(' ').next()).collect();
+    assert!(kinds.contains(&"Chunk"), "{kinds:?}");
+    for kind in kinds {
+        let field = format!("PageFormats {{ {}:", kind.to_lowercase());
+        assert!(lines.iter().any(|line| line.starts_with(&field)), "`PageFormats` lacks the page of `PageKey::{kind}`");
+    }
 }
 
 /// The format lines of this program.
@@ -91,7 +109,8 @@ fn lines() -> BTreeSet<String> {
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
-        wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>
+        wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
+        world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats
     }
     let registry = tracer.registry().expect("every nested enum is traced");
     registry.iter().flat_map(|(name, format)| container(name, format)).collect()

@@ -27,7 +27,7 @@
 //! | `audit` | the conservation of acorns |
 //! | `reconcile` | settling payments, errands and trades after a shard has lost the end of its log |
 //! | `chunk`, `plot` | fields in memory, compactly |
-//! | `page` | the keys and encoding of checkpoint pages |
+//! | `page`, `page_formats` | the keys, encoding and types of checkpoint pages |
 //! | `residency` | checkpoints, recovery, and the chunk cache |
 //! | `split` | splitting and merging |
 //!
@@ -48,6 +48,7 @@ mod farm;
 mod journal;
 mod ledger;
 mod page;
+mod page_formats;
 mod plot;
 mod progress;
 mod reconcile;
@@ -78,6 +79,8 @@ use journal::Journal;
 pub use ledger::{Due, Payment};
 use ledger::{Outbox, Wallet, Wallets, minus, plus};
 pub use page::{PageError, PageFault, PageKey};
+#[doc(hidden)]
+pub use page_formats::{IntentFormat, PageFormats, PhaseFormat};
 use primitives::{AccessKey, AccessList};
 pub use reconcile::{Discrepancy, Reconciliation, WorldPart, chunks_in_trades, reconcile};
 pub use residency::{ChunkAudit, Readiness};

@@ -38,7 +38,8 @@ type Write<'a> = &'a dyn Fn(&mut Vec<u8>);
 
 /// The page of [`PageKey::Head`]: what no other page holds.
 #[derive(Serialize, Deserialize)]
-struct Head {
+#[serde(rename = "LandHead")]
+pub(super) struct Head {
     granted: Acorns,
     received: Acorns,
     harvested: Acorns,

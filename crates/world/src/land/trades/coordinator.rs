@@ -29,7 +29,7 @@ pub(in crate::land) struct Transaction {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-enum Phase {
+pub(crate) enum Phase {
     /// The participants are voting. These have voted yes so far.
     #[serde(rename = "Holding")]
     Preparing(Votes),

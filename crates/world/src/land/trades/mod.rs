@@ -23,7 +23,7 @@ use crate::errand::Transfer;
 use crate::{Acorns, ChunkId, Millis, Offer, PlayerName, Trade, TradeId, TradeState};
 use appraisals::Appraisals;
 pub use coordinator::Decided;
-pub(super) use coordinator::{Transaction, resolution_of};
+pub(super) use coordinator::{Phase, Transaction, resolution_of};
 pub(super) use intents::{Intent, IntentIndex};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
