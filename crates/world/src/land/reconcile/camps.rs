@@ -4,9 +4,9 @@
 //! gets a camp more cheaply.
 
 use super::{Discrepancy, Reconciler};
-use crate::errand::Chore;
+use crate::errand::{Chore, Site};
 use crate::progress::Tally;
-use crate::{Acorns, PlayerName};
+use crate::{Acorns, Errand, Outcome, PlayerName};
 use std::collections::BTreeMap;
 
 impl Reconciler<'_, '_> {
@@ -27,13 +27,25 @@ impl Reconciler<'_, '_> {
             profiles.map(|(player, profile)| (*player, usize::from(profile.progress.camps()))).collect();
         for land in self.lands() {
             let chunks = land.estates.players().map(|player| (player, land.estates.chunks_of(&player).len()));
-            let founding = land.errands_after(None).filter(|errand| matches!(errand.chore, Chore::Camp(..)));
-            let reported = land.outbox.channels().map(|((_, player), channel)| (*player, channel.camps_lost()));
+            let founding = land.errands_after(None).filter(|errand| self.is_unbuilt_camp(errand));
+            let reported = land.outbox.channels().map(|(&(from, player), channel)| {
+                // The count already reflects a payment that lacks only its acknowledgement.
+                let payment = channel.payment(from, player);
+                let is_received = self.land(Site::Home(player)).has_received(&payment);
+                (player, channel.camps_lost() - if is_received { payment.tally.camps_lost().into() } else { 0 })
+            });
             for (player, explained) in chunks.chain(founding.map(|errand| (errand.id.player, 1))).chain(reported) {
                 excess.entry(player).and_modify(|count| *count = count.saturating_sub(explained));
             }
         }
         excess.retain(|_, count| *count > 0);
         excess
+    }
+
+    /// Whether `errand` founds a camp that is not among its player's chunks yet.
+    fn is_unbuilt_camp(&self, errand: &Errand) -> bool {
+        let report = || self.history(errand.chore.site(), errand.id.player)?.report(errand.id);
+        matches!(errand.chore, Chore::Camp(..))
+            && report().is_none_or(|report| matches!(report.outcome, Outcome::Rejected(_)))
     }
 }

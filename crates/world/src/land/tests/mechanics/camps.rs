@@ -147,6 +147,25 @@ fn a_camp_that_a_recovery_has_lost_is_no_longer_counted() {
 }
 
 #[test]
+fn a_loss_that_was_reported_but_not_acknowledged_does_not_hide_a_lost_camp() {
+    let mut valley = valley();
+    let field = valley.at(0, 0);
+    valley.build("sid", field, CAMP).unwrap();
+    valley.land.apply(valley.now, &name("sid"), &Command::Abandon { field });
+    let unacknowledged = valley.land.clone();
+    valley.pay();
+    valley.build("sid", field, CAMP).unwrap();
+
+    valley.land = unacknowledged;
+    reconcile(&mut [
+        WorldPart { land: &mut valley.land, first: Bucket(0), is_recovered: true },
+        WorldPart { land: &mut valley.home, first: Bucket(u16::MAX), is_recovered: false },
+    ]);
+    valley.pay();
+    assert_eq!(valley.progress("sid").camps(), 0);
+}
+
+#[test]
 fn rules_without_the_camp_reset_the_counts() {
     let mut valley = valley();
     valley.build("sid", valley.at(0, 0), CAMP).unwrap();
