@@ -79,11 +79,24 @@ impl From<Reader> for Receiver {
 /// An outgoing snapshot, which is kept for a while after its last part.
 #[derive(Clone, Copy, Debug)]
 struct Served {
-    /// The time of the last request.
+    /// The time of the last request or answer.
     last: Mono,
+    /// Whether the receiver waits for this node's disk.
+    is_reading: bool,
     /// The snapshot's slot, once its first part has been read.
     slot: Option<Slot>,
     done: bool,
+}
+
+impl Served {
+    /// When the receiver will have been idle for `timeout`. The time that this node's disk takes does not count.
+    fn idle_at(&self, timeout: Micros) -> Option<Mono> {
+        (!self.is_reading).then(|| self.last.plus(timeout))
+    }
+
+    fn is_idle(&self, now: Mono, timeout: Micros) -> bool {
+        self.idle_at(timeout).is_some_and(|at| now >= at)
+    }
 }
 
 /// The state of the request for the next part.
@@ -123,7 +136,7 @@ pub(crate) struct Snapshots {
     reading: usize,
     /// Outgoing snapshots, by shard and receiver.
     served: BTreeMap<(ShardId, Receiver), Served>,
-    /// How long a snapshot stays pinned after its last request.
+    /// How long a snapshot stays pinned for an idle receiver.
     kept_for: Micros,
     /// The rate limit for fetching, in bytes per second.
     rate: u64,
@@ -151,7 +164,7 @@ impl Snapshots {
             return Some(Mono(0));
         }
         let pulls = self.pulls.values().flat_map(|pull| [ask(pull), pull.storable()]).flatten();
-        pulls.chain(self.served.values().map(|served| served.last.plus(self.kept_for))).min()
+        pulls.chain(self.served.values().filter_map(|served| served.idle_at(self.kept_for))).min()
     }
 
     /// The slot after which the log of `shard` must be kept, because a peer will need it on top of the snapshot that it fetches.
@@ -168,9 +181,9 @@ impl Snapshots {
     fn expire_served(&mut self, now: Mono) -> BTreeSet<ShardId> {
         let mut ended = BTreeSet::new();
         self.served.retain(|(shard, _), served| {
-            let recent = now.since(served.last) < self.kept_for;
-            ended.extend((!recent).then_some(*shard));
-            recent
+            let is_idle = served.is_idle(now, self.kept_for);
+            ended.extend(is_idle.then_some(*shard));
+            !is_idle
         });
         ended.retain(|shard| self.served_of(*shard).next().is_none());
         ended
@@ -267,8 +280,10 @@ impl Snapshots {
         if !self.served.contains_key(&key) && (slot.is_some() || self.serves_most(now)) {
             return false;
         }
-        self.served.insert(key, Served { last: now, slot, done: false });
+        let served = self.served.entry(key).or_insert(Served { last: now, is_reading: false, slot, done: false });
+        (served.last, served.slot, served.done) = (now, slot, false);
         if self.reading < MAX_READS {
+            served.is_reading = true;
             self.reading += 1;
             self.effects.push(Effect::ReadPart(read));
         }
@@ -281,12 +296,12 @@ impl Snapshots {
     }
 
     fn serves_most(&self, now: Mono) -> bool {
-        let is_active = |served: &&Served| !served.done && now.since(served.last) < FETCHER_IDLE_TIMEOUT;
+        let is_active = |served: &&Served| !served.done && !served.is_idle(now, FETCHER_IDLE_TIMEOUT);
         self.served.values().filter(is_active).count() >= MAX_SERVED
     }
 
     /// A [`PartRead`] has finished, and has found this part.
-    pub fn note_part_read(&mut self, read: &PartRead, found: Option<&SnapshotPart>) {
+    pub fn note_part_read(&mut self, now: Mono, read: &PartRead, found: Option<&SnapshotPart>) {
         self.reading = self.reading.saturating_sub(1);
         let key = (read.shard, read.to.into());
         // An archiver goes through all shards, and needs no time to catch up.
@@ -295,8 +310,11 @@ impl Snapshots {
             if self.served_of(read.shard).next().is_none() {
                 self.effects.push(Effect::ReleaseSnapshot(read.shard));
             }
-        } else if let Some((served, part)) = self.served.get_mut(&key).zip(found) {
-            (served.slot, served.done) = (Some(part.slot), part.last);
+        } else if let Some(served) = self.served.get_mut(&key) {
+            (served.last, served.is_reading) = (now, false);
+            if let Some(part) = found {
+                (served.slot, served.done) = (Some(part.slot), part.last);
+            }
         }
     }
 

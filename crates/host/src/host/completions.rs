@@ -68,8 +68,8 @@ impl Host {
     }
 
     /// The result of a [`PartRead`]; `None` if the store does not hold that snapshot.
-    pub fn handle_part_read(&mut self, read: &PartRead, found: Option<SnapshotPart>) {
-        self.snapshots.note_part_read(read, found.as_ref());
+    pub fn handle_part_read(&mut self, now: Now, read: &PartRead, found: Option<SnapshotPart>) {
+        self.snapshots.note_part_read(now.mono, read, found.as_ref());
         match (read.to, found) {
             (Reader::Peer(node), Some(part)) => self.snapshots.send_part(node, part),
             (Reader::Peer(node), None) => {

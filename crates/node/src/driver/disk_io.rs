@@ -1,7 +1,7 @@
 //! Submits jobs to the log and checkpoint threads, passes their results to the host, and watches for a full disk.
 
 use super::Node;
-use crate::clock::micros;
+use crate::clock::{self, micros};
 use crate::error::NodeError;
 use crate::log_thread::{LogDone, LogJob};
 use crate::page_thread::{PageDone, PageJob};
@@ -67,7 +67,7 @@ impl Node {
                 self.telemetry.chunk_loaded();
                 self.host.handle_chunk(shard, chunk, page.as_deref())?;
             }
-            PageDone::PartRead(read, found) => self.host.handle_part_read(&read, found),
+            PageDone::PartRead(read, found) => self.host.handle_part_read(clock::now(), &read, found),
             PageDone::Staged(shard, fits) => self.host.handle_staged(shard, fits),
             PageDone::Installed(shard, restored) => {
                 let restored = restored.map_err(|source| host::HostError::Restore { shard, source })?;

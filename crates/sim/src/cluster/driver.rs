@@ -148,6 +148,7 @@ impl Cluster {
 
     fn disk_done(&mut self, node: NodeId, done: Result<Completion, DiskError>) {
         let machine = &mut self.machines[index(node)];
+        let now = machine.now(self.now);
         let Some(host) = machine.host_mut() else { return };
         match done {
             Err(error) => self.store_failed(node, &error),
@@ -192,7 +193,7 @@ impl Cluster {
             }
             Ok(Completion::PartRead(read, found)) => {
                 self.stats.parts += u64::from(found.is_some());
-                host.handle_part_read(&read, found);
+                host.handle_part_read(now, &read, found);
             }
             Ok(Completion::Staged(shard, fits)) => host.handle_staged(shard, fits),
             Ok(Completion::Installed(shard, stored)) => {

@@ -269,7 +269,8 @@ fn ask(nodes: &mut Nodes, from: NodeId, shard: ShardId, slot: Option<Slot>) -> T
 fn complete_read(nodes: &mut Nodes, read: &PartRead, last: bool) -> Turn {
     let part =
         SnapshotPart { shard: read.shard, slot: Slot(2), after: None, head: Bytes::new(), pages: Vec::new(), last };
-    nodes.host(N1).handle_part_read(read, Some(part));
+    let now = nodes.now();
+    nodes.host(N1).handle_part_read(now, read, Some(part));
     nodes.take_turn(N1)
 }
 
@@ -294,7 +295,7 @@ fn a_snapshot_stays_pinned_until_all_receivers_are_idle() {
     let kept = nodes.config(N1).snapshot_retention;
     let began = nodes.now;
     nodes.advance(SECOND);
-    ask(&mut nodes, N3, SHARD, None);
+    begin(&mut nodes, N3, SHARD, false);
     assert_eq!(nodes.host(N1).snapshots.next_tick(), Some(began.plus(kept)));
     let unpinned = |nodes: &mut Nodes, at: Mono| {
         let Host { snapshots, replicas, outbox, .. } = nodes.host(N1);
@@ -316,7 +317,8 @@ fn unavailable_parts_are_refused() {
     let begun_elsewhere = ask(&mut nodes, N2, SHARD, Some(Slot(2)));
     assert_eq!(refusals(&begun_elsewhere), [(N2, SHARD, Some(Slot(2)))], "another sender began it");
     let read = ask(&mut nodes, N2, SHARD, None).part_reads.remove(0);
-    nodes.host(N1).handle_part_read(&read, None);
+    let now = nodes.now();
+    nodes.host(N1).handle_part_read(now, &read, None);
     assert_eq!(refusals(&nodes.take_turn(N1)), [(N2, SHARD, None)]);
 }
 
