@@ -23,6 +23,10 @@ pub enum FieldOp {
     /// The player plants, tends, harvests, builds or offers the field. Only the owner may do that, and it never changes
     /// the owner.
     Work(PlayerName),
+    /// The player founds a camp on the field, which must be free or the player's own.
+    FoundCamp(PlayerName),
+    /// The player tends the field in a world with helping, where a neighbour may do that too.
+    Help(PlayerName),
     /// A strong read of the field.
     Read,
 }
@@ -131,7 +135,9 @@ impl Model for FieldModel {
         let unchanged = Some(*state);
         match (*op, ret.copied()) {
             // The answer is missing, so assume whatever the rules allow, with any later version.
-            (FieldOp::Claim(player), None) if owner.is_none() => changed(Some(player), state.version + 1),
+            (FieldOp::Claim(player) | FieldOp::FoundCamp(player), None) if owner.is_none() => {
+                changed(Some(player), state.version + 1)
+            }
             (FieldOp::Abandon(player), None) if owner == Some(player) => changed(None, state.version + 1),
             (FieldOp::Buy(player), None) if owner.is_some_and(|owner| owner != player) => {
                 changed(Some(player), state.version + 1)
@@ -144,7 +150,15 @@ impl Model for FieldModel {
             (FieldOp::Claim(player), Some(FieldRet::Claimed(version))) if owner.is_none() => {
                 changed(Some(player), version)
             }
-            (FieldOp::Claim(_), Some(FieldRet::AlreadyOwned(named))) if owner == Some(named) => unchanged,
+            (FieldOp::FoundCamp(player), Some(FieldRet::Worked(version))) if owner.is_none_or(|it| it == player) => {
+                changed(Some(player), version)
+            }
+            (FieldOp::Help(_), Some(FieldRet::Worked(version))) if owner.is_some() => changed(owner, version),
+            (FieldOp::Claim(_) | FieldOp::FoundCamp(_), Some(FieldRet::AlreadyOwned(named)))
+                if owner == Some(named) =>
+            {
+                unchanged
+            }
             (FieldOp::Buy(player), Some(FieldRet::Bought(version))) if owner.is_some_and(|owner| owner != player) => {
                 changed(Some(player), version)
             }
@@ -161,7 +175,10 @@ impl Model for FieldModel {
                 (version >= state.version).then_some(FieldState { version, ..*state })
             }
             (
-                FieldOp::Abandon(player) | FieldOp::Work(player) | FieldOp::Trade { from: player, .. },
+                FieldOp::Abandon(player)
+                | FieldOp::Work(player)
+                | FieldOp::Help(player)
+                | FieldOp::Trade { from: player, .. },
                 Some(FieldRet::NotOwner(named)),
             ) if owner == named && owner != Some(player) => unchanged,
             (FieldOp::Read, Some(FieldRet::Is { owner: named, version })) if owner == named => {
@@ -180,6 +197,8 @@ impl fmt::Display for FieldOp {
             Self::Buy(player) => write!(f, "buy for {player}"),
             Self::Trade { from, to } => write!(f, "trade from {from} to {to}"),
             Self::Work(player) => write!(f, "work for {player}"),
+            Self::FoundCamp(player) => write!(f, "camp for {player}"),
+            Self::Help(player) => write!(f, "help by {player}"),
             Self::Read => f.write_str("read"),
         }
     }

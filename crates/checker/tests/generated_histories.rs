@@ -57,7 +57,15 @@ impl Field {
                 (self.owner, self.version) = (None, self.version + 1);
                 FieldRet::Abandoned(self.version)
             }
-            FieldOp::Work(_) => {
+            FieldOp::FoundCamp(player) => match self.owner {
+                Some(owner) if owner != player => FieldRet::AlreadyOwned(owner),
+                _ => {
+                    (self.owner, self.version) = (Some(player), self.version + 1);
+                    FieldRet::Worked(self.version)
+                }
+            },
+            FieldOp::Help(_) if self.owner.is_none() => FieldRet::NotOwner(None),
+            FieldOp::Work(_) | FieldOp::Help(_) => {
                 self.version += 1;
                 FieldRet::Worked(self.version)
             }
@@ -86,12 +94,14 @@ fn run(seed: u64, count: usize, clients: u32, timeouts: u32) -> History<FieldOp,
             None if asked < count => {
                 asked += 1;
                 let player = PlayerName::new(["sid", "scrat", "diego"][dice.below(3)]).expect("a name");
-                let op = match dice.below(8) {
+                let op = match dice.below(10) {
                     0 | 1 => FieldOp::Claim(player),
                     2 => FieldOp::Abandon(player),
                     3 => FieldOp::Work(player),
                     4 => FieldOp::Buy(player),
                     5 => FieldOp::Trade { from: player, to: "manny".parse().expect("a name") },
+                    6 => FieldOp::FoundCamp(player),
+                    7 => FieldOp::Help(player),
                     _ => FieldOp::Read,
                 };
                 let id = history.invoke(client as u64, op, At(now));

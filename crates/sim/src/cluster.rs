@@ -10,6 +10,7 @@
 //! | `clients`, `watchers`, `connections` | clients' operations, watches and connections |
 //! | `cheers`, `sla_reads` | cheers and the nodes' outboxes; reads under SLAs |
 //! | `actions` | keyed commands, bans, and the nodes' copies of the access list |
+//! | `commons` | the workload in a world with orders, camps, helping and lapses |
 //! | `audits` | the auditors' requests and findings |
 //! | `tool_calls`, `backups` | the tools' requests; archivers, and the check of their restore points |
 //! | `feed` | the history service, and a consumer of its events |
@@ -29,6 +30,7 @@ mod audits;
 mod backups;
 mod cheers;
 mod clients;
+mod commons;
 mod config_edits;
 mod connections;
 mod disaster;
@@ -55,7 +57,7 @@ use crate::fault::Fault;
 use crate::interceptor::Interceptor;
 use crate::machine::Machine;
 use crate::network::{Network, index};
-use crate::oracle::{Oracle, OracleStats, PlayerNo};
+use crate::oracle::{Oracle, PlayerNo};
 use crate::plan::Plan;
 use crate::player::Player;
 use crate::random::Random;
@@ -390,8 +392,7 @@ impl Cluster {
 
     /// All counters, including the oracle's, and the trace.
     pub fn into_results(self) -> (Stats, Vec<String>) {
-        let OracleStats { reconfigurations, raised_logs, whole_trades, receipts, reads } = self.oracle.stats();
-        let stats = Stats { reconfigurations, raised_logs, whole_trades, receipts, session_reads: reads, ..self.stats };
+        let stats = self.stats.plus(self.oracle.stats());
         let stats = self.feed.iter().fold(stats, |sum, service| sum.plus(&service.stats.borrow()));
         (stats.plus(&self.backups.stats.borrow()), self.trace.into_lines())
     }

@@ -165,13 +165,10 @@ pub fn script(random: &mut Random, nodes: &[NodeId], from: Time, until: Time) ->
     script
 }
 
-/// How long faults stay frozen.
-pub const FREEZE_DURATION: Micros = Micros::from_ms(13_000);
-
 /// Inserts a freeze before the script's final repair.
-pub fn freeze_faults(script: &mut Vec<(Time, Fault)>) {
+pub fn freeze_faults(script: &mut Vec<(Time, Fault)>, duration: Micros) {
     if let Some((at, repair)) = script.pop() {
-        script.extend([(at, Fault::Freeze), (at.plus(FREEZE_DURATION), repair)]);
+        script.extend([(at, Fault::Freeze), (at.plus(duration), repair)]);
     }
 }
 

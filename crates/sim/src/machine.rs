@@ -69,6 +69,8 @@ struct Process {
     held: Option<Vec<Event>>,
     turn_scheduled: bool,
     tick_at: Option<Time>,
+    /// The last turn after which the node had no unacknowledged message.
+    idle_at: Time,
     /// The slot up to which each replica was last seen to have applied its log.
     applied: BTreeMap<ShardId, Slot>,
     /// The ballots under which the node was last seen to lead.

@@ -10,6 +10,7 @@
 //! | `balances` | each player's acorns |
 //! | `actions` | each key is executed once, and answered with that outcome |
 //! | `cheers` | no cheer is counted twice or lost |
+//! | `commons` | camps, helpers' rewards, orders and lapses |
 //! | `slas` | the rank that a read reports |
 //! | `audits` | the auditors' verdicts and alarms |
 //! | `restore_points` | restored worlds against the log and the acknowledgements |
@@ -21,6 +22,7 @@ mod answers;
 mod audits;
 mod balances;
 mod cheers;
+mod commons;
 mod feed;
 mod final_state;
 mod histories;
@@ -33,12 +35,14 @@ mod views;
 
 use crate::clock::Time;
 use crate::machine::Machine;
+use crate::stats::Stats;
 use crate::test_world::bucket_of;
 use actions::ActionLog;
 use balances::Balances;
 use checker::sessions::Reached;
 use checker::{Acknowledged, Agreement, At, Ownership, Sessions, Watches};
 use cheers::CheerLog;
+use commons::CommonsModel;
 pub use feed::Base;
 pub use final_state::Lands;
 use histories::{Entry, Histories};
@@ -53,7 +57,7 @@ use views::ObservedView;
 pub use views::ViewKind;
 use wire::{ClientId, RequestNo};
 use world::land::Totals;
-use world::{Bucket, FeatureLevel, FieldId, Millis, Outcome, PlayerName};
+use world::{Bucket, FeatureLevel, FieldId, Land, Millis, Outcome, PlayerName};
 
 /// A violated property.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -118,23 +122,10 @@ pub struct Invocation {
 struct Harvests {
     /// Acorns of harvests that were answered.
     answered: u128,
+    /// Acorns that harvests have paid to helpers.
+    rewards: u128,
     /// Harvests whose outcome their clients never heard.
     unknown: u128,
-}
-
-/// The oracle's counters.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct OracleStats {
-    /// Configuration changes chosen.
-    pub reconfigurations: u64,
-    /// Logs raised to the next feature level.
-    pub raised_logs: u64,
-    /// Trades of several fields that were checked for atomicity.
-    pub whole_trades: u64,
-    /// Receipts checked.
-    pub receipts: u64,
-    /// Reads checked against their session.
-    pub reads: u64,
 }
 
 /// The first and the last bucket of a shard, from this slot on.
@@ -150,6 +141,8 @@ pub struct Oracle {
     applied: BTreeMap<ShardId, Slot>,
     /// The slot of each shard's last configuration change.
     configured: BTreeMap<ShardId, Slot>,
+    /// When the last configuration change of any shard was first applied.
+    reconfigured_at: Time,
     /// Which buckets each shard has had, and from which slot on.
     bucket_ranges: BTreeMap<ShardId, Vec<BucketRange>>,
     histories: Histories,
@@ -177,9 +170,10 @@ pub struct Oracle {
     balances: Balances,
     cheers: CheerLog,
     actions: ActionLog,
+    commons: CommonsModel,
     /// After the loss of a majority: the owners that some survivor had applied.
     survived: Option<Vec<(FieldId, PlayerName)>>,
-    stats: OracleStats,
+    stats: Stats,
     /// The properties that a scenario breaks on purpose.
     tolerated: Vec<&'static str>,
     violation: Option<Violation>,
@@ -193,6 +187,7 @@ impl Oracle {
             fingerprints: BTreeMap::new(),
             applied: BTreeMap::new(),
             configured: BTreeMap::new(),
+            reconfigured_at: Time::ZERO,
             bucket_ranges: map
                 .shards()
                 .iter()
@@ -212,10 +207,11 @@ impl Oracle {
             balances: Balances::default(),
             cheers: CheerLog::default(),
             actions: ActionLog::default(),
+            commons: CommonsModel::default(),
             survived: None,
             trades: TradeLog::default(),
             offers: OfferLog::default(),
-            stats: OracleStats::default(),
+            stats: Stats::default(),
             tolerated: Vec::new(),
             violation: None,
             map,
@@ -228,8 +224,8 @@ impl Oracle {
     }
 
     /// The counters so far.
-    pub fn stats(&self) -> OracleStats {
-        self.stats
+    pub fn stats(&self) -> &Stats {
+        &self.stats
     }
 
     /// Reports that `property` does not hold.
@@ -286,6 +282,12 @@ impl Oracle {
         self.shadows.get(&shard).map_or(Millis(0), State::log_time)
     }
 
+    /// The land of the shard that holds `bucket`, and its log time, according to the chosen log.
+    pub fn land_at(&self, bucket: Bucket) -> Option<(&Land, Millis)> {
+        let state = self.shadows.get(&self.map.shard_of(bucket).shard)?;
+        Some((state.game()?.land(), state.log_time()))
+    }
+
     /// The configuration of `shard` after everything that any replica has applied.
     pub fn configuration(&self, shard: ShardId) -> Option<Configuration> {
         if let Some(configuration) = self.shadows.get(&shard).and_then(State::configuration) {
@@ -298,6 +300,11 @@ impl Oracle {
     /// The slot of the last configuration change of `shard`; 0 if there was none.
     pub fn configured(&self, shard: ShardId) -> Slot {
         self.configured.get(&shard).copied().unwrap_or_default()
+    }
+
+    /// When the members of any shard last changed.
+    pub fn reconfigured_at(&self) -> Time {
+        self.reconfigured_at
     }
 
     /// Checks that no other node holds a lease that `machines[at]` holds.

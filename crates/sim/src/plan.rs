@@ -8,7 +8,7 @@ use crate::object_store::StoreFaults;
 use crate::random::Random;
 use crate::releases::Releases;
 use crate::sabotage::Sabotage;
-use crate::test_world::SEED;
+use crate::test_world::{self, SEED};
 use archive::Schedule;
 use client_proto::Options;
 use host::Workers;
@@ -17,6 +17,7 @@ use placement::policy::PolicyEntry;
 use placement::{Founding, PolicyBook, QuorumPolicy};
 use std::sync::Arc;
 use std::time::Duration;
+use world::Ruleset;
 
 /// One run's parameters.
 #[derive(Clone, Debug)]
@@ -59,6 +60,8 @@ pub struct Plan {
     pub cheers: bool,
     /// Whether clients also send keyed commands and bans.
     pub actions: bool,
+    /// Whether the world has orders, camps, helping and land that lapses.
+    pub commons: Option<CommonsPlan>,
     /// Whether players also read under SLAs.
     pub sla_reads: bool,
     /// How often each node samples a read for its auditor; `None` turns the audit off.
@@ -75,7 +78,8 @@ pub struct Plan {
     pub clock_drift_ppm: u64,
     /// A shard is checkpointed after this many bytes.
     pub checkpoint_bytes: usize,
-    /// Whether logs are trimmed even if some replicas lag: those then take snapshots.
+    /// Whether logs are trimmed even if replicas or archivers lag, as when a log exceeds its budget. This fault lasts until
+    /// [`Fault::RepairAll`].
     pub trim_eagerly: bool,
     /// The rate limit of snapshot transfers, in bytes per second.
     pub snapshot_rate: u64,
@@ -120,6 +124,13 @@ pub struct Tuning {
     pub lease_grant: Micros,
     /// Whether the node's leaders serve strong reads under a lease.
     pub leases: bool,
+}
+
+/// The rules of a run in the commons.
+#[derive(Clone, Copy, Debug)]
+pub struct CommonsPlan {
+    /// Land lapses after this many hours. While players act, about one hour is skipped every second.
+    pub lapses_after_h: u32,
 }
 
 /// How the cluster is backed up.
@@ -183,6 +194,8 @@ const DISASTER_EVERY: u64 = 13;
 const LARGE_EVERY: u64 = 1_000;
 /// No clock drifts by more than this.
 pub const MAX_DRIFT_PPM: u64 = 20_000;
+/// A node that is retuned gets at most this multiple of its election time-out.
+pub const MAX_RETUNING: u64 = 3;
 /// So little memory that barely two chunks fit.
 const TIGHT_MEMORY: usize = 1_000;
 /// In one seed out of this many, frames travel as bytes.
@@ -265,7 +278,8 @@ impl Plan {
         let all: Vec<NodeId> = plan.node_ids().collect();
         plan.script = fault::script(&mut random, &all, Time(SECOND), Time(20 * SECOND));
         if !large && random.chance(250_000) {
-            fault::freeze_faults(&mut plan.script);
+            let duration = plan.freeze_duration();
+            fault::freeze_faults(&mut plan.script, duration);
         }
         plan.releases = Releases::draw(&mut random);
         plan.snapshot_kept = *random.pick(&[2, 8, 60]) * SECOND;
@@ -282,7 +296,13 @@ impl Plan {
             // It has a generator of its own, so that `plain` restores the seed's earlier run.
             plan.feed = Some(FeedPlan::draw(&mut Random::new(seed)));
         }
-        if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 { plan.with_disaster(&mut random) } else { plan }
+        if !large && seed % DISASTER_EVERY == DISASTER_EVERY - 1 {
+            plan = plan.with_disaster(&mut random);
+        }
+        if !large && seed % 17 >= 13 && plan.releases == Releases::Newest {
+            plan.commons = Some(CommonsPlan { lapses_after_h: *random.pick(&[1, 3, 8]) });
+        }
+        plan
     }
 
     /// Replaces the faults: most nodes are cut off from the others while busy players go on, and are then lost.
@@ -304,9 +324,21 @@ impl Plan {
         Self { act_every, network_faults, releases, deciding, act_until: lost_at.plus(10 * SECOND), ..self }
     }
 
-    /// Whether the world has levels, which earlier releases cannot read.
-    pub fn has_mechanics(&self) -> bool {
-        self.actions && self.releases == Releases::Newest
+    /// The rules with which the world is founded.
+    pub fn rules(&self) -> Ruleset {
+        match self.commons {
+            Some(commons) => test_world::commons(commons.lapses_after_h),
+            // Earlier releases cannot read levels.
+            None => test_world::ruleset(self.actions && self.releases == Releases::Newest),
+        }
+    }
+
+    /// How long faults stay frozen for the health check. Its claims have reached their leaders after 8 s. A leader may then watch an
+    /// earlier slot for two election time-outs and the claim's slot for two more, and its followers trust it for a fifth.
+    pub fn freeze_duration(&self) -> Micros {
+        let election_timeout = self.tunings.iter().map(|tuning| tuning.election_timeout).max().unwrap_or(SECOND);
+        let retuning = if self.retune_on_restart { MAX_RETUNING } else { 1 };
+        8 * SECOND + 5 * retuning * election_timeout
     }
 
     /// The ids of all nodes.
@@ -334,10 +366,19 @@ impl Plan {
         self
     }
 
-    /// Turns off cheers, actions, levels, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has picked without them.
+    /// Turns off cheers, actions, mechanics, SLAs, the audit and the feed, whose traffic would change the run of a seed that a test has
+    /// picked without them.
     #[must_use]
     pub fn plain(self) -> Self {
-        Self { cheers: false, actions: false, sla_reads: false, audit_interval: None, feed: None, ..self }
+        Self {
+            cheers: false,
+            actions: false,
+            commons: None,
+            sla_reads: false,
+            audit_interval: None,
+            feed: None,
+            ..self
+        }
     }
 
     /// A cluster on a fast local network, without faults and without a random workload.
@@ -354,6 +395,7 @@ impl Plan {
             watchers: 0,
             cheers: false,
             actions: false,
+            commons: None,
             sla_reads: false,
             audit_interval: None,
             act_until: Time::ZERO,

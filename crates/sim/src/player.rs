@@ -12,7 +12,7 @@ use shard::ConnId;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::accounts::ActionCall;
 use wire::{Answer, ClientId, Level, Request, RequestBody, RequestNo, Welcome};
-use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand};
+use world::action::{AccessChange, Action, ActionRequest, Actor, KeyedCommand, OwnAction};
 use world::{Acorns, Bargain, Cheer, Command, FieldId, Goods, PlayerName, Purchase, Rect, Trade, TradeId};
 
 /// An operation that a client can issue.
@@ -34,6 +34,8 @@ pub enum Operation {
     ReadCheers(Rect, Level, Option<NodeId>),
     /// An action of a service.
     Action(ServiceAction),
+    /// The delivery of the daily order with this id.
+    Deliver(u64),
 }
 
 /// An audited action, with the number of its key.
@@ -222,6 +224,12 @@ impl Player {
             Operation::ReadCheers(rect, level, from) => self.proto.start_cheers(now, rect, level, from),
             Operation::Action(action) => {
                 self.proto.start_action(now, Box::new(ActionCall { request: action.request(), token: Vec::new() }))
+            }
+            Operation::Deliver(order) => {
+                let action = Action::Own(self.name, OwnAction::Deliver(order));
+                let request =
+                    ActionRequest { action, key: "deliver".to_owned(), actor: Actor::default(), reason: String::new() };
+                self.proto.start_action(now, Box::new(ActionCall { request, token: Vec::new() }))
             }
         };
         started.ok()

@@ -240,6 +240,11 @@ counters! {
     /// Keys that came again with other arguments.
     reused_keys = "keys misused",
     failed_actions = "actions failed",
+    camps = "camps founded",
+    /// Harvests that paid a helper.
+    rewards = "helpers rewarded",
+    deliveries = "orders delivered",
+    lapsed_fields = "fields lapsed",
     /// Reads under an SLA that met its first rank.
     first_ranks = "SLA: first rank",
     lower_ranks = "SLA: lower rank",

@@ -3,10 +3,14 @@
 use placement::{ShardId, ShardMap};
 use std::sync::OnceLock;
 use world::rules::{Building, Character, Crop, Effects};
-use world::{Acorns, Bucket, ChunkId, FieldId, RuleBook, Ruleset, TerrainMap, WorldSeed, WorldSpec};
+use world::{
+    Acorns, Bucket, BuildingId, ChunkId, CropId, FieldId, RuleBook, Ruleset, Terrain, TerrainMap, WorldSeed, WorldSpec,
+};
 
 /// The world of every run.
 pub const SEED: WorldSeed = WorldSeed(20_020_315);
+/// The building that is a camp in the [`commons`].
+pub const CAMP: BuildingId = BuildingId(1);
 /// Fields taken from each chunk.
 const FIELDS: usize = 24;
 /// Chunks taken for each shard, so that every one sees many commands.
@@ -54,10 +58,15 @@ impl FieldPool {
         let chunk = self.chunks.get(nth % self.chunks.len().max(1))?;
         chunk.get(nth / self.chunks.len()).copied()
     }
+
+    /// The pool's fields in `chunk`, if it has that chunk.
+    pub fn fields_in(&self, chunk: ChunkId) -> Option<&'static [FieldId]> {
+        self.chunks.iter().copied().find(|fields| fields[0].chunk() == chunk)
+    }
 }
 
 /// The rule book of every run. Crops ripen within seconds.
-pub fn rules() -> RuleBook {
+fn rules() -> RuleBook {
     let effects = |harvest, ripening, tending| Effects { harvest, ripening, tending };
     let crop = |name: &str, ripens_after_ms, yields| Crop {
         name: name.to_owned(),
@@ -66,7 +75,7 @@ pub fn rules() -> RuleBook {
         ripens_after_ms,
         yields: Acorns(yields),
         tending: 25,
-        grows_on: world::Terrain::ALL.into_iter().collect(),
+        grows_on: Terrain::ALL.into_iter().collect(),
     };
     RuleBook {
         version: 1,
@@ -91,10 +100,39 @@ pub fn rules() -> RuleBook {
     }
 }
 
-/// The rules of a run. With `mechanics`, every harvest also sends points to the player's shard.
-pub fn ruleset(mechanics: bool) -> Ruleset {
+/// The rules of most runs. With `levels`, every harvest also sends points to the player's shard.
+pub fn ruleset(levels: bool) -> Ruleset {
     let mut ruleset = Ruleset::from(rules());
-    ruleset.mechanics.levels = mechanics.then(|| WorldSpec::ice_age().rules.mechanics.levels).flatten();
+    ruleset.mechanics.levels = levels.then(|| WorldSpec::ice_age().rules.mechanics.levels).flatten();
+    ruleset
+}
+
+/// The mechanics of the shipped commons, at prices and counts that players reach within a run.
+pub fn commons(lapses_after_h: u32) -> Ruleset {
+    let shipped = WorldSpec::parse("commons.toml", include_str!("../../../maps/worlds/commons.toml"));
+    let shipped = shipped.expect("the shipped world is valid").rules.mechanics;
+    let mut ruleset = Ruleset::from(rules());
+    let Ruleset { book, mechanics, .. } = &mut ruleset;
+
+    // A day's three orders differ in their crops.
+    book.crops.push(Crop { name: "sedge".to_owned(), ripens_after_ms: 1_500, ..book.crops[0].clone() });
+    for terrain in Terrain::ALL.into_iter().filter(|terrain| terrain.claimable()) {
+        for (crop, count) in [(0, 2), (1, 1), (2, 1)] {
+            let mut order = shipped.orders[0];
+            (order.crop, order.terrain, order.count, order.pays) = (CropId(crop), terrain, count, Acorns(50));
+            mechanics.orders.push(order);
+        }
+    }
+
+    book.buildings.push(Building { name: "camp".to_owned(), ..book.buildings[0].clone() });
+    let mut camps = shipped.camps.expect("the commons have camps");
+    (camps.building, camps.costs, camps.per_chunk) = (CAMP, [0, 5, 20].map(Acorns).into(), 5);
+
+    mechanics.camps = Some(camps);
+    mechanics.helping = shipped.helping;
+    mechanics.levels = shipped.levels;
+    mechanics.binds_starting_acorns = shipped.binds_starting_acorns;
+    mechanics.lapses_after_h = Some(lapses_after_h);
     ruleset
 }
 

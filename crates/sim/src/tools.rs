@@ -24,6 +24,8 @@ pub type CallResult = Result<AnswerBody, Unanswered>;
 pub struct Call {
     /// Identifies the call, and is the id of its request.
     pub id: u64,
+    /// The number of the tool that makes the call.
+    pub tool: u32,
     /// The node and the request; `None` for a timer.
     pub request: Option<(NodeId, RequestBody)>,
     /// When the call ends without an answer.
@@ -36,6 +38,8 @@ pub struct Environment {
     nodes: Vec<NodeId>,
     now: Cell<Time>,
     calls: Cell<u64>,
+    /// The tool that is being polled.
+    tool: Cell<u32>,
     unsent: RefCell<Vec<Call>>,
     waiting: RefCell<BTreeMap<u64, oneshot::Sender<CallResult>>>,
 }
@@ -54,7 +58,7 @@ impl Environment {
     async fn call(&self, request: Option<(NodeId, RequestBody)>, timeout: Micros) -> CallResult {
         let (id, (sender, receiver)) = (self.calls.replace(self.calls.get() + 1), oneshot::channel());
         self.waiting.borrow_mut().insert(id, sender);
-        self.unsent.borrow_mut().push(Call { id, request, timeout });
+        self.unsent.borrow_mut().push(Call { id, tool: self.tool.get(), request, timeout });
         receiver.await.expect("every call has a time-out")
     }
 }
@@ -88,7 +92,8 @@ impl Nodes for Environment {
 /// The running tools.
 pub struct Tools {
     environment: Rc<Environment>,
-    running: Vec<LocalBoxFuture<'static, ()>>,
+    running: BTreeMap<u32, LocalBoxFuture<'static, ()>>,
+    spawned: u32,
 }
 
 /// Records that a future wants to be polled again.
@@ -103,7 +108,11 @@ impl Wake for WakeFlag {
 impl Tools {
     /// No tools, in a cluster of these nodes.
     pub fn new(nodes: Vec<NodeId>) -> Self {
-        Self { environment: Rc::new(Environment { nodes, ..Environment::default() }), running: Vec::new() }
+        Self {
+            environment: Rc::new(Environment { nodes, ..Environment::default() }),
+            running: BTreeMap::new(),
+            spawned: 0,
+        }
     }
 
     /// What the tools share.
@@ -113,7 +122,8 @@ impl Tools {
 
     /// Adds a tool. It begins with the next [`Tools::poll`].
     pub fn spawn(&mut self, tool: impl Future<Output = ()> + 'static) {
-        self.running.push(tool.boxed_local());
+        self.spawned += 1;
+        self.running.insert(self.spawned, tool.boxed_local());
     }
 
     /// How many tools have not ended.
@@ -132,7 +142,10 @@ impl Tools {
         let flag = Arc::new(WakeFlag(AtomicBool::new(true)));
         let waker = Waker::from(Arc::clone(&flag));
         while flag.0.swap(false, Ordering::Relaxed) {
-            self.running.retain_mut(|tool| tool.poll_unpin(&mut Context::from_waker(&waker)).is_pending());
+            self.running.retain(|number, tool| {
+                self.environment.tool.set(*number);
+                tool.poll_unpin(&mut Context::from_waker(&waker)).is_pending()
+            });
         }
         self.environment.unsent.take()
     }

@@ -61,7 +61,7 @@ const IDLE_POLL_INTERVAL: Micros = Micros::from_secs(1);
 /// The time between polls while each step leads to the next.
 const MIN_POLL_GAP: Micros = Micros::from_ms(50);
 /// Rebalancing waits until the same nodes have been up for this long.
-const STABLE_PERIOD: Micros = Micros::from_secs(10);
+pub const STABLE_PERIOD: Micros = Micros::from_secs(10);
 /// The time between plans. It is below the poll interval, because the time that nodes take to answer varies.
 const PLAN_INTERVAL: Micros = Micros(IDLE_POLL_INTERVAL.0 - 100_000);
 /// The pause after a plan that found nothing to do. In a large cluster, planning takes long enough to delay claims.

@@ -74,6 +74,15 @@ impl Host {
         Ok(())
     }
 
+    /// Ages the shards that this node leads by an hour. The simulator uses this, because its runs last less than a minute.
+    pub fn skip_hour(&mut self) {
+        for &shard in self.leadership.leads() {
+            if let Some(replica) = self.replicas.touch(shard) {
+                replica.skip_hour();
+            }
+        }
+    }
+
     /// Acts on what the failure detector has found.
     pub(super) fn handle_liveness(&mut self, now: Mono, changes: &Changes) {
         for &node in changes.restarted.iter().chain(&changes.recovered) {

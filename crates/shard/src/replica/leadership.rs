@@ -221,6 +221,13 @@ impl Replica {
         }
     }
 
+    /// Proposes a tick as if an hour had passed.
+    pub fn skip_hour(&mut self) {
+        if self.ageing_game().is_some() {
+            self.proposals.queue_first(Item::Tick(1));
+        }
+    }
+
     /// When [`Replica::tick`] is due even if nothing arrives: land must lapse in an idle shard too.
     pub(super) fn next_tick(&self, now: Mono) -> Option<Mono> {
         let game = self.ageing_game().filter(|game| game.rules().mechanics.lapses_after_h.is_some())?;

@@ -45,7 +45,7 @@ impl Cluster {
         let machine = &mut self.machines[index(node)];
         let Some((calls, findings)) = machine.auditor_mut().map(|auditor| auditor.poll(self.now)) else { return };
         let generation = machine.generation();
-        for Call { id, request, timeout } in calls {
+        for Call { id, request, timeout, .. } in calls {
             if let Some((to, body)) = request {
                 self.send_audit_call(node, to, Request { id: FIRST_INTERNAL_ID + id, body });
             }

@@ -14,7 +14,7 @@ use paxos::NodeId;
 use shard::ConnId;
 use std::collections::BTreeMap;
 use wire::{Answer, AnswerBody, Level, Query, Refusal, Request, RequestBody, Welcome};
-use world::{Cheer, Deed, FieldId, Outcome, PlayerName, Rect, Rejection};
+use world::{Cheer, Command, Deed, Denial, FieldId, Outcome, PlayerName, Rect, Rejection};
 
 /// The probability that a player also reads several fields at once.
 const BATCH_READ_PPM: u32 = 60_000;
@@ -59,13 +59,14 @@ impl Cluster {
     ) -> Option<OpId> {
         let player = &mut self.players[number];
         let op = player.begin(self.now, operation)?;
-        let invocation = self.oracle.begin(self.now, number, field_ops(player.name(), operation));
+        let invocation =
+            self.oracle.begin(self.now, number, field_ops(player.name(), operation, self.plan.commons.is_some()));
         player.wait_for(op, operation, invocation, probed_shard);
         match operation {
             Operation::Command(_) | Operation::Purchase(_) | Operation::Trade(_) => self.stats.commands += 1,
             Operation::Cheer(field) => self.oracle.on_cheer_begun(Cheer { field, player: player.name() }),
             Operation::Action(action) => self.oracle.on_action_begun(self.now, &action.request()),
-            Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {}
+            Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) | Operation::Deliver(_) => {}
         }
         self.digest.mix((number as u64) << 32 | op.slot() as u64);
         Some(op)
@@ -97,6 +98,9 @@ impl Cluster {
         }
         if self.plan.actions {
             self.play_actions(number);
+        }
+        if self.plan.commons.is_some() {
+            self.play_commons(number);
         }
         if self.plan.sla_reads {
             self.play_sla_read(number);
@@ -224,7 +228,7 @@ impl Cluster {
         match pending.operation {
             // A cheer that has failed may still be counted, but need not be.
             Operation::Cheer(_) => self.stats.failed_cheers += 1,
-            Operation::Action(_) => self.stats.failed_actions += 1,
+            Operation::Action(_) | Operation::Deliver(_) => self.stats.failed_actions += 1,
             Operation::Read(..) | Operation::SlaRead(..) | Operation::ReadCheers(..) => {
                 self.stats.failed_reads += 1;
                 self.oracle.on_not_applied(&pending.invocation);
@@ -248,12 +252,17 @@ impl Cluster {
         }
     }
 
+    /// Whether the random workload leaves `field` to its first owner.
+    pub(super) fn keeps_its_owner(&self, field: FieldId) -> bool {
+        self.plan.commons.is_none() && !self.hot.contains(&field)
+    }
+
     /// Passes an outcome to the player's workload, and to the liveness probe that issued the command, if any.
     fn learn(&mut self, number: PlayerNo, pending: &Pending, outcome: &Outcome) {
         self.players[number].learn(outcome);
         let name = self.players[number].name();
         if let Outcome::Done { deed: Deed::Claimed, field } = outcome
-            && !self.hot.contains(&field.field)
+            && self.keeps_its_owner(field.field)
             && self.plan.act_every > Micros(0)
         {
             self.oracle.on_claim(self.now, field.field, name);
@@ -263,6 +272,10 @@ impl Cluster {
             Outcome::Done { deed: Deed::Claimed, .. } => self.recovery.passed(shard),
             // An earlier attempt has succeeded after all.
             Outcome::Rejected(Rejection::AlreadyOwned { owner, .. }) if *owner == name => self.recovery.passed(shard),
+            // The probe has no camp, but the shard has decided its claim.
+            Outcome::Rejected(why) if matches!(why.denial(), Some(Denial::NoCamp(..) | Denial::Reserved(..))) => {
+                self.recovery.passed(shard);
+            }
             other => {
                 let shard = test_world::shard(shard);
                 let what = format!("a fresh field of shard {shard} could not be claimed: {other:?}");
@@ -394,8 +407,12 @@ impl Cluster {
 }
 
 /// The entries that an operation adds to the per-field histories.
-fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)> {
+fn field_ops(player: PlayerName, operation: Operation, in_commons: bool) -> Vec<(FieldId, FieldOp)> {
     match operation {
+        Operation::Command(Command::BuildFor { field, building: test_world::CAMP, .. }) => {
+            vec![(field, FieldOp::FoundCamp(player))]
+        }
+        Operation::Command(Command::Tend { field }) if in_commons => vec![(field, FieldOp::Help(player))],
         Operation::Command(command) => FieldOp::of(player, &command).into_iter().collect(),
         Operation::Purchase(purchase) => FieldOp::of(player, &purchase.command()).into_iter().collect(),
         Operation::Read(Read::Field(field), Level::Strong, _) => vec![(field, FieldOp::Read)],
@@ -409,6 +426,7 @@ fn field_ops(player: PlayerName, operation: Operation) -> Vec<(FieldId, FieldOp)
         | Operation::Trade(_)
         | Operation::Cheer(_)
         | Operation::Action(_)
+        | Operation::Deliver(_)
         | Operation::ReadCheers(..) => Vec::new(),
     }
 }

@@ -102,7 +102,7 @@ impl Cluster {
             self.member_machines().flat_map(|it| self.map.shards().iter().map(move |info| (it, info)))
         {
             let Ok(land) = self.land(info.shard, machine.id(), &chunks) else { continue };
-            let uncontended = self.oracle.touched_fields().filter(|field| !self.hot.contains(field));
+            let uncontended = self.oracle.touched_fields().filter(|field| self.keeps_its_owner(*field));
             owners.extend(uncontended.filter_map(|field| Some((field, land.field(field).owner?))));
         }
         owners

@@ -1,7 +1,7 @@
 //! Carries out the effects of a simulated node's turn, as the real driver does.
 
 use super::audits::auditor_on;
-use super::tool_calls::TOOLS;
+use super::tool_calls::FIRST_TOOL;
 use super::{Cluster, Event};
 use crate::network::index;
 use crate::sabotage::Sabotage;
@@ -133,7 +133,7 @@ impl Cluster {
             }
             match auditor_on(conn) {
                 Some(auditor) => self.answer_auditor(node, auditor, answers),
-                None if conn == TOOLS => self.answer_calls(node, answers),
+                None if conn >= FIRST_TOOL => self.answer_calls(node, answers),
                 None => self.send_answers(node, conn, answers),
             }
         }

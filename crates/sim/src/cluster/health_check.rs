@@ -6,7 +6,6 @@
 
 use super::{Cluster, Event};
 use crate::clock::{Micros, Time};
-use crate::fault::FREEZE_DURATION;
 use crate::oracle::PlayerNo;
 use crate::player::{Operation, Player};
 use crate::test_world::bucket_of;
@@ -54,8 +53,8 @@ impl HealthCheck {
 }
 
 impl Cluster {
-    /// Starts the health check. The current faults must stay in effect for [`FREEZE_DURATION`].
-    pub fn freeze_faults(&mut self) {
+    /// Starts the health check. Returns how long the current faults must stay in effect.
+    pub fn freeze_faults(&mut self) -> Micros {
         self.network.clear_faults();
         let fields = self.pools.iter().filter_map(Player::health_field);
         let players = 0..self.players.len().min(self.machines.len());
@@ -71,6 +70,7 @@ impl Cluster {
         let probes = fields.flat_map(|field| players.clone().map(move |player| probe(player, field))).collect();
         self.health_check = HealthCheck { since: self.now, probes };
         self.queue.schedule(self.now.plus(SETTLING_TIME), Event::SampleHealth);
+        self.plan.freeze_duration()
     }
 
     pub(super) fn sample_health(&mut self) {
@@ -85,13 +85,15 @@ impl Cluster {
                 probe.attempts += u32::from(probe.in_flight.is_some());
             }
         }
-        if passed + SAMPLE_INTERVAL < FREEZE_DURATION {
+        if passed + SAMPLE_INTERVAL < self.plan.freeze_duration() {
             self.health_check.probes = probes;
             return self.queue.schedule(self.now.plus(SAMPLE_INTERVAL), Event::SampleHealth);
         }
         for Probe { player, field, reported: (served, unserved), timed_out, attempts, succeeded, .. } in probes {
             // A claim decided after its client timed out is inconclusive: the shard is only slow.
-            let is_slow = !succeeded && timed_out.iter().any(|request| self.oracle.is_answered(player, *request));
+            let is_decided =
+                |request| self.oracle.is_answered(player, request) || self.oracle.has_expired(player, request);
+            let is_slow = !succeeded && timed_out.into_iter().any(is_decided);
             if served == unserved || attempts == 0 || is_slow {
                 continue;
             }

@@ -3,7 +3,6 @@
 use super::Cluster;
 use crate::fault::Fault;
 use crate::network::{Partition, index};
-use crate::test_world::rules;
 use paxos::NodeId;
 use placement::directory::{JobId, Task};
 use placement::{ClusterPolicy, PolicyBook, ShardId};
@@ -54,7 +53,7 @@ impl Cluster {
             Fault::Intrude(node, roll) => self.intrude(*node, *roll),
             Fault::DrainAll => self.drain_all(),
             Fault::Lose(nodes) => self.lose(nodes),
-            Fault::Freeze => self.freeze_faults(),
+            Fault::Freeze => _ = self.freeze_faults(),
             Fault::RepairAll => self.repair_all(),
         }
     }
@@ -137,7 +136,7 @@ impl Cluster {
             }
             7 if (roll / 1_024).is_multiple_of(2) => {
                 let version = 2 + u32::try_from(roll / 2_048 % 8).unwrap_or(0);
-                DirectoryAsk::Adopt(Box::new(RuleBook { version, ..rules() }))
+                DirectoryAsk::Adopt(Box::new(RuleBook { version, ..self.plan.rules().book }))
             }
             _ => DirectoryAsk::Pause(JobId(1 + roll / 64 % 4), (roll / 256).is_multiple_of(2)),
         };

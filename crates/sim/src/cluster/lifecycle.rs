@@ -5,7 +5,7 @@ use crate::clock::{MS, Micros, SECOND};
 use crate::disk::DiskError;
 use crate::machine::BootState;
 use crate::network::index;
-use crate::plan::Tuning;
+use crate::plan::{MAX_RETUNING, Tuning};
 use paxos::NodeId;
 
 impl Cluster {
@@ -41,7 +41,8 @@ impl Cluster {
         }
         self.count_start(node, &found);
         if self.plan.retune_on_restart {
-            let election_timeout = *self.random.pick(&[1, 1, 2, 3]) * self.plan.tunings[index(node)].election_timeout;
+            let election_timeout =
+                *self.random.pick(&[1, 1, 2, MAX_RETUNING]) * self.plan.tunings[index(node)].election_timeout;
             let lease_grant = election_timeout / self.random.between(1, 5);
             let leases = self.random.chance(900_000);
             self.machines[index(node)].tune(Tuning { election_timeout, lease_grant, leases });

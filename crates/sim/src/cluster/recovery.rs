@@ -7,6 +7,8 @@ use crate::network::index;
 use crate::oracle::Lands;
 use crate::player::{Operation, Player};
 use crate::test_world;
+use archive::SLOW_REQUEST_TIMEOUT;
+use host::STABLE_PERIOD;
 use paxos::{Configuration, NodeId};
 use placement::ShardId;
 use std::collections::BTreeSet;
@@ -73,6 +75,7 @@ impl Cluster {
         self.network.heal();
         self.network.clear_faults();
         self.repair_disks();
+        self.plan.trim_eagerly = false;
         self.backups.repair();
         if let Some(service) = &self.feed {
             service.has_faults.set(false);
@@ -114,20 +117,20 @@ impl Cluster {
 
     pub(super) fn check_recovery(&mut self) {
         let Some(since) = self.recovery.repaired_at else { return };
-        let recovery_blocker = self.recovery_blocker();
-        if recovery_blocker.is_none()
-            && self.now >= self.plan.min_duration
-            && self.stats.commands >= self.plan.min_commands
-        {
-            self.recovery.complete = true;
-            return;
+        let blocker = self.recovery_blocker().map(|what| (what, self.cluster_deadline(since)));
+        match blocker.or_else(|| Some((self.tools_blocker(since)?, self.tools_deadline(since)))) {
+            None if self.now >= self.plan.min_duration && self.stats.commands >= self.plan.min_commands => {
+                self.recovery.complete = true;
+                return;
+            }
+            Some((what, deadline)) if self.now > deadline => {
+                let seconds = deadline.since(since) / SECOND;
+                return self.oracle.report(self.now, "liveness", format!("{seconds} s after the repair, {what}"));
+            }
+            Some((what, _)) => self.trace.note(self.now, || format!("--         not recovered: {what}")),
+            None => {}
         }
-        if self.now.since(since) > self.plan.recovery_timeout
-            && let Some(what) = recovery_blocker
-        {
-            let timeout = self.plan.recovery_timeout / SECOND;
-            return self.oracle.report(self.now, "liveness", format!("{timeout} s after the repair, {what}"));
-        }
+
         // A configuration change requested before the repair may since have added the incarnation of a lost disk.
         self.wake_operator();
         for shard in 0..self.recovery.probes.len() {
@@ -137,6 +140,24 @@ impl Cluster {
             }
         }
         self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
+    }
+
+    /// The controller moves no replica to a node that has been up for less than [`STABLE_PERIOD`]. So the time-out starts with the last
+    /// change of members, but no later than that period after the repair.
+    fn cluster_deadline(&self, repaired_at: Time) -> Time {
+        let start = self.oracle.reconfigured_at().clamp(repaired_at, repaired_at.plus(STABLE_PERIOD));
+        start.plus(self.plan.recovery_timeout)
+    }
+
+    /// A tool whose request was lost just before the repair does nothing until that request times out.
+    fn tools_deadline(&self, repaired_at: Time) -> Time {
+        self.cluster_deadline(repaired_at).plus(Micros::from_secs(SLOW_REQUEST_TIMEOUT.as_secs()))
+    }
+
+    /// Describes what the history service or the archiver still lacks.
+    fn tools_blocker(&self, repaired_at: Time) -> Option<String> {
+        let backup = || format!("the last restore point is of {:?}", self.backed_up_at());
+        self.feed_lag().or_else(|| self.is_backup_overdue(repaired_at).then(backup))
     }
 
     /// Describes the first condition of recovery that does not hold yet, if any.
@@ -178,6 +199,9 @@ impl Cluster {
                 if !land.is_none_or(Land::is_settled) {
                     return Some(format!("{node} has an unresolved trade in shard {}", info.shard));
                 }
+                if let Some((player, chunk)) = land.and_then(|land| land.lapsed().next()) {
+                    return Some(format!("{node} still has the lapsed land of {player} in {chunk:?}"));
+                }
                 if let Some(payment) = land.and_then(|land| land.payments().next()) {
                     return Some(format!("{node} still owes {payment:?} for shard {}", info.shard));
                 }
@@ -197,14 +221,10 @@ impl Cluster {
         if let Some(player) = self.players.iter().position(Player::is_waiting) {
             return Some(format!("client {player} still waits for {:?}", self.players[player].first_pending()));
         }
-        if let Some(what) = self.feed_lag() {
-            return Some(what);
-        }
-        if self.recovery.repaired_at.is_some_and(|since| self.is_backup_overdue(since)) {
-            return Some(format!("the last restore point is of {:?}", self.backed_up_at()));
-        }
         self.machines.iter().find_map(|machine| {
-            let shard = machine.host()?.retrying_shard()?;
+            // The tools' strong reads are unacknowledged for a round trip, which may fall on every check.
+            let shard =
+                machine.host()?.retrying_shard().filter(|_| self.now.since(machine.idle_at()) > CHECK_INTERVAL)?;
             Some(format!("{} still retransmits messages of the idle shard {shard}", machine.id()))
         })
     }

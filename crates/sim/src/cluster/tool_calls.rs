@@ -10,8 +10,8 @@ use paxos::NodeId;
 use shard::ConnId;
 use wire::{Answer, Request};
 
-/// The connection that all tools share. Their calls have distinct ids.
-pub(super) const TOOLS: ConnId = ConnId(u64::MAX);
+/// The first of the tools' connections. Each tool needs its own, because a node tells snapshot transfers apart by their connection.
+pub(super) const FIRST_TOOL: ConnId = ConnId(u64::MAX << 32);
 
 impl Cluster {
     /// Starts a tool.
@@ -28,9 +28,9 @@ impl Cluster {
 
     fn run_tools(&mut self) {
         self.prepare_feed();
-        for Call { id, request, timeout } in self.tools.poll(self.now) {
+        for Call { id, tool, request, timeout } in self.tools.poll(self.now) {
             if let Some((node, body)) = request {
-                self.send_call(node, Request { id, body });
+                self.send_call(node, ConnId(FIRST_TOOL.0 + u64::from(tool)), Request { id, body });
             }
             self.fail_call(timeout, id, Unanswered::Unreachable("it has not answered in time".to_owned()));
         }
@@ -39,7 +39,7 @@ impl Cluster {
         self.check_salvage();
     }
 
-    fn send_call(&mut self, node: NodeId, request: Request) {
+    fn send_call(&mut self, node: NodeId, conn: ConnId, request: Request) {
         let machine = &self.machines[index(node)];
         if machine.host().is_none_or(|host| !host.may_welcome(machine.now(self.now).mono)) {
             return self.fail_call(Micros(1), request.id, Unanswered::Unreachable("it is not connected".to_owned()));
@@ -49,7 +49,7 @@ impl Cluster {
         }
         let (generation, delivery) = (machine.generation(), self.interceptor.on_call(node, &request.body));
         if let [Some(delay), _] = self.network.delays(&mut self.random, delivery, self.plan.tools_at, node) {
-            self.queue.schedule(self.now.plus(delay), Event::Call(node, generation, TOOLS, Box::new(request)));
+            self.queue.schedule(self.now.plus(delay), Event::Call(node, generation, conn, Box::new(request)));
         }
     }
 

@@ -7,7 +7,6 @@ use crate::disk::DiskError;
 use crate::plan::{Plan, Tuning};
 use crate::random::Random;
 use crate::sabotage::Sabotage;
-use crate::test_world;
 use host::{BootRecords, Host, HostConfig, HostError, RecoveredShard};
 use paxos::NodeId;
 use placement::{Boot, Founding, ShardId, ShardMap};
@@ -111,7 +110,7 @@ impl Machine {
             snapshot_retention: plan.snapshot_kept,
             memory_bytes: plan.memory_bytes,
             turn_fields: plan.turn_fields,
-            rules: test_world::ruleset(plan.has_mechanics()),
+            rules: plan.rules(),
             probe_interval: plan.probe_every,
             election_timeout,
             lease_grant,
@@ -128,8 +127,16 @@ impl Machine {
         let applied = shards.iter().map(|shard| (shard.info.shard, shard.recovered.applied)).collect();
         let host = Host::new(config, shards, self.now(time))?;
         let (auditor, leads) = (NodeAuditor::new(self.clock, plan.clock_drift_ppm), BTreeMap::new());
-        self.process =
-            Some(Process { host, auditor, held: None, turn_scheduled: false, tick_at: Some(time), applied, leads });
+        self.process = Some(Process {
+            host,
+            auditor,
+            held: None,
+            turn_scheduled: false,
+            tick_at: Some(time),
+            idle_at: time,
+            applied,
+            leads,
+        });
         Ok(())
     }
 }

@@ -96,7 +96,16 @@ impl Machine {
         let now = self.now(time);
         let process = self.process.as_mut()?;
         process.turn_scheduled = false;
-        Some(process.host.finish_turn(now))
+        let effects = process.host.finish_turn(now);
+        if process.host.retrying_shard().is_none() {
+            process.idle_at = time;
+        }
+        Some(effects)
+    }
+
+    /// When a turn last left the node without unacknowledged messages.
+    pub fn idle_at(&self) -> Time {
+        self.process.as_ref().map_or(Time::ZERO, |process| process.idle_at)
     }
 
     /// When to schedule the node's next tick; `None` if it is already scheduled for that time.

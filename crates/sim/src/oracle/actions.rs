@@ -37,7 +37,11 @@ fn is_transient(acted: &Acted) -> bool {
 impl ActionLog {
     /// Records that a chosen slot has applied `request`.
     pub fn on_decided(&mut self, request: &ActionRequest, acted: Acted) {
-        if !acted.repeated && !is_transient(&acted) && acted.outcome != Err(ActionRejection::KeyReused) {
+        if request.action.is_audited()
+            && !acted.repeated
+            && !is_transient(&acted)
+            && acted.outcome != Err(ActionRejection::KeyReused)
+        {
             self.0.entry(scoped(request)).or_default().executions.push((request.action.clone(), acted));
         }
     }

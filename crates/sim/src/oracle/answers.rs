@@ -162,7 +162,7 @@ impl Oracle {
             self.check_freshness(time, receipt, invocation.at);
         }
         // Bounded and eventual reads may lag behind the session, but what they return counts for later reads.
-        self.stats.reads += 1;
+        self.stats.session_reads += 1;
         let bound =
             if matches!(asked, Level::Strong | Level::Session) { &invocation.reached } else { &Reached::default() };
         if let Err(broken) = self.sessions.read(player as u64, bound, receipt.shard, receipt.slot) {
@@ -193,6 +193,11 @@ impl Oracle {
     /// Records that a client was told that its command has expired.
     pub fn on_expired(&mut self, player: PlayerNo, number: RequestNo) {
         self.expired.insert((player, number));
+    }
+
+    /// Whether a client was told that its command has expired.
+    pub fn has_expired(&self, player: PlayerNo, number: RequestNo) -> bool {
+        self.expired.contains(&(player, number))
     }
 
     /// Whether that command was answered.

@@ -22,7 +22,8 @@ impl Balances {
         *self.acorns.entry(player).or_default() -= i128::from(amount.0);
     }
 
-    fn harvest(&mut self, player: PlayerName, amount: Acorns) {
+    /// Records earnings that also count as points.
+    pub fn harvest(&mut self, player: PlayerName, amount: Acorns) {
         self.add(player, amount);
         *self.harvested.entry(player).or_default() += amount.0;
     }

@@ -5,7 +5,7 @@ use super::{Lands, Oracle};
 use crate::clock::Time;
 use std::collections::{BTreeMap, BTreeSet};
 use wire::history::{FeedEvent, RankingEntry};
-use world::{EventKind, FieldId, FieldView, Land, Outcome, TradeState, WorldEvent};
+use world::{Deed, EventKind, FieldId, FieldView, Land, Outcome, TradeState, WorldEvent};
 
 /// The world from which the history service has begun, or has begun again after a gap.
 #[derive(Debug)]
@@ -71,7 +71,9 @@ impl Oracle {
             let (found, is_after_base) = match outcome {
                 Outcome::Done { deed, field } => {
                     let is_after_base = base.fields.get(&field.field).is_none_or(|view| view.version < field.version);
-                    (count((*deed).into(), &|event| event.state.as_ref() == Some(field)), is_after_base)
+                    let is_about = |event: &WorldEvent| event.state.as_ref() == Some(field);
+                    let helped = if *deed == Deed::Tended { count(EventKind::Helped, &is_about) } else { 0 };
+                    (count((*deed).into(), &is_about) + helped, is_after_base)
                 }
                 Outcome::Registered { player, new: true } => {
                     (count(EventKind::Registered, &|it| it.names(player.name)), base.is_empty)

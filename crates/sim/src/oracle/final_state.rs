@@ -50,6 +50,7 @@ impl Oracle {
     ) {
         self.compare(time, nodes, lands);
         let firsts: Vec<&Land> = lands.values().filter_map(|replicas| Some(&replicas.first()?.1)).collect();
+        self.check_final_commons(time, &firsts);
         if let Some(survived) = self.survived.clone() {
             return self.check_recovered(time, &firsts, &survived);
         }
@@ -58,8 +59,8 @@ impl Oracle {
             Ok(totals) => {
                 let found = u128::from(totals.harvested.0);
                 let harvests = self.harvests;
-                let most = harvests.answered + harvests.unknown * BEST_HARVEST;
-                if !(harvests.answered..=most).contains(&found) {
+                let least = harvests.answered + harvests.rewards;
+                if !(least..=least + harvests.unknown * BEST_HARVEST).contains(&found) {
                     let what = format!("{found} acorns were harvested, but players know of {harvests:?}");
                     self.report(time, "conservation", what);
                 }

@@ -1,7 +1,7 @@
 //! Replays every chosen slot into the oracle's own copy of its shard, and checks agreement, durability and determinism.
 
 use super::offers::OfferEvent;
-use super::{Fingerprint, Oracle, trades};
+use super::{Fingerprint, Oracle, commons, trades};
 use crate::clock::Time;
 use crate::machine::Machine;
 use crate::network::index;
@@ -55,6 +55,7 @@ impl Oracle {
                 *first = slot;
                 new += 1;
                 self.check_durable(time, machines, shard, slot, hash);
+                self.catch_up(time, machines, at, value);
                 self.replay(time, machines, shard, slot, value);
             }
         }
@@ -82,6 +83,7 @@ impl Oracle {
             Value::Reconfigure(next) => {
                 self.stats.reconfigurations += 1;
                 self.configured.insert(shard, slot);
+                self.reconfigured_at = time;
                 return self.shadows.entry(shard).or_default().configure(slot, next.clone());
             }
         };
@@ -91,14 +93,11 @@ impl Oracle {
         };
         self.check_levels(time, machines, shard, (&batch, bytes));
         self.stats.raised_logs += batch.items.iter().filter(|item| matches!(item, Item::Raise(_))).count() as u64;
-        if let Some(&Item::Absorb(child, at)) = batch.items.iter().find(|item| matches!(item, Item::Absorb(..))) {
-            // The first replica to apply the child's freeze may have merged it away in the same turn, unobserved.
-            self.catch_up(time, machines, child, at);
-        }
         let prepared = batch.items.iter().flat_map(trades::prepared_fields).collect();
         let offer_events = batch.items.iter().map(|item| OfferEvent::of(item.input()?)).collect();
         let shadow = self.shadows.entry(shard).or_default();
         let level = shadow.level();
+        commons::record_events(shadow);
         let Applied { results, events } = shadow.apply(slot, &batch);
         let mut goods = self.offers.applied((level, shadow), offer_events, &results);
         let Some(land) = shadow.game().map(Game::land) else { return };
@@ -150,6 +149,7 @@ impl Oracle {
             }
         }
         let due = shadow.take_due();
+        self.check_commons(time, shard, &batch);
         for (command, outcome) in outcomes {
             self.record_outcome(time, command, outcome);
         }
@@ -208,17 +208,16 @@ impl Oracle {
         self.bucket_ranges.entry(shard).or_default().extend(buckets.map(|buckets| (slot, buckets)));
     }
 
-    /// Replays the slots of `shard` up to `slot` that no replica was seen to apply.
-    fn catch_up(&mut self, time: Time, machines: &[Machine], shard: ShardId, slot: Slot) {
-        for next in (self.applied(shard).0 + 1..=slot.0).map(Slot) {
-            let written = machines.iter().filter_map(|machine| machine.disk().model().written(shard, next));
-            // Several values may have been proposed for the slot; the chosen one is on the most disks.
-            let mut hashes: Vec<(u64, Value)> = written.cloned().collect();
-            hashes.sort_by_key(|(hash, _)| *hash);
-            let most = hashes.chunk_by(|a, b| a.0 == b.0).max_by_key(|same| same.len());
-            let Some((_, value)) = most.and_then(|same| same.first()).cloned() else { return };
-            self.applied.insert(shard, next);
-            self.replay(time, machines, shard, next, &value);
+    /// If `value` merges in a child shard, checks the child's last slots like any others. `machines[at]` may have applied them and merged
+    /// the child away in one turn, unobserved.
+    fn catch_up(&mut self, time: Time, machines: &[Machine], at: usize, value: &Value) {
+        let Value::Command(bytes) = value else { return };
+        for item in Batch::decode(bytes).map(|batch| batch.items).unwrap_or_default() {
+            if let Item::Absorb(child, frozen_at) = item
+                && self.applied(child) < frozen_at
+            {
+                self.on_applied(time, machines, at, child, self.applied(child), frozen_at);
+            }
         }
     }
 

@@ -137,6 +137,36 @@ fn a_child_that_a_healthy_shard_splits_off_during_the_recovery_is_left_alone() {
     assert_eq!((report.shards, recovered), (5, vec![broken, ShardId(4)]));
 }
 
+#[test]
+fn an_archiver_that_reads_the_same_checkpoint_does_not_end_the_recoverys_transfer() {
+    let mut cluster = managed_cluster(7, 3, 1);
+    claim_many(&mut cluster, 40);
+    let is_waiting = Rc::new(Cell::new(false));
+    let flag = is_waiting.clone();
+    cluster.interceptor().calls(move |_, body| {
+        let resumes =
+            matches!(body, RequestBody::Backup(ask) if matches!(**ask, BackupAsk::Part { resume: Some(_), .. }));
+        if resumes && !flag.replace(true) { Delivery::Delay(SECOND) } else { Delivery::Normal }
+    });
+    cluster.lose(&[N1, N2]);
+    assert!(cluster.run_until(20 * SECOND, |_| is_waiting.get()));
+
+    // A second attempt would wait for the leases again.
+    cluster.start_backups(BackupPlan::default());
+    assert!(cluster.run_until(2 * SECOND, |cluster| applied(cluster, N3).0 >= placement::SKIPPED_SLOTS));
+}
+
+#[test]
+fn a_checkpoint_stays_pinned_while_a_slow_disk_reads_it() {
+    let mut plan = Plan { snapshot_kept: 100 * MS, ..quiet(7, 3, 3, 1) };
+    let survivor = &mut plan.disks[2];
+    survivor.pages = 2 * plan.snapshot_kept / survivor.sync;
+    let mut cluster = managed_cluster_of(plan);
+    claim_many(&mut cluster, 40);
+
+    assert_eq!(recover(&mut cluster, &[N1, N2]).recovered.len(), 1);
+}
+
 /// Recovers from a split that only client 1 knows of. Returns a field of the former child and one of its parent, which player 0 owns.
 fn lose_a_split() -> (Cluster, [FieldId; 2]) {
     let mut cluster = managed_cluster_of(quiet(7, 5, 5, 1));

@@ -1,7 +1,6 @@
 //! Health reports must match what clients experience while faults are frozen.
 
 use crate::harness::*;
-use sim::fault::FREEZE_DURATION;
 
 /// Three voters and a node without a replica. The disks of both followers are full, and they have noticed it.
 fn followers_full(sabotage: Sabotage) -> Cluster {
@@ -13,8 +12,8 @@ fn followers_full(sabotage: Sabotage) -> Cluster {
     let field = field(&cluster, 0);
     claim(&mut cluster, 0, field);
     cluster.run_for(SECOND);
-    cluster.freeze_faults();
-    cluster.run_for(FREEZE_DURATION);
+    let duration = cluster.freeze_faults();
+    cluster.run_for(duration);
     cluster
 }
 
@@ -36,8 +35,8 @@ fn a_health_report_that_hides_an_outage_is_detected() {
 fn one_node_is_down_and_every_other_reports_the_shard_as_served() {
     let mut cluster = managed_cluster(7, 4, 1);
     cluster.crash(N1);
-    cluster.freeze_faults();
-    cluster.run_for(FREEZE_DURATION);
+    let duration = cluster.freeze_faults();
+    cluster.run_for(duration);
     assert_eq!((cluster.stats().seen_unserved, cluster.stats().seen_served), (0, 3));
     recover_and_check(&mut cluster);
 }
@@ -53,8 +52,8 @@ fn a_former_voter_that_reaches_only_the_new_leader_redirects_its_clients() {
     replace(&mut cluster, SHARD, former, N4);
     cluster.run_for(3 * SECOND);
     cluster.partition(&Partition::Star(leader(&cluster).expect("a successor")));
-    cluster.freeze_faults();
-    cluster.run_for(FREEZE_DURATION);
+    let duration = cluster.freeze_faults();
+    cluster.run_for(duration);
     assert_no_violation(&cluster);
     assert_eq!((cluster.stats().seen_unserved, cluster.stats().seen_served), (0, 5));
     recover_and_check(&mut cluster);

@@ -4,7 +4,7 @@ use paxos::NodeId;
 use sim::clock::{MS, Micros, SECOND, Time};
 use sim::fault::Fault;
 use sim::network::Partition;
-use sim::plan::Plan;
+use sim::plan::{CommonsPlan, Plan};
 use sim::releases::Releases;
 use sim::run::run;
 use sim::sabotage::Sabotage;
@@ -165,6 +165,16 @@ fn a_trade_of_changed_goods_is_detected() {
 fn points_that_a_payment_loses_are_detected() {
     let with_levels = |plan: &mut Plan| (plan.actions, plan.releases) = (true, Releases::Newest);
     assert_detected(&["conservation"], 20, Sabotage::LostTallies, with_levels);
+}
+
+#[test]
+fn harvests_and_lost_camps_that_never_reach_their_player_are_detected() {
+    let with_commons = |plan: &mut Plan| {
+        (plan.commons, plan.releases) = (Some(CommonsPlan { lapses_after_h: 1 }), Releases::Newest);
+    };
+    // The lost tallies also hold points, so many of these runs violate conservation first.
+    let mut failures = (1..=20).filter_map(|seed| failure(seed, Sabotage::LostTallies, &with_commons));
+    assert!(failures.any(|failure| failure.starts_with("commons")));
 }
 
 fn cheer(plan: &mut Plan) {
