@@ -12,6 +12,7 @@ use futures_util::stream::{self, StreamExt};
 use paxos::{Slot, Value};
 use placement::{ShardId, WorldId};
 use std::collections::{BTreeMap, BTreeSet};
+use wire::backup::ReplicaSurvey;
 use wire::{AnswerBody, Level, Query, RequestBody};
 
 /// Each fetch returns up to 256 KiB, and a node disconnects a client for which 16 MiB are waiting.
@@ -167,11 +168,24 @@ impl Round {
         unborn.filter_map(|shard| holder(shard.begins()?)).collect()
     }
 
+    /// Whether no surveyed node has the next slot of `shard` any more.
     pub fn has_gap(&self, shard: ShardId, survey: &ClusterSurvey, world: &Replay) -> bool {
         let slot = world.get(shard).map_or(Slot::ZERO, |it| it.slot);
-        let is_merged_away = self.merging.values().any(|source| *source == shard) && survey.chosen(shard) <= slot;
-        is_merged_away || survey.is_truncated(shard, slot)
+        // The world may never reach the merge itself: an earlier batch can wait for a cause in the merged shard.
+        let is_merged = || self.merging.values().any(|source| *source == shard) || has_successor(shard, survey, world);
+        let has_no_log = self.lacks(shard, slot).is_some() && survey.chosen(shard) <= slot;
+        has_no_log && is_merged() || survey.is_truncated(shard, slot)
     }
+}
+
+/// Whether another shard has taken over the first bucket of `shard` since the state in `world`, which only a merge allows.
+fn has_successor(shard: ShardId, survey: &ClusterSurvey, world: &Replay) -> bool {
+    // A replica that is behind the world may hold the bucket because it has yet to apply the split.
+    let is_ahead = |replica: &ReplicaSurvey| match world.get(replica.shard) {
+        Some(known) => replica.applied > known.slot,
+        None => !world.ended().has(replica.shard),
+    };
+    shard.begins().is_some_and(|first| survey.holders(first).any(|replica| replica.shard != shard && is_ahead(replica)))
 }
 
 /// The slot of a strong read at the shard's leader.

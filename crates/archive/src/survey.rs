@@ -108,6 +108,12 @@ impl ClusterSurvey {
         u16::try_from(ranges.into_iter().fold(0, reach)).ok().map(Bucket)
     }
 
+    /// The replicas whose range contains `bucket`.
+    pub fn holders(&self, bucket: Bucket) -> impl Iterator<Item = &ReplicaSurvey> {
+        let replicas = self.replicas.values().flatten().map(|(_, replica)| replica);
+        replicas.filter(move |replica| (replica.buckets.0..=replica.buckets.1).contains(&bucket))
+    }
+
     pub fn replicas(&self, shard: ShardId) -> &[(NodeId, ReplicaSurvey)] {
         self.replicas.get(&shard).map_or(&[], Vec::as_slice)
     }

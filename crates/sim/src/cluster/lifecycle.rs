@@ -53,7 +53,11 @@ impl Cluster {
         if let Err(error) = machine.run(time, &mut self.random, &self.plan, reads, found) {
             return self.oracle.report(time, "storage", format!("{node} cannot start: {error}"));
         }
-        let generation = machine.generation();
+        let (generation, now) = (machine.generation(), machine.now(time));
+        // A real node finds a marker file that the history service's holds have left.
+        if let Some(host) = machine.host_mut().filter(|_| self.feed.is_some()) {
+            host.retain_for_history(now.mono);
+        }
         self.introduce(node);
         self.notice_full_disk(node);
         self.queue.schedule(time, Event::Tick(node, generation));

@@ -69,6 +69,30 @@ fn a_consumer_misses_nothing_across_splits_merges_and_restarts() {
 }
 
 #[test]
+fn a_cause_in_a_merged_shard_whose_log_is_gone_is_announced_as_a_gap() {
+    let mut cluster = followed(Sabotage::None, None);
+    let parent = wallet_of(&cluster, 1);
+    let child = split(&mut cluster, parent);
+    let away = if wallet_of(&cluster, 1) == parent { child } else { parent };
+    let field = field_of(&cluster, away, 0);
+    must_claim(&mut cluster, 0, field);
+    must_do(&mut cluster, 0, Operation::Command(Command::Offer { field, price: Some(Acorns(5)) }));
+    catch_up(&mut cluster);
+
+    // The purchase gives the parent a cause in the child. A node forgets the logs of merged shards when it restarts.
+    cluster.interceptor().calls(|_, _| Delivery::Drop);
+    must_do(&mut cluster, 1, Operation::Command(Command::Buy { field, at_most: Acorns(5) }));
+    merge(&mut cluster, child);
+    cluster.run_for(SECOND);
+    crash_all(&mut cluster, [N1, N2, N3]);
+    start_all(&mut cluster, [N1, N2, N3]);
+    cluster.interceptor().clear();
+
+    assert_eq!(count(&mut cluster, EventKind::Gap), 1);
+    recover_and_check(&mut cluster);
+}
+
+#[test]
 fn a_lost_event_and_a_repeated_one_are_detected() {
     for sabotage in [Sabotage::LostEvents, Sabotage::RepeatedEvents] {
         let mut cluster = followed(sabotage, None);
