@@ -9,7 +9,7 @@ use crate::player::{Operation, Pending, TradeAction};
 use crate::test_world;
 use crate::trace;
 use checker::FieldOp;
-use client_proto::{Applied, Details, Failure, OpId, Read, Success};
+use client_proto::{Applied, Details, Failure, OpId, Read, Success, WelcomeError};
 use paxos::NodeId;
 use shard::ConnId;
 use std::collections::BTreeMap;
@@ -331,10 +331,14 @@ impl Cluster {
             let later = self.now.plus(self.random.between(50, 300) * MS);
             return self.queue.schedule(later, Event::Connect(number, node));
         }
-        if let Err(error) = self.players[number].connected(self.now, node, conn, welcome) {
-            self.oracle.report(self.now, "clients", error);
+
+        // A node with an empty disk that reaches no peer names the seed of its config file. The SDK closes such a connection.
+        let is_other_world = welcome.seed != test_world::SEED;
+        match self.players[number].connected(self.now, node, conn, welcome) {
+            Ok(()) => self.flush(number),
+            Err(WelcomeError::OtherWorld { .. }) if is_other_world => self.break_connection(number, node, conn),
+            Err(error) => self.oracle.report(self.now, "clients", error),
         }
-        self.flush(number);
     }
 
     pub(super) fn break_connection(&mut self, number: PlayerNo, node: NodeId, conn: ConnId) {

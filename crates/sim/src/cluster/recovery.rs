@@ -188,6 +188,12 @@ impl Cluster {
                 if applied != Some(target) {
                     return Some(format!("{node} has applied {applied:?} of shard {}, others {target}", info.shard));
                 }
+                // Until then, the final check would look for pages under the wrong shard.
+                if replica.is_some_and(shard::Replica::has_unstored_range_change)
+                    || self.machine(node).disk().has_queued_range_change()
+                {
+                    return Some(format!("{node} has yet to store a split or merge"));
+                }
                 let land = replica.and_then(|replica| replica.state().game().map(shard::game::Game::land));
                 let in_force = land.map(|land| land.rules().version);
                 if self.rules().is_some_and(|rules| in_force < Some(rules)) {

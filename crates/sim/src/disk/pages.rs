@@ -31,6 +31,11 @@ impl PageJob {
 }
 
 impl Disk {
+    /// Whether a split or merge waits to be written.
+    pub fn has_queued_range_change(&self) -> bool {
+        self.page_jobs.iter().any(|job| matches!(job, PageJob::Checkpoint(_, delta) if delta.range_change.is_some()))
+    }
+
     /// Completes the next page job.
     pub fn finish_page(&mut self) -> Result<Completion, DiskError> {
         if self.full && !self.failing && !self.refused && self.page_jobs.front().is_some_and(PageJob::is_write) {

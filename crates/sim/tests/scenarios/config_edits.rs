@@ -3,8 +3,9 @@
 use crate::harness::*;
 use world::FieldId;
 
-/// Rolls for [`Cluster::edit`]: double the shards; drop the last peer.
+/// Rolls for [`Cluster::edit`]: double the shards; change the seed; drop the last peer.
 const TWICE: u64 = 0;
+const OTHER_SEED: u64 = 3;
 const WITHOUT_THE_LAST: u64 = 4 + 5 * 3;
 
 /// Five nodes with three voters per shard, and a claimed field in every shard.
@@ -62,4 +63,22 @@ fn a_wiped_node_with_a_wrong_shard_count_is_corrected_by_its_peers() {
     assert!(cluster.run_until(5 * SECOND, hears), "{:?}", cluster.machine(N3).host().map(host::Host::founding));
     claim_nth(&mut cluster, 2, 1);
     recover_and_check(&mut cluster);
+}
+
+#[test]
+fn clients_refuse_a_wiped_node_with_a_wrong_seed_until_its_peers_correct_it() {
+    let mut cluster = cluster(3);
+    claim_nth(&mut cluster, 0, 0);
+    cluster.interceptor().frames(|from, to, _| drop_if(from == N3 || to == N3));
+    assert!(cluster.wipe(N3));
+    cluster.edit(N3, OTHER_SEED);
+    cluster.start(N3);
+
+    assert!(cluster.run_until(15 * SECOND, |cluster| cluster.machine(N3).welcome(cluster.now()).is_some()));
+    let broken = cluster.stats().broken;
+    assert!(cluster.run_until(2 * SECOND, |cluster| cluster.stats().broken > broken));
+    claim_nth(&mut cluster, 2, 1);
+
+    recover_and_check(&mut cluster);
+    assert_eq!(cluster.stats().corrected_foundings, 1);
 }

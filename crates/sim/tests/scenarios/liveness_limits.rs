@@ -120,3 +120,19 @@ fn a_leader_that_waits_for_a_chunk_is_reported_within_its_election_timeouts() {
         assert_eq!(machine.host().unwrap().unserved(machine.now(cluster.now()).mono), [SHARD]);
     }
 }
+
+#[test]
+fn the_final_check_waits_until_a_slow_disk_has_stored_a_merge() {
+    let mut plan = Plan { checkpoint_bytes: 1, memory_bytes: 1, ..quiet(7, 3, 3, 1) };
+    plan.disks[2].pages = SECOND / plan.disks[2].sync;
+    let mut cluster = managed_cluster_of(plan);
+    let child = split(&mut cluster, SHARD);
+    let field = field_of(&cluster, child, 0);
+    must_claim(&mut cluster, 0, field);
+    cluster.run_for(10 * SECOND);
+
+    merge(&mut cluster, child);
+    let waits = |cluster: &Cluster| cluster.recovery_blocker().is_some_and(|it| it.starts_with("n3 has yet to store"));
+    assert!(cluster.run_until(10 * SECOND, waits));
+    recover_and_check(&mut cluster);
+}
