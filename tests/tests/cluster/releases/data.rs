@@ -45,7 +45,7 @@ fn the_data_feed_and_backup_of_release_3_open_whole() {
     assert_journal_and_access_list(&cluster, &facts);
     assert_account(&cluster.http(NodeId(1)), &facts["account"]);
 
-    restore(&mut cluster, &cli, "old/archive", 3);
+    restore(&mut cluster, &cli, "old/archive --keys old", 3);
     assert_fields_and_players(&cli, &facts);
     assert_trades_rules_and_shards(&cli, &facts);
     assert_journal_and_access_list(&cluster, &facts);

@@ -2,6 +2,7 @@
 
 use super::*;
 use crate::action::KeyedCommand;
+use crate::errand::Site;
 
 pub(super) const CAMP: BuildingId = TOTEM;
 pub(super) const CAMPS: &str = "[camps]\nbuilding = 'totem'\ncosts = [0, 30, 60]\nreserves = 2\nper_chunk = 3";
@@ -157,10 +158,13 @@ fn a_loss_that_was_reported_but_not_acknowledged_does_not_hide_a_lost_camp() {
     valley.build("sid", field, CAMP).unwrap();
 
     valley.land = unacknowledged;
-    reconcile(&mut [
-        WorldPart { land: &mut valley.land, first: Bucket(0), is_recovered: true },
-        WorldPart { land: &mut valley.home, first: Bucket(u16::MAX), is_recovered: false },
-    ]);
+    let [chunk, home] = [Site::Chunk(field.chunk()), Site::Home(name("sid"))].map(|site| site.bucket(small().seed));
+    let mut parts = [
+        WorldPart { land: &mut valley.land, first: chunk, is_recovered: true },
+        WorldPart { land: &mut valley.home, first: home, is_recovered: false },
+    ];
+    parts.sort_by_key(|part| part.first);
+    reconcile(&mut parts);
     valley.pay();
     assert_eq!(valley.progress("sid").camps(), 0);
 }
