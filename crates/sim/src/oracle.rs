@@ -141,8 +141,6 @@ pub struct Oracle {
     applied: BTreeMap<ShardId, Slot>,
     /// The slot of each shard's last configuration change.
     configured: BTreeMap<ShardId, Slot>,
-    /// When the last configuration change of any shard was first applied.
-    reconfigured_at: Time,
     /// Which buckets each shard has had, and from which slot on.
     bucket_ranges: BTreeMap<ShardId, Vec<BucketRange>>,
     histories: Histories,
@@ -187,7 +185,6 @@ impl Oracle {
             fingerprints: BTreeMap::new(),
             applied: BTreeMap::new(),
             configured: BTreeMap::new(),
-            reconfigured_at: Time::ZERO,
             bucket_ranges: map
                 .shards()
                 .iter()
@@ -300,11 +297,6 @@ impl Oracle {
     /// The slot of the last configuration change of `shard`; 0 if there was none.
     pub fn configured(&self, shard: ShardId) -> Slot {
         self.configured.get(&shard).copied().unwrap_or_default()
-    }
-
-    /// When the members of any shard last changed.
-    pub fn reconfigured_at(&self) -> Time {
-        self.reconfigured_at
     }
 
     /// Checks that no other node holds a lease that `machines[at]` holds.

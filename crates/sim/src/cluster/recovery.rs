@@ -11,7 +11,7 @@ use archive::SLOW_REQUEST_TIMEOUT;
 use host::STABLE_PERIOD;
 use paxos::{Configuration, NodeId};
 use placement::ShardId;
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use world::land::{PageKey, Readiness};
 use world::{CharacterId, ChunkId, Command, Land};
 
@@ -23,6 +23,9 @@ const CHECK_INTERVAL: Micros = Micros::from_ms(250);
 pub(super) struct Recovery {
     /// When all faults were repaired.
     repaired_at: Option<Time>,
+    /// Each shard's configuration number at the last check, and when one of them last changed.
+    configurations: BTreeMap<ShardId, u64>,
+    reconfigured_at: Time,
     /// One probe for each founding shard.
     probes: Vec<LivenessProbe>,
     complete: bool,
@@ -41,7 +44,14 @@ struct LivenessProbe {
 impl Recovery {
     /// The state before the repair.
     pub fn new(shards: usize) -> Self {
-        Self { repaired_at: None, probes: vec![LivenessProbe::default(); shards], complete: false, abandoned: false }
+        Self {
+            repaired_at: None,
+            configurations: BTreeMap::new(),
+            reconfigured_at: Time::ZERO,
+            probes: vec![LivenessProbe::default(); shards],
+            complete: false,
+            abandoned: false,
+        }
     }
 
     /// Whether the cluster has recovered.
@@ -91,6 +101,7 @@ impl Cluster {
         }
         let busy = self.machines.iter().map(|machine| machine.disk().busy_until());
         self.recovery.repaired_at = Some(busy.fold(self.now, Time::max));
+        self.note_configurations();
         self.wake_operator();
         for shard in 0..self.recovery.probes.len() {
             self.start_probe(shard);
@@ -117,6 +128,7 @@ impl Cluster {
 
     pub(super) fn check_recovery(&mut self) {
         let Some(since) = self.recovery.repaired_at else { return };
+        self.note_configurations();
         let blocker = self.recovery_blocker().map(|what| (what, self.cluster_deadline(since)));
         match blocker.or_else(|| Some((self.tools_blocker(since)?, self.tools_deadline(since)))) {
             None if self.now >= self.plan.min_duration && self.stats.commands >= self.plan.min_commands => {
@@ -142,10 +154,19 @@ impl Cluster {
         self.queue.schedule(self.now.plus(CHECK_INTERVAL), Event::CheckRecovery);
     }
 
+    fn note_configurations(&mut self) {
+        for info in self.map.shards() {
+            let Some(Configuration { number, .. }) = self.configuration(info.shard) else { continue };
+            if self.recovery.configurations.insert(info.shard, number).is_some_and(|before| before != number) {
+                self.recovery.reconfigured_at = self.now;
+            }
+        }
+    }
+
     /// The controller moves no replica to a node that has been up for less than [`STABLE_PERIOD`]. So the time-out starts with the last
     /// change of members, but no later than that period after the repair.
     fn cluster_deadline(&self, repaired_at: Time) -> Time {
-        let start = self.oracle.reconfigured_at().clamp(repaired_at, repaired_at.plus(STABLE_PERIOD));
+        let start = self.recovery.reconfigured_at.clamp(repaired_at, repaired_at.plus(STABLE_PERIOD));
         start.plus(self.plan.recovery_timeout)
     }
 

@@ -83,7 +83,6 @@ impl Oracle {
             Value::Reconfigure(next) => {
                 self.stats.reconfigurations += 1;
                 self.configured.insert(shard, slot);
-                self.reconfigured_at = time;
                 return self.shadows.entry(shard).or_default().configure(slot, next.clone());
             }
         };

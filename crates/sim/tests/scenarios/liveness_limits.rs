@@ -99,6 +99,28 @@ fn a_rebalance_that_begins_once_the_nodes_are_stable_may_finish() {
 }
 
 #[test]
+fn a_rebalance_after_a_recovery_without_a_majority_may_finish() {
+    let mut cluster = managed_cluster_of(Plan { min_duration: Time(60 * SECOND), ..quiet(7, 5, 3, 1) });
+    for _ in 0..3 {
+        split(&mut cluster, SHARD);
+    }
+    cluster.run_for(SECOND);
+    let spare = NodeId(5);
+    let replicas = |cluster: &Cluster| cluster.machine(spare).host().unwrap().replicas().count();
+    assert_eq!(replicas(&cluster), 0);
+
+    cluster.lose(&[N2, N3, N4]);
+    cluster.interceptor().frames(|_, _, _| Delivery::Delay(200 * MS));
+    assert!(cluster.run_until(60 * SECOND, |cluster| cluster.repaired_at().is_some()));
+    cluster.run_for(15 * SECOND);
+    assert!(cluster.run_until(5 * SECOND, |cluster| cluster.recovery_blocker().is_some()), "replicas still move");
+
+    cluster.run_to_end();
+    assert_no_violation(&cluster);
+    assert_eq!(replicas(&cluster), 2);
+}
+
+#[test]
 fn a_leader_that_waits_for_a_chunk_is_reported_within_its_election_timeouts() {
     let mut plan = Plan { checkpoint_bytes: 1, ..quiet(7, 3, 3, 1) };
     plan.tunings.iter_mut().for_each(|tuning| tuning.election_timeout = 3 * SECOND);
