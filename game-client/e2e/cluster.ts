@@ -10,8 +10,7 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { expect } from "@playwright/test";
 
-export const PROGRAM =
-  process.env["ICEFARM"] ?? fileURLToPath(new URL("../../target/release/icefarm", import.meta.url));
+export const PROGRAM = process.env["ICEFARM"] ?? fileURLToPath(new URL("../../target/debug/icefarm", import.meta.url));
 
 /** A name for this machine that browsers trust less than its own address. */
 export const NAMED = "farm.example";

@@ -11,6 +11,7 @@
 //! | [`background`] | runs steps at idle priority beside the tests |
 //! | [`executables`] | builds and runs test executables |
 //! | [`lint`] | rustfmt, clippy and rustdoc |
+//! | [`code_size`] | the budgets for the program's machine code |
 //! | [`api`] | checks the HTTP API against its OpenAPI document |
 //! | [`releases`] | prepares earlier releases, for the tests that compare this version with them |
 //! | [`page`] | the web page: its packages, checks and build |
@@ -23,6 +24,7 @@
 mod api;
 mod background;
 mod check;
+mod code_size;
 mod dist;
 mod executables;
 mod failure;
@@ -44,7 +46,9 @@ use std::process::ExitCode;
 const HELP: &str = "\
 Ice Age Farmland: set up, run, test.
 
-  cargo xtask up [-- ARGS]          build everything, start a local cluster with 20 bots, print where to look
+  cargo xtask up [--release] [-- ARGS]
+                                    build everything, start a local cluster with 20 bots, print where to look
+                                    --release builds for longer, and gives the speed that load tests need
                                     ARGS go to `icefarm up` instead of `--bots 20`: try `cargo xtask up -- --help`
   cargo xtask check [--since REV]   the inner loop: format, lints, unit tests and 100 seeds for what differs from REV (HEAD)
   cargo xtask test [--all] [STEP ...]

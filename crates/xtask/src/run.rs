@@ -9,18 +9,46 @@ use std::{os::unix::process::CommandExt, process::Command};
 
 /// The arguments for `up` if the user gives none: with some bots in it, the world is lively from the start.
 const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
+/// Builds from an empty `target`, on the machine of CONTRIBUTING.md's figures.
+const FIRST_TEST_BUILD_MINUTES: u32 = 5;
+const FIRST_RELEASE_BUILD_MINUTES: u32 = 15;
 
-/// `up [-- ARGS]`
+/// `up [--release] [-- ARGS]`
 pub fn up(arguments: &[String]) -> Result<(), Failure> {
-    setup::programs()?;
-    page::build(&Workspace::find()?)?;
+    let (is_release, arguments) = match arguments {
+        [flag, rest @ ..] if flag == "--release" => (true, rest),
+        other => (false, other),
+    };
     let default = DEFAULT_UP_ARGUMENTS.map(str::to_owned);
     let arguments = match arguments {
         [] => &default,
         [dashes, rest @ ..] if dashes == "--" => rest,
         other => other,
     };
-    build_and_exec(&["icefarm"], "icefarm", "up", &[arguments, &["--history".to_owned()]].concat())
+
+    setup::programs()?;
+    let workspace = Workspace::find()?;
+    eprintln!("[1/2] Building the web page: a few seconds, or about 20 the first time.");
+    page::build(&workspace)?;
+
+    let (program, profile, minutes) = if is_release {
+        (workspace.program("icefarm"), "release", FIRST_RELEASE_BUILD_MINUTES)
+    } else {
+        (workspace.tested_program("icefarm"), "test", FIRST_TEST_BUILD_MINUTES)
+    };
+    let time = if program.exists() {
+        "only what has changed".to_owned()
+    } else {
+        format!("about {minutes} minutes on two cores")
+    };
+    eprintln!("[2/2] Building icefarm in the profile `{profile}`: {time}.");
+    if !is_release {
+        eprintln!("      The tests share this build. To put load on the cluster, use `cargo xtask up --release`.");
+    }
+    succeed(&mut workspace.cargo_for_all("build", &["--profile", profile, "--bin=icefarm"]))?;
+
+    let source = Command::new(program).arg("up").args(arguments).arg("--history").exec();
+    Err(Failure::Start { program: "icefarm".to_owned(), source })
 }
 
 /// `sim ARGS`: the tests' build of the simulator, which has assertions and overflow checks.
@@ -63,7 +91,7 @@ pub fn bench(arguments: &[String]) -> Result<(), Failure> {
         other => return Err(Failure::Usage(format!("there is no benchmark '{other}'"))),
     };
     setup::programs()?;
-    build_and_exec(&["icefarm", "icefarm-load"], "icefarm-load", &verb, rest)
+    exec_load_generator(&verb, rest)
 }
 
 /// `load PROFILE [ARGS]`: the profile is a file, or the name of one in `load/profiles`.
@@ -75,7 +103,7 @@ pub fn load(arguments: &[String]) -> Result<(), Failure> {
     let profile = if ours.exists() { ours.display().to_string() } else { profile.clone() };
     setup::programs()?;
     let arguments: Vec<String> = std::iter::once(profile).chain(rest.iter().cloned()).collect();
-    build_and_exec(&["icefarm", "icefarm-load"], "icefarm-load", "run", &arguments)
+    exec_load_generator("run", &arguments)
 }
 
 /// `race [ARGS]`, `race profile [ARGS]`, `race paths [ARGS]`, or `race show FILE`.
@@ -84,7 +112,7 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     let needed = if profiles { setup::profile_programs } else { setup::race_programs };
     needed()?;
     let workspace = Workspace::find()?;
-    succeed(&mut workspace.cargo(&["build", "--release", "--workspace", "--bin", "icefarm", "--bin", "icefarm-load"]))?;
+    build_for_load(&workspace)?;
     // The race is a workspace of its own, so that building the game does not build its peers.
     let target = workspace.target.join("race");
     let mut build = workspace.cargo(&["build", "--release", "--manifest-path", "load/peers/Cargo.toml"]);
@@ -109,16 +137,15 @@ pub fn race(arguments: &[String]) -> Result<(), Failure> {
     Err(Failure::Start { program: "race".to_owned(), source: race.args(rest).exec() })
 }
 
-/// Builds `programs` (with progress on stderr, so that stdout is left to the program), then turns this process into `program FIRST
-/// ARGUMENTS`. Returns only on failure.
-fn build_and_exec(programs: &[&str], program: &str, first: &str, arguments: &[String]) -> Result<(), Failure> {
+/// Builds the optimized node and load generator. Cargo's progress goes to stderr, so stdout is left to the program.
+fn build_for_load(workspace: &Workspace) -> Result<(), Failure> {
+    succeed(&mut workspace.cargo_for_all("build", &["--release", "--bin=icefarm", "--bin=icefarm-load"]))
+}
+
+/// Turns this process into `icefarm-load VERB ARGUMENTS`. Returns only on failure.
+fn exec_load_generator(verb: &str, arguments: &[String]) -> Result<(), Failure> {
     let workspace = Workspace::find()?;
-    // Build the whole workspace and not just these packages: then features are chosen as in the tests, and nothing is built twice.
-    let mut build = workspace.cargo(&["build", "--release", "--workspace"]);
-    for program in programs {
-        build.args(["--bin", program]);
-    }
-    succeed(&mut build)?;
-    let source = Command::new(workspace.program(program)).arg(first).args(arguments).exec();
-    Err(Failure::Start { program: program.to_owned(), source })
+    build_for_load(&workspace)?;
+    let source = Command::new(workspace.program("icefarm-load")).arg(verb).args(arguments).exec();
+    Err(Failure::Start { program: "icefarm-load".to_owned(), source })
 }

@@ -4,7 +4,7 @@
 //! timers much of the time, so the steps that only compute run in the background beside them.
 
 use crate::{
-    Failure, api, background,
+    Failure, api, background, code_size,
     executables::{self, TestExecutable},
     generate, lint, page, python, releases, run, setup, tidy,
     workspace::{Workspace, succeed},
@@ -48,7 +48,7 @@ const BUILD: &str = "build";
 
 /// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
-static STEPS: [Step; 16] = [
+static STEPS: [Step; 17] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
     Step { name: "fmt", about: "formatting", phase: Prepare, targets: &[], work: |run| lint::format(&run.workspace) },
     Step { name: "tidy", about: "house rules", phase: Prepare, targets: &[], work: |_| tidy::run() },
@@ -59,6 +59,8 @@ static STEPS: [Step; 16] = [
     Step { name: BUILD, about: "the programs and tests that the other steps need", phase: Prepare, targets: &[], work: build },
     Step { name: "generated", about: "generated files are current", phase: Foreground, targets: &[generate::TARGET],
         work: |run| generate::verify(&run.workspace) },
+    Step { name: "size", about: "the program's machine code is within its budget", phase: Foreground, targets: &["--bin=icefarm"],
+        work: |run| code_size::check(&run.workspace.tested_program("icefarm"), code_size::DEV_BUDGET) },
     Step { name: "unit", about: "each crate's own tests", phase: Foreground, targets: &["--test=*"], work: unit },
     Step { name: "api", about: "the HTTP API against its OpenAPI document, and client programs", phase: Foreground,
         targets: &["--bin=icefarm", "--example=openapi_conformance", "--example=programs"],

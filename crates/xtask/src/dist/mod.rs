@@ -10,7 +10,7 @@ mod glibc;
 mod smoke_test;
 
 use crate::{
-    Failure, page, setup,
+    Failure, code_size, page, setup,
     workspace::{Workspace, capture, create_folder, metadata, succeed},
 };
 use std::{
@@ -59,7 +59,8 @@ pub fn run(arguments: &[String]) -> Result<(), Failure> {
     setup::dist_programs()?;
     let workspace = Workspace::find()?;
     page::build(&workspace)?;
-    succeed(&mut workspace.cargo(&["build", "--release", "--locked", "--workspace"]))?;
+    succeed(&mut workspace.cargo(&["build", "--release", "--locked", "--workspace", "--bin=icefarm"]))?;
+    code_size::check(&workspace.program("icefarm"), code_size::RELEASE_BUDGET)?;
 
     let name = format!("icefarm-{}-{}", version()?, env::consts::ARCH);
     let folder = workspace.target.join("dist");
