@@ -10,6 +10,7 @@ use crate::random::Random;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
+use serde::de::DeserializeOwned;
 use wire::codec::{self, CodecError};
 use wire::peer::Frame;
 use wire::{Answer, CheerCounts, Greeting, Hello, Query, Request, Rows, Session};
@@ -56,30 +57,31 @@ pub fn message(random: &mut Random, shape: &str) -> Vec<u8> {
     mostly_mutated(random, bytes)
 }
 
-/// Rewrites a message's leading number as a signed one. That changes nothing for `rmp-serde`, but the lean decoder declines it.
-///
-/// Calling `rmp-serde` directly would compile the decoder of every message a second time.
-fn for_rmp_serde(input: &[u8]) -> Option<Vec<u8>> {
-    let is_short_array = |byte: &u8| (0x91..=0x9f).contains(byte);
-    let (headers, rest) = input.split_at(input.iter().position(|byte| !is_short_array(byte))?);
-    (rest[0] < 0x80).then(|| [headers, &[0xd0], rest].concat())
-}
+/// The compact decoder's 32 levels, as `rmp-serde` counts them. Its default overflows the stack of an unoptimized build.
+const LIBRARY_DEPTH: usize = 33;
 
 type Decode<T> = fn(&[u8]) -> Result<T, CodecError>;
 
 /// An accepted value survives a round trip.
-fn round_trip<T: PartialEq>(input: &[u8], decode: Decode<T>, encode: fn(&T) -> Bytes) -> Option<T> {
+pub fn round_trip<T: PartialEq>(input: &[u8], decode: Decode<T>, encode: fn(&T) -> Bytes) -> Option<T> {
     let value = decode(input).map_err(|error| error.to_string()).ok()?;
     assert!(decode(&encode(&value)).expect("what we encode decodes") == value, "a round trip changed the value");
     Some(value)
 }
 
-/// Like [`round_trip`], and the lean decoder agrees with `rmp-serde`. The message must begin with a `u64`.
-pub fn differential<T: PartialEq>(input: &[u8], decode: Decode<T>, encode: fn(&T) -> Bytes) -> Option<T> {
+/// Like [`round_trip`], and `rmp-serde` reads the same value. The library accepts more forms, but no value that we could not decode from our
+/// own encoding.
+pub fn differential<T: PartialEq + DeserializeOwned>(
+    input: &[u8],
+    decode: Decode<T>,
+    encode: fn(&T) -> Bytes,
+) -> Option<T> {
     let value = round_trip(input, decode, encode);
-    if let Some(rewritten) = for_rmp_serde(input) {
-        assert!(decode(&rewritten).ok() == value, "the lean decoder and rmp-serde disagree");
-    }
+
+    let mut library = rmp_serde::Deserializer::from_read_ref(input);
+    library.set_max_depth(LIBRARY_DEPTH);
+    let reference = T::deserialize(&mut library).ok().map(|it| decode(&encode(&it)).expect("what we encode decodes"));
+    assert!(value.is_none() || value == reference, "the compact decoder and rmp-serde disagree");
     value
 }
 

@@ -160,7 +160,9 @@ pub fn batch(random: &mut Random) -> Vec<u8> {
 
 /// A batch survives a round trip through either encoding.
 pub fn check_batch(input: &[u8]) -> bool {
-    let Some(batch) = frames::differential(input, Batch::decode, Batch::encode) else { return false };
+    // A packed batch is not MessagePack.
+    let check = if codec::packed::is_packed(input) { frames::round_trip } else { frames::differential };
+    let Some(batch) = check(input, Batch::decode, Batch::encode) else { return false };
     let packed = Batch::decode(&batch.encode_for(Batch::PACKED_SINCE)).expect("what we pack decodes");
     assert!(packed == batch, "packing changed the batch");
     true
