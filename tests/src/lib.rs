@@ -12,6 +12,7 @@
 //! | `api` | one node's HTTP API, used with one token |
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
+//! | [`clock`] | wrong wall clocks |
 //! | `network` | a private network whose links can be cut |
 //! | `s3_server` | an object store for backups |
 //! | `small_disk` | a small file system that can be filled up |
@@ -19,6 +20,7 @@
 mod admission;
 mod api;
 pub mod cli;
+pub mod clock;
 mod cluster;
 pub mod http;
 pub mod log_damage;

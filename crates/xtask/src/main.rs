@@ -5,7 +5,7 @@
 //! | [`setup`] | installs what must be on the machine before anything is built |
 //! | [`python`] | installs the Python programs that tests use |
 //! | [`workspace`] | finds the workspace, and runs programs in it |
-//! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `fuzz`, `bench` |
+//! | [`run`] | builds one of our programs and executes it: `up`, `sim`, `drill`, `fuzz`, `bench` |
 //! | [`check`] | the inner loop: lints and tests for what has changed |
 //! | [`test`](mod@test) | everything that CI runs, step by step |
 //! | [`background`] | runs steps at idle priority beside the tests |
@@ -57,6 +57,8 @@ Ice Age Farmland: set up, run, test.
   cargo xtask generate              the files that are made from others: TypeScript's types of the gateway's messages
   cargo xtask sim [--seeds N] [--minutes N] [--from S] [--trace] [--reshape] [--workers W]
                                     play clusters under faults, with assertions; the last line is `digest ...`
+  cargo xtask drill [--seeds N] [--minutes N] [--from S]
+                                    run random sequences of the runbook's procedures on real processes, while players play
   cargo xtask fuzz [TARGET] [--minutes N] [--seed N]
                                     fuzz the parsers of frames, tokens, the log and the archive; `fuzz --help` lists the targets
   cargo xtask bench WHAT [--json] [ARGS]
@@ -80,7 +82,7 @@ Ice Age Farmland: set up, run, test.
 New here? Run `cargo xtask up` in one terminal, then do what it says in another.
 docs/tour.md has a five-minute tour, ARCHITECTURE.md the map of the code.
 
-Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `fuzz`, `bench`, `load` and `race` end as the program they start.
+Exit status: 0 done, 1 failed, 2 wrong usage; `up`, `sim`, `drill`, `fuzz`, `bench`, `load` and `race` end as the program they start.
 ";
 
 const TEST_HELP: &str = "\
@@ -123,6 +125,7 @@ fn command(arguments: &[String]) -> Result<(), Failure> {
         }
         "up" => run::up(rest),
         "sim" => run::sim(rest),
+        "drill" => run::drill(rest),
         "fuzz" => run::fuzz(rest),
         "bench" => run::bench(rest),
         "load" => run::load(rest),

@@ -12,6 +12,8 @@ const DEFAULT_UP_ARGUMENTS: [&str; 2] = ["--bots", "20"];
 /// Builds from an empty `target`, on the machine of CONTRIBUTING.md's figures.
 const FIRST_TEST_BUILD_MINUTES: u32 = 5;
 const FIRST_RELEASE_BUILD_MINUTES: u32 = 15;
+/// The cargo targets that the drill needs.
+pub const DRILL_TARGETS: &[&str] = &["--bin=icefarm", "--example=drill"];
 
 /// `up [--release] [-- ARGS]`
 pub fn up(arguments: &[String]) -> Result<(), Failure> {
@@ -67,6 +69,17 @@ pub fn build_simulator(workspace: &Workspace) -> Result<(), Failure> {
 /// Has the built simulator play its first `count` seeds.
 pub fn seeds(workspace: &Workspace, count: &str) -> Result<(), Failure> {
     succeed(Command::new(workspace.tested_program("sim")).args(["--seeds", count]))
+}
+
+/// `drill ARGS`: runs on the tests' build, whose nodes have assertions.
+pub fn drill(arguments: &[String]) -> Result<(), Failure> {
+    setup::programs()?;
+    setup::drill_programs()?;
+    let workspace = Workspace::find()?;
+    succeed(&mut workspace.cargo_for_all("build", DRILL_TARGETS))?;
+
+    let source = Command::new(workspace.tested_program("examples/drill")).args(arguments).exec();
+    Err(Failure::Start { program: "drill".to_owned(), source })
 }
 
 /// `fuzz ARGS`: the tests' build, in which an arithmetic overflow panics.

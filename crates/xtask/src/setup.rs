@@ -69,6 +69,10 @@ const FOR_DIST: [Needed; 4] = [
 const FOR_COUNTING: [Needed; 1] =
     [Needed { program: "valgrind", why: "CI counts instructions with it", packages: &["valgrind"] }];
 
+/// The library that gives a process a wrong clock.
+const FOR_DRILLING: [Needed; 1] =
+    [Needed { program: "faketime", why: "tests start nodes with a wrong clock", packages: &["faketime"] }];
+
 /// The peers that `race` compares with, and what building their clients needs.
 const FOR_THE_RACE: [Needed; 7] = [
     Needed { program: "etcd", why: "a peer of the race", packages: &["etcd-server"] },
@@ -98,9 +102,15 @@ pub fn programs() -> Result<(), Failure> {
 
 /// Installs the programs that only the tests need. All at once, because the package manager reads its lists anew for each call.
 pub fn test_programs() -> Result<(), Failure> {
-    let needed = FOR_COUNTING.into_iter().chain(FOR_BROWSING).chain(FOR_PROXYING).chain(FOR_RELEASES);
+    let needed =
+        FOR_COUNTING.into_iter().chain(FOR_BROWSING).chain(FOR_PROXYING).chain(FOR_RELEASES).chain(FOR_DRILLING);
     let needed: Vec<_> = needed.chain(FOR_ROOT.into_iter().filter(|_| is_root())).collect();
     install(&needed)
+}
+
+/// Installs the programs that the drill needs.
+pub fn drill_programs() -> Result<(), Failure> {
+    install(&FOR_DRILLING)
 }
 
 /// Installs the programs that build and unpack earlier releases.

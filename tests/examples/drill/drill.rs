@@ -1,0 +1,119 @@
+//! The state of one seed's run, and how its operator gives commands.
+
+use crate::dice::Dice;
+use crate::model::{Field, PLAYERS, Snapshot};
+use crate::players::{Players, post};
+use crate::site::Site;
+use cluster_tests::{Answer, LONG, TempDir, must, until};
+use serde_json::json;
+use std::collections::BTreeMap;
+use std::path::PathBuf;
+use std::time::{Duration, Instant, SystemTime};
+
+/// The exit status that asks for a retry.
+const UNAVAILABLE: i32 = 4;
+
+pub type Owners = BTreeMap<Field, String>;
+
+/// A time at which nobody played, and the archive had everything.
+#[derive(Clone, Debug)]
+pub struct Moment {
+    pub time: SystemTime,
+    pub snapshot: Snapshot,
+}
+
+/// A consumer of the feed.
+#[derive(Debug, Default)]
+pub struct Consumer {
+    pub cursor: Option<String>,
+    /// The owners as of the cursor.
+    pub owners: Owners,
+}
+
+pub struct Drill {
+    seed: u64,
+    began: Instant,
+    pub program: PathBuf,
+    pub dice: Dice,
+    pub players: Players,
+    pub site: Site,
+    /// The moments that the site's archive can be restored to, oldest first.
+    pub moments: Vec<Moment>,
+    pub consumer: Consumer,
+    // Dropped last, after the processes.
+    pub folder: TempDir,
+}
+
+impl Drill {
+    /// Founds a cluster, and registers the players.
+    pub fn start(seed: u64, program: PathBuf) -> Self {
+        let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
+        let mut site = Site::new(&program, folder.path().join("founded"));
+        must(site.cluster.init(&site.addresses(), &[]));
+        site.open();
+        // The feed begins with the service, and the consumer expects every claim.
+        site.cli.retry("events");
+
+        let players = Players::start(Dice::new(!seed));
+        for name in PLAYERS {
+            let answer = must(post(&site.gateways()[0], "/v1/players", None, &json!({ "name": name }))).expect(201);
+            let (model, acorns) = (&mut players.lock().model, answer["player"]["acorns"].as_i64().expect("a wallet"));
+            model.issue(name, &answer);
+            model.holdings.wallets.insert(name, acorns..=acorns);
+        }
+
+        let (moments, consumer) = Default::default();
+        Self { seed, began: Instant::now(), program, dice: Dice::new(seed), players, site, moments, consumer, folder }
+    }
+
+    pub fn log(&self, text: &str) {
+        println!("seed {} {:>4} s  {text}", self.seed, self.began.elapsed().as_secs());
+    }
+
+    /// Lets the players play, and returns once some of their commands were acknowledged.
+    pub fn play(&self) {
+        let wanted = {
+            let mut game = self.players.lock();
+            (game.gateways, game.profile) = (self.site.gateways(), self.site.cluster.profile_file());
+            game.model.acknowledged + 5
+        };
+        until("the players can play", LONG, || {
+            if self.players.lock().model.acknowledged >= wanted {
+                Ok(())
+            } else {
+                Err("their commands fail".to_owned())
+            }
+        });
+    }
+
+    pub fn pause(&self) {
+        self.players.lock().gateways.clear();
+    }
+
+    /// Runs a command that must succeed. Like an operator, it retries while the cluster is unavailable.
+    pub fn run(&self, words: &str) -> Answer {
+        self.log(&format!("    icefarm {words}"));
+        let answer = until(&format!("`{words}` ends"), LONG, || match self.site.cli.words(words) {
+            answer if answer.status == Some(UNAVAILABLE) => Err(answer.stderr),
+            answer => Ok(answer),
+        });
+        answer.expect(0)
+    }
+
+    /// Sometimes starts a command, and kills it after a random time.
+    pub fn maybe_interrupt(&mut self, words: &str) {
+        if self.dice.one_in(2) {
+            // Commands take between tens of milliseconds and seconds.
+            let scale = self.dice.pick([100, 400, 1_600]);
+            let after = Duration::from_millis(self.dice.below(scale).into());
+            self.log(&format!("    icefarm {words}, killed after {after:?}"));
+            let _ = self.site.cli.spawn(words).wait(after);
+        }
+    }
+
+    /// Like [`Drill::run`], perhaps after an interrupted attempt.
+    pub fn run_interrupted(&mut self, words: &str) {
+        self.maybe_interrupt(words);
+        self.run(words);
+    }
+}

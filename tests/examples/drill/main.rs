@@ -1,0 +1,94 @@
+//! `cargo xtask drill`: runs random sequences of the runbook's procedures on real processes while players play, and compares the cluster
+//! with a model after each. A seed fixes the procedures and their interruptions, but not the timing of the processes.
+//!
+//! | module | content |
+//! |---|---|
+//! | `dice` | the random choices of a seed |
+//! | `model` | which land, wallets and credentials are valid |
+//! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
+//! | `players` | the thread that plays |
+//! | `drill` | the state of one run, and the operator's commands |
+//! | `checks` | what must hold after each procedure |
+//! | `procedures` | what operators do, and what happens to them |
+
+mod checks;
+mod dice;
+mod drill;
+mod model;
+mod players;
+mod procedures;
+mod site;
+
+use clap::Parser;
+use drill::Drill;
+use std::path::PathBuf;
+use std::process::ExitCode;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::thread;
+use std::time::{Duration, Instant, SystemTime};
+
+/// Run random sequences of the runbook's procedures on real processes
+#[derive(Debug, Parser)]
+#[command(bin_name = "cargo xtask drill")]
+struct Args {
+    /// The first seed [default: a new one]
+    #[arg(long, value_name = "SEED")]
+    from: Option<u64>,
+    /// The number of seeds
+    #[arg(long, value_name = "N", default_value_t = 1, conflicts_with = "minutes")]
+    seeds: u64,
+    /// Go on with further seeds, and begin no procedure after this time
+    #[arg(long, value_name = "N")]
+    minutes: Option<u32>,
+    /// The number of procedures for each seed
+    #[arg(long, value_name = "N", default_value_t = 12)]
+    steps: usize,
+    /// How many seeds run at the same time
+    #[arg(long, value_name = "N", default_value_t = 2, value_parser = clap::value_parser!(u32).range(1..=64))]
+    jobs: u32,
+    /// The `icefarm` to drill [default: the tests' build]
+    #[arg(long, value_name = "FILE")]
+    program: Option<PathBuf>,
+}
+
+fn main() -> ExitCode {
+    let args = Args::parse();
+    let first = args.from.unwrap_or_else(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().as_secs());
+    let deadline = args.minutes.map(|minutes| Instant::now() + Duration::from_mins(minutes.into()));
+    let has_time = || deadline.is_none_or(|deadline| Instant::now() < deadline);
+    let [begun, passed, failed] = [0; 3].map(AtomicU64::new);
+
+    let work = || {
+        while let nth = begun.fetch_add(1, Ordering::Relaxed)
+            && has_time()
+            && (deadline.is_some() || nth < args.seeds)
+        {
+            let seed = first.wrapping_add(nth);
+            if std::panic::catch_unwind(|| run(&args, seed, has_time)).is_ok() {
+                passed.fetch_add(1, Ordering::Relaxed);
+            } else {
+                failed.fetch_add(1, Ordering::Relaxed);
+                println!("seed {seed} FAILED: repeat it with `cargo xtask drill --from {seed} --steps {}`", args.steps);
+            }
+        }
+    };
+    thread::scope(|scope| (0..args.jobs).for_each(|_| _ = scope.spawn(work)));
+
+    let (passed, failed) = (passed.into_inner(), failed.into_inner());
+    println!("seeds from {first}: {passed} passed, {failed} failed");
+    if failed == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Panics at the first violation.
+fn run(args: &Args, seed: u64, has_time: impl Fn() -> bool) {
+    let mut drill = Drill::start(seed, args.program.clone().unwrap_or_else(cluster_tests::program::icefarm));
+    drill.check();
+    for _ in (0..args.steps).take_while(|_| has_time()) {
+        drill.run_any_procedure();
+        drill.check();
+    }
+
+    drill.log("follow the advice");
+    drill.follow_advice();
+    drill.check();
+}

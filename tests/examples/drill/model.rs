@@ -1,0 +1,142 @@
+//! What must be true of the world. A command with an unknown outcome widens the set of valid states.
+
+use serde_json::Value;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+pub type Name = &'static str;
+pub type Field = (u32, u32);
+
+pub const PLAYERS: [Name; 6] = ["scrat", "sid", "manny", "diego", "ellie", "buck"];
+
+/// The effect of one command.
+#[derive(Clone, Copy, Debug)]
+pub enum Change {
+    Claim { field: Field, by: Name },
+    Grant { to: Name, acorns: i64 },
+    Sale { field: Field, from: Name, to: Name, acorns: i64 },
+}
+
+/// The owners and balances that are valid, before deletions.
+#[derive(Clone, Debug, Default)]
+pub struct Holdings {
+    pub owners: BTreeMap<Field, BTreeSet<Option<Name>>>,
+    pub wallets: BTreeMap<Name, RangeInclusive<i64>>,
+}
+
+impl Holdings {
+    fn apply(&mut self, change: Change, is_certain: bool) {
+        match change {
+            Change::Claim { field, by } => self.hand_over(field, by, is_certain),
+            Change::Grant { to, acorns } => self.pay(to, acorns, is_certain),
+            Change::Sale { field, from, to, acorns } => {
+                self.hand_over(field, to, is_certain);
+                self.pay(from, acorns, is_certain);
+                self.pay(to, -acorns, is_certain);
+            }
+        }
+    }
+
+    fn hand_over(&mut self, field: Field, to: Name, is_certain: bool) {
+        let owners = self.owners.entry(field).or_insert_with(|| BTreeSet::from([None]));
+        if is_certain {
+            owners.clear();
+        }
+        owners.insert(Some(to));
+    }
+
+    fn pay(&mut self, player: Name, acorns: i64, is_certain: bool) {
+        let (least, most) = if is_certain { (acorns, acorns) } else { (acorns.min(0), acorns.max(0)) };
+        self.wallets.entry(player).and_modify(|wallet| *wallet = wallet.start() + least..=wallet.end() + most);
+    }
+
+    /// The fields whose owner is certain.
+    pub fn certain(&self) -> impl Iterator<Item = (Field, Name)> {
+        let certain = self.owners.iter().filter(|(_, owners)| owners.len() == 1);
+        certain.filter_map(|(field, owners)| Some((*field, (*owners.first()?)?)))
+    }
+}
+
+/// A token and a recovery code that were issued together.
+#[derive(Clone, Debug)]
+pub struct Credentials {
+    pub player: Name,
+    pub token: String,
+    pub code: String,
+    /// The number of rotations of the token key that had begun by then.
+    pub rotation: u32,
+}
+
+/// The rotations of the token key, which count from 1.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Rotations {
+    pub begun: u32,
+    pub finished: u32,
+    /// The last one that replaced the recovery codes.
+    pub leaked: u32,
+}
+
+/// A state that the world can go back to.
+#[derive(Clone, Debug)]
+pub struct Snapshot {
+    holdings: Holdings,
+    pub deleted: BTreeSet<Name>,
+    changes: usize,
+}
+
+#[derive(Debug, Default)]
+pub struct Model {
+    pub holdings: Holdings,
+    pub banned: BTreeSet<Name>,
+    pub deleted: BTreeSet<Name>,
+    pub credentials: Vec<Credentials>,
+    pub rotations: Rotations,
+    /// The number of acknowledged commands.
+    pub acknowledged: usize,
+    changes: Vec<Change>,
+}
+
+impl Model {
+    pub fn record(&mut self, change: Change, is_acknowledged: bool) {
+        self.holdings.apply(change, is_acknowledged);
+        self.changes.push(change);
+        self.acknowledged += usize::from(is_acknowledged);
+    }
+
+    /// Adds the credentials in an answer of `POST /v1/players`.
+    pub fn issue(&mut self, player: Name, answer: &Value) {
+        let [token, code] = ["token", "recovery_code"].map(|key| answer[key].as_str().expect(key).to_owned());
+        self.credentials.push(Credentials { player, token, code, rotation: self.rotations.begun });
+    }
+
+    pub fn token(&self, player: Name) -> &str {
+        &self.credentials.iter().rfind(|it| it.player == player).expect("every player is registered").token
+    }
+
+    pub fn active(&self) -> Vec<Name> {
+        PLAYERS.into_iter().filter(|name| !self.banned.contains(name) && !self.deleted.contains(name)).collect()
+    }
+
+    /// Whether the token, and whether the recovery code must work.
+    pub fn validity(&self, credentials: &Credentials) -> [bool; 2] {
+        let is_active = self.active().contains(&credentials.player);
+        [self.rotations.finished, self.rotations.leaked].map(|oldest| is_active && credentials.rotation >= oldest)
+    }
+
+    pub fn snapshot(&self) -> Snapshot {
+        Snapshot { holdings: self.holdings.clone(), deleted: self.deleted.clone(), changes: self.changes.len() }
+    }
+
+    /// Land and wallets are as they were. Bans, deletions and rotations stand.
+    pub fn rewind(&mut self, to: &Snapshot) {
+        self.holdings.clone_from(&to.holdings);
+    }
+
+    /// Any command after the snapshot may be lost.
+    pub fn doubt_since(&mut self, snapshot: &Snapshot) {
+        self.rewind(snapshot);
+        for change in &self.changes[snapshot.changes..] {
+            self.holdings.apply(*change, false);
+        }
+    }
+}

@@ -1,0 +1,144 @@
+//! One cluster with its archiver and its history service. A restore creates a new site.
+
+use cluster_tests::{Cli, LONG, Program, Signal, Size, clock, copy, http, must, until};
+use paxos::NodeId;
+use std::collections::BTreeSet;
+use std::fs;
+use std::path::{Path, PathBuf};
+
+pub const SIZE: Size = Size { nodes: 3, shards: 4 };
+
+/// What is wrong with a node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Damage {
+    Lost,
+    Wiped,
+}
+
+pub struct Site {
+    /// Holds `data`, `archive`, `history`, and in `first-keys` a copy of `data` from before the first start.
+    pub folder: PathBuf,
+    pub cluster: harness::Cluster,
+    pub cli: Cli,
+    /// The nodes that are neither lost nor removed.
+    pub running: BTreeSet<NodeId>,
+    /// At most one node is damaged at a time, so that every shard keeps its quorum.
+    pub damaged: Option<(NodeId, Damage)>,
+    pub archiver: Option<Program>,
+    pub history: Option<Program>,
+    /// The keys whose rotation has begun and not finished.
+    pub rotating: BTreeSet<&'static str>,
+}
+
+impl Site {
+    /// Reserves a folder and ports.
+    pub fn new(program: &Path, folder: PathBuf) -> Self {
+        must(fs::create_dir(&folder));
+        let cluster = must(harness::Cluster::new(program.to_owned(), folder.join("data"), SIZE));
+        Self {
+            cli: Cli::new(&cluster.profile_file(), &folder).with(program),
+            running: cluster.nodes().collect(),
+            damaged: None,
+            archiver: None,
+            history: None,
+            rotating: BTreeSet::new(),
+            folder,
+            cluster,
+        }
+    }
+
+    /// The value of `--node` for each founder.
+    pub fn addresses(&self) -> Vec<String> {
+        self.cluster.nodes().map(|node| must(self.cluster.site(node))).collect()
+    }
+
+    /// Starts everything, once the cluster's files exist.
+    pub fn open(&mut self) {
+        copy(self.cluster.data(), &self.folder.join("first-keys"));
+        self.start_nodes(None);
+        self.start_archiver();
+        self.start_history();
+    }
+
+    pub fn start_archiver(&mut self) {
+        self.archiver = Some(self.cli.spawn("admin backup create archive --follow"));
+    }
+
+    pub fn start_history(&mut self) {
+        self.history = Some(self.cli.spawn("history --data history"));
+    }
+
+    /// Starts a node, with its wall clock shifted by `offset`.
+    pub fn start_node(&mut self, node: NodeId, offset: Option<&str>) {
+        // The checks ask faster than people do.
+        let limits = "[http]\ncommands_per_s = 100000\nrequests_per_s = 100000\n";
+        must(fs::write(self.cluster.home(node).join("live.toml"), limits));
+
+        let mut command = self.cluster.node_command(node);
+        command.envs(offset.into_iter().flat_map(clock::shifted));
+        must(self.cluster.start_node(node, command));
+        self.running.insert(node);
+    }
+
+    pub fn start_nodes(&mut self, offset: Option<&str>) {
+        for node in self.running.clone() {
+            self.start_node(node, offset);
+        }
+        self.await_ready();
+    }
+
+    pub fn add_node(&mut self) {
+        let node = must(self.cluster.add_node());
+        self.start_node(node, None);
+        self.await_ready();
+    }
+
+    fn await_ready(&self) {
+        for gateway in self.gateways() {
+            until(&format!("{gateway} is ready"), LONG, || match http::get(&gateway, "/readyz")? {
+                (200, _) => Ok(()),
+                (_, body) => Err(body),
+            });
+        }
+    }
+
+    pub fn stop_nodes(&self, with: Signal) {
+        must(self.cluster.stop_nodes(&Vec::from_iter(self.running.clone()), with));
+    }
+
+    pub fn kill(&mut self, nodes: &[NodeId]) {
+        must(self.cluster.stop_nodes(nodes, Signal::KILL));
+        self.running.retain(|node| !nodes.contains(node));
+    }
+
+    /// The HTTP addresses of the undamaged nodes.
+    pub fn gateways(&self) -> Vec<String> {
+        let sound = self.running.iter().filter(|node| self.damaged.is_none_or(|(damaged, _)| damaged != **node));
+        sound.map(|node| must(self.cluster.ports().of(*node)).to_string()).collect()
+    }
+
+    pub fn is_well(&self) -> bool {
+        self.damaged.is_none() && self.archiver.is_some() && self.history.is_some() && self.rotating.is_empty()
+    }
+
+    /// Fails if a process has ended that the drill has not stopped.
+    pub fn check_processes(&mut self) {
+        for node in &self.running {
+            must(self.cluster.check_started(*node));
+        }
+        for service in self.archiver.iter_mut().chain(&mut self.history) {
+            must(service.check_running());
+        }
+    }
+}
+
+/// Keeps the services' output beside the nodes' logs.
+impl Drop for Site {
+    fn drop(&mut self) {
+        for (name, service) in [("archiver.log", &self.archiver), ("history.log", &self.history)] {
+            if let Some(service) = service {
+                let _ = fs::write(self.folder.join(name), service.stderr());
+            }
+        }
+    }
+}
