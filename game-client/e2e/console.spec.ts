@@ -107,3 +107,14 @@ test("the audit log has pages, and a filter by player", async ({ page }) => {
   await press(page, "Newer");
   await expect(rows.first()).toContainText("gift 23");
 });
+
+test("the console warns of an unfinished rotation until it is finished", async ({ page }) => {
+  cluster.admin("rotate authority");
+  await page.goto(`${cluster.at(1)}/console`);
+  await expect(page.locator("#warnings code")).toHaveText("icefarm admin rotate authority --finish");
+  await expect(page.locator("#state")).toHaveAttribute("data-state", "unsure");
+
+  cluster.admin("rotate authority --finish");
+  await expect(page.locator("#state")).toHaveAttribute("data-state", "live", { timeout: 30_000 });
+  await expect(page.locator("#warnings")).toBeEmpty();
+});

@@ -22,13 +22,17 @@ pub fn rotation_folder(keys: &Path, kind: KeyKind, number: u32) -> PathBuf {
     keys.join(format!("{kind}-{number}"))
 }
 
-/// The folder with the latest secrets of `kind`.
-pub fn latest_folder(keys: &Path, kind: KeyKind) -> PathBuf {
+/// The number of the latest rotation of `kind` that has a folder.
+pub fn latest_number(keys: &Path, kind: KeyKind) -> Option<u32> {
     let number = |entry: std::fs::DirEntry| {
         entry.file_name().to_str()?.strip_prefix(kind.word())?.strip_prefix('-')?.parse::<u32>().ok()
     };
-    let latest = std::fs::read_dir(keys).into_iter().flatten().flatten().filter_map(number).max();
-    latest.map_or_else(|| keys.to_owned(), |number| rotation_folder(keys, kind, number))
+    std::fs::read_dir(keys).into_iter().flatten().flatten().filter_map(number).max()
+}
+
+/// The folder with the latest secrets of `kind`.
+pub fn latest_folder(keys: &Path, kind: KeyKind) -> PathBuf {
+    latest_number(keys, kind).map_or_else(|| keys.to_owned(), |number| rotation_folder(keys, kind, number))
 }
 
 /// The secrets for tokens that all nodes share.

@@ -99,9 +99,15 @@ impl Nodes {
         self.set_clock(now);
     }
 
+    /// A node has corrected the time in its welcome.
+    pub fn note_time(&mut self, now: Now, node: NodeId, time: Millis) {
+        self.known.entry(node).or_default().clock = Some((time, now));
+        self.set_clock(now);
+    }
+
     pub fn disconnected(&mut self, now: Now, node: NodeId) {
         if let Some(entry) = self.known.get_mut(&node) {
-            *entry = Node { clock: entry.clock, ..Node::default() };
+            *entry = Node::default();
             // The clock of the last node to disconnect is kept until another node reports the time.
             if self.known.values().any(|other| other.connected) {
                 self.known.remove(&node);
@@ -238,8 +244,8 @@ impl Nodes {
     /// is too early costs the command.
     fn set_clock(&mut self, now: Now) {
         let elapsed = |at: Now| u64::try_from(now.since(at).as_millis()).unwrap_or(u64::MAX);
-        let mut times: Vec<Millis> =
-            self.known.values().filter_map(|node| node.clock).map(|(time, at)| time.plus(elapsed(at))).collect();
+        let clocks = self.known.values().filter_map(|node| node.clock);
+        let mut times: Vec<Millis> = clocks.map(|(time, at)| time.plus(elapsed(at))).collect();
         times.sort_unstable();
         if let (Some(middle), Some(last)) = (times.get(times.len().saturating_sub(1) / 2), times.last()) {
             self.clock = (middle.plus(MAX_SKEW_MS).min(*last), now);

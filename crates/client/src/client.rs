@@ -249,7 +249,8 @@ impl Client {
         &self.inner.shared.founders
     }
 
-    /// The nodes' wall clock, as well as this client can tell. It determines when crops are ripe.
+    /// The world's time, as well as this client can tell. It determines when crops are ripe, and is the nodes' wall clock unless that
+    /// has been wrong.
     pub fn time(&self) -> Millis {
         let (time, at) = *self.inner.shared.time.lock().unwrap_or_else(PoisonError::into_inner);
         time.plus(u64::try_from(at.elapsed().as_millis()).unwrap_or(u64::MAX))

@@ -344,7 +344,8 @@ impl Driver {
                 self.set_connection_error(link, None);
                 self.learn_nodes(welcome.nodes);
                 self.forget_nodes(now, &welcome.removed);
-                self.update_time_and_rules(now, welcome.rules);
+                self.update_time(now);
+                self.update_rules(welcome.rules);
             }
             LinkEvent::Answers { link, mut answers } => {
                 self.direct.take_answers(&mut answers);
@@ -352,11 +353,14 @@ impl Driver {
                 // written them off.
                 if self.senders[link].is_some() {
                     self.proto.handle_answers(now, self.nodes[link].id, answers);
-                    let ClusterUpdates { nodes, removed, rules } = self.proto.take_updates();
+                    let ClusterUpdates { nodes, removed, rules, has_new_time } = self.proto.take_updates();
                     self.learn_nodes(nodes);
                     self.forget_nodes(now, &removed);
                     if let Some(rules) = rules {
-                        self.update_time_and_rules(now, *rules);
+                        self.update_rules(*rules);
+                    }
+                    if has_new_time {
+                        self.update_time(now);
                     }
                 }
             }
@@ -424,11 +428,15 @@ impl Driver {
         shared.tried.send_if_modified(|tried| tried.insert(node));
     }
 
-    fn update_time_and_rules(&self, now: Now, rules: Ruleset) {
+    fn update_time(&self, now: Now) {
         let Some(shared) = &self.shared else { return };
         if let Some(time) = self.proto.cluster_time(now) {
             *shared.time.lock().unwrap_or_else(PoisonError::into_inner) = (time, Instant::now());
         }
+    }
+
+    fn update_rules(&self, rules: Ruleset) {
+        let Some(shared) = &self.shared else { return };
         let mut known = shared.rules.write().unwrap_or_else(PoisonError::into_inner);
         if rules.version > known.book.version {
             *known = rules.into();

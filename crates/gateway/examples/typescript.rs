@@ -71,6 +71,7 @@ fn main() {
     declarations.visit::<json::PlanAnswer>();
     declarations.visit::<json::WhyAnswer>();
     declarations.visit::<json::Regions>();
+    declarations.visit::<json::Vitals>();
     declarations.visit::<json::Consistency>();
     declarations.visit::<json::ProgressAnswer>();
     println!(

@@ -23,6 +23,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `config`, `error`, `meters` | settings, start-up errors, metric handles |
+//! | [`outbound`] | the HTTP client for other people's servers |
 //! | `protocol` | WebSocket messages and problem details |
 //! | `server` | the HTTP server: listener, connection limits, TLS |
 //! | `access` | tokens, login providers, rate limits |
@@ -42,6 +43,7 @@ mod error;
 mod history_queries;
 mod live;
 mod meters;
+pub mod outbound;
 mod protocol;
 mod routes;
 pub mod server;

@@ -1,7 +1,8 @@
 //! The monotonic clock and the wall clock as values, and the log time that is derived from the nodes' wall clocks.
 
 use paxos::NodeId;
-use primitives::Millis;
+use primitives::{FeatureLevel, Millis};
+use shard::LogClock;
 pub use shard::{MS, Micros, Mono};
 use std::collections::BTreeSet;
 
@@ -63,16 +64,24 @@ impl SlewedClock {
 
 /// How far log time may differ from the median of the nodes' clocks.
 const MAX_SKEW_MS: u64 = 2_000;
+/// Leaders' clocks explain an offset of log time up to this size.
+const NORMAL_OFFSET_MS: u64 = 5_000;
 
 /// The source of log time: this node's clock, unless it is far from what most nodes' clocks say. Log time never goes back, so a wrong time
 /// in the log would stay.
+///
+/// After a start with wrong clocks, the shards that were written meanwhile are ahead. From feature level 4 all others follow them, as with
+/// a hybrid logical clock. So offers, orders and clients' countdowns can still compare the times of different shards.
 #[derive(Debug, Default)]
-pub(crate) struct LogClock {
+pub(crate) struct WorldClock {
     last_check: Option<Now>,
     slewed: SlewedClock,
+    has_heard_majority: bool,
+    /// The latest time of any log, here or on a peer.
+    latest: LogClock,
 }
 
-impl LogClock {
+impl WorldClock {
     /// Whether this machine's two clocks have diverged since the last call. If the wall clock jumps, because it was set or because a
     /// virtual machine was suspended, the time that has really passed is unknown.
     pub fn has_diverged(&mut self, now: Now) -> bool {
@@ -80,16 +89,42 @@ impl LogClock {
         now.wall.0.abs_diff(last.wall.plus(now.mono.since(last.mono) / MS).0) > MAX_DIVERGENCE_MS
     }
 
-    /// The time for log entries. `median` is that of the clocks of this node and of the `reachable` nodes.
-    pub fn read(&mut self, now: Now, median: Millis, reachable: &BTreeSet<NodeId>) -> Millis {
+    /// Reads the clocks. `median` is that of this node and of the `reachable` ones among its `peers`.
+    pub fn follow(&mut self, now: Now, median: Millis, reachable: &BTreeSet<NodeId>, peers: usize) {
+        // A minority may consist of wrong clocks, so it extrapolates the majority's last reading.
+        let is_majority = 2 * reachable.len() >= peers;
+        self.has_heard_majority |= is_majority;
+        if self.has_heard_majority && !is_majority {
+            return;
+        }
+
         let (least, most) = (median.0.saturating_sub(MAX_SKEW_MS), median.0.saturating_add(MAX_SKEW_MS));
-        let wall = Millis(now.wall.0.clamp(least, most));
-        self.slewed.follow(now.mono, wall, reachable);
-        self.slewed.current(now.mono).unwrap_or(wall)
+        self.slewed.follow(now.mono, Millis(now.wall.0.clamp(least, most)), reachable);
     }
 
-    /// The log time, extrapolated from the last reading.
-    pub fn current(&self, now: Now) -> Millis {
+    /// Some shard's log has reached this time.
+    pub fn observe(&mut self, now: Mono, log_time: Millis) {
+        self.latest.observe(now, log_time);
+    }
+
+    /// The time for log entries and for clients, in a cluster at this feature level.
+    pub fn current(&self, now: Now, level: FeatureLevel) -> Millis {
+        self.ahead(now).filter(|_| level >= FeatureLevel::FOURTH).unwrap_or_else(|| self.by_clocks(now))
+    }
+
+    /// The latest log time, if it is further ahead of the clocks than is normal.
+    pub fn ahead(&self, now: Now) -> Option<Millis> {
+        Some(self.latest.extrapolate(now.mono)).filter(|latest| *latest > self.by_clocks(now).plus(NORMAL_OFFSET_MS))
+    }
+
+    /// The latest log time minus the `median` of the wall clocks; 0 if that is normal.
+    pub fn offset_ms(&self, now: Now, median: Millis) -> i64 {
+        let latest = self.ahead(now).unwrap_or_else(|| self.by_clocks(now));
+        let offset = latest.0.cast_signed().saturating_sub(median.0.cast_signed());
+        if offset.unsigned_abs() > NORMAL_OFFSET_MS { offset } else { 0 }
+    }
+
+    fn by_clocks(&self, now: Now) -> Millis {
         self.slewed.current(now.mono).unwrap_or(now.wall)
     }
 }
@@ -116,7 +151,7 @@ mod tests {
 
     #[test]
     fn a_divergence_is_reported_once() {
-        let mut clock = LogClock::default();
+        let mut clock = WorldClock::default();
         let at = |seconds: u64, wall: u64| Now { mono: Mono(seconds * 1_000_000), wall: Millis(wall) };
         let readings =
             [at(0, 5_000), at(1, 6_010), at(2, 7_000), at(3, 10_000), at(4, 11_000), at(5, 3_000), at(6, 4_000)];

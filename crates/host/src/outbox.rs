@@ -72,6 +72,7 @@ impl Class {
             | PeerMessage::Checksums(_)
             | PeerMessage::Health(_)
             | PeerMessage::Cheer(_)
+            | PeerMessage::LogTime(_)
             | PeerMessage::Access(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
             | PeerMessage::Members { .. }
@@ -141,6 +142,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Introduction(_)
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)
+        | PeerMessage::LogTime(_)
         | PeerMessage::Access(AccessMessage::Version(_) | AccessMessage::Pull(_))
         | PeerMessage::Health(_) => 0,
     }

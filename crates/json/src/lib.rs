@@ -24,6 +24,7 @@ mod schemas;
 #[cfg(test)]
 mod tests;
 mod trade;
+mod vitals;
 
 pub use accounts::{AccountAnswer, AuditLog, Keyed, LoginOptions, LoginStart, Moderated, PlayerExport, TokenRevoked};
 pub use cheers::{Cheered, CheersAnswer};
@@ -40,3 +41,4 @@ pub use refusal::{Refusal, Rejected, rejected_field};
 pub use regions::Regions;
 pub use rules::{Rules, RulesAnswer, building_name, character_name, crop_name};
 pub use trade::{Coordinates, Goods, TradeAnswer, TradesAnswer};
+pub use vitals::{Vitals, Warning};

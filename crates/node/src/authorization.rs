@@ -4,6 +4,7 @@ use auth::{Gate, Permission, Subject, Verified};
 use wire::accounts::{ActionCall, RecordQuery};
 use wire::client::FIRST_INTERNAL_ID;
 use wire::history::{Audience, HistoryAsk, HistoryCall, HistoryQuery};
+use wire::vitals::VitalsAsk;
 use wire::{DirectoryAsk, Envelope, Query, Request, RequestBody, Ticket, UpgradeOrder};
 use world::action::{AccessChange, Action, BindingId, KeyedCommand};
 use world::{Cheer, EventKind, Millis, PlayerName};
@@ -36,10 +37,15 @@ pub fn authorize(gate: &Gate, token: &Verified, request: &mut Request, now: Mill
         | RequestBody::Holdings(_)
         | RequestBody::Locate(_)
         | RequestBody::Token(_) => Ok(()),
+        RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Retire(_)) => operator_only(subject, "retire a service"),
+        RequestBody::Vitals(ask) if matches!(**ask, VitalsAsk::Heartbeat(..)) && *subject != Subject::Archiver => {
+            operator_only(subject, "report as a service")
+        }
         RequestBody::Node
         | RequestBody::Shards
         | RequestBody::Checksums
         | RequestBody::Audit
+        | RequestBody::Vitals(_)
         | RequestBody::Keys
         | RequestBody::Upgrade(UpgradeOrder::Status)
         | RequestBody::Directory(

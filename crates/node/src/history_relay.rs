@@ -63,11 +63,6 @@ impl HistoryRelay {
         }
     }
 
-    /// Whether a service is polling.
-    pub fn has_service(&self) -> bool {
-        self.service.is_some()
-    }
-
     /// Forgets the service if `conn` was its connection.
     pub fn disconnected(&mut self, conn: ConnId) {
         if self.service.as_ref().is_some_and(|service| service.conn == conn) {

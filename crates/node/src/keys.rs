@@ -137,6 +137,20 @@ impl KeyKeeper {
         self.stored = keyring;
     }
 
+    /// The keys whose rotation has begun and not finished.
+    pub fn rotating(&self) -> Vec<KeyKind> {
+        KeyKind::ALL.into_iter().filter(|kind| self.applied.borrow().keyring.is_overlapping(*kind)).collect()
+    }
+
+    /// The keys of which this node uses one that the cluster no longer trusts.
+    pub fn stale(&self) -> Vec<KeyKind> {
+        let KeyReport { keyring, in_use, .. } = &*self.applied.borrow();
+        let is_stale = |kind: &KeyKind| {
+            keyring.get(*kind).is_some_and(|last| ![Some(&last.new), last.old.as_ref()].contains(&in_use.get(kind)))
+        };
+        KeyKind::ALL.into_iter().filter(is_stale).collect()
+    }
+
     /// Confirms only the rotations that are both applied and durable.
     pub fn report(&self) -> KeyReport {
         let mut report = self.applied.borrow().clone();

@@ -11,7 +11,7 @@
 //! | `log_thread`, `page_thread`, `metadata_thread` | the threads that write to the disk, each behind a bounded queue |
 //! | `client_sessions`, `authorization` | authentication of clients; what each token may request |
 //! | `keys` | the keys in use, and their rotation |
-//! | `history_relay`, `history_marker` | queries on their way to the history service; the file that keeps its hold over a restart |
+//! | `history_relay`, `services` | queries on their way to the history service; its heartbeats, and the archiver's |
 //! | `legacy_clients` | a compatibility layer for clients that predate splits and merges |
 //! | `founding` | the cluster's initial parameters, checked against `node.toml` |
 //! | `founding_marker` | the file that keeps a wiped node from founding a second world |
@@ -31,7 +31,6 @@ mod embedded_gateway;
 mod error;
 mod founding;
 mod founding_marker;
-mod history_marker;
 mod history_relay;
 mod inspection;
 mod keys;
@@ -41,6 +40,7 @@ mod metadata_thread;
 mod open_file_limit;
 mod page_thread;
 mod readiness;
+mod services;
 mod telemetry;
 
 pub use config::{ConfigError, NodeConfig, NodeFile};

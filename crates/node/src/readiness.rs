@@ -69,7 +69,7 @@ impl NodeReadiness {
     }
 
     /// Recomputes the reasons why the node is not ready.
-    pub fn update(&self, now: Mono, host: &Host, data: &DataInfo) {
+    pub fn update(&self, now: Mono, host: &Host, data: &DataInfo, key_problem: Option<String>) {
         let mut state = self.lock();
         let State { missing, lenient_from, warned, .. } = &mut *state;
         missing.clear();
@@ -92,6 +92,12 @@ impl NodeReadiness {
                 tracing::error!("this node is refused, and serves nobody: {detail}");
             }
             return missing.push(Missing { what: "refused", detail });
+        }
+        if let Some(detail) = key_problem {
+            if warned.insert("keys") {
+                tracing::error!("{detail}");
+            }
+            missing.push(Missing { what: "keys", detail });
         }
         let is_outage = host.is_nothing_served(now);
         if host.is_ready() && !is_outage {

@@ -21,15 +21,18 @@ impl FeatureLevel {
     pub const LEVELLED: Self = Self(2);
     /// From this level on, the directory records the world's id, the nodes' keys and the policy.
     pub const THIRD: Self = Self(3);
+    /// From this level on, all shards follow the one whose log time is furthest ahead.
+    pub const FOURTH: Self = Self(4);
     /// The newest level that this program knows.
-    pub const NEWEST: Self = Self::THIRD;
+    pub const NEWEST: Self = Self::FOURTH;
 
     /// The first version of the program that reads this level.
     pub fn first_version(self) -> &'static str {
         match self {
             Self::FIRST => "0.1.0",
             Self::LEVELLED => "0.2.0",
-            _ => "0.3.0",
+            Self::THIRD => "0.3.0",
+            _ => "0.4.0",
         }
     }
 }

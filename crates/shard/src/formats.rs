@@ -44,10 +44,11 @@ const EXTENDED: [(&str, usize); 19] = [
 ];
 
 /// What each feature level added.
-const LEVELS: [(FeatureLevel, &str); 3] = [
+const LEVELS: [(FeatureLevel, &str); 4] = [
     (FeatureLevel::FIRST, include_str!("../formats/1.txt")),
     (FeatureLevel::LEVELLED, include_str!("../formats/2.txt")),
     (FeatureLevel::THIRD, include_str!("../formats/3.txt")),
+    (FeatureLevel::FOURTH, include_str!("../formats/4.txt")),
 ];
 
 #[test]
@@ -108,6 +109,7 @@ fn lines() -> BTreeSet<String> {
         accounts::RecordReply, accounts::FirstLogin, accounts::TokenAsk, accounts::TokenAnswer, accounts::AccessMessage,
         world::EventKind, history::PageStart, history::Board, history::Period, history::Audience, history::HistoryQuery,
         history::HistoryFailure, history::HistoryReply, history::HistoryAsk, history::HistoryAnswer,
+        wire::vitals::Service, wire::vitals::VitalsAsk,
         wire::BackupAsk, wire::BackupAnswer, wire::RecoveryAsk, wire::RequestBody, wire::AnswerBody, Item, Head, ClientRecord, Batch, paxos::Configuration, wire::peer::Frame,
         wire::Hello, wire::Greeting, Vec<wire::Request>, Vec<wire::Answer>, primitives::AccessKey, world::PageKey,
         world::land::PhaseFormat, world::land::IntentFormat, world::land::PageFormats

@@ -48,6 +48,7 @@ pub use clock::{MS, Micros, Mono, SECOND};
 pub use context::StepContext;
 pub use cross_shard::{Destination, Outgoing, ShardMessage};
 pub use effect::{ConnId, Effect, Origin, ReplicaAddress};
+pub use log::log_clock::LogClock;
 pub use log::{Batch, Genesis, Item};
 pub use reads::SubscribedBlocks;
 pub use replica::Replica;

@@ -265,6 +265,7 @@ impl Player {
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
+                | RequestBody::Vitals(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => {}
             }

@@ -119,6 +119,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::StatusReport(_)
         | PeerMessage::Roster(_)
         | PeerMessage::Cheer(_)
+        | PeerMessage::LogTime(_)
         | PeerMessage::Access(_)
         | PeerMessage::Change { .. } => false,
     };

@@ -73,7 +73,8 @@ impl Sabotage {
     pub(crate) fn alter_checkpoint(self, head: &mut Bytes) {
         // The head is an array of seven that begins with its version, 4, and ends with level and checksum. It becomes
         // one of five, of version 3.
-        if let (Self::ForgottenLevels, [0x97, 4, rest @ .., 2 | 3, 0xcf, _, _, _, _, _, _, _, _]) = (self, &head[..]) {
+        if let (Self::ForgottenLevels, [0x97, 4, rest @ .., 2..=0x7f, 0xcf, _, _, _, _, _, _, _, _]) = (self, &head[..])
+        {
             *head = [&[0x95, 3], rest].concat().into();
         }
     }

@@ -79,6 +79,7 @@ fn peer(message: &PeerMessage) -> String {
             )
         }
         PeerMessage::Refused(why) => format!("refuses: {}", why.word()),
+        PeerMessage::LogTime(time) => format!("{time:?}"),
         PeerMessage::Health(health) => format!("writable: {}, {:?}", health.writable, health.served),
         PeerMessage::Cheer(message) => format!("cheer: {message:?}"),
         PeerMessage::Access(message) => format!("access list: {message:?}"),
@@ -162,6 +163,7 @@ pub fn request(request: &Request) -> String {
         RequestBody::Action { shard, call } => format!("s{shard} key {}: {:?}", call.request.key, call.request.action),
         RequestBody::Token(_) => "token?".to_owned(),
         RequestBody::History(ask) => format!("history: {ask:?}"),
+        RequestBody::Vitals(_) => "vitals?".to_owned(),
         RequestBody::Keys => "keys?".to_owned(),
         RequestBody::Audit => "audit?".to_owned(),
         RequestBody::Node => "node?".to_owned(),
@@ -187,6 +189,8 @@ pub fn answer(answer: &Answer) -> String {
         AnswerBody::Acted(acted, receipt) => format!("slot {}: {acted:?}", receipt.slot),
         AnswerBody::Token(_) => "token".to_owned(),
         AnswerBody::History(_) => "history".to_owned(),
+        AnswerBody::Vitals(_) => "vitals".to_owned(),
+        AnswerBody::Time(time) => format!("{time:?}"),
         AnswerBody::Keys(_) => "keys".to_owned(),
         AnswerBody::Audit(_) => "audit".to_owned(),
         AnswerBody::Node(_) => "node".to_owned(),

@@ -254,6 +254,13 @@ impl NodeIdentity {
         self
     }
 
+    /// Adds the cross-certificate of `other`, which has the same authority. Clients that know only the previous authority need it.
+    #[must_use]
+    pub fn cross_signed_like(mut self, other: &Self) -> Self {
+        self.chain.extend(other.chain.iter().skip(1).cloned());
+        self
+    }
+
     /// The node that this identity belongs to.
     pub fn node(&self) -> NodeId {
         self.node

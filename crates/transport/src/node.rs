@@ -127,6 +127,11 @@ impl PeerStatus {
         self.trouble.as_ref().is_some_and(|trouble| trouble.ends_with(REMOVED_REASON))
     }
 
+    /// Whether the last handshake with the peer has failed because of either side's certificate.
+    pub fn has_certificate_trouble(&self) -> bool {
+        self.trouble.as_ref().is_some_and(|trouble| trouble.contains(crate::tls_alert::SAME_CLUSTER))
+    }
+
     /// The peer's close reason, if it is connected to another process with this node's id.
     pub fn knows_twin(&self) -> Option<&str> {
         self.trouble.as_deref().filter(|trouble| !self.connected && trouble.ends_with(ID_IN_USE_REASON))

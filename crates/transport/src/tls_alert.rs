@@ -10,6 +10,8 @@ const CERTIFICATE: RangeInclusive<u8> = 42..=48;
 const SIGNATURE: u8 = 51;
 /// `no_application_protocol`.
 const NO_PROTOCOL: u8 = 120;
+/// What every explanation of a refused certificate asks to check.
+pub(crate) const SAME_CLUSTER: &str = "both are of the same cluster, and have its current authority";
 
 /// Whether a handshake failed because of a certificate.
 pub(crate) fn is_certificate(code: TransportErrorCode) -> bool {
@@ -25,7 +27,7 @@ pub(crate) fn is_no_protocol(code: TransportErrorCode) -> bool {
 pub(crate) fn explain_local(code: TransportErrorCode, detail: &str) -> String {
     if is_certificate(code) {
         return format!(
-            "the other side is not the expected node ({detail}): check the address, and that both are of the same cluster"
+            "the other side is not the expected node ({detail}): check the address, and that {SAME_CLUSTER}"
         );
     }
     no_protocol(code).unwrap_or_else(|| detail.to_owned())
@@ -34,9 +36,7 @@ pub(crate) fn explain_local(code: TransportErrorCode, detail: &str) -> String {
 /// Explains a problem that the other side found.
 pub(crate) fn explain_remote(code: TransportErrorCode, detail: &str) -> String {
     if is_certificate(code) {
-        return format!(
-            "the other side does not accept our certificate ({detail}): check that both are of the same cluster"
-        );
+        return format!("the other side does not accept our certificate ({detail}): check that {SAME_CLUSTER}");
     }
     no_protocol(code).unwrap_or_else(|| detail.to_owned())
 }

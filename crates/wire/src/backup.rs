@@ -6,7 +6,7 @@ use crate::codec::{self, CodecError};
 use crate::peer::SnapshotPart;
 use bytes::Bytes;
 use paxos::{Accepted, Configuration, Incarnation, NodeId, Slot, Value};
-use placement::{MergedShards, ShardId, WorldId};
+use placement::{Boot, MergedShards, ShardId, WorldId};
 use serde::{Deserialize, Serialize};
 use world::{Bucket, FeatureLevel, WorldSeed};
 
@@ -46,6 +46,10 @@ pub enum BackupAsk {
         /// The last slot that the reader has.
         after: Slot,
     },
+    /// Asks for the boot history of the node's disk, which reveals a rollback.
+    Boots,
+    /// Asks whether the archiver with this id renews its hold.
+    Hold(u64),
 }
 
 /// How far an archiver has got. The node retains later slots until its log exceeds its budget.
@@ -85,6 +89,10 @@ pub enum BackupAnswer {
     },
     /// Accepted values, by slot.
     Accepted(Vec<Accepted>),
+    /// The boots, oldest first.
+    Boots(Vec<Boot>),
+    /// A number that changes with each renewal; `None` if the archiver has no hold.
+    Hold(Option<u64>),
 }
 
 impl From<BackupAnswer> for AnswerBody {

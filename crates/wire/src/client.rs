@@ -17,6 +17,7 @@ use crate::checksums::ReplicaChecksums;
 use crate::cheers::{CheerCounts, Cheered};
 use crate::codec::{self, CodecError};
 use crate::history::{HistoryAnswer, HistoryAsk};
+use crate::vitals::{Vitals, VitalsAsk};
 use crate::{
     BackupAnswer, BackupAsk, DirectoryAnswer, DirectoryAsk, LedHoldings, Receipt, RecoveryAsk, ShardLocation,
     UpgradeOrder, UpgradeReport,
@@ -211,6 +212,8 @@ pub enum RequestBody {
     Keys,
     /// A query of the history service, or a request of that service.
     History(Box<HistoryAsk>),
+    /// Asks about clocks, keys and services.
+    Vitals(Box<VitalsAsk>),
 }
 
 /// A change of a shard's members, or of its leader. Repeating one has no further effect.
@@ -257,6 +260,7 @@ impl RequestBody {
             | Self::Action { .. }
             | Self::Token(_)
             | Self::Keys
+            | Self::Vitals(_)
             | Self::History(_)
             | Self::Locate(_) => None,
         }
@@ -346,6 +350,10 @@ pub enum AnswerBody {
     Keys(Box<KeyReport>),
     /// Answers [`RequestBody::History`].
     History(Box<HistoryAnswer>),
+    /// Answers [`RequestBody::Vitals`].
+    Vitals(Box<Vitals>),
+    /// Replaces [`Welcome::time`]. It is sent unasked, when log time has jumped or drifted.
+    Time(Millis),
 }
 
 /// Why a node did not do what it was asked. The comments also say whether a command may have been applied.

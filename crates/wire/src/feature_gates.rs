@@ -3,6 +3,7 @@
 //!
 //! Each match names every variant, so that a new variant does not compile until it has been given a level.
 
+use crate::backup::{BackupAnswer, BackupAsk};
 use crate::client::{AnswerBody, Change, Query, Refusal, Reply, RequestBody};
 use crate::directory::{DirectoryAnswer, DirectoryAsk};
 use crate::peer::PeerMessage;
@@ -44,6 +45,7 @@ impl PeerMessage {
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
                 FeatureLevel::THIRD
             }
+            Self::LogTime(_) => FeatureLevel::FOURTH,
         }
     }
 }
@@ -86,8 +88,9 @@ impl RequestBody {
             Self::Read { query, .. } => query.since(),
             Self::Change { change, .. } => change.since(),
             Self::Directory(ask) => ask.since(),
-            Self::Backup(_)
-            | Self::Recovery(_)
+            Self::Backup(ask) => ask.since(),
+            Self::Vitals(_) => FeatureLevel::FOURTH,
+            Self::Recovery(_)
             | Self::Cheer(_)
             | Self::Audit
             | Self::Action { .. }
@@ -153,8 +156,9 @@ impl AnswerBody {
             },
             Self::Refused(refusal) => refusal.since(),
             Self::Directory(answer) => answer.since(),
+            Self::Backup(answer) => answer.since(),
+            Self::Vitals(_) | Self::Time(_) => FeatureLevel::FOURTH,
             Self::ReadLevels(..)
-            | Self::Backup(_)
             | Self::Cheered(_)
             | Self::Audit(_)
             | Self::Acted(..)
@@ -165,6 +169,32 @@ impl AnswerBody {
             Self::Upgrade(_) | Self::Checksums(_) | Self::Holdings(_) | Self::Located(_) | Self::Settled { .. } => {
                 FeatureLevel::LEVELLED
             }
+        }
+    }
+}
+
+impl BackupAsk {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Survey
+            | Self::Retain(_)
+            | Self::Checkpoint
+            | Self::Log { .. }
+            | Self::Part { .. }
+            | Self::Members
+            | Self::Accepted { .. } => FeatureLevel::THIRD,
+            Self::Boots | Self::Hold(_) => FeatureLevel::FOURTH,
+        }
+    }
+}
+
+impl BackupAnswer {
+    fn since(&self) -> FeatureLevel {
+        match self {
+            Self::Survey(_) | Self::Log(_) | Self::Part(_) | Self::Members { .. } | Self::Accepted(_) => {
+                FeatureLevel::THIRD
+            }
+            Self::Boots(_) | Self::Hold(_) => FeatureLevel::FOURTH,
         }
     }
 }

@@ -3,7 +3,7 @@
 //! | module | content |
 //! |---|---|
 //! | [`client`] | the client protocol |
-//! | [`directory`], [`policy`], [`upgrade`], [`checksums`] | operators' requests and reports |
+//! | [`directory`], [`policy`], [`upgrade`], [`checksums`], [`vitals`] | operators' requests and reports |
 //! | [`accounts`] | actions, their records, and requests for tokens |
 //! | [`history`] | queries of the history service |
 //! | [`audit`] | samples and reports of the consistency audit |
@@ -40,6 +40,7 @@ pub mod receipt;
 pub mod session;
 pub mod shard_location;
 pub mod upgrade;
+pub mod vitals;
 
 pub use backup::{BackupAnswer, BackupAsk, RecoveryAsk};
 pub use causes::Causes;

@@ -222,6 +222,8 @@ pub enum PeerMessage {
     Cheer(Box<CheerMessage>),
     /// Spreads the access list.
     Access(AccessMessage),
+    /// The latest log time that the sender knows of. It is sent with every round of probes while it is ahead of the clocks.
+    LogTime(Millis),
 }
 
 /// A node's own assessment of whether it can commit writes.

@@ -13,6 +13,7 @@ import { watchSearch } from "./players.ts";
 import { type NodeNow, rates, type Sample, shardRates } from "./rates.ts";
 import { regionTable } from "./regions.ts";
 import { authorization, signedIn, signIn, signOut } from "./sign-in.ts";
+import { drawWarnings } from "./warnings.ts";
 
 type Cluster = Omit<messages.Cluster, "nodes"> & { readonly nodes: readonly NodeNow[] };
 
@@ -62,13 +63,15 @@ async function look(): Promise<void> {
     if (!response.ok)
       throw new Error((body as messages.ProblemDetails).detail ?? `the gateway answered ${response.status}`);
     latest = body as Cluster;
-    const [jobs, regions, audit] = await Promise.all([
+    const [jobs, regions, audit, vitals] = await Promise.all([
       ask<messages.Jobs>("./v1/cluster/jobs"),
       ask<messages.Regions>("./v1/cluster/regions"),
-      // The audit waits for every node; the rest of the page must not fail with it.
+      // These two wait for every node; the rest of the page must not fail with them.
       ask<messages.Consistency>("./v1/cluster/consistency").catch(String),
+      ask<messages.Vitals>("./v1/cluster/vitals").catch(String),
     ]);
     drawConsistency(audit);
+    const warnings = drawWarnings(vitals);
     const now: Sample = { atMs: performance.now(), nodes: latest.nodes, shards: latest.shards };
     // A button that is replaced while it is pressed would not work.
     if (!document.querySelector("button:active")) {
@@ -87,7 +90,7 @@ async function look(): Promise<void> {
     const down = latest.nodes.filter(({ state }) => state !== "up").length;
     const silent = Object.keys(latest.missing).length;
     const ailing = troubles(latest.shards);
-    state.dataset["state"] = down + silent + ailing.length > 0 ? "unsure" : "live";
+    state.dataset["state"] = down + silent + ailing.length + warnings > 0 ? "unsure" : "live";
     const shards = [`${latest.shards.length} shards`, ...ailing].join(", ");
     state.textContent = `${latest.nodes.length - down} of ${latest.nodes.length} nodes up · ${shards} · ${new Date().toLocaleTimeString()}`;
   } catch (error) {

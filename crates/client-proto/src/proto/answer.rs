@@ -32,6 +32,7 @@ impl ClientProto {
         match answer.body {
             AnswerBody::Located(located) => return self.located(*located),
             AnswerBody::ReadLevels(version, levels) => return self.routes.set_read_levels(version, *levels),
+            AnswerBody::Time(time) => return self.note_time(node, time),
             // The match below names every other answer.
             _ => {}
         }
@@ -137,6 +138,8 @@ impl ClientProto {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Vitals(_)
+            | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => self.mismatched_answer(key, node, is_current),
         }
     }

@@ -28,6 +28,8 @@ pub struct ClusterUpdates {
     pub removed: Vec<NodeId>,
     /// The world's rules, if they have changed.
     pub rules: Option<Box<Ruleset>>,
+    /// Whether a node has corrected the cluster's time.
+    pub has_new_time: bool,
 }
 
 /// Pending shard lookups, and the updates that their answers brought.
@@ -45,6 +47,11 @@ impl ClientProto {
     /// connection.
     pub fn take_updates(&mut self) -> ClusterUpdates {
         std::mem::take(&mut self.lookups.updates)
+    }
+
+    pub(super) fn note_time(&mut self, node: NodeId, time: world::Millis) {
+        self.nodes.note_time(self.now, node, time);
+        self.lookups.updates.has_new_time = true;
     }
 
     /// Asks `node` where the shard of a part is now.

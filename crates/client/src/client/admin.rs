@@ -16,6 +16,7 @@ use std::time::Duration;
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use wire::audit::AuditReport;
+use wire::vitals::{Vitals, VitalsAsk};
 use wire::{
     AnswerBody, Change, DirectoryAnswer, DirectoryAsk, Refusal, ReplicaChecksums, RequestBody, UpgradeOrder,
     UpgradeReport,
@@ -116,16 +117,35 @@ impl Client {
     /// What each node's consistency audit has found, or why the node did not say.
     #[doc(hidden)]
     pub async fn audit_reports(&self) -> Result<BTreeMap<NodeId, Result<AuditReport, Unanswered>>, Error> {
+        self.reports(RequestBody::Audit, |answer| if let AnswerBody::Audit(it) = answer { Some(*it) } else { None })
+            .await
+    }
+
+    /// Sends `ask` to every node, and returns the vitals of those that answer.
+    #[doc(hidden)]
+    pub async fn vitals(&self, ask: VitalsAsk) -> Result<BTreeMap<NodeId, Vitals>, Error> {
+        let extract = |answer| if let AnswerBody::Vitals(it) = answer { Some(*it) } else { None };
+        let reports = self.reports(RequestBody::Vitals(Box::new(ask)), extract).await?;
+        Ok(reports.into_iter().filter_map(|(node, vitals)| Some((node, vitals.ok()?))).collect())
+    }
+
+    async fn reports<T>(
+        &self,
+        body: RequestBody,
+        extract: fn(AnswerBody) -> Option<T>,
+    ) -> Result<BTreeMap<NodeId, Result<T, Unanswered>>, Error> {
         self.try_all_nodes().await;
         let mut asked = JoinSet::new();
         for NodeEntry { id, .. } in self.known_nodes() {
-            let client = self.clone();
-            asked.spawn(async move { (id, client.ask_node(id, RequestBody::Audit, REPORT_TIMEOUT).await) });
+            let (client, body) = (self.clone(), body.clone());
+            asked.spawn(async move { (id, client.ask_node(id, body, REPORT_TIMEOUT).await) });
         }
+
         let report = |(node, answer)| match answer {
-            Ok(AnswerBody::Audit(report)) => Ok((node, Ok(*report))),
             Ok(AnswerBody::Refused(Refusal::NotAllowed { reason })) => Err(Error::NotAllowed { reason }),
-            Ok(_) => Ok((node, Err(Unanswered::Unreachable("it is overloaded".to_owned())))),
+            Ok(answer) => {
+                Ok((node, extract(answer).ok_or_else(|| Unanswered::Unreachable("it is overloaded".to_owned()))))
+            }
             Err(why) => Ok((node, Err(why))),
         };
         asked.join_all().await.into_iter().map(report).collect()

@@ -281,6 +281,7 @@ impl World {
             | RequestBody::Action { .. }
             | RequestBody::Token(_)
             | RequestBody::History(_)
+            | RequestBody::Vitals(_)
             | RequestBody::Keys
             | RequestBody::Purchase { .. }
             | RequestBody::Bargain { .. } => {

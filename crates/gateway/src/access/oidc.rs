@@ -192,13 +192,7 @@ enum HttpError {
 
 impl Http {
     fn client(&self) -> Result<&reqwest::Client, HttpError> {
-        let build = || {
-            // Another part of the program may have installed it.
-            let _ = rustls::crypto::ring::default_provider().install_default();
-            // A redirect could point the node at any address.
-            let builder = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).timeout(FETCH_TIMEOUT);
-            builder.build().map_err(|error| with_causes(&error))
-        };
+        let build = || crate::outbound::client(FETCH_TIMEOUT).map_err(|error| with_causes(&error));
         self.0.get_or_init(build).as_ref().map_err(|why| HttpError::Setup(why.clone()))
     }
 }

@@ -55,6 +55,7 @@ impl Limit {
             | RequestBody::Checksums
             | RequestBody::Audit
             | RequestBody::History(_)
+            | RequestBody::Vitals(_)
             | RequestBody::Keys
             | RequestBody::Backup(_)
             | RequestBody::Recovery(_)

@@ -50,6 +50,7 @@ impl Demand {
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
+                | RequestBody::Vitals(_)
                 | RequestBody::Keys
                 | RequestBody::Locate(_) => continue,
             };

@@ -36,6 +36,7 @@ impl Router<'_> {
             | RequestBody::Audit
             | RequestBody::Token(_)
             | RequestBody::History(_)
+            | RequestBody::Vitals(_)
             | RequestBody::Keys
             | RequestBody::Holdings(_)
             | RequestBody::Locate(_)

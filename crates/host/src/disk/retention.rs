@@ -56,6 +56,11 @@ impl Retention {
         }
     }
 
+    /// When the hold of `archiver` expires.
+    pub fn held_until(&self, archiver: u64) -> Option<Mono> {
+        self.holds.get(&archiver).map(|hold| hold.until)
+    }
+
     /// Drops the holds that have expired. Returns whether there were any.
     pub fn expire(&mut self, now: Mono) -> bool {
         self.holds.extract_if(.., |_, hold| hold.until <= now).count() > 0

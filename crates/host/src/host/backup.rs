@@ -57,6 +57,10 @@ impl Host {
                     Some(_) | None => BackupAnswer::Part(None).into(),
                 }
             }
+            BackupAsk::Boots => BackupAnswer::Boots(self.cluster.rollback().history().boots().to_vec()).into(),
+            BackupAsk::Hold(archiver) => {
+                BackupAnswer::Hold(self.disk.retention().held_until(archiver).map(|until| until.0)).into()
+            }
             BackupAsk::Members => self.shard_members().into(),
             BackupAsk::Accepted { shard, after } => BackupAnswer::Accepted(self.accepted(shard, after)).into(),
         })

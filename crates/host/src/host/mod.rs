@@ -30,7 +30,7 @@ use crate::access::AccessCopy;
 use crate::cheers::Cheers;
 use crate::clients::Clients;
 use crate::clients::sampler::Sampler;
-use crate::clock::{LogClock, Mono, Now};
+use crate::clock::{Mono, Now, WorldClock};
 use crate::cluster::{Cluster, Service};
 use crate::config::{HostConfig, RecoveredShard};
 use crate::controller::Controller;
@@ -51,7 +51,7 @@ use std::collections::BTreeMap;
 /// One node. The crate's documentation states the driver's contract.
 #[derive(Debug)]
 pub struct Host {
-    clock: LogClock,
+    clock: WorldClock,
     outbox: Outbox,
     replicas: Replicas,
     schedule: Schedule,
@@ -82,7 +82,7 @@ impl Host {
         }
         let replicas = Replicas::new(replicas, config.workers.clone());
         let mut host = Self {
-            clock: LogClock::default(),
+            clock: WorldClock::default(),
             outbox: Outbox::default(),
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),

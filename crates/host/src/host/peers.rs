@@ -123,6 +123,7 @@ impl Host {
             }
             PeerMessage::Cheer(message) => self.handle_cheer_message(now.mono, from, *message),
             PeerMessage::Access(message) => self.access.handle(from, message, outbox),
+            PeerMessage::LogTime(time) => self.clock.observe(now.mono, time),
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),
 

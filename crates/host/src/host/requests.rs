@@ -34,7 +34,7 @@ impl Host {
             seed: founding.seed,
             map: if is_long { map.without_rows() } else { map.clone() },
             rules: latest.unwrap_or(rules).clone(),
-            time: self.clock.current(now),
+            time: self.log_time(now),
             reads: self.cluster.upgrade().own_reads(),
             nodes: Vec::new(),
             removed: roster.removed.iter().copied().collect(),
@@ -89,6 +89,8 @@ impl Host {
                 replica.handle_gather(now.mono, origin, last, query, (level, replica.session_floor(after, &past)));
             }
             RequestBody::Change { shard, change } => {
+                // The directory compares the time of a placement with its own log time.
+                let now = Now { wall: self.log_time(now), ..now };
                 let (membership, mut cx) = self.membership();
                 membership.change(now, Some(origin), shard, change.into(), &mut cx);
             }
@@ -116,6 +118,7 @@ impl Host {
                 let reply = HistoryReply::Failed(HistoryFailure::NoService);
                 return Some(AnswerBody::History(Box::new(HistoryAnswer::Reply(reply))));
             }
+            RequestBody::Vitals(_) => return Some(AnswerBody::Vitals(Box::new(self.vitals(now)))),
             RequestBody::Node => return Some(AnswerBody::Node(Box::new(self.node_report()))),
             RequestBody::Shards => return Some(AnswerBody::Shards(self.replica_reports(now.mono))),
             RequestBody::Checksums => {

@@ -9,6 +9,7 @@ use primitives::FeatureLevel;
 use shard::game::Game;
 use shard::{Replica, StepContext};
 use std::collections::{BTreeMap, BTreeSet};
+use wire::vitals::Vitals;
 use wire::{PeerRefusal, Receipt, UpgradeReport};
 
 /// How long the greeting of clients waits for the founding to become certain.
@@ -359,6 +360,24 @@ impl Host {
         self.cluster.policy_files().groups().map(|groups| groups.len() > 1)
     }
 
+    /// The time that this node's leaders would give a batch now.
+    pub fn log_time(&self, now: Now) -> primitives::Millis {
+        self.clock.current(now, self.cluster_level())
+    }
+
+    /// The node's vitals, without the services and the keys, which only the driver knows.
+    pub fn vitals(&self, now: Now) -> Vitals {
+        let wall = self.cluster.detector().median_wall(now);
+        Vitals {
+            wall,
+            clock_lead_ms: now.wall.0.cast_signed().saturating_sub(wall.0.cast_signed()),
+            log_offset_ms: self.clock.offset_ms(now, wall),
+            backup_age_ms: self.disk.retention().point_age(now.mono).map(Micros::ceil_ms),
+            differing: self.cluster.checksums().differing() as u64,
+            ..Vitals::default()
+        }
+    }
+
     /// The state of the node. Takes time linear in the number of replicas.
     pub fn status(&self, now: Now) -> NodeStatus {
         let shards: Vec<ReplicaStatus> =
@@ -369,7 +388,7 @@ impl Host {
             others.any(|member| !self.cluster.detector().is_reachable(now.mono, member))
                 || !self.cluster.stale_members(replica.paxos().configuration()).is_empty()
         };
-        let (median, file_groups) = (self.cluster.detector().median_wall(now), self.cluster.policy_files().groups());
+        let file_groups = self.cluster.policy_files().groups();
         NodeStatus {
             replicas: self.replicas.len(),
             leads: self.leads(),
@@ -389,7 +408,7 @@ impl Host {
             evicted: self.disk.memory().evicted(),
             disk_full: self.is_disk_full(),
             differing: self.cluster.checksums().differing(),
-            clock_lead_ms: now.wall.0.cast_signed().saturating_sub(median.0.cast_signed()),
+            clock_lead_ms: self.vitals(now).clock_lead_ms,
             levels: (self.cluster.upgrade().cluster(), self.cluster.upgrade().data()),
             backup_age: self.disk.retention().point_age(now.mono),
             unaccounted: self.unaccounted(),

@@ -6,6 +6,8 @@ use crate::cluster::failure_detector::Changes;
 use paxos::NodeId;
 use paxos::replica::TransferError;
 use placement::ShardId;
+use primitives::FeatureLevel;
+use wire::peer::PeerMessage;
 
 impl Host {
     /// When [`Host::handle_tick`] is next needed.
@@ -122,6 +124,9 @@ impl Host {
         cluster.report_health(now.mono, leadership.leads(), replicas, disk.is_writable(now.mono), outbox);
         disk.expire_retention(now.mono, replicas);
         self.access.announce(cluster.peers(), outbox);
+        if let Some(time) = self.clock.ahead(now).filter(|_| cluster.upgrade().cluster() >= FeatureLevel::FOURTH) {
+            cluster.peers().iter().for_each(|peer| outbox.send(*peer, PeerMessage::LogTime(time)));
+        }
         self.retry_cheers(now.mono);
         self.poll_status(now);
     }

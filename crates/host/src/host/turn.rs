@@ -32,7 +32,9 @@ impl Host {
         }
         self.disk.begin_turn(&mut self.replicas);
         self.replicas.apply_ahead();
-        let time = self.clock.read(now, self.cluster.detector().median_wall(now), self.cluster.detector().reachable());
+        let detector = self.cluster.detector();
+        self.clock.follow(now, detector.median_wall(now), detector.reachable(), self.cluster.peers().len());
+        let time = self.log_time(now);
         let mut budget = self.schedule.read_budget();
         for shard in self.schedule.take_over_budget() {
             self.replicas.untouch(shard);
@@ -74,6 +76,7 @@ impl Host {
         };
         let (may_propose, had_budget) = (!disk.writes().is_behind(), *budget > 0);
         replica.step(time, may_propose, &context, budget);
+        self.clock.observe(now.mono, replica.state().log_time());
         if replica.is_over_read_budget() {
             schedule.note_over_budget(shard, had_budget);
         }

@@ -64,6 +64,7 @@ pub(super) fn requested(request: &RequestBody) {
         | RequestBody::Action { .. }
         | RequestBody::Token(_)
         | RequestBody::History(_)
+        | RequestBody::Vitals(_)
         | RequestBody::Keys
         | RequestBody::Cheer(_)
         | RequestBody::Upgrade(_)

@@ -4,6 +4,8 @@ use super::{Node, audit_log};
 use crate::client_sessions::{Received, greet};
 use auth::Subject;
 use shard::ConnId;
+use wire::history::HistoryAsk;
+use wire::vitals::{Service, ServiceReport};
 use wire::{Answer, AnswerBody, Refusal, Request, RequestBody, codec};
 use world::FeatureLevel;
 
@@ -48,6 +50,7 @@ impl Node {
                     let intercept = |request| self.legacy_clients.intercept(now.mono, map, seed, conn, request);
                     requests = requests.into_iter().filter_map(intercept).collect();
                 }
+                self.answer_vitals(now, conn, &mut requests);
                 self.answer_audits(conn, &mut requests);
                 self.answer_about_keys(conn, &mut requests);
                 if let Some(session) =
@@ -111,10 +114,11 @@ impl Node {
     fn relay_history(&mut self, now: host::Mono, conn: ConnId, requests: &mut Vec<Request>) {
         for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::History(_))) {
             let (RequestBody::History(ask), Some(session)) = (body, self.clients.session(conn)) else { continue };
-            self.history.request(now, (conn, matches!(session.token.subject, Subject::Gateway(_))), id, *ask);
-            if self.history.has_service() {
-                self.history_marker.renew(now);
+            // Version 0.3.0 of the service sends no heartbeats.
+            if matches!(*ask, HistoryAsk::Poll(_)) && self.clients.level(conn) < FeatureLevel::FOURTH {
+                self.services.heartbeat(now, conn, Service::History, ServiceReport::default());
             }
+            self.history.request(now, (conn, matches!(session.token.subject, Subject::Gateway(_))), id, *ask);
         }
     }
 
@@ -129,9 +133,7 @@ impl Node {
     /// Sends answers, as many per frame as fit. An answer that the client cannot decode is replaced by a refusal that it can.
     pub(super) fn answer_all(&mut self, conn: ConnId, answers: &[Answer]) {
         let reads = self.clients.level(conn);
-        if reads < FeatureLevel::NEWEST
-            && answers.iter().any(|answer| answer.body.since() > reads || !answer.cheers.is_empty())
-        {
+        if reads < FeatureLevel::NEWEST && !answers.iter().all(|answer| is_readable(answer, reads)) {
             let answers: Vec<Answer> = answers.iter().map(|answer| readable(answer, reads)).collect();
             return self.answer_in_frames(conn, &answers);
         }
@@ -177,8 +179,15 @@ impl Node {
     }
 }
 
-/// The answer without its cheers, or a refusal if a client at level `reads` cannot decode the answer.
+fn is_readable(answer: &Answer, reads: FeatureLevel) -> bool {
+    answer.body.since() <= reads && (answer.cheers.is_empty() || reads >= FeatureLevel::THIRD)
+}
+
+/// The answer without any cheers that the client cannot decode, or a refusal if a client at level `reads` cannot decode the answer.
 fn readable(answer: &Answer, reads: FeatureLevel) -> Answer {
+    if is_readable(answer, reads) {
+        return answer.clone();
+    }
     let since = answer.body.since();
     if since <= reads {
         return Answer::new(answer.id, answer.body.clone());

@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `open` | start-up and recovery |
 //! | `client_io` | requests from clients, and their answers |
+//! | `vitals` | the report on clocks, keys and services; the time that clients are told |
 //! | `disk_io` | jobs and results of the log and checkpoint threads |
 //! | `effects` | carrying out a turn's effects |
 //! | `metadata` | metadata updates, and the work that waits for them |
@@ -14,13 +15,13 @@ use crate::client_sessions::{ClientSessions, Received, Session};
 use crate::clock::{self, micros};
 use crate::embedded_gateway;
 use crate::error::NodeError;
-use crate::history_marker::HistoryMarker;
 use crate::history_relay::HistoryRelay;
 use crate::keys::KeyKeeper;
 use crate::legacy_clients::LegacyClients;
 use crate::log_thread::{LogDone, LogThread};
 use crate::page_thread::{PageDone, PageThread};
 use crate::readiness::{DataInfo, NodeReadiness};
+use crate::services::Services;
 use crate::telemetry::{Disk, Scrape, Telemetry};
 use auth::Gate;
 use gateway::NodeTap;
@@ -48,6 +49,7 @@ mod peer_admission;
 mod roster;
 #[cfg(test)]
 mod tests;
+mod vitals;
 pub use open::LOCK_TIMEOUT;
 
 const MAX_EVENTS_PER_TURN: usize = 1_024;
@@ -79,7 +81,9 @@ pub struct Node {
     operator_changes: operator_changes::OperatorChanges,
     legacy_clients: LegacyClients,
     history: HistoryRelay,
-    history_marker: HistoryMarker,
+    services: Services,
+    /// The log time that the clients were last told.
+    announced_time: host::Now,
     /// Authenticated clients that wait until the host may welcome them.
     pending_welcomes: Vec<ConnId>,
     /// The players whose accounts the gateway is checking. Its queue bounds their number.
@@ -183,6 +187,7 @@ impl Node {
                 let disk = Disk { reserve: self.reserve.bytes(), free: storage::free_bytes(&self.data.path) };
                 let (status, mut network) = (self.host.status(clock::now()), self.transport.stats());
                 network.bad_frames += self.bad_frames + self.clients.bad_frames();
+                self.telemetry.set_vitals(&self.vitals(clock::now()));
                 self.telemetry.scrape(scrape, &status, network, self.clients.len(), disk);
             }
             Some(request) = self.tap.next_request() => embedded_gateway::handle_request(&mut self.host, clock::now(), request),
@@ -225,7 +230,8 @@ impl Node {
         }
         if now.mono >= self.readiness_at {
             self.readiness_at = now.mono.plus(micros(READINESS_INTERVAL));
-            self.ready.update(now.mono, &self.host, &self.data);
+            self.ready.update(now.mono, &self.host, &self.data, self.key_problem());
+            self.announce_time(now);
             self.transport.note_cluster_level(self.host.cluster_level());
             self.check_refusals()?;
         }

@@ -9,13 +9,13 @@ use crate::embedded_gateway::{self, PendingGateway};
 use crate::error::NodeError;
 use crate::founding;
 use crate::founding_marker::FoundingMarker;
-use crate::history_marker::HistoryMarker;
 use crate::history_relay::HistoryRelay;
 use crate::keys::{KeyKeeper, KeySource, KeyUsers};
 use crate::log_thread::{LogConfig, LogLimits, LogThread};
 use crate::open_file_limit;
 use crate::page_thread::{self, PageThread};
 use crate::readiness::{DataInfo, NodeReadiness};
+use crate::services::Services;
 use crate::telemetry::{self, Telemetry};
 use auth::Gate;
 use gateway::Listeners;
@@ -221,8 +221,8 @@ impl Node {
         let replicas = shards.len();
         let (figures, scrapes) = telemetry::channel();
         let mut host = Host::new(host_config, shards, clock::now())?;
-        let history_marker = HistoryMarker::new(data.path());
-        if history_marker.is_recent() {
+        let services = Services::open(data.path());
+        if services.has_recent_history() {
             host.retain_for_history(clock::now().mono);
         }
         let limits = LogLimits::new(config.log_bytes, u64::from(config.segment_bytes));
@@ -276,7 +276,8 @@ impl Node {
             token_requests: tokio::task::JoinSet::new(),
             sweep_at: Mono(0),
             history: HistoryRelay::default(),
-            history_marker,
+            services,
+            announced_time: clock::now(),
             legacy_clients: crate::legacy_clients::LegacyClients::default(),
             gateway: Some(gateway),
             tap,

@@ -77,6 +77,7 @@ fn describe(request: &RequestBody) -> Option<(&'static str, String)> {
         | RequestBody::Backup(_)
         | RequestBody::Token(_)
         | RequestBody::History(_)
+        | RequestBody::Vitals(_)
         | RequestBody::Keys => None,
     }
 }

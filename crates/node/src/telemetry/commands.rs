@@ -47,6 +47,7 @@ impl Commands {
                 | RequestBody::Action { .. }
                 | RequestBody::Token(_)
                 | RequestBody::History(_)
+                | RequestBody::Vitals(_)
                 | RequestBody::Keys
                 | RequestBody::Upgrade(_)
                 | RequestBody::Directory(_)

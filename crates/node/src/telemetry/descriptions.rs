@@ -141,6 +141,12 @@ pub fn describe() {
         "Age of the last restore point; infinite if none is known"
     );
     describe_gauge!("icefarm_acorns_unaccounted", "Acorns that recoveries have booked in the shards led here, by kind");
+    describe_gauge!("icefarm_log_time_offset_seconds", Unit::Seconds, "The latest log time minus the wall clocks");
+    describe_gauge!("icefarm_service_expected", "1: this service has run, and was not retired");
+    describe_gauge!("icefarm_service_working", "1: this service reports to the node, and makes progress");
+    describe_gauge!("icefarm_webhooks_failing", "Webhooks whose last delivery has failed");
+    describe_gauge!("icefarm_rotation_unfinished", "1: the old key of a rotation is still trusted");
+    describe_gauge!("icefarm_key_stale", "1: the node uses a key that the cluster has dropped");
     describe_gauge!("icefarm_clock_lead_seconds", Unit::Seconds, "Wall clock minus the median of the clocks heard");
     describe_gauge!("icefarm_queued_commands", "Commands that wait for a batch");
     describe_gauge!("icefarm_waiting_reads", "Reads that cannot be answered yet");

@@ -243,6 +243,8 @@ impl Telemetry {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Vitals(_)
+            | AnswerBody::Time(_)
             | AnswerBody::Node(_)
             | AnswerBody::Shards(_)
             | AnswerBody::Upgrade(_)
@@ -354,6 +356,10 @@ impl Telemetry {
         }
         // The scraper may have disconnected.
         let _ = scrape.answer.send(text);
+    }
+
+    pub fn set_vitals(&self, vitals: &wire::vitals::Vitals) {
+        with_local_recorder(&*self.recorder, || sampled::set_vitals(vitals));
     }
 }
 

@@ -3,6 +3,8 @@
 use super::float;
 use host::{NodeStatus, ReplicaStatus};
 use metrics::{counter, gauge};
+use placement::KeyKind;
+use wire::vitals::{Service, Vitals};
 
 /// Disk space, in bytes.
 #[derive(Clone, Copy, Debug)]
@@ -45,8 +47,31 @@ pub(super) fn set_host(status: &NodeStatus, clients: usize) {
     let (surplus, missing) = status.unaccounted;
     gauge!("icefarm_acorns_unaccounted", "kind" => "surplus").set(float(surplus));
     gauge!("icefarm_acorns_unaccounted", "kind" => "missing").set(float(missing));
-    let lead = float(status.clock_lead_ms.unsigned_abs()) / 1e3;
-    gauge!("icefarm_clock_lead_seconds").set(if status.clock_lead_ms < 0 { -lead } else { lead });
+    gauge!("icefarm_clock_lead_seconds").set(seconds(status.clock_lead_ms));
+}
+
+pub(super) fn set_vitals(vitals: &Vitals) {
+    let flag = |is_set: bool| f64::from(u8::from(is_set));
+    gauge!("icefarm_log_time_offset_seconds").set(seconds(vitals.log_offset_ms));
+
+    for service in Service::ALL {
+        let (expected, word) = (vitals.services.get(&service), service.word());
+        let is_working = expected.and_then(Option::as_ref).is_some_and(|report| report.stalled.is_none());
+        gauge!("icefarm_service_expected", "service" => word).set(flag(expected.is_some()));
+        gauge!("icefarm_service_working", "service" => word).set(flag(is_working));
+    }
+    let failing: usize = vitals.services.values().flatten().map(|report| report.failing_webhooks.len()).sum();
+    gauge!("icefarm_webhooks_failing").set(float(failing as u64));
+
+    for kind in KeyKind::ALL {
+        gauge!("icefarm_rotation_unfinished", "key" => kind.word()).set(flag(vitals.rotating.contains(&kind)));
+        gauge!("icefarm_key_stale", "key" => kind.word()).set(flag(vitals.stale_keys.contains(&kind)));
+    }
+}
+
+fn seconds(ms: i64) -> f64 {
+    let size = float(ms.unsigned_abs()) / 1e3;
+    if ms < 0 { -size } else { size }
 }
 
 pub(super) fn set_network(stats: transport::Stats) {

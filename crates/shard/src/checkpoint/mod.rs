@@ -22,7 +22,7 @@ use wire::codec::CodecError;
 /// The first byte of the keys of the request table's pages. The game's keys begin with lower bytes.
 pub(crate) const CLIENT_TAG: u8 = 0xC0;
 /// The key of the directory's page.
-pub(crate) const DIRECTORY_TAG: u8 = 0xD0;
+pub const DIRECTORY_TAG: u8 = 0xD0;
 /// The key of the page of causes. Written from feature level 3 on.
 pub(crate) const CAUSES_TAG: u8 = 0xE0;
 

@@ -11,18 +11,19 @@ const SLEW_DIVISOR: u64 = 16;
 
 /// The last observed log time, and when it was observed.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct LogClock {
+pub struct LogClock {
     time: Millis,
     at: Mono,
 }
 
 impl LogClock {
     /// The log time extrapolated to `now`.
-    fn extrapolate(self, now: Mono) -> Millis {
+    pub fn extrapolate(self, now: Mono) -> Millis {
         let elapsed = now.since(self.at) / MS;
         self.time.plus(elapsed - elapsed / SLEW_DIVISOR)
     }
 
+    /// A log has reached this time.
     pub fn observe(&mut self, now: Mono, log_time: Millis) {
         if log_time > self.extrapolate(now) {
             *self = Self { time: log_time, at: now };

@@ -43,6 +43,8 @@ impl Oracle {
             | AnswerBody::Token(_)
             | AnswerBody::History(_)
             | AnswerBody::Keys(_)
+            | AnswerBody::Vitals(_)
+            | AnswerBody::Time(_)
             | AnswerBody::ReadLevels(..) => return,
         };
         let applied = machine.replica(receipt.shard).map(shard::Replica::applied);

@@ -2,6 +2,7 @@
 
 use crate::harness::*;
 use client_proto::{Failure, Reason};
+use placement::ShardId;
 use std::time::Duration;
 
 const MINUTE: i64 = 60_000;
@@ -87,5 +88,48 @@ fn a_client_whose_attempts_overlap_learns_a_log_time_that_is_a_day_ahead() {
     assert!(matches!(first, Err(Failure::Unavailable { reason: Reason::Forgotten, .. })), "{first:?}");
 
     must_claim(&mut cluster, 1, field);
+    recover_and_check(&mut cluster);
+}
+
+#[test]
+fn shards_that_were_idle_under_wrong_clocks_follow_the_one_that_is_ahead() {
+    // With one voter for each shard, only a message can tell the other nodes.
+    let mut cluster = managed_cluster_of(Plan::quiet(7, 3, 1, 4));
+    let time_of_claim = |cluster: &mut Cluster, shard: u32, nth: usize| {
+        let field = field_of(cluster, ShardId(shard), nth);
+        must_claim(cluster, 0, field);
+        let mut replicas = cluster.machines().iter().filter_map(|machine| machine.host()?.replica(ShardId(shard)));
+        replicas.next().unwrap().state().log_time().0
+    };
+    let mut ahead = 0;
+    for (nth, offset) in [40 * 24 * 60 * MINUTE, 0].into_iter().enumerate() {
+        crash_all(&mut cluster, [N1, N2, N3]);
+        set_all(&mut cluster, offset);
+        start_all(&mut cluster, [N1, N2, N3]);
+        cluster.run_for(5 * SECOND);
+        ahead = time_of_claim(&mut cluster, 2, nth);
+    }
+
+    for shard in [1, 3, 4] {
+        let time = time_of_claim(&mut cluster, shard, 0);
+        assert!(time.abs_diff(ahead) < 2_000, "shard {shard} is at {time}, not at {ahead}");
+    }
+    recover_and_check(&mut cluster);
+}
+
+#[test]
+fn a_leader_with_a_wrong_clock_keeps_the_majoritys_time_while_it_is_cut_off() {
+    let mut cluster = cluster(3);
+    claim_nth(&mut cluster, 1, 0);
+    let before = log_time(&cluster);
+    cluster.machine_mut(N1).set_wall_clock(24 * 60 * MINUTE);
+    cluster.run_for(5 * SECOND);
+    cluster.partition(&Partition::Sides(vec![N1]));
+    cluster.run_for(5 * SECOND);
+
+    // A batch that it stamps now may still be chosen, and all shards would follow.
+    let machine = cluster.machine(N1);
+    let ran = machine.host().unwrap().log_time(machine.now(cluster.now())).0 - before;
+    assert!(ran < 13_000, "{ran} ms in 10 s");
     recover_and_check(&mut cluster);
 }

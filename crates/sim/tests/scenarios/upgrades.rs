@@ -10,18 +10,18 @@ fn log_level(cluster: &Cluster, node: NodeId) -> FeatureLevel {
     replica(cluster, node).state().level()
 }
 
-/// The machines that run the first release.
+/// The machines that run an earlier release.
 fn old(cluster: &Cluster) -> Vec<NodeId> {
-    let reads_first = cluster.machines().iter().filter(|machine| machine.levels().reads() == FeatureLevel::FIRST);
-    reads_first.map(Machine::id).collect()
+    let earlier = cluster.machines().iter().filter(|machine| machine.levels().reads() < FeatureLevel::NEWEST);
+    earlier.map(Machine::id).collect()
 }
 
 #[test]
 fn the_feature_level_is_raised_only_after_the_last_node_is_upgraded() {
     let mixed = |seed| Plan { releases: Releases::Mixed(SECOND), ..quiet(seed, 3, 3, 1) };
+    let has_one_first = |cluster: &Cluster| matches!(old(cluster)[..], [node] if cluster.machine(node).levels().reads() == FeatureLevel::FIRST);
     let clusters = (0..50).map(|seed| cluster_of(mixed(seed)));
-    let mut cluster =
-        clusters.into_iter().find(|cluster| old(cluster).len() == 1).expect("some seed draws exactly one old release");
+    let mut cluster = clusters.into_iter().find(has_one_first).expect("some seed draws exactly one old release");
     let old_node = old(&cluster)[0];
     for nth in 0..5 {
         claim_nth(&mut cluster, nth % 3, nth);

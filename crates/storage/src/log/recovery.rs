@@ -133,7 +133,7 @@ fn list(dir: &Path) -> Result<Listing, LogError> {
         let path = entry.map_err(failed)?.path();
         if let Some(number) = segment::number_of(&path) {
             listing.numbers.push(number);
-        } else if path.extension().is_some_and(|extension| extension == "tmp") {
+        } else if segment::is_temporary(&path) {
             listing.leftovers.push(path);
         }
     }

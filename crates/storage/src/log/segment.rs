@@ -214,6 +214,12 @@ fn retired_path(dir: &Path, number: u32) -> PathBuf {
     dir.join(format!("{number:010}.tmp"))
 }
 
+/// Whether `path` is a segment that was being created or deleted. Other programs may have temporary files in the same folder.
+pub(super) fn is_temporary(path: &Path) -> bool {
+    let stem = path.file_name().and_then(|name| name.to_str()?.strip_suffix(".tmp"));
+    stem.is_some_and(|stem| stem == "next" || stem.parse::<u32>().is_ok())
+}
+
 /// Drops a segment but keeps its file for reuse: bytes that are already on disk need not be filled with zeros again.
 pub(super) fn retire(disk: &dyn Disk, dir: &Path, segment: &ClosedSegment) -> io::Result<ClosedSegment> {
     let path = retired_path(dir, segment.number);

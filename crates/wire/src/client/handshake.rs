@@ -64,7 +64,7 @@ pub struct Welcome {
     pub map: ShardMap,
     /// The rule book, which has the names of things.
     pub rules: Ruleset,
-    /// The node's wall clock, for deadlines: the client's own clock may be wrong.
+    /// The node's log time, for deadlines and countdowns: the client's own clock may be wrong.
     pub time: Millis,
     /// The highest feature level that the node's program reads: no request may use anything that was added later.
     #[serde(default)]

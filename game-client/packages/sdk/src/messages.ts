@@ -1644,6 +1644,45 @@ export type TradesAnswer = { outcome: "ok",
 trades: Array<Trade>, receipt: Receipt, };
 
 /**
+ * The state of a cluster's clocks, keys and services.
+ */
+export type Vitals = { 
+/**
+ * What needs an operator.
+ */
+warnings: Array<Warning>, 
+/**
+ * The world's time minus the nodes' wall clocks. It is 0 unless the clocks have been wrong.
+ */
+time_offset_ms: bigint, 
+/**
+ * The age of the last restore point, if the nodes know of one.
+ */
+backup_age_ms: bigint | null, };
+
+/**
+ * A problem, and its remedy.
+ */
+export type Warning = { 
+/**
+ * `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off` or `replicas_differ`.
+ * Later versions may add more.
+ */
+kind: string, 
+/**
+ * The service, webhook, key or node.
+ */
+about: string, 
+/**
+ * What is wrong.
+ */
+problem: string, 
+/**
+ * What to do.
+ */
+advice: string, };
+
+/**
  * What a client needs to know to begin.
  */
 export type Welcome = { 

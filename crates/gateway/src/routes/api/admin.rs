@@ -18,6 +18,7 @@ use serde::{Deserialize, Serialize};
 use std::str::FromStr;
 use std::sync::Arc;
 use utoipa::ToSchema;
+use wire::vitals::VitalsAsk;
 use wire::{Change, DirectoryAnswer, DirectoryAsk};
 
 /// The kind of job.
@@ -350,4 +351,18 @@ pub async fn regions(State(app): State<Arc<AppState>>) -> Result<Response, Probl
 pub async fn consistency(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
     let reports = app.fan_out_client(None)?.audit_reports().await?;
     Ok(no_store(StatusCode::OK, &json::Consistency::new(&reports)))
+}
+
+/// Warnings about clocks, keys, the archiver, the history service and its webhooks.
+#[utoipa::path(
+    get, path = "/v1/cluster/vitals", tag = "operators",
+    responses(
+        (status = 200, description = "What the nodes that answer know.", body = json::Vitals),
+        AdminReadErrors,
+        CommonErrors,
+    )
+)]
+pub async fn vitals(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
+    let nodes = app.fan_out_client(None)?.vitals(VitalsAsk::Read).await?;
+    Ok(no_store(StatusCode::OK, &json::Vitals::new(&nodes)))
 }

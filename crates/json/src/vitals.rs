@@ -1,0 +1,162 @@
+//! Turns the nodes' vitals into warnings. `admin status` and the console show the same ones.
+
+use paxos::NodeId;
+use placement::KeyKind;
+use serde::Serialize;
+use std::collections::BTreeMap;
+use std::fmt;
+use ts_rs::TS;
+use utoipa::ToSchema;
+use wire::vitals::{self, Service, ServiceReport};
+
+/// Leaders ignore a clock that is further from the others than this.
+const MAX_CLOCK_LEAD_MS: u64 = 2_000;
+
+/// The state of a cluster's clocks, keys and services.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Vitals {
+    /// What needs an operator.
+    pub warnings: Vec<Warning>,
+    /// The world's time minus the nodes' wall clocks. It is 0 unless the clocks have been wrong.
+    pub time_offset_ms: i64,
+    /// The age of the last restore point, if the nodes know of one.
+    pub backup_age_ms: Option<u64>,
+}
+
+/// A problem, and its remedy.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, ToSchema, TS)]
+pub struct Warning {
+    /// `service_down`, `service_stalled`, `webhook_failing`, `rotation_unfinished`, `stale_keys`, `clock_off` or `replicas_differ`.
+    /// Later versions may add more.
+    kind: &'static str,
+    /// The service, webhook, key or node.
+    about: String,
+    /// What is wrong.
+    problem: String,
+    /// What to do.
+    advice: String,
+}
+
+impl Vitals {
+    /// Combines the views of the nodes that have answered.
+    pub fn new(nodes: &BTreeMap<NodeId, vitals::Vitals>) -> Self {
+        let mut warnings = Vec::new();
+        for (&node, vitals) in nodes {
+            warnings.extend((vitals.differing > 0).then(|| Warning::replicas_differ(node)));
+            warnings.extend(vitals.stale_keys.iter().map(|kind| Warning::stale_keys(node, *kind)));
+            if vitals.clock_lead_ms.unsigned_abs() > MAX_CLOCK_LEAD_MS {
+                warnings.push(Warning::clock_off(node, vitals.clock_lead_ms));
+            }
+        }
+
+        for service in Service::ALL {
+            let views = || nodes.values().filter_map(|vitals| vitals.services.get(&service));
+            match views().flatten().next() {
+                Some(ServiceReport { stalled, failing_webhooks }) => {
+                    warnings.extend(stalled.as_deref().map(|why| Warning::service_stalled(service, why)));
+                    warnings.extend(failing_webhooks.iter().map(|(name, why)| Warning::webhook_failing(name, why)));
+                }
+                None => warnings.extend(views().next().map(|_| Warning::service_down(service))),
+            }
+        }
+
+        let is_rotating = |kind: &KeyKind| nodes.values().any(|vitals| vitals.rotating.contains(kind));
+        warnings.extend(KeyKind::ALL.into_iter().filter(is_rotating).map(Warning::rotation_unfinished));
+
+        Self {
+            warnings,
+            time_offset_ms: nodes.values().map(|vitals| vitals.log_offset_ms).max().unwrap_or(0),
+            backup_age_ms: nodes.values().filter_map(|vitals| vitals.backup_age_ms).min(),
+        }
+    }
+}
+
+impl Warning {
+    /// `node` uses a key that the cluster has dropped.
+    pub fn stale_keys(node: NodeId, kind: KeyKind) -> Self {
+        let copy = format!("copy {node}/keys from the cluster's folder to the node");
+        Self {
+            kind: "stale_keys",
+            about: node.to_string(),
+            problem: format!("{node} has keys from before a rotation of the {kind}, and cannot serve players"),
+            advice: match kind {
+                KeyKind::Tokens => {
+                    format!("{copy}; if that folder lacks them too, run `icefarm admin rotate {kind} --finish` first")
+                }
+                KeyKind::Authority => format!("{copy}; if that folder lacks them too, replace the node"),
+            },
+        }
+    }
+
+    fn replicas_differ(node: NodeId) -> Self {
+        Self {
+            kind: "replicas_differ",
+            about: node.to_string(),
+            problem: format!("{node} has other data than a shard's leader"),
+            advice: "run `icefarm admin verify --cluster`".to_owned(),
+        }
+    }
+
+    fn clock_off(node: NodeId, lead_ms: i64) -> Self {
+        let direction = if lead_ms > 0 { "ahead of" } else { "behind" };
+        Self {
+            kind: "clock_off",
+            about: node.to_string(),
+            problem: format!("the clock of {node} is {} s {direction} the others", lead_ms.unsigned_abs() / 1_000),
+            advice: "repair the time service on its machine".to_owned(),
+        }
+    }
+
+    fn service_down(service: Service) -> Self {
+        let start = match service {
+            Service::Archiver => "icefarm admin backup create TARGET --follow",
+            Service::History => "icefarm history --data DIR",
+        };
+        Self {
+            kind: "service_down",
+            about: service.word().to_owned(),
+            problem: format!("{} is down, or cannot connect", name(service)),
+            advice: format!("start `{start}`, or run `icefarm admin retire {}` to do without", service.word()),
+        }
+    }
+
+    fn service_stalled(service: Service, why: &str) -> Self {
+        Self {
+            kind: "service_stalled",
+            about: service.word().to_owned(),
+            problem: format!("{} is not up to date ({why})", name(service)),
+            advice: "if that lasts, see its output, and docs/runbook.md".to_owned(),
+        }
+    }
+
+    fn webhook_failing(name: &str, why: &str) -> Self {
+        Self {
+            kind: "webhook_failing",
+            about: name.to_owned(),
+            problem: format!("the webhook {name:?} is failing ({why})"),
+            advice: "repair its receiver, or remove it from webhooks.toml".to_owned(),
+        }
+    }
+
+    fn rotation_unfinished(kind: KeyKind) -> Self {
+        Self {
+            kind: "rotation_unfinished",
+            about: kind.to_string(),
+            problem: format!("a rotation of the {kind} is unfinished, so the old key is still trusted"),
+            advice: format!("once the clients have renewed, run `icefarm admin rotate {kind} --finish`"),
+        }
+    }
+}
+
+impl fmt::Display for Warning {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}: {}", self.problem, self.advice)
+    }
+}
+
+fn name(service: Service) -> &'static str {
+    match service {
+        Service::Archiver => "the archiver",
+        Service::History => "the history service",
+    }
+}

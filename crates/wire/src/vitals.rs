@@ -1,0 +1,73 @@
+//! What a node knows about the health of its cluster beyond the shards: clocks, keys, and the services that run beside the nodes.
+
+use placement::KeyKind;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use world::Millis;
+
+/// How often a service reports to every node.
+pub const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
+
+/// A long-running client on which operators rely.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Service {
+    /// `icefarm admin backup create --follow`.
+    Archiver,
+    /// `icefarm history`.
+    History,
+}
+
+impl Service {
+    /// Both services.
+    pub const ALL: [Self; 2] = [Self::Archiver, Self::History];
+
+    /// The word on the command line, and in metrics.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Archiver => "archiver",
+            Self::History => "history",
+        }
+    }
+}
+
+/// A service's report on itself. The default is that of a healthy service.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ServiceReport {
+    /// Why the service makes no progress.
+    pub stalled: Option<String>,
+    /// The webhooks whose last delivery has failed, each with the cause.
+    pub failing_webhooks: BTreeMap<String, String>,
+}
+
+/// A request that is answered with the node's [`Vitals`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum VitalsAsk {
+    /// Changes nothing.
+    Read,
+    /// The sender runs this service. The node expects the service from now on.
+    Heartbeat(Service, ServiceReport),
+    /// The service was stopped on purpose, and is no longer expected.
+    Retire(Service),
+}
+
+/// One node's view. Its size does not depend on the cluster.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Vitals {
+    /// The median of the wall clocks that the node hears.
+    pub wall: Millis,
+    /// The node's own wall clock minus that median.
+    pub clock_lead_ms: i64,
+    /// Log time minus that median; 0 while they agree within a few seconds.
+    pub log_offset_ms: i64,
+    /// The age of the last restore point, if one was reported since the node started.
+    pub backup_age_ms: Option<u64>,
+    /// The number of the node's replicas that differ from another node's.
+    pub differing: u64,
+    /// The services that the node expects, each with its report unless it is silent.
+    pub services: BTreeMap<Service, Option<ServiceReport>>,
+    /// The keys whose rotation has begun and not finished.
+    pub rotating: Vec<KeyKind>,
+    /// The keys of which the node has only secrets that the cluster has dropped.
+    pub stale_keys: Vec<KeyKind>,
+}
