@@ -11,6 +11,7 @@
 //! | [`workload`] | many concurrent clients that claim fields, and checks of their history |
 //! | `api` | one node's HTTP API, used with one token |
 //! | [`http`], [`viewer`], [`raw_client`] | minimal HTTP, WebSocket and QUIC clients that can send anything |
+//! | [`http_server`] | a scripted HTTP server |
 //! | [`log_damage`] | torn writes and flipped bits in a node's log |
 //! | [`clock`] | wrong wall clocks |
 //! | `network` | a private network whose links can be cut |
@@ -23,6 +24,7 @@ pub mod cli;
 pub mod clock;
 mod cluster;
 pub mod http;
+pub mod http_server;
 pub mod log_damage;
 mod monitoring;
 mod network;

@@ -7,7 +7,9 @@ use crate::base::{self, UploadedBase};
 use crate::chain::{self, ChainWriter};
 use crate::cut;
 use crate::error::Error;
+use crate::inventory;
 use crate::layout::{Body, PackId, Point, Run, Source};
+use crate::lineage::Lineage;
 use crate::nodes::{Nodes, retry};
 use crate::replay::Replay;
 use crate::store::Store;
@@ -15,6 +17,7 @@ use crate::survey::{self, ClusterSurvey};
 use futures_util::future::{Either, select};
 use paxos::{Slot, Value};
 use placement::{ClusterId, ShardId};
+use std::collections::BTreeSet;
 use std::pin::pin;
 use std::time::Duration;
 use wire::backup::Retention;
@@ -23,12 +26,20 @@ use wire::backup::Retention;
 const RECORD_BYTES: usize = 8 << 20;
 /// A killed archiver's hold on the log expires after this long.
 const HOLD_MS: u64 = 120_000;
+/// The hold is renewed at least this often, however rare the rounds are. That also tells a second archiver that this one runs.
+const HOLD_INTERVAL: Duration = Duration::from_secs(1);
+/// How often the archiver checks that its generation's files still exist.
+const INVENTORY_INTERVAL: Duration = Duration::from_secs(30);
+/// If the clock is set back by more than this, a new generation begins.
+const MAX_CLOCK_STEP_MS: u64 = 5_000;
 
 /// When the archiver does what.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Schedule {
     /// The time between the beginnings of two rounds.
     pub round_interval: Duration,
+    /// A round that finds no change stores nothing, unless the last record is this old.
+    pub idle_interval: Duration,
     /// A new base is taken after this long. Only whole generations can be pruned.
     pub base_interval: Duration,
     /// A new base is also taken once the log exceeds both this size and that of the base, which bounds the time of a restore.
@@ -40,7 +51,13 @@ pub struct Schedule {
 impl Default for Schedule {
     fn default() -> Self {
         let (round_interval, patience) = (Duration::from_secs(1), Duration::from_secs(10));
-        Self { round_interval, base_interval: Duration::from_hours(6), log_bytes: 256 << 20, patience }
+        Self {
+            round_interval,
+            idle_interval: Duration::ZERO,
+            base_interval: Duration::from_hours(6),
+            log_bytes: 256 << 20,
+            patience,
+        }
     }
 }
 
@@ -56,10 +73,12 @@ pub enum Progress<'a> {
         /// The part of that size that no earlier base had.
         uploaded_bytes: u64,
     },
-    /// A restore point is stored.
+    /// A restore point is stored. After a round without a change this is the previous point, with a later `began`.
     Point(&'a Point),
     /// The nodes have truncated a slot of this shard before it was archived, so a new base is needed.
     Gap(ShardId),
+    /// The generation cannot be continued, so a new base is needed.
+    Abandoned(&'a Error),
     /// A step has failed, and will be retried.
     Retry(&'a Error),
 }
@@ -67,7 +86,13 @@ pub enum Progress<'a> {
 /// The generation that the rounds extend.
 struct Generation {
     skeleton: Replay,
+    lineage: Lineage,
+    /// The packs of its base.
+    packs: BTreeSet<PackId>,
     began: Duration,
+    /// When its last point was stored, and when its files were last seen.
+    stored: Duration,
+    inventoried: Duration,
     has_gap: bool,
     /// The merged shards whose logs some node retains, although they are archived.
     merged: Vec<ShardId>,
@@ -87,8 +112,10 @@ pub struct Archiver<'a> {
     bases: u64,
     /// A base that is not needed for the next point waits until then.
     next_base: Duration,
-    /// When the last round began, and when the last one began that has stored a complete point.
-    round_began: Duration,
+    next_round: Duration,
+    /// When the hold is renewed next, after a round if one is due.
+    next_step: Duration,
+    /// When the last round began that has ended with a complete point.
     point_began: Option<Duration>,
 }
 
@@ -103,15 +130,19 @@ impl<'a> Archiver<'a> {
     ) -> Result<Self, Error> {
         let source =
             retry(nodes, schedule.patience, async || ClusterSurvey::take(nodes, None).await?.source(cluster)).await?;
-        let (chain, has_follower) = ChainWriter::open(store, source, id, is_following).await?;
-        if has_follower {
-            // Otherwise a quick backup would fence an archiver that works.
-            nodes.sleep(2 * schedule.round_interval).await;
-            if chain::last(store).await? >= Some(chain.next()) {
+        let (chain, rival) = ChainWriter::open(store, source, id, is_following).await?;
+        if let Some(rival) = rival {
+            // Otherwise a quick backup would fence an archiver that works. An idle one writes nothing, but renews its hold.
+            let before = survey::holds(nodes, rival).await;
+            nodes.sleep(2 * schedule.round_interval.min(HOLD_INTERVAL)).await;
+            let after = survey::holds(nodes, rival).await;
+            let has_renewed = after.iter().any(|(node, hold)| before.get(node).is_some_and(|before| before < hold));
+            if has_renewed || chain::last(store).await? >= Some(chain.next()) {
                 return Err(Error::Fenced);
             }
         }
-        let round_began = nodes.elapsed();
+
+        let now = nodes.elapsed();
         Ok(Self {
             nodes,
             store,
@@ -122,8 +153,9 @@ impl<'a> Archiver<'a> {
             chain,
             generation: None,
             bases: 0,
-            next_base: round_began,
-            round_began,
+            next_base: now,
+            next_round: now,
+            next_step: now,
             point_began: None,
         })
     }
@@ -159,15 +191,48 @@ impl<'a> Archiver<'a> {
     /// Stores a point in every round, until an error occurs that no retry can cure.
     pub async fn follow(mut self) -> Error {
         loop {
-            if let Err(error) = self.follow_step().await {
+            let result = match self.follow_step().await {
+                Err(error @ (Error::Damaged { .. } | Error::Fenced)) => self.reopen(&error).await,
+                result => result,
+            };
+            if let Err(error) = result {
                 self.hold(Vec::new(), 0).await;
                 return error;
             }
-            self.nodes.sleep(self.until_next_round()).await;
+            self.nodes.sleep(self.until_next_step()).await;
         }
     }
 
+    /// Continues after whatever the archive holds now, unless another archiver follows the cluster into it.
+    async fn reopen(&mut self, cause: &Error) -> Result<(), Error> {
+        self.abandon(cause);
+        loop {
+            self.nodes.sleep(self.schedule.round_interval.min(HOLD_INTERVAL)).await;
+            match ChainWriter::open(self.store, self.source, self.id, true).await {
+                Ok((chain, Some(_))) if matches!(cause, Error::Fenced) || chain.next() > self.chain.next() => {
+                    return Err(Error::Fenced);
+                }
+                Ok((chain, _)) => {
+                    self.chain = chain;
+                    return Ok(());
+                }
+                Err(error) => self.tolerate(Err(error))?,
+            }
+        }
+    }
+
+    fn abandon(&mut self, cause: &Error) {
+        (self.generation, self.point_began, self.next_base) = (None, None, Duration::ZERO);
+        (self.report)(Progress::Abandoned(cause));
+    }
+
     async fn follow_step(&mut self) -> Result<(), Error> {
+        if self.generation.is_some() && self.nodes.now().plus(MAX_CLOCK_STEP_MS) < self.chain.time() {
+            self.abandon(&Error::Unavailable("the clock was set back".to_owned()));
+        }
+        let inventoried = self.take_inventory().await;
+        self.tolerate(inventoried)?;
+
         let began = self.nodes.elapsed();
         let has_gap = self.generation.as_ref().is_some_and(|generation| generation.has_gap);
         if has_gap || self.needs_base() && began >= self.next_base {
@@ -181,14 +246,31 @@ impl<'a> Archiver<'a> {
         self.follow_once(false).await
     }
 
-    /// Runs a round if there is a generation, and renews the hold. A base that `is_uploading` needs the whole log that the nodes have.
+    /// Runs a round if one is due, and renews the hold. A base that `is_uploading` needs the whole log that the nodes have.
     async fn follow_once(&mut self, is_uploading: bool) -> Result<(), Error> {
-        self.round_began = self.nodes.elapsed();
-        if self.generation.is_some() {
-            let result = self.round().await;
-            self.tolerate(result.map(drop))?;
+        let (now, interval) = (self.nodes.elapsed(), self.schedule.round_interval);
+        if self.generation.is_some() && now >= self.next_round {
+            match self.round().await {
+                // After a partial or a failed round, the next step tries again.
+                Ok(point) if point.silent.is_empty() => self.next_round = now + interval,
+                Err(error @ Error::RolledBack) => self.abandon(&error),
+                result => self.tolerate(result.map(drop))?,
+            }
         }
+
+        self.next_step = now + interval.min(HOLD_INTERVAL);
         self.hold(if is_uploading { Vec::new() } else { self.positions() }, HOLD_MS).await;
+        Ok(())
+    }
+
+    async fn take_inventory(&mut self) -> Result<(), Error> {
+        let now = self.nodes.elapsed();
+        let due = self.generation.as_mut().filter(|it| now >= it.inventoried + INVENTORY_INTERVAL);
+        let Some(generation) = due else { return Ok(()) };
+
+        self.chain.flush(self.store).await?;
+        inventory::check(self.store, self.chain.summary().base..=self.chain.next() - 1, &generation.packs).await?;
+        generation.inventoried = now;
         Ok(())
     }
 
@@ -202,8 +284,8 @@ impl<'a> Archiver<'a> {
         }
     }
 
-    fn until_next_round(&self) -> Duration {
-        (self.round_began + self.schedule.round_interval).saturating_sub(self.nodes.elapsed())
+    fn until_next_step(&self) -> Duration {
+        self.next_step.saturating_sub(self.nodes.elapsed())
     }
 
     fn needs_base(&self) -> bool {
@@ -223,8 +305,7 @@ impl<'a> Archiver<'a> {
         let mut upload =
             pin!(base::upload((self.nodes, self.store), self.source, self.chain.summary().base, first_pack));
         let uploaded = loop {
-            if let Either::Left((uploaded, _)) =
-                select(upload.as_mut(), self.nodes.sleep(self.until_next_round())).await
+            if let Either::Left((uploaded, _)) = select(upload.as_mut(), self.nodes.sleep(self.until_next_step())).await
             {
                 break uploaded;
             }
@@ -233,11 +314,21 @@ impl<'a> Archiver<'a> {
                 Either::Right((round, _)) => round?,
             }
         };
-        let UploadedBase { shards, uploaded_bytes, skeleton } = uploaded?;
-        let count = shards.len();
+
+        let UploadedBase { shards, uploaded_bytes, skeleton, lineage } = uploaded?;
+        let (count, packs, began) = (shards.len(), inventory::packs_of(&shards), self.nodes.elapsed());
         self.chain.push_base(shards, uploaded_bytes);
-        self.generation =
-            Some(Generation { skeleton, began: self.nodes.elapsed(), has_gap: false, merged: Vec::new() });
+        self.generation = Some(Generation {
+            skeleton,
+            lineage,
+            packs,
+            began,
+            stored: began,
+            inventoried: began,
+            has_gap: false,
+            merged: Vec::new(),
+        });
+        self.next_round = began;
         self.chain.flush(self.store).await?;
         (self.report)(Progress::Base { shards: count, bytes: self.chain.summary().base_bytes, uploaded_bytes });
         Ok(())
@@ -260,17 +351,31 @@ impl<'a> Archiver<'a> {
             }
             Ok(())
         };
-        // An error of the store leaves no run unqueued, and any other error ends the archiver.
-        let cut = cut::advance(nodes, self.source.world, &mut generation.skeleton, sink).await?;
+        // An error of the store leaves no run unqueued, and any other error ends the generation.
+        let cut =
+            cut::advance(nodes, self.source.world, &mut generation.skeleton, &mut generation.lineage, sink).await?;
         if let Some(shard) = cut.gap.filter(|_| !generation.has_gap) {
             generation.has_gap = true;
             report(Progress::Gap(shard));
         }
         let merged = cut.survey.nodes().values().flat_map(|survey| &survey.merged).map(|(shard, ..)| *shard);
         generation.merged = merged.filter(|shard| generation.skeleton.ended().has(*shard)).collect();
-        let point = chain.mark_point(began, nodes.now(), cut.silent);
-        chain.push(Body::Log(runs));
-        chain.flush(store).await?;
+
+        let last = chain.summary().partial.as_ref().or(chain.summary().last.as_ref());
+        let unchanged =
+            last.filter(|last| runs.is_empty() && last.record + 1 == chain.next() && last.silent == cut.silent);
+        let point = if let Some(last) = unchanged.filter(|_| began_at < generation.stored + self.schedule.idle_interval)
+        {
+            Point { began, ..last.clone() }
+        } else {
+            let point = chain.mark_point(began, nodes.now(), cut.silent);
+            chain.push(Body::Log(runs));
+            chain.flush(store).await?;
+            generation.stored = began_at;
+            point
+        };
+
+        cut.survey.check_any()?;
         if point.silent.is_empty() {
             self.point_began = Some(began_at);
         }

@@ -5,6 +5,7 @@ use crate::checkpoints::{CheckpointReader, FIRST_SHARD, head_state, right_neighb
 use crate::error::Error;
 use crate::layers::{LayerWriter, Packs};
 use crate::layout::{Layer, PackId, ShardBase, Source};
+use crate::lineage::Lineage;
 use crate::nodes::{Nodes, retry};
 use crate::packs::{PackReader, PackWriter};
 use crate::replay::Replay;
@@ -29,6 +30,7 @@ pub(crate) struct UploadedBase {
     pub uploaded_bytes: u64,
     /// The shards' ranges and causes.
     pub skeleton: Replay,
+    pub lineage: Lineage,
 }
 
 /// Uploads what differs from the base in record `previous`, which is 0 in an empty archive.
@@ -38,7 +40,8 @@ pub(crate) async fn upload(
     previous: u64,
     first_pack: PackId,
 ) -> Result<UploadedBase, Error> {
-    let survey = ClusterSurvey::take(nodes, Some(source.world)).await?;
+    let mut lineage = Lineage::default();
+    let survey = ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?;
     if let Some(Bucket(bucket)) = survey.first_uncovered() {
         return Err(Error::Unavailable(format!(
             "no replica of the shard with bucket {bucket} answers{}",
@@ -50,7 +53,7 @@ pub(crate) async fn upload(
         read => read?.into_iter().map(|base| (base.shard, base.layers)).collect(),
     };
     let mut packs = Packs { reader: PackReader::new(store), writer: PackWriter::new(store, first_pack) };
-    let uploaded = upload_shards((nodes, source), survey, previous, &mut packs).await;
+    let uploaded = upload_shards((nodes, source), survey, lineage, previous, &mut packs).await;
     if uploaded.is_err() {
         // Pruning leaves packs that are newer than the last base, so repeated failures would fill the store.
         packs.writer.discard().await;
@@ -61,6 +64,7 @@ pub(crate) async fn upload(
 async fn upload_shards(
     (nodes, source): (&dyn Nodes, Source),
     survey: ClusterSurvey,
+    mut lineage: Lineage,
     mut previous: BTreeMap<ShardId, Vec<Layer>>,
     packs: &mut Packs<'_>,
 ) -> Result<UploadedBase, Error> {
@@ -72,7 +76,7 @@ async fn upload_shards(
         let attempt = async || {
             let known = match survey.take() {
                 Some(known) => known,
-                None => ClusterSurvey::take(nodes, Some(source.world)).await?,
+                None => ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?,
             };
             let uploaded = from_any_replica(nodes, (&known, shard), &mut layers, packs).await?;
             survey = Some(known);
@@ -86,11 +90,11 @@ async fn upload_shards(
     }
     let uploaded_bytes = packs.writer.finish().await?;
     // Such a base would never get a restore point, and must not replace a generation that does.
-    let now = ClusterSurvey::take(nodes, Some(source.world)).await?;
+    let now = ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?;
     if let Some(ShardBase { shard, .. }) = shards.iter().find(|base| now.is_truncated(base.shard, base.slot)) {
         return Err(Error::Unavailable(format!("the log of shard {shard} was truncated while the base was uploaded")));
     }
-    Ok(UploadedBase { shards, uploaded_bytes, skeleton })
+    Ok(UploadedBase { shards, uploaded_bytes, skeleton, lineage })
 }
 
 async fn from_any_replica(

@@ -2,6 +2,7 @@
 
 use crate::chain::{self, last_intact};
 use crate::error::Error;
+use crate::inventory;
 use crate::layout::{Point, Source, Summary, record_path};
 use crate::store::Store;
 use std::ops::RangeInclusive;
@@ -81,16 +82,40 @@ impl Catalog {
         }
     }
 
-    /// The last complete point that ended no later than `at`, or else the last of all.
+    /// Fails if a file that the last complete point needs is missing.
+    pub async fn check_last_point(&self, store: &dyn Store) -> Result<(), Error> {
+        let Some(point) = self.last_point() else { return Ok(()) };
+        let packs = inventory::packs_of(&chain::read_base(store, point.base).await?);
+        inventory::check(store, point.base..=point.record, &packs).await
+    }
+
+    /// The complete point that ended closest to `at` and no later, or else the last of all.
     pub async fn find(&self, store: &dyn Store, at: Option<Millis>) -> Result<Point, Error> {
         let Some(at) = at else {
             self.check_end(store).await?;
             return self.last_point().cloned().ok_or(Error::NoPoint { earliest: None });
         };
-        let starts = || self.generations.iter().filter_map(|generation| Some((generation, generation.first.as_ref()?)));
-        let earliest = starts().next().map(|(_, first)| first.ended);
-        let (generation, first) = starts().rfind(|(_, first)| first.ended <= at).ok_or(Error::NoPoint { earliest })?;
-        let (mut found, mut low, mut high) = (first.clone(), first.record.saturating_add(1), *generation.records.end());
+
+        // After a wrong clock, the generations are not in the order of their times.
+        let mut candidates = Vec::new();
+        for generation in &self.generations {
+            candidates.extend(generation.find(store, at).await?);
+        }
+        let earliest = self.generations.iter().filter_map(|it| Some(it.first.as_ref()?.ended)).min();
+        candidates.into_iter().max_by_key(|point| point.ended).ok_or(Error::NoPoint { earliest })
+    }
+}
+
+impl Generation {
+    /// The last complete point that ended no later than `at`.
+    async fn find(&self, store: &dyn Store, at: Millis) -> Result<Option<Point>, Error> {
+        let is_early_enough = |point: &&Point| point.ended <= at;
+        if let Some(last) = self.last.as_ref().filter(is_early_enough) {
+            return Ok(Some(last.clone()));
+        }
+        let Some(first) = self.first.as_ref().filter(is_early_enough) else { return Ok(None) };
+
+        let (mut found, mut low, mut high) = (first.clone(), first.record.saturating_add(1), *self.records.end());
         while low <= high {
             let middle = low.midpoint(high);
             match last_intact(store, low..=middle)
@@ -102,13 +127,14 @@ impl Catalog {
                 None => low = middle + 1,
             }
         }
-        Ok(found)
+        Ok(Some(found))
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::chain::ChainWriter;
     use crate::envelope::{Sealed, compress};
     use crate::layout::{Body, Record};
     use crate::{MemoryStore, check_files};
@@ -116,11 +142,18 @@ mod tests {
     use placement::{ClusterId, WorldId};
     use world::WorldSeed;
 
+    const SOURCE: Source = Source { cluster: ClusterId(1), world: WorldId(1), seed: WorldSeed(1), founding_shards: 1 };
+
     /// An archive of one record with this summary.
     fn archive(summary: Summary) -> MemoryStore {
-        let source = Source { cluster: ClusterId(1), world: WorldId(1), seed: WorldSeed(1), founding_shards: 1 };
-        let record =
-            Record { previous: 0, writer: 1, is_following: false, source, summary, body: Body::Base(Vec::new()) };
+        let record = Record {
+            previous: 0,
+            writer: 1,
+            is_following: false,
+            source: SOURCE,
+            summary,
+            body: Body::Base(Vec::new()),
+        };
         let (store, file) = (MemoryStore::default(), Sealed::new(record_path(1), &compress(&record)));
         store.files.borrow_mut().insert(file.path, file.bytes);
         store
@@ -128,6 +161,42 @@ mod tests {
 
     fn ready<T>(future: impl Future<Output = Result<T, Error>>) -> T {
         future.now_or_never().expect("ready").expect("readable")
+    }
+
+    /// An archive with one generation for each list of points. A point is the hours at which it began and ended.
+    fn archive_of(generations: &[&[(u64, u64)]]) -> MemoryStore {
+        let store = MemoryStore::default();
+        let (mut chain, _) = ready(ChainWriter::open(&store, SOURCE, 1, false));
+        for points in generations {
+            chain.push_base(Vec::new(), 0);
+            for &(began, ended) in *points {
+                chain.mark_point(hour(began), hour(ended), Vec::new());
+                chain.push(Body::Log(Vec::new()));
+            }
+        }
+        ready(chain.flush(&store));
+        store
+    }
+
+    fn hour(count: u64) -> Millis {
+        Millis(count * 3_600_000)
+    }
+
+    fn found(store: &MemoryStore, at: u64) -> Millis {
+        ready(ready(Catalog::read(store)).find(store, Some(hour(at)))).began
+    }
+
+    #[test]
+    fn generations_under_a_wrong_clock_hide_no_point_and_cause_no_pruning() {
+        let store = archive_of(&[&[(100, 100), (102, 102), (900, 900)], &[(104, 104)], &[(5, 5)], &[(106, 106)]]);
+        assert_eq!([103, 105, 107].map(|at| found(&store, at)), [102, 104, 106].map(hour));
+        assert_eq!(ready(crate::prune(&store, hour(107), std::time::Duration::from_hours(24))).generations, 0);
+    }
+
+    #[test]
+    fn points_that_inherited_a_future_time_are_found_by_their_own() {
+        let store = archive_of(&[&[(100, 100)], &[(124, 124)], &[(102, 124), (104, 124)]]);
+        assert_eq!(found(&store, 103), hour(102));
     }
 
     #[test]

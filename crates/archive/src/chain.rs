@@ -21,7 +21,8 @@ const PRUNE_CHECK_INTERVAL: u64 = 64;
 pub(crate) async fn read(store: &dyn Store, number: u64) -> Result<(Record, u64), Error> {
     let path = record_path(number);
     let (payload, checksum) = envelope::read(store, &path).await?;
-    Ok((decompress(&path, &payload)?, checksum))
+    let record: Record = decompress(&path, &payload)?;
+    Ok((Record { summary: record.summary.with_correct_times(), ..record }, checksum))
 }
 
 pub(crate) async fn read_base(store: &dyn Store, number: u64) -> Result<Vec<ShardBase>, Error> {
@@ -81,20 +82,20 @@ pub(crate) struct ChainWriter {
     next: u64,
     previous: u64,
     summary: Summary,
-    /// The end of the latest point. Times never decrease along the chain, even if a clock is set back.
+    /// The end of the latest point. Times never decrease within a generation, so that it can be searched.
     time: Millis,
     /// The caller flushes after each record and stops at an error, so at most two wait here.
     queued: VecDeque<(u64, Sealed)>,
 }
 
 impl ChainWriter {
-    /// Opens the chain after its last record. Also returns whether the writer of that record was following.
+    /// Opens the chain after its last record. Also returns the writer of that record, if it is another one and was following.
     pub async fn open(
         store: &dyn Store,
         source: Source,
         writer: u64,
         is_following: bool,
-    ) -> Result<(Self, bool), Error> {
+    ) -> Result<(Self, Option<u64>), Error> {
         let marker = Sealed::new(MARKER.to_owned(), &[]).bytes;
         store.create(MARKER, marker.clone()).await?;
         if store.create(MARKER, marker).await? {
@@ -102,27 +103,23 @@ impl ChainWriter {
         }
         let (summary, queued) = Default::default();
         let mut chain = Self { writer, is_following, source, next: 1, previous: 0, summary, time: Millis(0), queued };
-        let Some(last) = last(store).await? else { return Ok((chain, false)) };
+        let Some(last) = last(store).await? else { return Ok((chain, None)) };
         chain.next = last + 1;
         // A new generation needs nothing of a damaged one, and backups must go on.
-        let Some((_, record, checksum)) = last_intact(store, 1..=last).await? else { return Ok((chain, false)) };
+        let Some((_, record, checksum)) = last_intact(store, 1..=last).await? else { return Ok((chain, None)) };
         if record.source != source {
             return Err(Error::OtherWorld);
         }
-        chain.time = record
-            .summary
-            .partial
-            .iter()
-            .chain(&record.summary.last)
-            .map(|point| point.ended)
-            .max()
-            .unwrap_or_default();
         (chain.previous, chain.summary) = (checksum, record.summary);
-        Ok((chain, record.is_following))
+        Ok((chain, Some(record.writer).filter(|last| record.is_following && *last != writer)))
     }
 
     pub fn next(&self) -> u64 {
         self.next
+    }
+
+    pub fn time(&self) -> Millis {
+        self.time
     }
 
     pub fn summary(&self) -> &Summary {
@@ -132,6 +129,7 @@ impl ChainWriter {
     pub fn push_base(&mut self, shards: Vec<ShardBase>, uploaded_bytes: u64) {
         let base_bytes = shards.iter().flat_map(ShardBase::blocks).map(|block| block.length).sum();
         self.summary = Summary { base: self.next, base_bytes, uploaded_bytes, ..Summary::default() };
+        self.time = Millis(0);
         self.push(Body::Base(shards));
     }
 
@@ -163,6 +161,8 @@ impl ChainWriter {
             if number.is_multiple_of(PRUNE_CHECK_INTERVAL) && first(store).await? > *number {
                 return Err(Error::Fenced);
             }
+            // In a target that was emptied, the record would make a chain without a beginning.
+            store.get(MARKER).await?.ok_or_else(|| Error::damaged(MARKER, "is missing"))?;
             file.write(store).await?;
             self.queued.pop_front();
         }

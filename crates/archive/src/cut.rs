@@ -5,6 +5,7 @@
 
 use crate::error::Error;
 use crate::layout::Run;
+use crate::lineage::Lineage;
 use crate::nodes::{Nodes, QUICK};
 use crate::replay::Replay;
 use crate::survey::ClusterSurvey;
@@ -36,11 +37,12 @@ pub(crate) async fn advance(
     nodes: &dyn Nodes,
     id: WorldId,
     world: &mut Replay,
+    lineage: &mut Lineage,
     mut sink: impl AsyncFnMut(Run) -> Result<(), Error>,
 ) -> Result<Cut, Error> {
     let (mut round, mut passes) = (Round::default(), 0);
     loop {
-        let survey = ClusterSurvey::take(nodes, Some(id)).await?;
+        let survey = ClusterSurvey::continuing(nodes, id, lineage).await?;
         let asked = round.confirm(nodes, &survey, world).await;
         round.fetch(nodes, &survey, world, &mut sink).await?;
         let unborn = round.holders_of_unborn(world);

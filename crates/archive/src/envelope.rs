@@ -4,7 +4,7 @@
 //! checksum, so that every release can tell a later format from damage.
 
 use crate::error::Error;
-use crate::store::Store;
+use crate::store::{Store, StoreError};
 use bytes::Bytes;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
@@ -32,9 +32,14 @@ impl Sealed {
 
     /// Writes the file, unless another one has its path. A retry after an unknown outcome finds the same bytes, and succeeds.
     pub async fn write(&self, store: &dyn Store) -> Result<(), Error> {
-        let is_ours = store.create(&self.path, self.bytes.clone()).await?
-            || store.get(&self.path).await?.as_ref() == Some(&self.bytes);
-        if is_ours { Ok(()) } else { Err(Error::Fenced) }
+        if store.create(&self.path, self.bytes.clone()).await? {
+            return Ok(());
+        }
+        let Some(stored) = store.get(&self.path).await? else {
+            let reason = "the store reports a conflict, but has no such file".to_owned();
+            return Err(StoreError { action: "write", path: self.path.clone(), reason }.into());
+        };
+        if stored == self.bytes { Ok(()) } else { Err(Error::Fenced) }
     }
 }
 

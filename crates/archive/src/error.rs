@@ -44,7 +44,9 @@ pub enum Error {
     #[error("another archiver is writing to this archive")]
     Fenced,
     /// The store replaces files that it should refuse.
-    #[error("the store does not honour create-if-absent, so two archivers could overwrite each other's files")]
+    #[error(
+        "the store ignores conditional writes (If-None-Match), so two archivers could overwrite each other's files"
+    )]
     Overwrites,
     /// The token does not allow a request.
     #[error("{0}")]
@@ -55,6 +57,9 @@ pub enum Error {
     /// The cluster does not answer as needed, and may later.
     #[error("{0}")]
     Unavailable(String),
+    /// The logs no longer continue what was read from them.
+    #[error("the cluster has gone back to an older copy of its data")]
+    RolledBack,
     /// A recovery would be unsafe, or is impossible.
     #[error("{0}")]
     Refused(String),
@@ -69,7 +74,7 @@ pub enum Error {
 impl Error {
     /// Whether a retry may succeed.
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::Store(_) | Self::Unavailable(_))
+        matches!(self, Self::Store(_) | Self::Unavailable(_) | Self::RolledBack)
     }
 
     pub(crate) fn damaged(path: &str, what: &'static str) -> Self {

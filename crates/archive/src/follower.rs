@@ -7,6 +7,7 @@ use crate::checkpoints::{CheckpointReader, FIRST_SHARD, head_state, right_neighb
 use crate::cut::{CONCURRENT_FETCHES, Round, unfrozen};
 use crate::error::Error;
 use crate::layout::Source;
+use crate::lineage::Lineage;
 use crate::nodes::Nodes;
 use crate::replay::Replay;
 use crate::survey::{self, ClusterSurvey, tell_all};
@@ -19,15 +20,31 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use wire::BackupAsk;
 use wire::backup::Retention;
 use wire::history::{HOLD_ID, HOLD_MS};
-use world::{EventKind, Millis, WorldEvent};
+use world::{EventKind, FeatureLevel, Millis, WorldEvent};
+
+/// A slot that a [`Follower`] has applied.
+#[derive(Clone, Copy, Debug)]
+pub struct AppliedSlot {
+    /// The shard.
+    pub shard: ShardId,
+    /// The slot.
+    pub slot: Slot,
+    /// The shard's log time.
+    pub time: Millis,
+    /// The feature level of the shard's log.
+    pub level: FeatureLevel,
+}
 
 /// Receives the events of a [`Follower`].
 pub trait EventSink {
     /// The sink's own failure.
     type Error: From<Error>;
 
-    /// Takes the events of one slot, which has this log time. After a restart, slots come again from the last checkpoint on.
-    fn push(&mut self, slot: (ShardId, Slot), time: Millis, events: Vec<WorldEvent>) -> Result<(), Self::Error>;
+    /// Takes the lineage of the slots that follow. It must be durable with their events.
+    fn set_lineage(&mut self, lineage: &Lineage);
+
+    /// Takes the events of one slot. After a restart, slots come again from the last checkpoint on.
+    fn push(&mut self, slot: AppliedSlot, events: Vec<WorldEvent>) -> Result<(), Self::Error>;
 
     /// Makes the events durable. It is called before each checkpoint, from which they could not be derived again.
     fn flush(&mut self) -> Result<(), Self::Error>;
@@ -54,6 +71,7 @@ pub enum Followed {
 pub struct Follower {
     source: Source,
     world: Replay,
+    lineage: Lineage,
     /// Each shard's slot in the last checkpoint. The nodes must retain what follows.
     checkpointed: Vec<(ShardId, Slot)>,
 }
@@ -68,15 +86,16 @@ impl Follower {
     }
 
     /// Goes on from the checkpoints in the store of `world`.
-    pub fn open(source: Source, mut world: Replay) -> Result<Self, Error> {
+    pub fn open(source: Source, mut world: Replay, lineage: Lineage) -> Result<Self, Error> {
         world.open_all()?;
-        Ok(Self { source, checkpointed: positions(&world), world })
+        Ok(Self { source, checkpointed: positions(&world), world, lineage })
     }
 
     /// Fills the empty `world` with a current checkpoint of each shard.
     pub async fn fetch_base(nodes: &dyn Nodes, source: Source, mut world: Replay) -> Result<Self, Error> {
         hold(nodes, Vec::new()).await;
-        let survey = ClusterSurvey::take(nodes, Some(source.world)).await?;
+        let mut lineage = Lineage::default();
+        let survey = ClusterSurvey::continuing(nodes, source.world, &mut lineage).await?;
         tell_all(nodes, BackupAsk::Checkpoint).await;
         let mut next = Some(FIRST_SHARD);
         while let Some(shard) = next {
@@ -88,7 +107,12 @@ impl Follower {
             }
         }
         world.checkpoint()?;
-        Self::open(source, world)
+        Self::open(source, world, lineage)
+    }
+
+    /// The boots of the nodes that the world was read from.
+    pub fn lineage(&self) -> &Lineage {
+        &self.lineage
     }
 
     /// The world.
@@ -115,7 +139,10 @@ impl Follower {
 
     /// Applies what the cluster has chosen, and renews the hold on the nodes' logs.
     pub async fn round<S: EventSink>(&mut self, nodes: &dyn Nodes, sink: &mut S) -> Result<Followed, S::Error> {
-        let survey = ClusterSurvey::take(nodes, Some(self.source.world)).await?;
+        let survey = ClusterSurvey::continuing(nodes, self.source.world, &mut self.lineage).await?;
+        survey.check_any()?;
+        sink.set_lineage(&self.lineage);
+
         let (mut round, mut queues, mut stuck) = (Round::default(), Queues::new(), BTreeSet::new());
         round.confirm(nodes, &survey, &self.world).await;
         loop {
@@ -220,7 +247,8 @@ impl Follower {
         let mut events = applied.state.game_mut().map(Game::land_mut).map(world::Land::take_events).unwrap_or_default();
         // Every shard adopts new rules.
         events.retain(|event| event.kind != EventKind::RulesChanged || shard == FIRST_SHARD);
-        sink.push((shard, applied.slot), applied.state.log_time(), events)?;
+        let (time, level) = (applied.state.log_time(), applied.state.level());
+        sink.push(AppliedSlot { shard, slot: applied.slot, time, level }, events)?;
         if due.is_some() || self.world.is_checkpoint_due() {
             sink.flush()?;
         }

@@ -6,10 +6,10 @@ use crate::error::Error;
 use crate::replay::{Replay, inconsistent};
 use paxos::{Configuration, Incarnation, NodeId, QuorumSystem, Slot};
 use placement::directory::HOME;
-use placement::{Founding, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
+use placement::{Founding, Keyring, Membership, PolicyBook, SKIPPED_SLOTS, ShardMap};
 use std::collections::{BTreeMap, BTreeSet};
 use storage::Pages;
-use world::{Millis, Ruleset};
+use world::{FeatureLevel, Millis, Ruleset};
 
 /// No shard chooses this many slots per millisecond. So the first slot also exceeds those of an earlier restore from the same archive.
 const SLOTS_PER_MS: u64 = 100;
@@ -23,11 +23,12 @@ pub struct NewCluster {
 }
 
 impl NewCluster {
-    /// Assigns the shards as `founding` says, to disks of these incarnations.
+    /// Assigns the shards as `founding` says, to disks of these incarnations. `keyring` has a rotation that the cluster inherits.
     pub fn new(
         mut world: Replay,
         founding: &Founding,
         disks: &BTreeMap<NodeId, Incarnation>,
+        keyring: &Keyring,
         now: Millis,
     ) -> Result<Self, Error> {
         let mut map = founding.map().map_err(|error| Error::Refused(error.to_string()))?;
@@ -50,13 +51,18 @@ impl NewCluster {
             shard.state.clear_causes();
             if shard.state.holds(HOME) {
                 let directory = shard.state.directory_mut();
-                *directory = directory.restored(ended.clone());
+                *directory = directory.restored(ended.clone(), keyring.clone());
             }
             // The job that would merge a frozen shard is dropped with the old directory.
             shard.state.thaw();
         }
         world.checkpoint()?;
         Ok(Self { world, map })
+    }
+
+    /// The feature level that the nodes' data needs.
+    pub fn level(&self) -> FeatureLevel {
+        self.world.shards().map(|(.., state)| state.level()).fold(FeatureLevel::THIRD, FeatureLevel::max)
     }
 
     /// Writes the replicas of `node` into its empty page store.

@@ -1,5 +1,5 @@
-//! Carries the access list from the end of an archive into a world that was restored at an earlier point. A restore must not lift a ban,
-//! revive a token or bring back a deleted account.
+//! Carries the access list and the keyring from the end of an archive into a world that was restored at an earlier point. Unless the
+//! operator says so, a restore must not lift a ban, revive a token or a key, or bring back a deleted account.
 
 use crate::catalog::Catalog;
 use crate::chain;
@@ -12,17 +12,44 @@ use crate::replay::{Replay, inconsistent};
 use crate::store::Store;
 use futures_util::TryStreamExt;
 use paxos::Value;
+use placement::Keyring;
+use shard::checkpoint::DIRECTORY_TAG;
 use shard::{Batch, Item};
+use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 use std::pin::pin;
+use wire::{Directory, codec};
 use world::access::{AccessEntry, AccessRecord};
-use world::action::Action;
-use world::{AccountStatus, Land, Millis, PageKey, Standing};
+use world::action::{AccessChange, Action};
+use world::{AccountStatus, Land, Millis, PageKey, PlayerName, Standing};
+
+/// The later changes that a restore leaves out. Revocations are always applied.
+#[derive(Clone, Debug, Default)]
+pub struct Skipped {
+    /// All deletions.
+    pub deletions: bool,
+    /// All bans.
+    pub bans: bool,
+    /// The bans and deletions of these players.
+    pub players: BTreeSet<PlayerName>,
+}
+
+impl Skipped {
+    fn has(&self, player: PlayerName, status: AccountStatus) -> bool {
+        let all = if status.is_deleted() { self.deletions } else { self.bans };
+        status != AccountStatus::Active && (all || self.players.contains(&player))
+    }
+}
 
 /// What [`apply_later_access`] has done.
 #[derive(Debug)]
 pub struct LaterAccess {
-    /// The number of players and tokens whose entries have changed.
-    pub changed: usize,
+    /// The entries that have changed, as they are now.
+    pub changed: Vec<AccessEntry>,
+    /// The players whose ban or deletion was left out.
+    pub skipped: BTreeSet<PlayerName>,
+    /// The last rotations that the archive knows of.
+    pub keyring: Keyring,
     /// The first damage in the later records. Changes that only the damaged part of a generation holds are missing.
     pub damage: Option<Error>,
 }
@@ -33,11 +60,14 @@ pub async fn apply_later_access(
     catalog: &Catalog,
     point: &Point,
     world: &mut Replay,
+    skips: &Skipped,
 ) -> Result<LaterAccess, Error> {
     let state = &mut world.get_mut(FIRST_SHARD)?.state;
-    let mut now = state.log_time();
+    let (now, directory) = (state.log_time(), state.directory().clone());
     let land = state.game_mut().ok_or_else(|| inconsistent(FIRST_SHARD, "it has no land"))?.land_mut();
     let (version, mut damage) = (land.access().version(), None);
+    let mut tail = Tail { store, skips, land, directory, now, skipped: BTreeSet::new() };
+
     // A generation may follow damaged records, so each is read by itself.
     let starts = catalog
         .generations
@@ -46,67 +76,114 @@ pub async fn apply_later_access(
         .filter(|start| *start > point.record + 1);
     let starts: Vec<u64> = std::iter::once(point.record + 1).chain(starts).chain([catalog.records.end() + 1]).collect();
     for range in starts.windows(2).filter(|range| range[0] < range[1]) {
-        match apply_records(store, range[0]..=range[1] - 1, land, &mut now).await {
+        match tail.apply_records(range[0]..=range[1] - 1).await {
             Err(error @ Error::Damaged { .. }) => _ = damage.get_or_insert(error),
             applied => applied?,
         }
     }
-    let later: Vec<AccessRecord> = land.access().after(version).collect();
-    for record in &later {
-        if let AccessEntry::Player(player, standing @ Standing { status: AccountStatus::Deleted, .. }) = record.entry {
+
+    let Tail { land, directory, now, skipped, .. } = tail;
+    let changed: Vec<AccessEntry> = land.access().after(version).map(|record| record.entry).collect();
+    for entry in &changed {
+        if let AccessEntry::Player(player, standing @ Standing { status: AccountStatus::Deleted, .. }) = *entry {
             let entry = AccessEntry::Player(player, Standing { status: AccountStatus::Deleting, ..standing });
             land.insert_access(AccessRecord { seq: land.access().next_seq(now), entry });
         }
     }
-    Ok(LaterAccess { changed: later.len(), damage })
+    Ok(LaterAccess { changed, skipped, keyring: directory.record().keyring.clone(), damage })
 }
 
-async fn apply_records(
-    store: &dyn Store,
-    range: std::ops::RangeInclusive<u64>,
-    land: &mut Land,
-    now: &mut Millis,
-) -> Result<(), Error> {
-    let mut records = pin!(chain::read_all(store, range));
-    while let Some(record) = records.try_next().await? {
-        match record.body {
-            // A base covers any gap in the log before it.
-            Body::Base(shards) => {
-                for base in shards.iter().filter(|base| base.shard == FIRST_SHARD) {
-                    merge_base(store, base, land).await?;
+/// Follows the first shard through the records after the restore point.
+struct Tail<'a> {
+    store: &'a dyn Store,
+    skips: &'a Skipped,
+    land: &'a mut Land,
+    /// A copy, of which only the keyring is used.
+    directory: Directory,
+    now: Millis,
+    skipped: BTreeSet<PlayerName>,
+}
+
+impl Tail<'_> {
+    async fn apply_records(&mut self, range: RangeInclusive<u64>) -> Result<(), Error> {
+        let mut records = pin!(chain::read_all(self.store, range));
+        while let Some(record) = records.try_next().await? {
+            match record.body {
+                // A base covers any gap in the log before it.
+                Body::Base(shards) => {
+                    for base in shards.iter().filter(|base| base.shard == FIRST_SHARD) {
+                        self.merge_base(base).await?;
+                    }
+                }
+                Body::Log(runs) => {
+                    runs.iter().filter(|run| run.shard == FIRST_SHARD).try_for_each(|run| self.apply_run(run))?;
                 }
             }
-            Body::Log(runs) => {
-                runs.iter().filter(|run| run.shard == FIRST_SHARD).try_for_each(|run| apply_run(run, land, now))?;
+        }
+        Ok(())
+    }
+
+    async fn merge_base(&mut self, base: &ShardBase) -> Result<(), Error> {
+        let (mut packs, mut reader) = (PackReader::new(self.store), LayerReader::new(&base.layers));
+        while let Some((key, page)) = reader.next(&mut packs, None).await? {
+            if key[..] == [DIRECTORY_TAG] {
+                self.directory = codec::decode("directory", &page).map_err(|error| inconsistent(FIRST_SHARD, error))?;
+            } else if let Ok(key @ PageKey::Access(_)) = PageKey::from_bytes(&key) {
+                self.merge_record(Land::access_record(key, &page).map_err(|error| inconsistent(FIRST_SHARD, error))?);
             }
         }
+        Ok(())
     }
-    Ok(())
-}
 
-async fn merge_base(store: &dyn Store, base: &ShardBase, land: &mut Land) -> Result<(), Error> {
-    let (mut packs, mut reader) = (PackReader::new(store), LayerReader::new(&base.layers));
-    while let Some((key, page)) = reader.next(&mut packs, None).await? {
-        if let Ok(key @ PageKey::Access(_)) = PageKey::from_bytes(&key) {
-            land.insert_access(Land::access_record(key, &page).map_err(|error| inconsistent(FIRST_SHARD, error))?);
-        }
-    }
-    Ok(())
-}
-
-/// Log time is followed as the shard did, so that each change gets its original number, and a recovery code its original generation.
-fn apply_run(run: &Run, land: &mut Land, now: &mut Millis) -> Result<(), Error> {
-    for value in &run.values {
-        let Value::Command(bytes) = value else { continue };
-        let batch = Batch::decode(bytes).map_err(|error| inconsistent(FIRST_SHARD, error))?;
-        *now = batch.time.max(*now);
-        for item in &batch.items {
-            if let Item::Action(request) = item
-                && matches!(request.action, Action::Access(_))
-            {
-                land.act(*now, request);
+    fn merge_record(&mut self, mut record: AccessRecord) {
+        if let AccessEntry::Player(player, standing) = &mut record.entry
+            && self.skip(*player, standing.status)
+        {
+            // The same record may hold a revocation.
+            let kept = self.land.access().standing(*player);
+            standing.status = kept.status;
+            if *standing == kept {
+                return;
             }
         }
+        self.land.insert_access(record);
     }
-    Ok(())
+
+    /// Log time is followed as the shard did, so that each change gets its original number, and a recovery code its original generation.
+    fn apply_run(&mut self, run: &Run) -> Result<(), Error> {
+        for value in &run.values {
+            let Value::Command(bytes) = value else { continue };
+            let batch = Batch::decode(bytes).map_err(|error| inconsistent(FIRST_SHARD, error))?;
+            self.now = batch.time.max(self.now);
+
+            for item in batch.items {
+                match item {
+                    Item::Order(order) => _ = self.directory.apply(self.now, *order),
+                    Item::Action(request) if self.admit(&request.action) => _ = self.land.act(self.now, &request),
+                    _ => {}
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether `action` is applied again.
+    fn admit(&mut self, action: &Action) -> bool {
+        match *action {
+            Action::Access(AccessChange::Ban(player)) => !self.skip(player, AccountStatus::Banned),
+            Action::Access(AccessChange::Delete(player) | AccessChange::Deleted(player)) => {
+                !self.skip(player, AccountStatus::Deleted)
+            }
+            Action::Access(_) => true,
+            _ => false,
+        }
+    }
+
+    /// Whether a change of `player` to `status` is left out. A deletion that began before the point cannot be.
+    fn skip(&mut self, player: PlayerName, status: AccountStatus) -> bool {
+        let current = self.land.access().standing(player).status;
+        let is_skipped = self.skips.has(player, status) && current != status && !current.is_deleted();
+        self.skipped.extend(is_skipped.then_some(player));
+        is_skipped
+    }
 }

@@ -15,7 +15,8 @@ use placement::{ClusterId, ShardId, WorldId};
 use serde::{Deserialize, Serialize};
 use world::{Millis, WorldSeed};
 
-pub(crate) const MARKER: &str = "ARCHIVE";
+/// The file that every archive has from its beginning.
+pub const MARKER: &str = "ARCHIVE";
 pub(crate) const RECORDS: &str = "records";
 pub(crate) const PACKS: &str = "pages";
 pub(crate) const PRUNED: &str = "pruned";
@@ -23,9 +24,13 @@ pub(crate) const PRUNED: &str = "pruned";
 /// Folders have at most this many entries, so that finding the last record takes three short listings.
 pub(crate) const FOLDER_SIZE: u64 = 1_000;
 
+pub(crate) fn record_folder(number: u64) -> String {
+    let folder = number / FOLDER_SIZE;
+    format!("{RECORDS}/{:06}/{:03}", folder / FOLDER_SIZE, folder % FOLDER_SIZE)
+}
+
 pub(crate) fn record_path(number: u64) -> String {
-    let (folder, file) = (number / FOLDER_SIZE, number % FOLDER_SIZE);
-    format!("{RECORDS}/{:06}/{:03}/{file:03}", folder / FOLDER_SIZE, folder % FOLDER_SIZE)
+    format!("{}/{:03}", record_folder(number), number % FOLDER_SIZE)
 }
 
 /// One link of the chain.
@@ -72,6 +77,20 @@ pub(crate) struct Summary {
     pub partial: Option<Point>,
 }
 
+impl Summary {
+    /// After a backup with a clock that was ahead, version 0.3.0 gave that backup's `ended` to all later points. Their `began` is right.
+    pub fn with_correct_times(mut self) -> Self {
+        const LONGEST_ROUND_MS: u64 = 600_000;
+        const USUAL_ROUND_MS: u64 = 1_000;
+        for point in [&mut self.first, &mut self.last, &mut self.partial].into_iter().flatten() {
+            if point.ended > point.began.plus(LONGEST_ROUND_MS) {
+                point.ended = point.began.plus(USUAL_ROUND_MS);
+            }
+        }
+        self
+    }
+}
+
 /// A restore point: the state after one record.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Point {
@@ -79,7 +98,7 @@ pub struct Point {
     pub base: u64,
     /// The number of its record.
     pub record: u64,
-    /// When its round began, on the archiver's clock. A complete point holds everything that was acknowledged before.
+    /// When its round began, on the cluster's wall clock. A complete point holds everything that was acknowledged before.
     pub began: Millis,
     /// When its round ended. The point holds nothing that happened later.
     pub ended: Millis,

@@ -12,10 +12,10 @@
 //! |---|---|
 //! | `error`, `store` | errors; the object store |
 //! | `envelope`, `layout` | the format: the version and checksum of every file; records, packs and their paths |
-//! | `chain`, `catalog`, `prune` | appending and reading records; finding generations and points; deleting old ones |
+//! | `chain`, `inventory`, `catalog`, `prune` | appending and reading records; missing files; finding generations and points; deleting old ones |
 //! | `packs`, `layers` | the files with checkpoint pages; a shard's pages as layers of changes |
 //! | `replay`, `audit` | a world outside any node; the check of its owners and acorns |
-//! | `nodes`, `survey`, `checkpoints`, `cut` | requests to a cluster; what its nodes hold; fetching checkpoints, and a consistent cut |
+//! | `nodes`, `lineage`, `survey`, `checkpoints`, `cut` | requests to a cluster; its rollbacks; what its nodes hold; fetching checkpoints, and a consistent cut |
 //! | `base`, `archiver` | uploading a base; the rounds of a backup |
 //! | `follower` | a whole world that follows a cluster, for the history service |
 //! | `restore`, `later_access`, `founding` | replaying an archive; the bans that follow its point; turning the result into a new cluster |
@@ -37,9 +37,11 @@ mod envelope;
 mod error;
 mod follower;
 mod founding;
+mod inventory;
 mod later_access;
 mod layers;
 mod layout;
+mod lineage;
 mod nodes;
 mod packs;
 mod prune;
@@ -53,10 +55,11 @@ pub use archiver::{Archiver, Progress, Schedule};
 pub use audit::{Audit, audit};
 pub use catalog::{Catalog, Generation};
 pub use error::Error;
-pub use follower::{EventSink, Followed, Follower};
+pub use follower::{AppliedSlot, EventSink, Followed, Follower};
 pub use founding::NewCluster;
-pub use later_access::{LaterAccess, apply_later_access};
-pub use layout::{Point, Source};
+pub use later_access::{LaterAccess, Skipped, apply_later_access};
+pub use layout::{MARKER, Point, Source};
+pub use lineage::Lineage;
 pub use nodes::{Nodes, SLOW as SLOW_REQUEST_TIMEOUT, Unanswered};
 pub use prune::{Pruned, prune};
 pub use replay::Replay;

@@ -40,7 +40,7 @@ pub trait Nodes {
     /// A monotonic clock.
     fn elapsed(&self) -> Duration;
 
-    /// The wall clock. It only labels restore points.
+    /// The cluster's wall clock. It only labels restore points and events.
     fn now(&self) -> Millis;
 }
 

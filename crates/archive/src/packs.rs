@@ -46,11 +46,8 @@ impl<'a> PackWriter<'a> {
 
     /// Deletes the packs. Any that stays is pruned after a later base.
     pub async fn discard(self) {
-        for number in self.first.number..=self.id.number {
-            if self.store.delete(&PackId { number, ..self.first }.path()).await.is_err() {
-                return;
-            }
-        }
+        let path = |number| PackId { number, ..self.first }.path();
+        let _ = self.store.delete(&(self.first.number..=self.id.number).map(path).collect::<Vec<_>>()).await;
     }
 
     async fn upload(&mut self) -> Result<(), Error> {

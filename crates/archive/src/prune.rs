@@ -7,13 +7,15 @@ use crate::catalog::{Catalog, Generation};
 use crate::chain::{self, numbered};
 use crate::envelope::Sealed;
 use crate::error::Error;
-use crate::layout::{FOLDER_SIZE, PACKS, PRUNED, PackId, RECORDS, ShardBase, record_path};
+use crate::inventory;
+use crate::layout::{FOLDER_SIZE, PRUNED, PackId, RECORDS, record_path};
 use crate::store::Store;
-use futures_util::stream::{self, StreamExt, TryStreamExt};
 use std::collections::BTreeSet;
+use std::time::Duration;
 use world::Millis;
 
-const CONCURRENT_DELETES: usize = 32;
+/// The archive ages by at most this much after its last point. So a clock that is far ahead does not empty it.
+const MAX_AGEING_MS: u64 = 24 * 3_600_000;
 
 /// What [`prune`] has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -26,17 +28,23 @@ pub struct Pruned {
     pub earliest: Option<Millis>,
 }
 
-/// Keeps what a restore to `cutoff` or to any later time needs. The last complete point therefore always stays.
-pub async fn prune(store: &dyn Store, cutoff: Millis) -> Result<Pruned, Error> {
+/// Keeps what a restore to `keep` before `now`, or to any later time, needs. The last complete point therefore always stays.
+pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pruned, Error> {
     let catalog = Catalog::read(store).await?;
-    let reaches_back = |generation: &Generation| generation.first.as_ref().is_some_and(|point| point.ended <= cutoff);
-    let (dropped, kept) = catalog.generations.split_at(catalog.generations.iter().rposition(reaches_back).unwrap_or(0));
+    let horizon = catalog.last_point().map_or(now, |last| now.min(last.ended.plus(MAX_AGEING_MS)));
+    let cutoff = Millis(horizon.0.saturating_sub(u64::try_from(keep.as_millis()).unwrap_or(u64::MAX)));
+
+    // A generation that a wrong clock has dated back must not take the recent ones before it along.
+    let is_recent = |it: &Generation| it.last.as_ref().is_some_and(|point| cutoff < point.ended && point.ended <= now);
+    let reaches_back = |it: &Generation| it.first.as_ref().is_some_and(|point| point.ended <= cutoff);
+    let candidates = catalog.generations.split_inclusive(is_recent).next().unwrap_or_default();
+    let (dropped, kept) = catalog.generations.split_at(candidates.iter().rposition(reaches_back).unwrap_or(0));
+
     let bases: Vec<u64> = kept.iter().map(|generation| *generation.records.start()).collect();
-    let stored: BTreeSet<PackId> = store.list(PACKS).await?.iter().filter_map(|name| PackId::from_name(name)).collect();
+    let stored = inventory::stored_packs(store).await?;
     let mut needed = BTreeSet::new();
     for &base in &bases {
-        let packs: Vec<PackId> =
-            chain::read_base(store, base).await?.iter().flat_map(ShardBase::blocks).map(|block| block.pack).collect();
+        let packs = inventory::packs_of(&chain::read_base(store, base).await?);
         let has_last_point = catalog.last_point().is_some_and(|point| point.base == base);
         // An earlier generation may then be the only one that can be restored.
         if let Some(missing) = packs.iter().find(|pack| has_last_point && !stored.contains(pack)) {
@@ -66,11 +74,12 @@ async fn delete_records(store: &dyn Store, before: u64) -> Result<usize, Error> 
     let mut deleted = 0;
     for (high, folder) in numbered(store, RECORDS).await? {
         for (middle, folder) in numbered(store, &folder).await? {
-            let start = (high * FOLDER_SIZE + middle) * FOLDER_SIZE;
+            let start = high.saturating_mul(FOLDER_SIZE).saturating_add(middle).saturating_mul(FOLDER_SIZE);
             if start >= before {
                 return Ok(deleted);
             }
-            let old = numbered(store, &folder).await?.into_iter().filter(|(low, _)| start + low < before);
+            let old =
+                numbered(store, &folder).await?.into_iter().filter(|(low, _)| start.saturating_add(*low) < before);
             deleted += delete(store, old.map(|(_, path)| path)).await?;
         }
     }
@@ -78,6 +87,7 @@ async fn delete_records(store: &dyn Store, before: u64) -> Result<usize, Error> 
 }
 
 async fn delete(store: &dyn Store, paths: impl Iterator<Item = String>) -> Result<usize, Error> {
-    let deletes = stream::iter(paths).map(async |path| store.delete(&path).await).buffer_unordered(CONCURRENT_DELETES);
-    Ok(deletes.try_fold(0, async |deleted, ()| Ok(deleted + 1)).await?)
+    let paths: Vec<String> = paths.collect();
+    store.delete(&paths).await?;
+    Ok(paths.len())
 }

@@ -25,8 +25,8 @@ pub trait Store {
     /// Writes a file atomically and durably, unless it exists. Returns whether it was written.
     fn create<'a>(&'a self, path: &'a str, bytes: Bytes) -> LocalBoxFuture<'a, Result<bool, StoreError>>;
 
-    /// Deletes a file, if it exists.
-    fn delete<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<(), StoreError>>;
+    /// Deletes those of the files that exist, in as few requests as the store allows.
+    fn delete<'a>(&'a self, paths: &'a [String]) -> LocalBoxFuture<'a, Result<(), StoreError>>;
 
     /// The names of the files and folders directly in `folder`, in any order.
     fn list<'a>(&'a self, folder: &'a str) -> LocalBoxFuture<'a, Result<Vec<String>, StoreError>>;
@@ -51,8 +51,10 @@ impl Store for MemoryStore {
         ready(Ok(is_new)).boxed_local()
     }
 
-    fn delete<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<(), StoreError>> {
-        self.files.borrow_mut().remove(path);
+    fn delete<'a>(&'a self, paths: &'a [String]) -> LocalBoxFuture<'a, Result<(), StoreError>> {
+        for path in paths {
+            self.files.borrow_mut().remove(path);
+        }
         ready(Ok(())).boxed_local()
     }
 

@@ -2,8 +2,9 @@
 
 use crate::error::Error;
 use crate::layout::Source;
+use crate::lineage::Lineage;
 use crate::nodes::{self, Nodes, QUICK, SLOW};
-use futures_util::future::join_all;
+use futures_util::future::{join, join_all};
 use paxos::{NodeId, Slot, Value};
 use placement::{ClusterId, ShardId, WorldId};
 use std::cmp::Reverse;
@@ -31,8 +32,41 @@ impl ClusterSurvey {
     /// Asks every node. If `world` is given, only its nodes count: a node may run on an empty disk.
     pub async fn take(nodes: &dyn Nodes, world: Option<WorldId>) -> Result<Self, Error> {
         let ask = async |node| (node, nodes::read(nodes, node, BackupAsk::Survey, QUICK).await);
-        let mut all = Self::default();
+        Self::of(join_all(nodes.known().into_iter().map(ask)).await, world)
+    }
+
+    /// Like [`ClusterSurvey::take`], for a reader that continues logs. A node whose disk was rolled back does not count. If such a node
+    /// leads, its peers have accepted its disk, and so the whole cluster was rolled back.
+    pub async fn continuing(nodes: &dyn Nodes, world: WorldId, lineage: &mut Lineage) -> Result<Self, Error> {
+        let ask = async |node| {
+            let read = |request| nodes::read(nodes, node, request, QUICK);
+            (node, join(read(BackupAsk::Survey), read(BackupAsk::Boots)).await)
+        };
+
+        let mut answers = Vec::new();
         for (node, answer) in join_all(nodes.known().into_iter().map(ask)).await {
+            let answer = match answer {
+                (Ok(BackupAnswer::Survey(survey)), Ok(BackupAnswer::Boots(boots))) => {
+                    if lineage.extend(node, survey.incarnation, boots) {
+                        Ok(BackupAnswer::Survey(survey))
+                    } else if survey.replicas.iter().any(|replica| replica.leads) {
+                        return Err(Error::RolledBack);
+                    } else {
+                        Err(Error::Unavailable(format!("{node}: its data is an older copy")))
+                    }
+                }
+                (Ok(_), Err(error @ Error::Unavailable(_))) => Err(error),
+                // Versions before 0.4.0 do not report their boots.
+                (survey, _) => survey,
+            };
+            answers.push((node, answer));
+        }
+        Self::of(answers, Some(world))
+    }
+
+    fn of(answers: Vec<(NodeId, Result<BackupAnswer, Error>)>, world: Option<WorldId>) -> Result<Self, Error> {
+        let mut all = Self::default();
+        for (node, answer) in answers {
             match answer {
                 Ok(BackupAnswer::Survey(survey)) if world.is_none() || survey.world == world => all.add(node, survey),
                 Ok(_) => {
@@ -72,6 +106,15 @@ impl ClusterSurvey {
         self.silent.is_empty()
     }
 
+    /// Fails, with each node's reason, if no node has answered.
+    pub fn check_any(&self) -> Result<(), Error> {
+        if self.nodes.is_empty() { Err(self.nobody()) } else { Ok(()) }
+    }
+
+    fn nobody(&self) -> Error {
+        Error::Unavailable(format!("no node answers{}", self.reasons()))
+    }
+
     /// The world that the cluster serves.
     pub fn source(&self, cluster: ClusterId) -> Result<Source, Error> {
         let ready = self.nodes.values().filter(|survey| survey.level >= FeatureLevel::THIRD);
@@ -84,7 +127,7 @@ impl ClusterSurvey {
             return Err(Error::Unavailable("the cluster is still being founded".to_owned()));
         }
         let is_old = !self.nodes.is_empty() || self.silent.values().any(|error| matches!(error, Error::BelowLevel));
-        Err(if is_old { Error::BelowLevel } else { Error::Unavailable(format!("no node answers{}", self.reasons())) })
+        Err(if is_old { Error::BelowLevel } else { self.nobody() })
     }
 
     /// Why the silent nodes are silent, as the end of a sentence.
@@ -147,6 +190,15 @@ impl ClusterSurvey {
 pub(crate) async fn tell_all(nodes: &dyn Nodes, request: BackupAsk) {
     let tell = |node| nodes.ask(node, RequestBody::Backup(Box::new(request.clone())), QUICK);
     join_all(nodes.known().into_iter().map(tell)).await;
+}
+
+/// For each node where `archiver` has a hold, a number that changes with each renewal.
+pub(crate) async fn holds(nodes: &dyn Nodes, archiver: u64) -> BTreeMap<NodeId, u64> {
+    let ask = async |node| match nodes::read(nodes, node, BackupAsk::Hold(archiver), QUICK).await {
+        Ok(BackupAnswer::Hold(Some(renewal))) => Some((node, renewal)),
+        _ => None,
+    };
+    join_all(nodes.known().into_iter().map(ask)).await.into_iter().flatten().collect()
 }
 
 /// Asks every node to retain its log. A node that misses the request may truncate too much, which costs a new base.

@@ -35,7 +35,10 @@ from_redb!(DatabaseError, TransactionError, TableError, StorageError, CommitErro
 impl Error {
     /// Whether the next step may succeed.
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::Follow(archive::Error::Unavailable(_) | archive::Error::BelowLevel))
+        matches!(
+            self,
+            Self::Follow(archive::Error::Unavailable(_) | archive::Error::BelowLevel | archive::Error::RolledBack)
+        )
     }
 
     /// Whether another process has the database open.

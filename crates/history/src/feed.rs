@@ -1,14 +1,19 @@
 //! The feed's database. One thread appends, and any number read.
 
+use crate::epochs::Epochs;
 use crate::error::Error;
-use crate::rankings::Rankings;
-use crate::schema::{CONSUMERS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, Head, INDEX, META, RANKINGS, Row, SEGMENT, Term};
+use crate::rankings::{Rankings, week_of};
+use crate::retention::{self, Retention};
+use crate::schema::{
+    CONSUMER_TAGS, CONSUMERS, EPOCHS, EVENTS, FORMAT, FORMAT_KEY, HEAD_KEY, Head, INDEX, LINEAGE_KEY, META, RANKINGS,
+    Row, SEGMENT, Term,
+};
 use redb::backends::InMemoryBackend;
 use redb::{Database, ReadableDatabase, ReadableTable, WriteTransaction};
 use std::collections::BTreeSet;
 use std::ops::Range;
 use std::path::Path;
-use std::sync::{PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard, RwLockWriteGuard};
 use std::time::Duration;
 use wire::codec;
 use wire::history::{Cursor, HistoryFailure, Ranking, RankingQuery};
@@ -18,16 +23,7 @@ const CACHE_BYTES: usize = 64 << 20;
 /// The rankings are stored after this many events, which bounds the time of a start.
 const RANKINGS_INTERVAL: u64 = 1 << 20;
 /// The most events that one call drops, which bounds the pause of the feed.
-const MAX_PRUNED: usize = 32_768;
-
-/// How long events are kept: until either limit is exceeded.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Retention {
-    /// The greatest age.
-    pub age: Duration,
-    /// The greatest number.
-    pub events: u64,
-}
+const MAX_PRUNED: u64 = 32_768;
 
 /// The events of one world, and the rankings that follow from them.
 #[derive(Debug)]
@@ -41,12 +37,20 @@ struct State {
     head: Head,
     /// As of `head.next`.
     rankings: Rankings,
+    epochs: Arc<Epochs>,
+    /// How long the service has run before this start.
+    ran_before: Duration,
 }
 
 impl Feed {
-    /// Opens the file, or creates a feed with the random id `new_id` in it.
-    pub fn open(path: &Path, new_id: u64) -> Result<Self, Error> {
-        Self::load(Database::builder().set_cache_size(CACHE_BYTES).create(path)?, new_id)
+    /// Opens the file, or creates a feed in it. `on_repair` gets the progress, from 0 to 1, of reading a whole file that version 0.3.0
+    /// has not closed.
+    pub fn open(path: &Path, random: u64, on_repair: fn(f64)) -> Result<Self, Error> {
+        let mut builder = Database::builder();
+        if path.exists() {
+            builder.set_repair_callback(move |repair| on_repair(repair.progress()));
+        }
+        Self::load(builder.set_cache_size(CACHE_BYTES).create(path)?, random)
     }
 
     /// An empty feed in memory.
@@ -60,23 +64,26 @@ impl Feed {
         Ok(())
     }
 
-    fn load(database: Database, new_id: u64) -> Result<Self, Error> {
-        let transaction = database.begin_write()?;
+    fn load(database: Database, random: u64) -> Result<Self, Error> {
+        let transaction = begin_write(&database)?;
         {
             let mut meta = transaction.open_table(META)?;
             let format = meta.get(FORMAT_KEY)?.map(|bytes| codec::decode("format", bytes.value())).transpose()?;
             match format {
-                Some(FORMAT) => {}
+                Some(FORMAT) => Epochs::begin(&transaction, &read_head(&meta)?, random)?,
                 Some(other) => return Err(Error::LaterFormat(other)),
                 None => {
                     meta.insert(FORMAT_KEY, &*codec::encode(&FORMAT))?;
-                    meta.insert(HEAD_KEY, &*codec::encode(&Head { id: new_id, ..Head::default() }))?;
+                    meta.insert(HEAD_KEY, &*codec::encode(&Head { id: random, ..Head::default() }))?;
                 }
             }
             transaction.open_table(RANKINGS)?;
             transaction.open_table(EVENTS)?;
             transaction.open_table(INDEX)?;
             transaction.open_table(CONSUMERS)?;
+            transaction.open_table(CONSUMER_TAGS)?;
+            transaction.open_table(EPOCHS)?;
+            retention::ensure_marks(&transaction, &read_head(&meta)?)?;
         }
         transaction.commit()?;
         Ok(Self { state: RwLock::new(State::load(&database)?), database })
@@ -84,14 +91,27 @@ impl Feed {
 
     /// The position after the latest event.
     pub fn end(&self) -> Cursor {
-        let (feed, kept) = self.kept();
-        Cursor { feed, position: kept.end }
+        self.cursor(self.kept().end)
     }
 
-    /// The feed's id, and the positions of the events that are kept.
-    pub(crate) fn kept(&self) -> (u64, Range<u64>) {
+    /// A random number that identifies the feed and its copies.
+    pub fn id(&self) -> u64 {
+        self.read().head.id
+    }
+
+    /// The cursor after this many events.
+    pub fn cursor(&self, position: u64) -> Cursor {
+        self.read().epochs.cursor(position)
+    }
+
+    pub(crate) fn epochs(&self) -> Arc<Epochs> {
+        self.read().epochs.clone()
+    }
+
+    /// The positions of the events that are kept.
+    pub(crate) fn kept(&self) -> Range<u64> {
         let head = &self.read().head;
-        (head.id, head.first..head.next)
+        head.first..head.next
     }
 
     /// Whether the world's store has a whole base that belongs to this feed.
@@ -105,15 +125,15 @@ impl Feed {
 
     /// A part of a ranking. `now` selects the week.
     pub fn ranking(&self, query: RankingQuery, now: Millis) -> Result<Ranking, HistoryFailure> {
-        let State { head, rankings } = &*self.read();
+        let State { head, rankings, epochs, .. } = &*self.read();
         head.source.ok_or(HistoryFailure::Behind)?;
         let (entries, players) = rankings.page(query, now);
-        Ok(Ranking { entries, players, cursor: Cursor { feed: head.id, position: head.next } })
+        Ok(Ranking { entries, players, cursor: epochs.cursor(head.next) })
     }
 
     /// Stores `rows` and the changes to `head` atomically, and then shows them to readers.
     pub(crate) fn append(&self, mut head: Head, rows: &[Row]) -> Result<(), Error> {
-        let transaction = self.database.begin_write()?;
+        let transaction = begin_write(&self.database)?;
         insert(&transaction, &mut head, rows)?;
         commit(transaction, &head)?;
         let mut state = self.write();
@@ -133,7 +153,7 @@ impl Feed {
         gap: &[Row],
         (owners, hidden): (impl Iterator<Item = (PlayerName, u64)>, BTreeSet<PlayerName>),
     ) -> Result<(), Error> {
-        let (transaction, mut state) = (self.database.begin_write()?, self.write());
+        let (transaction, mut state) = (begin_write(&self.database)?, self.write());
         state.rankings.rebase(owners, hidden);
         insert(&transaction, &mut head, gap)?;
         head.ranked = head.next;
@@ -144,7 +164,7 @@ impl Feed {
     }
 
     fn store_rankings(&self) -> Result<(), Error> {
-        let (head, transaction) = (self.head(), self.database.begin_write()?);
+        let (head, transaction) = (self.head(), begin_write(&self.database)?);
         let (head, bytes) = (Head { ranked: head.next, ..head }, codec::encode(&self.read().rankings));
         transaction.open_table(RANKINGS)?.insert((), &*bytes)?;
         commit(transaction, &head)?;
@@ -152,43 +172,51 @@ impl Feed {
         Ok(())
     }
 
-    /// Drops some of the events that exceed `retention`.
-    pub(crate) fn prune(&self, retention: Retention, now: Millis) -> Result<(), Error> {
-        let (_, kept) = self.kept();
-        let oldest = Millis(now.0.saturating_sub(u64::try_from(retention.age.as_millis()).unwrap_or(u64::MAX)));
-        let mut first = kept.start;
-        for entry in self.database.begin_read()?.open_table(EVENTS)?.range(kept.clone())?.take(MAX_PRUNED) {
-            let row: Row = codec::decode("event", entry?.1.value())?;
-            if row.stored >= oldest && kept.end - first <= retention.events {
-                break;
-            }
-            first += 1;
+    /// Makes the week of `now` that of the weekly rankings. After a jump of the clock, it counts the week's events again.
+    pub(crate) fn follow_week(&self, now: Millis) -> Result<(), Error> {
+        let (week, counted) = (week_of(now), self.read().rankings.week());
+        if week == counted {
+            return Ok(());
         }
+
+        let (mut recount, mut has_begun) = (Rankings::of_week(week), false);
+        if week != counted + 1 {
+            for entry in self.database.begin_read()?.open_table(EVENTS)?.range(self.kept())? {
+                let row: Row = codec::decode("event", entry?.1.value())?;
+                // Rows with a later date were stored under the wrong clock.
+                has_begun |= week_of(row.stored) == week;
+                if has_begun {
+                    recount.count(&row.event, row.ranking_time().min(now));
+                }
+            }
+        }
+        self.write().rankings.replace_week(recount);
+        self.store_rankings()
+    }
+
+    /// Drops some of the events that exceed `limits`. `uptime` is the time since the feed was opened.
+    pub(crate) fn prune(&self, limits: Retention, uptime: Duration) -> Result<(), Error> {
+        let kept = self.kept();
+        let (running, snapshot) = (self.read().ran_before + uptime, self.database.begin_read()?);
+        if !kept.is_empty() && running >= retention::last_mark(&snapshot)? + limits.mark_interval() {
+            let transaction = begin_write(&self.database)?;
+            retention::mark(&transaction, &kept, running)?;
+            transaction.commit()?;
+        }
+
+        let first = limits.first_kept(&snapshot, &kept, running)?.min(kept.start + MAX_PRUNED);
         if first == kept.start {
             return Ok(());
         }
         if first > self.head().ranked {
             self.store_rankings()?;
         }
-        let (head, transaction) = (Head { first, ..self.head() }, self.database.begin_write()?);
+        let (head, transaction) = (Head { first, ..self.head() }, begin_write(&self.database)?);
         transaction.open_table(EVENTS)?.retain_in(..first, |_, _| false)?;
         transaction.open_table(INDEX)?.retain_in(..Term::Gap.key(first / SEGMENT * SEGMENT), |_, ()| false)?;
         // Readers must learn that the events have expired before these vanish.
         self.write().head = head.clone();
         commit(transaction, &head)
-    }
-
-    /// The saved position of a consumer.
-    pub fn consumer(&self, name: &str) -> Result<Option<Cursor>, Error> {
-        let position = self.database.begin_read()?.open_table(CONSUMERS)?.get(name)?.map(|position| position.value());
-        Ok(position.map(|position| Cursor { position, ..self.end() }))
-    }
-
-    /// Saves the position of a consumer.
-    pub fn save_consumer(&self, name: &str, cursor: Cursor) -> Result<(), Error> {
-        let transaction = self.database.begin_write()?;
-        transaction.open_table(CONSUMERS)?.insert(name, cursor.position)?;
-        Ok(transaction.commit()?)
     }
 
     fn read(&self) -> RwLockReadGuard<'_, State> {
@@ -204,8 +232,7 @@ impl State {
     /// Reads the stored rankings, and counts the events after them.
     fn load(database: &Database) -> Result<Self, Error> {
         let transaction = database.begin_read()?;
-        let head = transaction.open_table(META)?.get(HEAD_KEY)?;
-        let head: Head = codec::decode("head", head.as_ref().map_or(&[][..], |bytes| bytes.value()))?;
+        let head = read_head(&transaction.open_table(META)?)?;
         let stored = transaction.open_table(RANKINGS)?.get(())?;
         let mut rankings: Rankings =
             stored.map(|bytes| codec::decode("rankings", bytes.value())).transpose()?.unwrap_or_default();
@@ -214,8 +241,23 @@ impl State {
             let row: Row = codec::decode("event", entry?.1.value())?;
             rankings.count(&row.event, row.ranking_time());
         }
-        Ok(Self { head, rankings })
+
+        let (epochs, ran_before) = (Epochs::load(&transaction, &head)?, retention::last_mark(&transaction)?);
+        Ok(Self { head, rankings, epochs: Arc::new(epochs), ran_before })
     }
+}
+
+/// Every commit saves the allocator's state. Otherwise the start after a crash would read the whole file.
+pub(crate) fn begin_write(database: &Database) -> Result<WriteTransaction, Error> {
+    let mut transaction = database.begin_write()?;
+    transaction.set_quick_repair(true);
+    Ok(transaction)
+}
+
+fn read_head(meta: &impl ReadableTable<&'static str, &'static [u8]>) -> Result<Head, Error> {
+    let head = codec::decode("head", meta.get(HEAD_KEY)?.as_ref().map_or(&[][..], |bytes| bytes.value()))?;
+    let lineage = meta.get(LINEAGE_KEY)?.map(|bytes| codec::decode("lineage", bytes.value())).transpose()?;
+    Ok(Head { lineage: lineage.unwrap_or_default(), ..head })
 }
 
 fn insert(transaction: &WriteTransaction, head: &mut Head, rows: &[Row]) -> Result<(), Error> {
@@ -236,5 +278,6 @@ fn insert(transaction: &WriteTransaction, head: &mut Head, rows: &[Row]) -> Resu
 
 fn commit(transaction: WriteTransaction, head: &Head) -> Result<(), Error> {
     transaction.open_table(META)?.insert(HEAD_KEY, &*codec::encode(head))?;
+    transaction.open_table(META)?.insert(LINEAGE_KEY, &*codec::encode(&head.lineage))?;
     Ok(transaction.commit()?)
 }

@@ -9,8 +9,9 @@
 //! | `error` | errors |
 //! | `rankings` | scores, and their order |
 //! | `schema` | the tables of the database, and the keys of its index |
-//! | `feed` | appending events and dropping old ones; consumers' cursors |
-//! | `pages` | reading a page of events |
+//! | `epochs`, `retention` | the ids in cursors; which events have expired |
+//! | `feed` | appending events and dropping old ones |
+//! | `pages`, `consumers` | reading a page of events; saved cursors |
 //! | `publisher` | the rounds that follow the cluster |
 //!
 //! # Invariants
@@ -19,15 +20,20 @@
 //! * The stored world is never ahead of the stored events. After a crash, slots are applied again, and their events are skipped.
 //! * The rankings are a function of the events and of the last base.
 
+mod consumers;
+mod epochs;
 mod error;
 mod feed;
 mod pages;
 mod publisher;
 mod rankings;
+mod retention;
 mod schema;
 #[cfg(test)]
 mod tests;
 
+pub use consumers::Consumer;
 pub use error::Error;
-pub use feed::{Feed, Retention};
+pub use feed::Feed;
 pub use publisher::{Publisher, Step};
+pub use retention::Retention;

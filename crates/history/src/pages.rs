@@ -6,9 +6,7 @@ use crate::schema::{EVENTS, INDEX, Row, SEGMENT, Term};
 use redb::{ReadOnlyTable, ReadableDatabase};
 use std::ops::Range;
 use wire::codec;
-use wire::history::{
-    Audience, Cursor, EventFilter, EventPage, EventQuery, FeedEvent, HistoryFailure, MAX_EVENTS, PageStart,
-};
+use wire::history::{Audience, EventFilter, EventPage, EventQuery, FeedEvent, HistoryFailure, MAX_EVENTS, PageStart};
 use world::WorldEvent;
 
 /// The most events that a query decodes, and index entries and ranges that it visits.
@@ -101,11 +99,11 @@ impl Feed {
     /// The page that `query` asks for. It does not wait.
     pub fn page(&self, query: &EventQuery, audience: Audience) -> Result<Result<EventPage, HistoryFailure>, Error> {
         // The snapshot comes second, so it has every event below `kept.end`.
-        let ((feed, kept), transaction) = (self.kept(), self.database.begin_read()?);
-        let at = |position| Cursor { feed, position };
+        let (epochs, kept, transaction) = (self.epochs(), self.kept(), self.database.begin_read()?);
+        let at = |position| epochs.cursor(position);
         let left = match query.start {
             PageStart::After(cursor) | PageStart::Before(cursor)
-                if cursor.feed != feed || cursor.position > kept.end =>
+                if !epochs.has_issued(cursor, kept.start) || cursor.position > kept.end =>
             {
                 return Ok(Err(HistoryFailure::OtherFeed(at(kept.start))));
             }
@@ -141,7 +139,7 @@ impl Feed {
             scan.pass(covered);
         }
         // The snapshot may lack events that have expired since `kept` was read.
-        let oldest = self.kept().1.start;
+        let oldest = self.kept().start;
         if matches!(query.start, PageStart::After(_)) && first < oldest {
             return Ok(Err(HistoryFailure::Expired(at(oldest))));
         }

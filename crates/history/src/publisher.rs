@@ -1,16 +1,16 @@
 //! Follows a cluster round by round, and appends its events to the feed.
 
 use crate::error::Error;
-use crate::feed::{Feed, Retention};
+use crate::feed::Feed;
+use crate::retention::Retention;
 use crate::schema::{Head, Row};
-use archive::{EventSink, Followed, Follower, Nodes, Replay};
-use paxos::Slot;
-use placement::{ClusterId, ShardId};
-use std::collections::BTreeSet;
+use archive::{AppliedSlot, EventSink, Followed, Follower, Lineage, Nodes, Replay};
+use placement::{ClusterId, SKIPPED_SLOTS, ShardId};
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 use wire::history::EventId;
 use world::access::{AccessEntry, AccessRecord};
-use world::{AccountStatus, ErrandId, EventKind, Land, Millis, WorldEvent};
+use world::{AccountStatus, ErrandId, EventKind, FeatureLevel, Land, WorldEvent};
 use xxhash_rust::xxh3::xxh3_128;
 
 /// A round with more events than this takes several commits.
@@ -21,7 +21,7 @@ const GAP_PATIENCE: Duration = Duration::from_secs(15);
 /// What a step has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// The world was loaded from the cluster. Unless the feed is new, it has a gap here.
+    /// The world was loaded from the cluster. Unless this begins the world's first feed, the feed has a gap here.
     Base,
     /// A round has ended.
     Round(Followed),
@@ -36,6 +36,7 @@ pub struct Publisher<'a> {
     /// Replaces the world's store by an empty one.
     new_world: &'a dyn Fn() -> Result<Replay, archive::Error>,
     follower: Option<Follower>,
+    has_predecessor: bool,
     checkpoint_interval: Duration,
     checkpointed: Duration,
     gap_since: Option<Duration>,
@@ -56,8 +57,11 @@ impl<'a> Publisher<'a> {
         if head.source.is_some_and(|source| source.cluster != cluster) {
             return Err(Error::OtherCluster);
         }
-        let follower =
-            head.source.zip(stored).filter(|_| head.has_base).map(|(source, world)| Follower::open(source, world));
+        let follower = head
+            .source
+            .zip(stored)
+            .filter(|_| head.has_base)
+            .map(|(source, world)| Follower::open(source, world, head.lineage));
         let (follower, checkpointed) = (follower.transpose()?, nodes.elapsed());
         let (gap_since, synced, unsettled) = Default::default();
         Ok(Self {
@@ -67,12 +71,18 @@ impl<'a> Publisher<'a> {
             retention,
             new_world,
             follower,
+            has_predecessor: false,
             checkpoint_interval,
             checkpointed,
             gap_since,
             synced,
             unsettled,
         })
+    }
+
+    /// Notes that the cluster has had a history service. If the feed is new, that service's consumers have missed events.
+    pub fn note_predecessor(&mut self) {
+        self.has_predecessor = true;
     }
 
     /// The feed has everything that was acknowledged before this time of [`Nodes::elapsed`].
@@ -94,6 +104,8 @@ impl<'a> Publisher<'a> {
     /// future is dropped, the publisher must not be used again.
     pub async fn step(&mut self) -> Result<Step, Error> {
         let Some(follower) = &mut self.follower else { return self.rebase().await.map(|()| Step::Base) };
+        self.feed.follow_week(self.nodes.now())?;
+
         let began = self.nodes.elapsed();
         let mut sink = Sink {
             feed: self.feed,
@@ -101,13 +113,23 @@ impl<'a> Publisher<'a> {
             cluster: self.cluster,
             nodes: self.nodes,
             rows: Vec::new(),
+            has_new_boot: false,
         };
-        let followed = follower.round(self.nodes, &mut sink).await?;
+        let followed = match follower.round(self.nodes, &mut sink).await {
+            Err(error @ Error::Follow(archive::Error::RolledBack)) => {
+                // The published slots will be decided again, and differently.
+                self.follower = None;
+                self.feed.append(Head { has_base: false, published: BTreeMap::new(), ..self.feed.head() }, &[])?;
+                return Err(error);
+            }
+            followed => followed?,
+        };
+
         if began >= self.checkpointed + self.checkpoint_interval {
             follower.checkpoint()?;
             self.checkpointed = began;
         }
-        self.feed.prune(self.retention, self.nodes.now())?;
+        self.feed.prune(self.retention, self.nodes.elapsed())?;
         let gap_since = self.gap_since.take().unwrap_or(began);
         match followed {
             Followed::Complete => {
@@ -154,14 +176,27 @@ impl<'a> Publisher<'a> {
             );
         }
         let (now, lands) = (self.nodes.now(), world.lands());
-        let id = EventId(xxh3_128(&[head.id, head.next].map(u64::to_le_bytes).concat()));
-        let gap = head.source.map(|_| Row { id, time: now, stored: now, event: WorldEvent::new(EventKind::Gap) });
+        let id = EventId(xxh3_128(&[self.feed.cursor(head.next + 1).feed, head.next].map(u64::to_le_bytes).concat()));
+        // The consumers of a restored world know events that it has lost.
+        let is_restored = world.shards().any(|(_, slot, _)| slot.0 >= SKIPPED_SLOTS);
+        let gap = (head.source.is_some() || self.has_predecessor || is_restored).then(|| Row {
+            id,
+            time: now,
+            stored: now,
+            event: WorldEvent::new(EventKind::Gap),
+        });
         let hidden =
             lands.iter().flat_map(|land| land.access().after(0)).filter_map(|AccessRecord { entry, .. }| match entry {
                 AccessEntry::Player(player, standing) => (standing.status != AccountStatus::Active).then_some(player),
                 AccessEntry::Token(_) => None,
             });
-        let head = Head { source: Some(source), has_base: true, published: std::collections::BTreeMap::new(), ..head };
+        let head = Head {
+            source: Some(source),
+            has_base: true,
+            published: BTreeMap::new(),
+            lineage: follower.lineage().clone(),
+            ..head
+        };
         self.feed.rebase(head, gap.as_slice(), (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
         (self.follower, self.gap_since) = (Some(follower), None);
         Ok(())
@@ -183,24 +218,34 @@ struct Sink<'a> {
     cluster: ClusterId,
     nodes: &'a dyn Nodes,
     rows: Vec<Row>,
+    has_new_boot: bool,
 }
 
 impl EventSink for Sink<'_> {
     type Error = Error;
 
-    fn push(&mut self, (shard, slot): (ShardId, Slot), time: Millis, events: Vec<WorldEvent>) -> Result<(), Error> {
+    fn set_lineage(&mut self, lineage: &Lineage) {
+        self.has_new_boot |= !self.head.lineage.has_same_boots(lineage);
+        self.head.lineage.clone_from(lineage);
+    }
+
+    fn push(&mut self, applied: AppliedSlot, events: Vec<WorldEvent>) -> Result<(), Error> {
+        let AppliedSlot { shard, slot, time, level } = applied;
         if events.is_empty() || self.head.published.get(&shard) >= Some(&slot) {
             return Ok(());
         }
         self.head.published.insert(shard, slot);
-        let (stored, place) = (self.nodes.now(), xxh3_128(&wire::codec::encode(&(self.cluster, shard, slot))));
+
+        // After a rollback, a slot is used again at another time. Consumers must not take its events for duplicates.
+        let salt = if level >= FeatureLevel::FOURTH { u128::from(time.0) << 64 } else { 0 };
+        let (stored, place) = (self.nodes.now(), xxh3_128(&wire::codec::encode(&(self.cluster, shard, slot))) ^ salt);
         let id = |nth: u128| EventId(xxh3_128(&place.wrapping_add(nth).to_le_bytes()));
         self.rows.extend((0..).zip(events).map(|(nth, event)| Row { id: id(nth), time, stored, event }));
         if self.rows.len() >= MAX_PENDING { self.flush() } else { Ok(()) }
     }
 
     fn flush(&mut self) -> Result<(), Error> {
-        if !self.rows.is_empty() {
+        if std::mem::take(&mut self.has_new_boot) || !self.rows.is_empty() {
             self.feed.append(std::mem::take(&mut self.head), &std::mem::take(&mut self.rows))?;
             self.head = self.feed.head();
         }

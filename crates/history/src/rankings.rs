@@ -10,7 +10,7 @@ use world::{EventKind, Millis, PlayerName, WorldEvent};
 const DAY_MS: u64 = 86_400_000;
 
 /// Counts weeks that begin on Monday. The Unix epoch was a Thursday.
-fn week_of(time: Millis) -> u64 {
+pub(crate) fn week_of(time: Millis) -> u64 {
     (time.0 / DAY_MS + 3) / 7
 }
 
@@ -18,7 +18,7 @@ fn week_of(time: Millis) -> u64 {
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Rankings {
     all_time: Boards,
-    /// The latest week with an event, and its boards.
+    /// The current week, and its boards.
     week: u64,
     weekly: Boards,
     /// Banned and deleted players, who are in no order.
@@ -81,6 +81,23 @@ impl Table {
 }
 
 impl Rankings {
+    /// Empty rankings.
+    pub fn of_week(week: u64) -> Self {
+        Self { week, ..Self::default() }
+    }
+
+    pub fn week(&self) -> u64 {
+        self.week
+    }
+
+    /// Takes the weekly boards of `other`.
+    pub fn replace_week(&mut self, other: Self) {
+        (self.week, self.weekly) = (other.week, other.weekly);
+        for table in &mut self.weekly.0 {
+            self.hidden.iter().for_each(|player| table.hide(*player));
+        }
+    }
+
     /// Builds the orders, which are not stored.
     pub fn restore_order(&mut self) {
         for table in self.all_time.0.iter_mut().chain(&mut self.weekly.0) {

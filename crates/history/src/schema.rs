@@ -1,9 +1,10 @@
 //! The tables of the feed's database. These types are stored data, and are encoded by position.
+//! Version 0.3.0 ignores [`LINEAGE_KEY`], [`EPOCHS`], [`AGES`] and [`CONSUMER_TAGS`], and can still open the file.
 //!
 //! The index is partitioned by *segment*, a run of consecutive events. So a commit rewrites few pages however many players there are, and
 //! expired entries are one range of keys.
 
-use archive::Source;
+use archive::{Lineage, Source};
 use paxos::Slot;
 use placement::ShardId;
 use redb::TableDefinition;
@@ -15,10 +16,11 @@ use xxhash_rust::xxh3::xxh3_64;
 
 pub(crate) const FORMAT: u32 = 1;
 
-/// The values of [`FORMAT_KEY`] and [`HEAD_KEY`].
+/// The values of [`FORMAT_KEY`], [`HEAD_KEY`] and [`LINEAGE_KEY`].
 pub(crate) const META: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("meta");
 pub(crate) const FORMAT_KEY: &str = "format";
 pub(crate) const HEAD_KEY: &str = "head";
+pub(crate) const LINEAGE_KEY: &str = "lineage";
 /// The rankings as of [`Head::ranked`]. It is large, so it has a table of its own.
 pub(crate) const RANKINGS: TableDefinition<'_, (), &[u8]> = TableDefinition::new("rankings");
 /// Each [`Row`] by its position.
@@ -27,6 +29,12 @@ pub(crate) const EVENTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new(
 pub(crate) const INDEX: TableDefinition<'_, u128, ()> = TableDefinition::new("index");
 /// The position of each consumer that the service runs itself.
 pub(crate) const CONSUMERS: TableDefinition<'_, &str, u64> = TableDefinition::new("consumers");
+/// What each consumer has noted about itself.
+pub(crate) const CONSUMER_TAGS: TableDefinition<'_, &str, &str> = TableDefinition::new("consumer_tags");
+/// The id of each epoch, by the position of its first event.
+pub(crate) const EPOCHS: TableDefinition<'_, u64, u64> = TableDefinition::new("epochs");
+/// The end of the feed, by the service's total running time in milliseconds.
+pub(crate) const AGES: TableDefinition<'_, u64, u64> = TableDefinition::new("ages");
 
 const OFFSET_BITS: u32 = 16;
 /// The number of events in a segment.
@@ -48,6 +56,9 @@ pub(crate) struct Head {
     pub ranked: u64,
     /// The last slot of each shard whose events are stored.
     pub published: BTreeMap<ShardId, Slot>,
+    /// The boots of the nodes that those slots came from. It is stored under [`LINEAGE_KEY`].
+    #[serde(skip)]
+    pub lineage: Lineage,
 }
 
 /// A stored event.
@@ -55,7 +66,7 @@ pub(crate) struct Head {
 pub(crate) struct Row {
     pub id: EventId,
     pub time: Millis,
-    /// When it was stored, by the service's clock.
+    /// When it was stored, by the wall clock.
     pub stored: Millis,
     pub event: WorldEvent,
 }

@@ -4,6 +4,7 @@ use crate::schema::{Head, Row, SEGMENT};
 use crate::{Feed, Retention};
 use archive::Source;
 use std::collections::BTreeSet;
+use std::path::Path;
 use std::time::Duration;
 use wire::history::{
     Audience, Board, Cursor, EventFilter, EventId, EventQuery, FeedEvent, HistoryFailure, PageStart, Period,
@@ -129,15 +130,16 @@ fn an_expired_or_foreign_cursor_is_reported_and_the_rankings_outlive_their_event
     let start = feed.end();
     for day in 0..4 {
         append(&feed, MONDAY + day * 86_400_000, [claim("sid"), claim("sid")]);
+        feed.prune(Retention { age: Duration::from_hours(60), events: 100 }, Duration::from_hours(1 + 24 * day))
+            .unwrap();
     }
     let at = |position| Cursor { position, ..start };
     let after = |cursor| {
         read_all(&feed, &EventFilter::default(), PageStart::After(cursor), Audience::Public).map(|events| events.len())
     };
     let now = Millis(MONDAY + 3 * 86_400_000);
-    feed.prune(Retention { age: Duration::from_hours(60), events: 100 }, now).unwrap();
     assert_eq!((after(at(1)), after(at(2))), (Err(HistoryFailure::Expired(at(2))), Ok(6)));
-    feed.prune(Retention { age: Duration::from_hours(60), events: 3 }, now).unwrap();
+    feed.prune(Retention { age: Duration::from_hours(60), events: 3 }, Duration::from_hours(73)).unwrap();
     feed.reload().unwrap();
     assert_eq!((after(at(4)), after(at(5))), (Err(HistoryFailure::Expired(at(5))), Ok(3)));
     assert_eq!([after(at(9)), after(Cursor { feed: 8, position: 6 })], [Err(HistoryFailure::OtherFeed(at(5))); 2]);
@@ -186,4 +188,55 @@ fn a_ban_hides_a_player_until_it_is_lifted_and_a_cheer_for_oneself_does_not_coun
     assert_eq!(after(vec![WorldEvent::of(EventKind::Banned, name("sid")), cheer("manny")]), "");
     assert_eq!(after(vec![WorldEvent::of(EventKind::Unbanned, name("sid"))]), "1.sid=2");
     assert_eq!(after(vec![WorldEvent::of(EventKind::Deleted, name("sid")), cheer("diego")]), "");
+}
+
+#[test]
+fn a_clock_that_was_a_year_ahead_costs_no_event_and_no_weekly_score() {
+    let (feed, month) = (feed_with(&[]), Retention { age: Duration::from_hours(720), events: 100 });
+    for (minutes, now) in [(1, MONDAY), (2, MONDAY + 365 * 86_400_000), (3, MONDAY + 1)] {
+        feed.follow_week(Millis(now)).unwrap();
+        append(&feed, now, [claim("sid")]);
+        feed.prune(month, Duration::from_mins(minutes)).unwrap();
+    }
+    feed.reload().unwrap();
+    assert_eq!((feed.kept(), &*ranking(&feed, (Board::Land, Period::ThisWeek), None, MONDAY)), (0..3, "1.sid=3"));
+
+    feed.prune(month, month.age).unwrap();
+    assert_eq!(feed.kept(), 3..3, "the event from the future expires with the others");
+}
+
+/// Opens a copy of the file as it is now, which is also what a crash leaves.
+fn open_copy(folder: &Path, name: &str, random: u64) -> Feed {
+    std::fs::copy(folder.join("feed"), folder.join(name)).unwrap();
+    Feed::open(&folder.join(name), random, |_| panic!("the whole file is read")).unwrap()
+}
+
+#[test]
+fn a_crashed_feed_opens_without_a_repair_and_an_older_copy_refuses_later_cursors() {
+    let folder = tempfile::tempdir().unwrap();
+    let feed = Feed::open(&folder.path().join("feed"), 7, |_| {}).unwrap();
+    append(&feed, MONDAY, [claim("sid")]);
+    let (shared, older) = (feed.end(), open_copy(folder.path(), "older", 8));
+    append(&feed, MONDAY, [claim("sid")]);
+    let (later, restarted) = (feed.end(), open_copy(folder.path(), "restarted", 9));
+
+    let after = |feed, cursor| {
+        read_all(feed, &EventFilter::default(), PageStart::After(cursor), Audience::Public).map(|events| events.len())
+    };
+    for copy in [&older, &restarted] {
+        append(copy, MONDAY, [claim("manny"), claim("manny")]);
+    }
+    assert_eq!((after(&older, shared), after(&older, later)), (Ok(2), Err(HistoryFailure::OtherFeed(older.cursor(0)))));
+    assert_eq!((after(&restarted, later), later < restarted.end()), (Ok(2), true));
+}
+
+#[test]
+fn events_without_marks_keep_their_ages() {
+    let folder = tempfile::tempdir().unwrap();
+    let feed = Feed::open(&folder.path().join("feed"), 7, |_| {}).unwrap();
+    (0..4).for_each(|day| append(&feed, MONDAY + day * 86_400_000, [claim("sid")]));
+
+    let upgraded = open_copy(folder.path(), "upgraded", 8);
+    upgraded.prune(Retention { age: Duration::from_hours(36), events: 100 }, Duration::ZERO).unwrap();
+    assert_eq!(upgraded.kept(), 2..4);
 }

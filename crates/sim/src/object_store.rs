@@ -71,8 +71,12 @@ impl Store for ObjectStore {
         self.request(("write", path), async || self.files.create(path, bytes).await).boxed_local()
     }
 
-    fn delete<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<(), StoreError>> {
-        self.request(("delete", path), async || self.files.delete(path).await).boxed_local()
+    fn delete<'a>(&'a self, paths: &'a [String]) -> LocalBoxFuture<'a, Result<(), StoreError>> {
+        // A bulk request is not atomic.
+        let delete = |path: &'a String| {
+            self.request(("delete", path), async || self.files.delete(std::slice::from_ref(path)).await)
+        };
+        futures_util::future::try_join_all(paths.iter().map(delete)).map(|deleted| deleted.map(drop)).boxed_local()
     }
 
     fn list<'a>(&'a self, folder: &'a str) -> LocalBoxFuture<'a, Result<Vec<String>, StoreError>> {

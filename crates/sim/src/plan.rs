@@ -154,7 +154,12 @@ impl BackupPlan {
         let base_interval = Duration::from_secs(*random.pick(&[2, 6, 1_000]));
         let (delay, failures) = (*random.pick(&[1, 5, 150]) * MS, *random.pick(&[0, 10_000, 100_000]));
         Self {
-            schedule: Schedule { round_interval, base_interval, ..Schedule::default() },
+            schedule: Schedule {
+                round_interval,
+                idle_interval: 2 * round_interval,
+                base_interval,
+                ..Schedule::default()
+            },
             store_faults: StoreFaults { delay, failures },
             max_lifetime: *random.pick(&[None, None, Some(3 * SECOND), Some(12 * SECOND)]),
             has_rival: random.chance(250_000),

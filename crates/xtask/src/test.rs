@@ -48,7 +48,7 @@ const BUILD: &str = "build";
 
 /// The foreground steps that are least sensitive to timing come first, while the background is busiest.
 #[rustfmt::skip]
-static STEPS: [Step; 17] = [
+static STEPS: [Step; 18] = [
     Step { name: "setup", about: "programs that the tests need", phase: Prepare, targets: &[], work: set_up },
     Step { name: "fmt", about: "formatting", phase: Prepare, targets: &[], work: |run| lint::format(&run.workspace) },
     Step { name: "tidy", about: "house rules", phase: Prepare, targets: &[], work: |_| tidy::run() },
@@ -67,6 +67,8 @@ static STEPS: [Step; 17] = [
         work: |run| api::check(&run.workspace, run.options.all) },
     Step { name: "test", about: "clusters of real processes", phase: Foreground,
         targets: &["--bin=icefarm", "--bin=icefarm-load", "--test=cluster", "--example=release_*"], work: clusters },
+    Step { name: "drill", about: "a minute of the runbook's procedures in combination", phase: Foreground, targets: run::DRILL_TARGETS,
+        work: |run| succeed(Command::new(run.workspace.tested_program("examples/drill")).args(["--from", "1", "--minutes", "1"])) },
     Step { name: "browser", about: "the web page in a browser", phase: Foreground, targets: &["--bin=icefarm"],
         work: |run| page::browse(&run.workspace) },
     Step { name: "clippy", about: "lints; warnings are errors", phase: Background, targets: &[],

@@ -7,20 +7,16 @@
 //! | `model` | which land, wallets and credentials are valid |
 //! | `site` | the nodes, the archiver and the history service, and what the drill has broken there |
 //! | `players` | the thread that plays |
-//! | `drill` | the state of one run, and the operator's commands |
-//! | `checks` | what must hold after each procedure |
-//! | `procedures` | what operators do, and what happens to them |
+//! | `run` | one seed's run: its `procedures`, and the `checks` after each |
 
-mod checks;
 mod dice;
-mod drill;
 mod model;
 mod players;
-mod procedures;
+mod run;
 mod site;
 
 use clap::Parser;
-use drill::Drill;
+use run::Drill;
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -81,7 +77,7 @@ fn main() -> ExitCode {
 
 /// Panics at the first violation.
 fn run(args: &Args, seed: u64, has_time: impl Fn() -> bool) {
-    let mut drill = Drill::start(seed, args.program.clone().unwrap_or_else(cluster_tests::program::icefarm));
+    let mut drill = Drill::start(seed, &args.program.clone().unwrap_or_else(cluster_tests::program::icefarm));
     drill.check();
     for _ in (0..args.steps).take_while(|_| has_time()) {
         drill.run_any_procedure();

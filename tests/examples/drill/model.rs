@@ -20,8 +20,8 @@ pub enum Change {
 /// The owners and balances that are valid, before deletions.
 #[derive(Clone, Debug, Default)]
 pub struct Holdings {
-    pub owners: BTreeMap<Field, BTreeSet<Option<Name>>>,
-    pub wallets: BTreeMap<Name, RangeInclusive<i64>>,
+    owners: BTreeMap<Field, BTreeSet<Option<Name>>>,
+    wallets: BTreeMap<Name, RangeInclusive<i64>>,
 }
 
 impl Holdings {
@@ -50,6 +50,14 @@ impl Holdings {
         self.wallets.entry(player).and_modify(|wallet| *wallet = wallet.start() + least..=wallet.end() + most);
     }
 
+    pub fn owners(&self) -> &BTreeMap<Field, BTreeSet<Option<Name>>> {
+        &self.owners
+    }
+
+    pub fn wallets(&self) -> &BTreeMap<Name, RangeInclusive<i64>> {
+        &self.wallets
+    }
+
     /// The fields whose owner is certain.
     pub fn certain(&self) -> impl Iterator<Item = (Field, Name)> {
         let certain = self.owners.iter().filter(|(_, owners)| owners.len() == 1);
@@ -69,34 +77,80 @@ pub struct Credentials {
 
 /// The rotations of the token key, which count from 1.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rotations {
-    pub begun: u32,
-    pub finished: u32,
+struct Rotations {
+    begun: u32,
+    finished: u32,
     /// The last one that replaced the recovery codes.
-    pub leaked: u32,
+    leaked: u32,
 }
 
 /// A state that the world can go back to.
 #[derive(Clone, Debug)]
 pub struct Snapshot {
     holdings: Holdings,
-    pub deleted: BTreeSet<Name>,
+    deleted: BTreeSet<Name>,
     changes: usize,
 }
 
 #[derive(Debug, Default)]
 pub struct Model {
-    pub holdings: Holdings,
-    pub banned: BTreeSet<Name>,
-    pub deleted: BTreeSet<Name>,
-    pub credentials: Vec<Credentials>,
-    pub rotations: Rotations,
+    holdings: Holdings,
+    banned: BTreeSet<Name>,
+    deleted: BTreeSet<Name>,
+    credentials: Vec<Credentials>,
+    rotations: Rotations,
     /// The number of acknowledged commands.
-    pub acknowledged: usize,
+    acknowledged: usize,
     changes: Vec<Change>,
 }
 
 impl Model {
+    pub fn holdings(&self) -> &Holdings {
+        &self.holdings
+    }
+
+    pub fn deleted(&self) -> &BTreeSet<Name> {
+        &self.deleted
+    }
+
+    pub fn credentials(&self) -> &[Credentials] {
+        &self.credentials
+    }
+
+    pub fn acknowledged(&self) -> usize {
+        self.acknowledged
+    }
+
+    pub fn register(&mut self, player: Name, answer: &Value) {
+        let acorns = answer["player"]["acorns"].as_i64().expect("a wallet");
+        self.holdings.wallets.insert(player, acorns..=acorns);
+        self.issue(player, answer);
+    }
+
+    pub fn ban(&mut self, player: Name) {
+        self.banned.insert(player);
+    }
+
+    pub fn delete(&mut self, player: Name) {
+        self.deleted.insert(player);
+    }
+
+    /// Undoes the deletions after the snapshot, and returns whether it has. A player who has missed a rotation could not play again.
+    pub fn undelete_since(&mut self, snapshot: &Snapshot) -> bool {
+        self.rotations.begun == 0 && std::mem::replace(&mut self.deleted, snapshot.deleted.clone()) != snapshot.deleted
+    }
+
+    pub fn begin_rotation(&mut self, has_leaked: bool) {
+        self.rotations.begun += 1;
+        if has_leaked {
+            self.rotations.leaked = self.rotations.begun;
+        }
+    }
+
+    pub fn finish_rotation(&mut self) {
+        self.rotations.finished = self.rotations.begun;
+    }
+
     pub fn record(&mut self, change: Change, is_acknowledged: bool) {
         self.holdings.apply(change, is_acknowledged);
         self.changes.push(change);

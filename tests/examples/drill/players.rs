@@ -35,7 +35,7 @@ impl Players {
         let shared = game.clone();
         std::thread::spawn(move || {
             while stopped.recv_timeout(COMMAND_INTERVAL) == Err(RecvTimeoutError::Timeout) {
-                shared.lock().unwrap_or_else(PoisonError::into_inner).play(&mut dice);
+                play(&mut shared.lock().unwrap_or_else(PoisonError::into_inner), &mut dice);
             }
         });
         Self { game, _stop: stop }
@@ -46,44 +46,42 @@ impl Players {
     }
 }
 
-impl Game {
-    fn play(&mut self, dice: &mut Dice) {
-        if self.gateways.is_empty() {
-            return;
-        }
-        let (gateway, model) = (dice.pick(&self.gateways), &mut self.model);
-        let (player, acorns) = (dice.pick(model.active()), i64::from(1 + dice.below(5)));
-        let command = |by, (x, y): Field, verb: &str, body: Value| {
-            post(gateway, &format!("/v1/fields/{x}/{y}/{verb}"), Some(model.token(by)), &body)
-        };
+fn play(game: &mut Game, dice: &mut Dice) {
+    if game.gateways.is_empty() {
+        return;
+    }
+    let (gateway, model) = (dice.pick(&game.gateways), &mut game.model);
+    let (player, acorns) = (dice.pick(model.active()), i64::from(1 + dice.below(5)));
+    let command = |by, (x, y): Field, verb: &str, body: Value| {
+        post(gateway, &format!("/v1/fields/{x}/{y}/{verb}"), Some(model.token(by)), &body)
+    };
 
-        let for_sale: Vec<_> = model.holdings.certain().filter(|(_, owner)| *owner != player).collect();
-        let (change, reply) = match dice.below(3) {
-            0 if !for_sale.is_empty() => {
-                let (field, from) = dice.pick(for_sale);
-                if !command(from, field, "offer", json!({ "price": acorns })).is_ok_and(|reply| reply.status == 200) {
-                    return;
-                }
-                let reply = command(player, field, "buy", json!({ "at_most": acorns }));
-                (Change::Sale { field, from, to: player, acorns }, reply)
+    let for_sale: Vec<_> = model.holdings().certain().filter(|(_, owner)| *owner != player).collect();
+    let (change, reply) = match dice.below(3) {
+        0 if !for_sale.is_empty() => {
+            let (field, from) = dice.pick(for_sale);
+            if !command(from, field, "offer", json!({ "price": acorns })).is_ok_and(|reply| reply.status == 200) {
+                return;
             }
-            1 => {
-                let Ok(profile) = Profile::load(&self.profile) else { return };
-                let body = json!({ "acorns": acorns, "key": format!("grant/{}", dice.below(u32::MAX)) });
-                let reply = post(gateway, &format!("/v1/players/{player}/grant"), Some(&profile.token.to_hex()), &body);
-                (Change::Grant { to: player, acorns }, reply)
-            }
-            _ => {
-                let field = (dice.below(1_000_000), dice.below(1_000_000));
-                (Change::Claim { field, by: player }, command(player, field, "claim", json!({})))
-            }
-        };
-
-        match reply.map(|reply| reply.status) {
-            Ok(400..500) => {}
-            Err(why) if why.contains("Connection refused") => {}
-            status => model.record(change, status == Ok(200)),
+            let reply = command(player, field, "buy", json!({ "at_most": acorns }));
+            (Change::Sale { field, from, to: player, acorns }, reply)
         }
+        1 => {
+            let Ok(profile) = Profile::load(&game.profile) else { return };
+            let body = json!({ "acorns": acorns, "key": format!("grant/{}", dice.below(u32::MAX)) });
+            let reply = post(gateway, &format!("/v1/players/{player}/grant"), Some(&profile.token.to_hex()), &body);
+            (Change::Grant { to: player, acorns }, reply)
+        }
+        _ => {
+            let field = (dice.below(1_000_000), dice.below(1_000_000));
+            (Change::Claim { field, by: player }, command(player, field, "claim", json!({})))
+        }
+    };
+
+    match reply.map(|reply| reply.status) {
+        Ok(400..500) => {}
+        Err(why) if why.contains("Connection refused") => {}
+        status => model.record(change, status == Ok(200)),
     }
 }
 

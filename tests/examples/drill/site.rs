@@ -17,17 +17,17 @@ pub enum Damage {
 
 pub struct Site {
     /// Holds `data`, `archive`, `history`, and in `first-keys` a copy of `data` from before the first start.
-    pub folder: PathBuf,
-    pub cluster: harness::Cluster,
-    pub cli: Cli,
+    folder: PathBuf,
+    cluster: harness::Cluster,
+    cli: Cli,
     /// The nodes that are neither lost nor removed.
-    pub running: BTreeSet<NodeId>,
+    running: BTreeSet<NodeId>,
     /// At most one node is damaged at a time, so that every shard keeps its quorum.
-    pub damaged: Option<(NodeId, Damage)>,
-    pub archiver: Option<Program>,
-    pub history: Option<Program>,
+    damaged: Option<(NodeId, Damage)>,
+    archiver: Option<Program>,
+    history: Option<Program>,
     /// The keys whose rotation has begun and not finished.
-    pub rotating: BTreeSet<&'static str>,
+    rotating: BTreeSet<String>,
 }
 
 impl Site {
@@ -47,6 +47,47 @@ impl Site {
         }
     }
 
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    pub fn cluster(&self) -> &harness::Cluster {
+        &self.cluster
+    }
+
+    pub fn cli(&self) -> &Cli {
+        &self.cli
+    }
+
+    pub fn running(&self) -> &BTreeSet<NodeId> {
+        &self.running
+    }
+
+    pub fn damaged(&self) -> Option<(NodeId, Damage)> {
+        self.damaged
+    }
+
+    pub fn set_damaged(&mut self, damaged: Option<(NodeId, Damage)>) {
+        self.damaged = damaged;
+    }
+
+    pub fn is_rotating(&self, key: &str) -> bool {
+        self.rotating.contains(key)
+    }
+
+    pub fn set_rotating(&mut self, key: &str, is_rotating: bool) {
+        if is_rotating {
+            self.rotating.insert(key.to_owned())
+        } else {
+            self.rotating.remove(key)
+        };
+    }
+
+    /// Shifts the wall clock of the operator's machine.
+    pub fn set_clock(&mut self, offset: Option<&str>) {
+        self.cli = self.cli.clone().with_environment(offset.map(clock::shifted).unwrap_or_default());
+    }
+
     /// The value of `--node` for each founder.
     pub fn addresses(&self) -> Vec<String> {
         self.cluster.nodes().map(|node| must(self.cluster.site(node))).collect()
@@ -60,8 +101,24 @@ impl Site {
         self.start_history();
     }
 
+    pub fn has_archiver(&self) -> bool {
+        self.archiver.is_some()
+    }
+
+    pub fn kill_archiver(&mut self) {
+        self.archiver = None;
+    }
+
     pub fn start_archiver(&mut self) {
         self.archiver = Some(self.cli.spawn("admin backup create archive --follow"));
+    }
+
+    pub fn has_history(&self) -> bool {
+        self.history.is_some()
+    }
+
+    pub fn kill_history(&mut self) {
+        self.history = None;
     }
 
     pub fn start_history(&mut self) {

@@ -46,17 +46,17 @@ fn post(cluster: &Cluster, path: &str, token: Option<&Value>, body: &Value) -> h
     must(http::ask(&cluster.http(N1), &format!("POST {path}"), &headers, Some(&body.to_string())))
 }
 
-fn register(cluster: &Cluster, name: &str) -> Value {
+pub fn register(cluster: &Cluster, name: &str) -> Value {
     post(cluster, "/v1/players", None, &json!({ "name": name })).expect(201)
 }
 
 /// The status of a claim with the token of this registration.
-fn claim(cluster: &Cluster, registered: &Value, x: u32) -> u16 {
+pub fn claim(cluster: &Cluster, registered: &Value, x: u32) -> u16 {
     post(cluster, &format!("/v1/fields/{x}/8190/claim"), Some(&registered["token"]), &json!({})).status
 }
 
 /// The status of a sign-in with the recovery code of this registration.
-fn recover(cluster: &Cluster, registered: &Value) -> u16 {
+pub fn recover(cluster: &Cluster, registered: &Value) -> u16 {
     let body = json!({ "name": registered["player"]["name"], "recovery_code": registered["recovery_code"] });
     post(cluster, "/v1/players", None, &body).status
 }

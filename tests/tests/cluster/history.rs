@@ -11,7 +11,7 @@ pub fn events(cli: &Cli, options: &str) -> Vec<Value> {
     printed.lines().map(|line| serde_json::from_str(line).expect("a line is JSON")).collect()
 }
 
-fn types(events: &[Value]) -> Vec<&str> {
+pub fn types(events: &[Value]) -> Vec<&str> {
     events.iter().map(|event| event["type"].as_str().expect("a type")).collect()
 }
 
@@ -23,7 +23,7 @@ fn claim(api: &Api, nth: u32) {
     let _ = api.command((30_930 + nth, 8_190), "claim", &json!({})).expect(200);
 }
 
-fn service(cluster: &Cluster, options: &str) -> Program {
+pub fn service(cluster: &Cluster, options: &str) -> Program {
     let program = cluster.cli().spawn(&format!("history --data history {options}"));
     program.wait_stderr("following the cluster");
     program

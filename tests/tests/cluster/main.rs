@@ -15,6 +15,7 @@
 //! | `consistency` | cheers, SLAs and the audit, in a region that is cut off |
 //! | `damaged_disks`, `full_disks`, `restored_copies`, `repair` | damaged, full and restored data directories |
 //! | `backups`, `lost_majority` | backup, restore, and recovery without a majority |
+//! | `disasters` | backups, keys, clocks and the history service, when their failures combine |
 //! | `reconfiguration`, `growth` | replicas that move, nodes that join and leave, shards that split and merge |
 //! | `operator_errors` | operators' mistakes |
 //! | `identity` | second foundings, duplicate node ids, and nodes that join |
@@ -30,6 +31,7 @@ mod cli_contract;
 mod cli_market;
 mod consistency;
 mod damaged_disks;
+mod disasters;
 mod full_disks;
 mod gateway;
 mod growth;

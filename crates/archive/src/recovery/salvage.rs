@@ -4,6 +4,7 @@ use super::assessment::Assessment;
 use crate::checkpoints::{CheckpointReader, FIRST_SHARD, right_neighbour};
 use crate::cut;
 use crate::error::Error;
+use crate::lineage::Lineage;
 use crate::nodes::{self, Nodes, SLOW, retry};
 use crate::replay::{Replay, inconsistent};
 use crate::survey::{self, tell_all};
@@ -152,7 +153,11 @@ impl Loader<'_> {
     }
 
     async fn catch_up(&mut self) -> Result<(), Error> {
-        let cut = cut::advance(self.nodes, self.assessment.source.world, self.world, async |_| Ok(())).await?;
+        let cut =
+            cut::advance(self.nodes, self.assessment.source.world, self.world, &mut Lineage::default(), async |_| {
+                Ok(())
+            })
+            .await?;
         match cut.silent.into_iter().find(|shard| self.is_healthy(*shard)) {
             Some(shard) => Err(Error::Unavailable(format!("shard {shard} has a quorum, but does not answer"))),
             None => Ok(()),

@@ -1,5 +1,6 @@
 //! `icefarm admin audit`: what operators and services have done.
 
+use super::vitals;
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
 use client::{AuditEntry, AuditQuery};
@@ -33,6 +34,15 @@ pub async fn run(session: &Session<'_>, AuditArgs { player, before, limit }: Aud
         wanted = if page.len() < size as usize { 0 } else { wanted - size };
         entries.extend(page);
     }
+
+    let vitals = vitals::read(session).await;
+    if let Some(offset) = vitals::time_offset(&vitals) {
+        stdout::note(format!(
+            "these times are the world's, which is {offset} the clock of `backup list` and --at (by {} s now, and by a sixteenth of an entry's age more then)",
+            vitals.time_offset_ms.unsigned_abs() / 1_000
+        ));
+    }
+
     if session.globals.json {
         return stdout::json(&json::AuditLog::new(&entries, limit));
     }

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `status`, `shards`, `top`, `regions`, `why`, `consistency` | reports on nodes, shards, placement and reads |
+//! | `vitals` | warnings about clocks, keys and services |
 //! | `jobs` | drain, remove, rebalance, split and merge |
 //! | `replica`, `repair` | membership changes of single shards, and the repair of a wiped node |
 //! | `policy`, `rules`, `upgrade` | the placement policy, the game's rules and the feature level |
@@ -36,6 +37,7 @@ mod top;
 mod upgrade;
 mod verify_data;
 mod verify_replicas;
+mod vitals;
 mod why;
 
 use crate::args::{Globals, parse_shard, parse_time};
@@ -90,6 +92,11 @@ pub enum AdminVerb {
     Audit(audit_log::AuditArgs),
     /// Replace the cluster's authority or its token keys while players play
     Rotate(rotate::RotateArgs),
+    /// End the warnings about a service that was stopped on purpose
+    Retire {
+        /// The service
+        service: vitals::ServiceArg,
+    },
     /// Change which nodes hold a shard
     #[command(subcommand)]
     Replica(ReplicaVerb),
@@ -121,7 +128,7 @@ pub enum AdminVerb {
     /// Accept the data of stopped nodes as the newest there is, though other nodes remember more: for use after all data directories were
     /// put back from copies
     #[command(
-        after_help = "Examples:\n  icefarm admin adopt icefarm-data/n2     # one node\n  icefarm admin adopt icefarm-data        # all nodes of a local cluster\n\nIf a majority is put back from copies, what other nodes decided with newer data is lost: read \"Copies of data directories\" in docs/runbook.md first."
+        after_help = "Examples:\n  icefarm admin adopt icefarm-data/n2     # one node\n  icefarm admin adopt icefarm-data        # all nodes of a local cluster\n\nIf a majority is put back from copies, what other nodes decided with newer data is lost: read \"Copies of data directories\" in docs/operations.md first."
     )]
     Adopt {
         /// A node's data directory, its home, or the directory of a local cluster
@@ -293,6 +300,7 @@ async fn run_connected(session: &Session<'_>, verb: AdminVerb) -> Result<(), Fai
         AdminVerb::Rebalance { detach, .. } => jobs::begin(session, Task::Rebalance, detach).await,
         AdminVerb::Split { shard, detach } => jobs::split(session, shard, detach).await,
         AdminVerb::Merge { shard, other, detach } => jobs::merge(session, [shard, other], detach).await,
+        AdminVerb::Retire { service } => vitals::retire(session, service).await,
         AdminVerb::Jobs => jobs::list(session).await,
         AdminVerb::Pause { job } => jobs::pause(session, job, true).await,
         AdminVerb::Resume { job } => jobs::pause(session, job, false).await,

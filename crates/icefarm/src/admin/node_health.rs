@@ -104,7 +104,7 @@ pub fn stale_members(status: &ShardStatus) -> BTreeSet<NodeId> {
 
 /// What an operator can do when most of a shard's disks are lost.
 pub const BEYOND_REPAIR: &str =
-    "put an old disk back, or restore the whole cluster from a copy (\"No quorum\" in docs/runbook.md)";
+    "put an old disk back, recover, or restore the whole cluster from a copy (\"No quorum\" in docs/runbook.md)";
 
 /// Whether the voters with their original disks are no majority. Such a shard cannot be reconfigured.
 pub fn is_beyond_repair(status: &ShardStatus) -> bool {

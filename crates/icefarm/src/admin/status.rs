@@ -3,7 +3,7 @@
 use super::node_health::NodeHealth;
 use super::query::{query_nodes, query_shards};
 use super::shards::{lag, leader};
-use super::{node_health, policy};
+use super::{node_health, policy, vitals};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
 use client::{NodeState, NodeStatus, ShardStatus};
@@ -63,8 +63,8 @@ struct Row<'a> {
 pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     let (nodes, shards) = tokio::join!(query_nodes(session, "admin status"), query_shards(session, "admin status"));
     let (nodes, shards) = (nodes?, shards?);
-    let ((health_by_node, on_hold), policy) =
-        tokio::join!(node_health::of(session, &nodes, &shards.shards), policy::report(session));
+    let ((health_by_node, on_hold), policy, vitals) =
+        tokio::join!(node_health::of(session, &nodes, &shards.shards), policy::report(session), vitals::read(session));
     let down: Vec<&NodeStatus> = nodes.iter().filter(|node| matches!(node.state, NodeState::Down(_))).collect();
     let leaderless: Vec<u32> =
         shards.shards.iter().filter(|status| status.leader.is_none()).map(|status| status.shard.0).collect();
@@ -96,6 +96,9 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
             "policy": policy.as_ref().map(policy::summary),
             "fields": fields,
             "max_lag": lag,
+            "warnings": vitals.warnings,
+            "time_offset_ms": vitals.time_offset_ms,
+            "backup_age_ms": vitals.backup_age_ms,
         }))?;
         return check_served(&leaderless, unseen, down.len()).map_err(Failure::json_printed);
     }
@@ -104,6 +107,11 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
         if let NodeState::Down(why) = &node.state {
             lines.push(format!("        {} is down: {why}", node.entry.id));
         }
+    }
+    if !down.is_empty() {
+        lines.push(
+            "        start what is down; \"A machine is lost\" in docs/runbook.md says how to replace it".to_owned(),
+        );
     }
     for (node, health) in &health_by_node {
         lines.extend(health.sentences(*node).iter().map(|what| format!("        {node}: {what}")));
@@ -135,6 +143,7 @@ pub async fn status(session: &Session<'_>) -> Result<(), Failure> {
     }
     lines.push(format!("land    {} owned", text::count(fields, "field")));
     lines.push(format!("lag     the slowest replica is {} behind", text::count(lag, "slot")));
+    lines.extend(vitals::status_lines(&vitals));
     stdout::text(&(lines.join("\n") + "\n"))?;
     check_served(&leaderless, unseen, down.len())
 }

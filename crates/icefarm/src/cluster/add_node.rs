@@ -1,11 +1,12 @@
 //! `icefarm cluster add-node`: creates the folder of a new node. The node joins when it starts, authenticated by its certificate.
 
-use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, rotation_dir, was_removed, write};
+use super::files::{NodeAddress, newest_node_keys, node_dirs, read_cluster_file, was_removed, write};
 use super::init::{Keys, create_node_dir, parse_node_address, profile_nodes};
+use super::key_files::KeyFiles;
 use super::wan;
 use crate::output::{Failure, stdout, text};
 use auth::TokenKey;
-use auth::secrets::PlayerKeys;
+use auth::secrets::{PlayerKeys, latest_number};
 use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{NodeRow, read_text};
@@ -40,10 +41,6 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
         return Err(Failure::usage(format!("{} holds no cluster", dir.display()))
             .hint("name the folder that `icefarm cluster init` or `icefarm up` made"));
     }
-    if let Some(kind) = KeyKind::ALL.into_iter().find(|kind| rotation_dir(&dir.join("ca"), *kind).exists()) {
-        return Err(Failure::usage(format!("a rotation of the {kind} has not ended"))
-            .hint(format!("run `icefarm admin rotate {kind}`, and then the same with --finish")));
-    }
     let address = parse_node_address(&args.node)?;
     let counter = dir.join("ca/last-node");
     let (last, template) = last_node_and_template(dir)?;
@@ -66,15 +63,22 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
         others.iter().filter(|(_, row)| row.quic == address.quic).map(|(node, _)| *node).collect();
     file.nodes = without_departed(others, file.layout.voters, |node| is_gone(node) || displaced.contains(&node));
     check_region(&file.nodes, &address, args.region.is_some() || args.node.matches(',').count() > 1)?;
+
+    let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
+    let [authority, tokens] = [KeyKind::Authority, KeyKind::Tokens].map(|kind| KeyFiles::at(dir, cluster, kind));
+    authority.check_switched()?;
+    tokens.check_switched()?;
+
     wan::add(dir, &address)?;
     let row = NodeRow { node: id.to_string(), region: address.region, quic: address.quic, http: address.http };
     file.node = id.to_string();
     file.nodes.retain(|known| known.node != row.node);
     file.nodes.push(row.clone());
-    let cluster = file.cluster.parse().map_err(|error| Failure::cannot("read the cluster's id", error))?;
     let ca = dir.join("ca");
+    let rotation = latest_number(&newest_node_keys(dir)?, KeyKind::Tokens);
     let keys = Keys {
         ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::cannot("read the cluster's authority", error))?,
+        cross_signed: authority.cross_signed()?,
         tokens: TokenKey::load(&ca.join("token.key"))
             .map_err(|error| Failure::cannot("read the tokens' key", error))?,
         players: PlayerKeys::load_latest(&newest_node_keys(dir)?)
@@ -85,6 +89,10 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     (file.token_key, file.player_key) = (keys.tokens.public(), keys.players.signing.public());
     write(&counter, &format!("{}\n", id.0))?;
     create_node_dir(dir, id, cluster, &keys, &file)?;
+    // The number tells a restore how recent these keys are.
+    if let Some(number) = rotation {
+        tokens.reissue_tokens(id, number)?;
+    }
     if let Some(mut profile) = profile {
         profile.nodes.retain(|known| known.id != id && !displaced.contains(&known.id));
         profile.nodes.extend(profile_nodes(&[row])?);

@@ -17,7 +17,6 @@ use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::read_text;
 use paxos::NodeId;
-use placement::KeyKind;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::net::{SocketAddr, ToSocketAddrs, UdpSocket};
@@ -61,6 +60,33 @@ pub fn read_cluster_file(dir: &Path) -> Result<Option<ClusterFile>, Failure> {
     }
 }
 
+/// The entries of `dir`, without those that file systems, desktops and other programs put into any folder.
+pub fn visible_entries(dir: &Path) -> std::io::Result<Vec<fs::DirEntry>> {
+    const FOREIGN: [&str; 8] = [
+        "lost+found",
+        "Thumbs.db",
+        "desktop.ini",
+        "System Volume Information",
+        "$RECYCLE.BIN",
+        "@eaDir",
+        "#recycle",
+        "__MACOSX",
+    ];
+    let is_foreign = |name: &str| name.starts_with('.') || FOREIGN.contains(&name);
+
+    let mut entries = fs::read_dir(dir)?.collect::<Result<Vec<_>, _>>()?;
+    entries.retain(|entry| !is_foreign(&entry.file_name().to_string_lossy()));
+    Ok(entries)
+}
+
+/// Deletes the [visible entries](visible_entries) of `dir` except `kept`. The folder itself may be a mount point.
+pub fn clear(dir: &Path, kept: &str) -> std::io::Result<()> {
+    for entry in visible_entries(dir)?.into_iter().filter(|entry| entry.file_name() != kept) {
+        if entry.file_type()?.is_dir() { fs::remove_dir_all(entry.path()) } else { fs::remove_file(entry.path()) }?;
+    }
+    Ok(())
+}
+
 /// The nodes that have a folder in `dir`, the lowest first.
 pub fn node_dirs(dir: &Path) -> Result<Vec<NodeId>, Failure> {
     let entries = fs::read_dir(dir).map_err(|error| Failure::io("read", dir, &error))?;
@@ -79,11 +105,6 @@ pub fn newest_node_keys(dir: &Path) -> Result<PathBuf, Failure> {
         Err(_) => 3,
     };
     folders.min_by_key(rank).ok_or_else(|| Failure::machine(format!("{} has no node's folder left", dir.display())))
-}
-
-/// The folder in `ca` that holds both sets of keys while a rotation of `kind` is under way.
-pub fn rotation_dir(ca: &Path, kind: KeyKind) -> PathBuf {
-    ca.join(format!("rotating-{kind}"))
 }
 
 /// Whether a node knows that it was removed from the cluster.

@@ -1,14 +1,13 @@
 //! `icefarm cluster init`: creates a cluster's certificate authority, node identities, configurations and client profile.
 
-use super::files::{ClusterFile, NodeAddress, read_cluster_file, write};
-use super::inheritance::Inheritance;
+use super::files::{ClusterFile, NodeAddress, read_cluster_file, visible_entries, write};
 use super::wan::{self, RegionsText};
 use crate::output::{Failure, stdout};
 use auth::secrets::PlayerKeys;
 use auth::{Subject, Token, TokenKey};
 use client::{NodeEntry, Profile};
 use node::NodeFile;
-use node::config::{Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
+use node::config::{FormerRow, Http, Layout, NodeRow, Storage, Threads, Timing, read_text};
 use paxos::NodeId;
 use placement::founding::interleave;
 use placement::{Founding, PolicyBook};
@@ -16,7 +15,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{SystemTime, UNIX_EPOCH};
-use transport::{Address, ClusterCa, ClusterId, draw_cluster_id};
+use transport::{Address, ClusterCa, ClusterId, NodeIdentity, draw_cluster_id};
 use world::Millis;
 use world::rules::WorldSpec;
 
@@ -104,7 +103,7 @@ pub fn create(dir: &Path, plan: &Plan) -> Result<ClusterFile, Failure> {
         .map_err(|error| Failure::usage(format!("{}: {error}", plan.world.file)))?;
     check(plan)?;
     check_empty(dir)?;
-    write_files(dir, plan, new_cluster_id()?, None)
+    write_files(dir, plan, new_cluster_id()?, TokenSecrets::create()?)
 }
 
 pub fn new_cluster_id() -> Result<ClusterId, Failure> {
@@ -137,15 +136,34 @@ pub fn check(plan: &Plan) -> Result<(), Failure> {
 }
 
 pub fn check_empty(dir: &Path) -> Result<(), Failure> {
-    if fs::read_dir(dir).is_ok_and(|mut entries| entries.next().is_some()) {
+    if let Some(entry) = visible_entries(dir).unwrap_or_default().first() {
         let holds = if read_cluster_file(dir)?.is_some() {
-            "holds a cluster already"
+            "holds a cluster already".to_owned()
         } else {
-            "is not empty, and does not hold a cluster"
+            format!("is not empty, and does not hold a cluster: it has {}", entry.file_name().display())
         };
         return Err(Failure::machine(format!("{} {holds}", dir.display())).hint("name another directory"));
     }
     Ok(())
+}
+
+/// The token keys that a cluster is founded with.
+#[derive(Debug)]
+pub struct TokenSecrets {
+    pub operator: TokenKey,
+    pub players: PlayerKeys,
+    /// The earlier clusters whose players' credentials stay valid.
+    pub former: Vec<FormerRow>,
+}
+
+impl TokenSecrets {
+    pub fn create() -> Result<Self, Failure> {
+        Ok(Self {
+            operator: TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?,
+            players: PlayerKeys::create().map_err(|error| Failure::cannot("make the players' key", error))?,
+            former: Vec::new(),
+        })
+    }
 }
 
 /// Writes the keys, the configurations and the profile. No node can start before.
@@ -153,18 +171,14 @@ pub fn write_files(
     dir: &Path,
     plan: &Plan,
     cluster: ClusterId,
-    inheritance: Option<Inheritance>,
+    TokenSecrets { operator: key, players, former }: TokenSecrets,
 ) -> Result<ClusterFile, Failure> {
     let ids = plan.ids();
     let ca_dir = dir.join("ca");
     fs::create_dir_all(&ca_dir).map_err(|error| Failure::io("create", &ca_dir, &error))?;
     let ca = ClusterCa::create(cluster).map_err(|error| Failure::cannot("make the cluster's authority", error))?;
     ca.save(&ca_dir).map_err(|error| Failure::cannot("save the cluster's authority", error))?;
-    let key = TokenKey::create().map_err(|error| Failure::cannot("make the tokens' key", error))?;
     key.save(&ca_dir.join("token.key")).map_err(|error| Failure::cannot("save the tokens' key", error))?;
-    let fresh = || PlayerKeys::create().map(|players| Inheritance { players, former: Vec::new() });
-    let Inheritance { players, former } =
-        inheritance.map_or_else(fresh, Ok).map_err(|error| Failure::cannot("make the players' key", error))?;
     write(&dir.join("world.toml"), &plan.world.text)?;
     if let Some(regions) = &plan.regions {
         wan::create(dir, regions, &plan.addresses)?;
@@ -177,7 +191,7 @@ pub fn write_files(
             http: address.http.clone(),
         })
         .collect();
-    let keys = Keys { ca, tokens: key, players };
+    let keys = Keys { ca, cross_signed: None, tokens: key, players };
     for id in &ids {
         let file = NodeFile {
             node: id.to_string(),
@@ -219,6 +233,8 @@ pub fn write_files(
 /// The keys that are needed to create a node.
 pub struct Keys {
     pub ca: ClusterCa,
+    /// During a rotation of the authority, an identity that has the cross-certificate.
+    pub cross_signed: Option<NodeIdentity>,
     /// The key that signs operators' and gateways' tokens.
     pub tokens: TokenKey,
     /// The keys of players' tokens and recovery codes.
@@ -237,6 +253,7 @@ pub fn create_node_dir(
     let folder = home.join("keys");
     fs::create_dir_all(&folder).map_err(|error| Failure::io("create", &folder, &error))?;
     let identity = keys.ca.issue_node(id).map_err(|error| Failure::cannot("issue a node's certificate", error))?;
+    let identity = keys.cross_signed.iter().fold(identity, NodeIdentity::cross_signed_like);
     identity.save(&folder).map_err(|error| Failure::cannot("save a node's identity", error))?;
     let token = keys.tokens.issue(&Token::new(cluster, Subject::Gateway(id), now()));
     keys.players.save(&folder, Some(&token)).map_err(|error| Failure::cannot("save the gateway's keys", error))?;

@@ -3,6 +3,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `init`, `add_node`, `token` | `icefarm cluster`: creates configurations, certificates and tokens |
+//! | `key_files`, `renewal` | the files of a key rotation; clients that follow one |
 //! | `inheritance` | the keys that a restored cluster takes over from the old one |
 //! | `node` | `icefarm node`: one node in the foreground |
 //! | `up`, `supervisor`, `processes`, `bots` | `icefarm up`: a local cluster, its processes and its demo players |
@@ -15,10 +16,12 @@ mod bots;
 pub mod files;
 pub mod inheritance;
 pub mod init;
+pub mod key_files;
 pub mod node;
 mod ports;
 mod processes;
 pub mod public_address;
+pub mod renewal;
 mod supervisor;
 mod token;
 pub mod up;

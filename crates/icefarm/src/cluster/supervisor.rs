@@ -234,7 +234,13 @@ Ctrl-C stops everything; `icefarm up` continues from {data}.\n"
         }
         let client = connect(profile).await?;
         stdout::text(&format!("{count} bots roam and farm\n"))?;
-        Ok(Some(tokio::spawn(bots::run(client, count))))
+        let profile = profile.to_owned();
+        Ok(Some(tokio::spawn(async move {
+            tokio::select! {
+                () = bots::run(client.clone(), count) => {}
+                never = super::renewal::follow_profile(&client, &profile) => match never {},
+            }
+        })))
     }
 
     /// Reports nodes that exit, until a stop signal arrives or no node is left.

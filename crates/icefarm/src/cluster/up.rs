@@ -79,7 +79,10 @@ pub fn run(args: &UpArgs) -> Result<(), Failure> {
             ))
             .hint(format!("stop it first: kill {pid}")));
         }
-        fs::remove_dir_all(&args.data).map_err(|error| Failure::io("delete", &args.data, &error))?;
+        // While this file is there, an interrupted `--fresh` can be repeated.
+        let cleared =
+            files::clear(&args.data, "cluster.toml").and_then(|()| fs::remove_file(args.data.join("cluster.toml")));
+        cleared.map_err(|error| Failure::io("delete", &args.data, &error))?;
         known = None;
         lock = None;
     }

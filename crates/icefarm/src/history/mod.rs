@@ -4,10 +4,11 @@
 //! |---|---|
 //! | `publishing` | the thread that follows the cluster, and its progress |
 //! | `queries` | polling the nodes for clients' queries, and answering them |
-//! | `webhook_file`, `webhooks` | `webhooks.toml`; signed deliveries with retries |
+//! | `webhook_file`, `delivery`, `webhooks` | `webhooks.toml`; a signed request; cursors and retries |
 //! | `service` | `icefarm history` |
 //! | `reading` | `icefarm events` and `icefarm ranking` |
 
+mod delivery;
 mod publishing;
 mod queries;
 mod reading;

@@ -1,7 +1,7 @@
 //! The thread that follows the cluster and appends to the feed. Applying slots blocks, so queries and webhooks run on another thread.
 
 use crate::output::{Exit, Failure};
-use crate::session::ClusterNodes;
+use crate::session::{ClusterNodes, Heartbeat};
 use archive::{Followed, Nodes, Replay};
 use client::Client;
 use history::{Feed, Publisher, Retention, Step};
@@ -28,6 +28,7 @@ const CACHE_BYTES: usize = 16 << 20;
 /// The feed, and how far it has got.
 pub struct SharedFeed {
     pub feed: Feed,
+    pub heartbeat: Heartbeat,
     /// The position after the latest event.
     end: watch::Sender<Cursor>,
     /// The feed has everything that was acknowledged before this time.
@@ -41,6 +42,7 @@ impl SharedFeed {
             end: watch::Sender::new(feed.end()),
             synced: watch::Sender::new(None),
             round_wanted: Notify::new(),
+            heartbeat: Heartbeat::default(),
             feed,
         }
     }
@@ -65,6 +67,8 @@ pub struct Settings {
     pub data: PathBuf,
     pub cluster: ClusterId,
     pub retention: Retention,
+    /// Whether the nodes knew of a history service before this one started.
+    pub has_predecessor: bool,
 }
 
 /// Starts the thread. It ends after a failure that a retry cannot mend, or when the returned sender is dropped.
@@ -85,7 +89,8 @@ pub fn start(
 }
 
 async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> history::Error {
-    let (nodes, path) = (ClusterNodes::connect(client).await, settings.data.join("world.redb"));
+    let (nodes, path) =
+        (ClusterNodes::connect(client).await.of_service(&shared.heartbeat), settings.data.join("world.redb"));
     let identity = Identity { cluster: settings.cluster, node: NodeId(0), incarnation: Incarnation(0) };
     let world = |pages| Replay::new(Box::new(pages), MEMORY_BYTES);
     let new_world = || {
@@ -103,10 +108,16 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
             Ok(publisher) => publisher,
             Err(error) => return error,
         };
+    if settings.has_predecessor {
+        publisher.note_predecessor();
+    }
+
     let mut logged = String::new();
     loop {
         let began = Instant::now();
-        let state = match publisher.step().await {
+        let step = publisher.step().await;
+        let is_complete = matches!(step, Ok(Step::Round(Followed::Complete)));
+        let state = match step {
             Ok(Step::Base) => "loaded the world from the cluster".to_owned(),
             Ok(Step::Round(Followed::Complete)) => "following the cluster".to_owned(),
             Ok(Step::Round(Followed::Partial(shard))) => {
@@ -118,6 +129,11 @@ async fn publish(client: &Client, shared: &SharedFeed, settings: &Settings) -> h
             Err(error) if error.is_transient() => format!("{error}; retrying"),
             Err(error) => return error,
         };
+        if is_complete {
+            shared.heartbeat.note_progress(ROUND_INTERVAL);
+        } else {
+            shared.heartbeat.note_obstacle(&state);
+        }
         if state != logged {
             tracing::info!("{state}");
             logged = state;

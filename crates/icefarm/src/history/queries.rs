@@ -1,8 +1,7 @@
 //! Polls every node for its clients' queries, and answers them from the feed. Each node bounds the number of its queries.
 
 use super::publishing::SharedFeed;
-use crate::cluster::init;
-use crate::output::{Exit, Failure};
+use crate::output::Failure;
 use client::Client;
 use paxos::NodeId;
 use std::collections::BTreeSet;
@@ -48,7 +47,7 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
     loop {
         while calls.try_join_next().is_some() {}
         let since = refused_since.take().unwrap_or_else(Instant::now);
-        match ask(&client, node, HistoryAsk::Poll(shared.feed.end().feed)).await {
+        match ask(&client, node, HistoryAsk::Poll(shared.feed.id())).await {
             Some(AnswerBody::History(answer)) => {
                 let HistoryAnswer::Calls(new) = *answer else { continue };
                 for (number, call) in new {
@@ -60,12 +59,12 @@ async fn poll(client: Client, node: NodeId, shared: Arc<SharedFeed>) -> Failure 
                 }
                 continue;
             }
-            Some(AnswerBody::Refused(Refusal::NotAllowed { reason })) => return Failure::new(Exit::NotAllowed, reason),
             Some(AnswerBody::Refused(Refusal::Invalid { reason })) if since.elapsed() > RIVAL_PATIENCE => {
                 return Failure::machine(reason).hint("stop that one first");
             }
+            // The publisher reports a token that is refused.
+            Some(AnswerBody::Refused(Refusal::NotAllowed { .. })) | None => {}
             Some(_) => refused_since = Some(since),
-            None => {}
         }
         sleep(RETRY_PAUSE).await;
     }
@@ -103,7 +102,9 @@ async fn reply<'a>(
 
 fn read(shared: &SharedFeed, call: &HistoryCall) -> HistoryReply {
     let result = match &call.query {
-        HistoryQuery::Ranking(query) => Ok(shared.feed.ranking(*query, init::now()).map(HistoryReply::Ranking)),
+        HistoryQuery::Ranking(query) => {
+            Ok(shared.feed.ranking(*query, shared.heartbeat.now()).map(HistoryReply::Ranking))
+        }
         HistoryQuery::Events(query) => {
             shared.feed.page(query, call.audience).map(|page| page.map(HistoryReply::Events))
         }

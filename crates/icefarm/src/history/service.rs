@@ -6,19 +6,16 @@ use crate::args::parse_time;
 use crate::output::Failure;
 use crate::runtime;
 use crate::session::Session;
-use client::Profile;
 use history::{Feed, Retention};
-use std::convert::Infallible;
 use std::io::IsTerminal;
 use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
+use wire::vitals::{Service, VitalsAsk};
 
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
-/// How often the profile is read, so that the service outlasts a key rotation.
-const PROFILE_INTERVAL: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Debug, clap::Args)]
 #[command(after_help = "\
@@ -31,7 +28,7 @@ pub struct ServiceArgs {
     /// Where the events and a copy of the world are kept
     #[arg(long, value_name = "DIR")]
     data: PathBuf,
-    /// Drop events after this time
+    /// Drop events once the service has run for this time since
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = parse_time)]
     keep: Duration,
     /// Drop the oldest events beyond this number
@@ -52,15 +49,18 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
     let hooks_file = args.data.join("webhooks.toml");
     let hooks = webhook_file::read(&hooks_file)?;
     let shared = Arc::new(SharedFeed::new(open_feed(&args.data).await?));
+    let nodes = shared.heartbeat.exchange(&session.client, VitalsAsk::Read).await;
+    let has_predecessor = nodes.iter().any(|node| node.services.contains_key(&Service::History));
+
     let retention = Retention { age: args.keep, events: args.keep_events };
-    let settings = Settings { data: args.data.clone(), cluster: session.cluster, retention };
+    let settings = Settings { data: args.data.clone(), cluster: session.cluster, retention, has_predecessor };
     let (stop_publishing, mut published) = publishing::start(session.client.clone(), shared.clone(), settings);
     tracing::info!(data = %args.data.display(), "the history service has started");
     let result = tokio::select! {
         ended = &mut published => return ended.unwrap_or_else(|panic| std::panic::resume_unwind(panic.into_panic())),
         failure = queries::serve(&session.client, &shared) => Err(failure),
-        failure = webhooks::serve(&session.client, &shared, (&hooks_file, hooks)) => Err(failure),
-        never = follow_profile(session) => match never {},
+        Err(error) = webhooks::serve(&session.client, &shared, &hooks_file, hooks) => Err(Failure::cannot("send webhooks", error)),
+        never = shared.heartbeat.run(&session.client, Service::History) => match never {},
         () = stop => Ok(()),
     };
     // A database that is closed cleanly needs no repair at the next start.
@@ -78,23 +78,12 @@ async fn open_feed(data: &Path) -> Result<Feed, Failure> {
     let (path, began) = (data.join("events.redb"), Instant::now());
     let id = getrandom::u64().map_err(|error| Failure::cannot("draw random bits", error))?;
     loop {
-        match Feed::open(&path, id) {
+        match Feed::open(&path, id, |done| tracing::info!("checking the feed after a crash: {:.0} %", done * 100.0)) {
             Err(error) if error.is_in_use() && began.elapsed() < node::LOCK_TIMEOUT => sleep(LOCK_RETRY_INTERVAL).await,
             Err(error) if error.is_in_use() => {
                 return Err(Failure::machine(format!("{} is in use by another `icefarm history`", data.display())));
             }
             opened => return opened.map_err(|error| publishing::failure(&path, &error)),
-        }
-    }
-}
-
-async fn follow_profile(session: &Session<'_>) -> Infallible {
-    loop {
-        sleep(PROFILE_INTERVAL).await;
-        // A profile that is being replaced is read again in a moment.
-        let profile = Profile::load(&session.globals.cluster).ok().filter(|profile| profile.cluster == session.cluster);
-        if let Some(Err(error)) = profile.map(|profile| session.client.renew(&profile)) {
-            tracing::warn!(%error, "cannot use the profile's credentials");
         }
     }
 }

@@ -50,6 +50,15 @@ pub enum Start {
     Oldest,
 }
 
+impl Start {
+    fn word(self) -> &'static str {
+        match self {
+            Self::Now => "now",
+            Self::Oldest => "oldest",
+        }
+    }
+}
+
 /// A receiver of events.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Webhook {
@@ -60,6 +69,23 @@ pub struct Webhook {
     pub secrets: Vec<Vec<u8>>,
     pub filter: EventFilter,
     pub start: Start,
+}
+
+impl Webhook {
+    /// Describes the entry beside its saved cursor: `now`, `oldest` or later `removed`, and the URL.
+    pub fn tag(&self) -> String {
+        format!("{} {}", self.start.word(), self.url)
+    }
+
+    /// Whether the cursor with this tag belongs to this entry. A URL that is corrected in place keeps the cursor.
+    pub fn continues(&self, tag: &str) -> bool {
+        tag.split_once(' ').is_none_or(|(start, url)| url == self.url.as_str() || start == self.start.word())
+    }
+}
+
+/// The tag of an entry that has left the file, unless `tag` says so already.
+pub fn removed_tag(tag: &str) -> Option<String> {
+    tag.split_once(' ').map(|(_, url)| format!("removed {url}")).filter(|removed| removed != tag)
 }
 
 /// The webhooks in the file; none if there is no file.

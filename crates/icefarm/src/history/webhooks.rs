@@ -1,26 +1,22 @@
-//! Sends events to webhooks as the Standard Webhooks specification describes: at least once, and in order for each webhook.
+//! Runs one sender for each entry of `webhooks.toml`. A sender delivers its events at least once, and in order.
 
+use super::delivery::{self, Message, Undelivered};
 use super::publishing::SharedFeed;
 use super::webhook_file::{self, Start, Webhook};
-use crate::cluster::init;
-use crate::output::Failure;
-use base64::Engine;
-use base64::engine::general_purpose::STANDARD;
 use client::Client;
-use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
-use ring::hmac;
+use history::Consumer;
 use serde_json::json;
+use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
-use tokio::task::JoinSet;
+use tokio::task::{AbortHandle, JoinSet};
 use tokio::time::{Instant, sleep};
-use wire::history::{Audience, Cursor, EventId, EventQuery, FeedEvent, HistoryFailure, PageStart};
+use wire::history::{Audience, Cursor, EventFilter, EventId, EventQuery, FeedEvent, HistoryFailure, PageStart};
 use world::{EventKind, WorldEvent};
 
 /// How often `webhooks.toml` is read.
 const RELOAD_INTERVAL: Duration = Duration::from_secs(1);
-const DELIVERY_TIMEOUT: Duration = Duration::from_secs(15);
 /// The pause after a failed delivery doubles from the first to the longest.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_mins(5);
@@ -29,19 +25,31 @@ const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 const PAGE_EVENTS: u32 = 32;
 
 /// Runs the webhooks of the file at `path`, beginning with `hooks`, until the feed fails.
-pub async fn serve(client: &Client, shared: &Arc<SharedFeed>, (path, mut hooks): (&Path, Vec<Webhook>)) -> Failure {
+pub async fn serve(
+    client: &Client,
+    shared: &Arc<SharedFeed>,
+    path: &Path,
+    mut hooks: Vec<Webhook>,
+) -> Result<Infallible, history::Error> {
+    let (mut senders, mut running) = (JoinSet::new(), Vec::<(Webhook, AbortHandle)>::new());
     loop {
-        let mut senders = JoinSet::new();
-        for hook in &hooks {
-            match http_client() {
-                Ok(http) => senders
-                    .spawn(Sender { hook: hook.clone(), http, client: client.clone(), shared: shared.clone() }.run()),
-                Err(error) => return Failure::cannot("send webhooks", error),
-            };
+        // An entry that has not changed keeps its sender, and so the pause that its receiver has asked for.
+        for (hook, sender) in running.extract_if(.., |(hook, _)| !hooks.contains(hook)) {
+            sender.abort();
+            shared.heartbeat.set_webhook(&hook.name, None);
         }
-        hooks = tokio::select! {
-            Some(Ok(Err(error))) = senders.join_next() => return Failure::cannot("send webhooks", error),
-            changed = changed(path, &hooks) => changed,
+        for hook in &hooks {
+            if running.iter().all(|(known, _)| known != hook) {
+                running.push((hook.clone(), senders.spawn(send(hook.clone(), client.clone(), shared.clone()))));
+            }
+        }
+        mark_removed(shared, &hooks).await?;
+
+        hooks = loop {
+            tokio::select! {
+                Some(ended) = senders.join_next() => ended.unwrap_or(Ok(()))?,
+                changed = changed(path, &hooks) => break changed,
+            }
         };
         tracing::info!(webhooks = hooks.len(), "webhooks.toml has changed");
     }
@@ -62,123 +70,140 @@ async fn changed(path: &Path, known: &[Webhook]) -> Vec<Webhook> {
     }
 }
 
-fn http_client() -> reqwest::Result<reqwest::Client> {
-    // Another part of the program may have installed it.
-    let _ = rustls::crypto::ring::default_provider().install_default();
-    reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).timeout(DELIVERY_TIMEOUT).build()
+/// Keeps the cursors of entries that are gone, but only for their own receivers.
+async fn mark_removed(shared: &Arc<SharedFeed>, hooks: &[Webhook]) -> Result<(), history::Error> {
+    for (name, saved) in shared.feed.consumers()? {
+        if let Some(tag) = webhook_file::removed_tag(&saved.tag).filter(|_| hooks.iter().all(|hook| hook.name != name))
+        {
+            save(shared, name, Consumer { tag, ..saved }).await?;
+        }
+    }
+    Ok(())
 }
 
-struct Sender {
-    hook: Webhook,
+async fn save(shared: &Arc<SharedFeed>, name: String, consumer: Consumer) -> Result<(), history::Error> {
+    let shared = shared.clone();
+    tokio::task::spawn_blocking(move || shared.feed.save_consumer(&name, &consumer)).await.unwrap_or(Ok(()))
+}
+
+/// Ends if the webhook cannot go on. The feed and the other webhooks do.
+async fn send(hook: Webhook, client: Client, shared: Arc<SharedFeed>) -> Result<(), history::Error> {
+    let why = match gateway::outbound::client(delivery::TIMEOUT) {
+        Ok(http) => {
+            Sender { hook: &hook, http, client, shared: &shared, saved: None }.run_until_gone().await?;
+            "the receiver answers 410 Gone".to_owned()
+        }
+        Err(error) => delivery::root_cause(&error),
+    };
+
+    let why = format!("{why}; disabled until its entry changes or the service restarts");
+    tracing::error!(webhook = hook.name, "{why}");
+    shared.heartbeat.set_webhook(&hook.name, Some(&why));
+    Ok(())
+}
+
+struct Sender<'a> {
+    hook: &'a Webhook,
     http: reqwest::Client,
     client: Client,
-    shared: Arc<SharedFeed>,
+    shared: &'a Arc<SharedFeed>,
+    saved: Option<(Cursor, Instant)>,
 }
 
-/// Why a delivery has failed, and how long the receiver wants to be left alone.
-struct Undelivered(String, Option<Duration>);
+impl Sender<'_> {
+    async fn run_until_gone(mut self) -> Result<(), history::Error> {
+        let feed = &self.shared.feed;
+        let saved = feed.consumers()?.remove(&self.hook.name).filter(|saved| self.hook.continues(&saved.tag));
+        let (mut cursor, mut events) = match saved {
+            Some(saved) => (saved.cursor, Vec::new()),
+            None => self.beginning()?,
+        };
+        self.save(cursor).await?;
 
-impl Sender {
-    async fn run(self) -> Result<(), history::Error> {
-        let (feed, mut saved_at) = (&self.shared.feed, Instant::now());
-        let mut saved = feed.consumer(&self.hook.name)?;
-        let first = if self.hook.start == Start::Oldest { PageStart::Oldest } else { PageStart::Now };
-        let mut start = saved.map_or(first, PageStart::After);
+        let mut next = cursor;
         loop {
-            let query = EventQuery { filter: self.hook.filter.clone(), start, limit: PAGE_EVENTS, wait_ms: 0 };
-            let (events, next) = match feed.page(&query, Audience::Trusted)? {
-                Ok(page) => (page.events, page.next),
-                Err(HistoryFailure::Expired(oldest)) => (vec![gap(oldest)], oldest),
-                Err(_) => (vec![gap(feed.end())], feed.end()),
-            };
-            if saved.is_none() {
-                // A new webhook whose first delivery fails must not begin later after a restart.
-                let before =
-                    events.first().map_or(next, |event| Cursor { position: event.cursor.position - 1, ..next });
-                saved = Some(self.save(before).await?);
-            }
             for event in &events {
-                self.deliver(event).await;
+                if !self.deliver(event, cursor).await? {
+                    return Ok(());
+                }
+                cursor = event.cursor;
             }
-            start = PageStart::After(next);
-            let is_idle = tokio::time::timeout(SAVE_INTERVAL, self.shared.grown_beyond(next)).await.is_err();
-            if saved != Some(next) && (is_idle || saved_at.elapsed() >= SAVE_INTERVAL) {
-                (saved, saved_at) = (Some(self.save(next).await?), Instant::now());
+            cursor = next;
+
+            let is_idle = tokio::time::timeout(SAVE_INTERVAL, self.shared.grown_beyond(cursor)).await.is_err();
+            if is_idle || self.saved.is_none_or(|(_, at)| at.elapsed() >= SAVE_INTERVAL) {
+                self.save(cursor).await?;
             }
             tokio::task::yield_now().await;
+
+            let query = EventQuery {
+                filter: self.hook.filter.clone(),
+                start: PageStart::After(cursor),
+                limit: PAGE_EVENTS,
+                wait_ms: 0,
+            };
+            (events, next) = match feed.page(&query, Audience::Trusted)? {
+                Ok(page) => (page.events, page.next),
+                Err(HistoryFailure::Expired(oldest)) => (vec![self.gap(oldest)], oldest),
+                Err(_) => (vec![self.gap(feed.end())], feed.end()),
+            };
         }
     }
 
-    async fn save(&self, cursor: Cursor) -> Result<Cursor, history::Error> {
-        let (shared, name) = (self.shared.clone(), self.hook.name.clone());
-        let saved = tokio::task::spawn_blocking(move || shared.feed.save_consumer(&name, cursor)).await;
-        saved.unwrap_or(Ok(())).map(|()| cursor)
+    /// Where a webhook without a cursor begins, and what it is told first.
+    fn beginning(&self) -> Result<(Cursor, Vec<FeedEvent>), history::Error> {
+        let (feed, end) = (&self.shared.feed, self.shared.feed.end());
+        let query = EventQuery { filter: EventFilter::default(), start: PageStart::Oldest, limit: 1, wait_ms: 0 };
+        let oldest = feed.page(&query, Audience::Trusted)?.ok().and_then(|mut page| page.events.pop());
+
+        Ok(match oldest.filter(|oldest| oldest.cursor.position <= end.position) {
+            Some(oldest) if self.hook.start == Start::Oldest => (feed.cursor(oldest.cursor.position - 1), Vec::new()),
+            // This feed replaces a lost one, which may have had a cursor of this webhook.
+            Some(oldest) if oldest.event.kind == EventKind::Gap => (end, vec![self.gap(end)]),
+            _ => (end, Vec::new()),
+        })
     }
 
-    /// Retries until the receiver accepts the event.
-    async fn deliver(&self, event: &FeedEvent) {
-        let (id, data) = (event.id.to_string(), json::Event::new(event, &self.client.rules()));
-        let time = chrono::DateTime::from_timestamp_millis(event.time.0.cast_signed()).unwrap_or_default();
-        let timestamp = time.to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
-        let body = json!({ "type": event.event.kind.word(), "timestamp": timestamp, "data": data }).to_string();
+    async fn save(&mut self, cursor: Cursor) -> Result<(), history::Error> {
+        if self.saved.is_none_or(|(saved, _)| saved != cursor) {
+            save(self.shared, self.hook.name.clone(), Consumer { cursor, tag: self.hook.tag() }).await?;
+            self.saved = Some((cursor, Instant::now()));
+        }
+        Ok(())
+    }
+
+    /// Retries until the receiver accepts the event, which follows `cursor`. Returns false if the receiver is gone.
+    async fn deliver(&mut self, event: &FeedEvent, cursor: Cursor) -> Result<bool, history::Error> {
+        let (message, hook, heartbeat) = (self.message(event), self.hook, &self.shared.heartbeat);
         let mut pause = FIRST_PAUSE;
-        while let Err(Undelivered(why, asked)) = self.post(&id, &body).await {
+        while let Err(undelivered) = delivery::post(&self.http, hook, &message, heartbeat.now()).await {
+            self.save(cursor).await?;
+            let Undelivered::Failed { why, retry_after } = undelivered else { return Ok(false) };
+
             // Jitter keeps the webhooks of one receiver from retrying together.
             let jitter = pause / 4 * u32::from(getrandom::u32().unwrap_or_default().to_le_bytes()[0]) / 255;
-            let wait = (pause + jitter).max(asked.unwrap_or_default()).min(LONGEST_PAUSE);
-            tracing::warn!(webhook = self.hook.name, event = id, "{why}; retrying in {} s", wait.as_secs());
+            let wait = (pause + jitter).min(LONGEST_PAUSE).max(retry_after);
+            tracing::warn!(webhook = hook.name, event = message.id, "{why}; retrying in {} s", wait.as_secs());
+            heartbeat.set_webhook(&hook.name, Some(&why));
             sleep(wait).await;
             pause = (pause * 2).min(LONGEST_PAUSE);
         }
+
+        heartbeat.set_webhook(&hook.name, None);
+        Ok(true)
     }
 
-    async fn post(&self, id: &str, body: &str) -> Result<(), Undelivered> {
-        let seconds = init::now().0 / 1_000;
-        let signatures: Vec<String> =
-            self.hook.secrets.iter().map(|secret| signature(secret, id, seconds, body)).collect();
-        let request =
-            self.http.post(self.hook.url.clone()).header(CONTENT_TYPE, "application/json").body(body.to_owned());
-        let request = request
-            .header("webhook-id", id)
-            .header("webhook-timestamp", seconds)
-            .header("webhook-signature", signatures.join(" "));
-        let response = request.send().await.map_err(|error| Undelivered(root_cause(&error.without_url()), None))?;
-        let asked = response
-            .headers()
-            .get(RETRY_AFTER)
-            .and_then(|value| value.to_str().ok()?.parse().ok())
-            .map(Duration::from_secs);
-        match response.status() {
-            status if status.is_success() => Ok(()),
-            status => Err(Undelivered(format!("the receiver answers {status}"), asked)),
-        }
+    fn message(&self, event: &FeedEvent) -> Message {
+        let time = chrono::DateTime::from_timestamp_millis(event.time.0.cast_signed()).unwrap_or_default();
+        let timestamp = time.to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
+        let data = json::Event::new(event, &self.client.rules());
+        let body = json!({ "type": event.event.kind.word(), "timestamp": timestamp, "data": data });
+        Message { id: event.id.to_string(), body: body.to_string() }
     }
-}
 
-fn signature(secret: &[u8], id: &str, seconds: u64, body: &str) -> String {
-    let tag = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, secret), format!("{id}.{seconds}.{body}").as_bytes());
-    format!("v1,{}", STANDARD.encode(tag))
-}
-
-/// Tells a receiver that the events before `cursor` expired before it accepted them.
-fn gap(cursor: Cursor) -> FeedEvent {
-    let id = EventId(u128::from(cursor.feed) << 64 | u128::from(cursor.position));
-    FeedEvent { id, cursor, time: init::now(), event: WorldEvent::new(EventKind::Gap) }
-}
-
-fn root_cause(error: &dyn std::error::Error) -> String {
-    error.source().map_or_else(|| error.to_string(), root_cause)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// The vector is from the tests of the specification's reference libraries.
-    #[test]
-    fn the_signature_is_that_of_standard_webhooks() {
-        let secret = STANDARD.decode("MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw").unwrap();
-        let signed = signature(&secret, "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, r#"{"test": 2432232314}"#);
-        assert_eq!(signed, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
+    /// Tells the receiver that it will not get some events before `cursor`.
+    fn gap(&self, cursor: Cursor) -> FeedEvent {
+        let id = EventId(u128::from(cursor.feed) << 64 | u128::from(cursor.position));
+        FeedEvent { id, cursor, time: self.shared.heartbeat.now(), event: WorldEvent::new(EventKind::Gap) }
     }
 }

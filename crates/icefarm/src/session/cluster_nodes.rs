@@ -1,23 +1,32 @@
 //! [`archive::Nodes`] on top of the SDK and tokio's clock.
 
+use super::Heartbeat;
 use crate::cluster::init;
 use archive::{Nodes, Unanswered};
 use client::Client;
 use futures_util::future::{FutureExt, LocalBoxFuture};
 use paxos::NodeId;
+use std::cell::Cell;
 use std::time::{Duration, Instant};
-use wire::{AnswerBody, RequestBody};
+use wire::{AnswerBody, Refusal, RequestBody};
 use world::Millis;
 
 pub struct ClusterNodes<'a> {
     client: &'a Client,
     started: Instant,
+    heartbeat: Option<&'a Heartbeat>,
+    was_allowed: Cell<bool>,
 }
 
 impl<'a> ClusterNodes<'a> {
     pub async fn connect(client: &'a Client) -> Self {
         client.try_all_nodes().await;
-        Self { client, started: Instant::now() }
+        Self { client, started: Instant::now(), heartbeat: None, was_allowed: Cell::new(false) }
+    }
+
+    /// For a service: takes the time from its heartbeats, and waits for a new token if a rotation voids the one that has worked.
+    pub fn of_service(self, heartbeat: &'a Heartbeat) -> Self {
+        Self { heartbeat: Some(heartbeat), ..self }
     }
 }
 
@@ -32,11 +41,20 @@ impl Nodes for ClusterNodes<'_> {
         body: RequestBody,
         timeout: Duration,
     ) -> LocalBoxFuture<'_, Result<AnswerBody, Unanswered>> {
-        let convert = |error| match error {
-            client::Unanswered::Unreachable(why) => Unanswered::Unreachable(why),
-            client::Unanswered::TooOld => Unanswered::TooOld,
+        let convert = |answer| match answer {
+            Err(client::Unanswered::Unreachable(why)) => Err(Unanswered::Unreachable(why)),
+            Err(client::Unanswered::TooOld) => Err(Unanswered::TooOld),
+            Ok(AnswerBody::Refused(Refusal::NotAllowed { reason }))
+                if self.heartbeat.is_some() && self.was_allowed.get() =>
+            {
+                Err(Unanswered::Unreachable(reason))
+            }
+            Ok(answer) => {
+                self.was_allowed.update(|was| was || matches!(answer, AnswerBody::Backup(_)));
+                Ok(answer)
+            }
         };
-        self.client.ask_node(node, body, timeout).map(move |answer| answer.map_err(convert)).boxed_local()
+        self.client.ask_node(node, body, timeout).map(convert).boxed_local()
     }
 
     fn sleep(&self, time: Duration) -> LocalBoxFuture<'_, ()> {
@@ -48,6 +66,6 @@ impl Nodes for ClusterNodes<'_> {
     }
 
     fn now(&self) -> Millis {
-        init::now()
+        self.heartbeat.map_or_else(init::now, Heartbeat::now)
     }
 }

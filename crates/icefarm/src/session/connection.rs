@@ -2,6 +2,7 @@
 
 use super::errors::{self, Context};
 use crate::args::Globals;
+use crate::cluster::renewal::follow_profile;
 use crate::cluster::wan;
 use crate::output::{Exit, Failure, text};
 use crate::runtime;
@@ -64,7 +65,10 @@ pub fn with_session(
         if let Some(path) = &globals.session {
             load_session(&session.client, path, cluster).await?;
         }
-        let result = work(&session).await;
+        let result = tokio::select! {
+            result = work(&session) => result,
+            never = follow_profile(&session.client, &globals.cluster) => match never {},
+        };
         // Save the known nodes, so that the next invocation finds the cluster even after all original nodes have left. Best effort.
         let _ = named.remember(&globals.cluster, &session.client.known_nodes());
         // Save the session even if the work failed.

@@ -3,6 +3,8 @@
 mod cluster_nodes;
 mod connection;
 pub mod errors;
+mod heartbeat;
 
 pub use cluster_nodes::ClusterNodes;
 pub use connection::{Session, with_session};
+pub use heartbeat::Heartbeat;

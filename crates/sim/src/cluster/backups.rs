@@ -14,13 +14,13 @@ use placement::ClusterId;
 use std::cell::{Cell, RefCell};
 use std::pin::pin;
 use std::rc::Rc;
+use std::time::Duration;
 use storage::MemoryPages;
-use world::Millis;
 
 /// The id that every simulated cluster has in its archive.
 pub(super) const CLUSTER: ClusterId = ClusterId(1);
-/// Pruning keeps the points of this many milliseconds.
-const KEEP_MS: u64 = 3_000;
+/// Pruning keeps the points of this time.
+const KEEP: Duration = Duration::from_secs(3);
 
 /// The archive of a run, and what its tools share with the event loop.
 #[derive(Debug)]
@@ -29,6 +29,8 @@ pub(super) struct Backups {
     environment: Rc<Environment>,
     /// Whether archivers are still killed, and compete.
     has_faults: Cell<bool>,
+    /// Whether a scenario has deleted files.
+    is_damaged: Cell<bool>,
     /// The last point that the oracle has checked.
     checked: RefCell<Option<Point>>,
     /// What the tools have counted.
@@ -39,9 +41,9 @@ pub(super) struct Backups {
 
 impl Backups {
     pub fn new(environment: Rc<Environment>, seed: u64) -> Self {
-        let (checked, stats, failure) = Default::default();
+        let (is_damaged, checked, stats, failure) = Default::default();
         let store = ObjectStore::new(Rc::clone(&environment), seed);
-        Self { store, environment, has_faults: Cell::new(true), checked, stats, failure }
+        Self { store, environment, has_faults: Cell::new(true), is_damaged, checked, stats, failure }
     }
 
     /// Ends the faults of the store and of the archivers.
@@ -75,7 +77,7 @@ impl Backups {
             match progress {
                 Progress::Base { .. } => stats.bases += 1,
                 Progress::Point(point) => stats.partial_points += u64::from(!point.silent.is_empty()),
-                Progress::Gap(_) => stats.archive_gaps += 1,
+                Progress::Gap(_) | Progress::Abandoned(_) => stats.archive_gaps += 1,
                 Progress::Retry(_) => stats.archiver_retries += 1,
             }
         };
@@ -87,7 +89,7 @@ impl Backups {
     async fn prune(self: Rc<Self>, mut random: Random) {
         loop {
             self.environment.pause(random.duration(10 * SECOND)).await;
-            let pruned = archive::prune(&self.store, Millis(self.environment.now().0 - KEEP_MS)).await;
+            let pruned = archive::prune(&self.store, self.environment.now(), KEEP).await;
             self.note(pruned.map(|pruned| self.stats.borrow_mut().pruned += pruned.generations as u64));
         }
     }
@@ -152,6 +154,12 @@ impl Cluster {
         &self.backups.store.files
     }
 
+    /// Deletes the archive's files whose paths begin with `prefix`. The oracle checks no point afterwards.
+    pub fn expire_archive_files(&self, prefix: &str) {
+        self.backups.is_damaged.set(true);
+        self.archive().files.borrow_mut().retain(|path, _| !path.starts_with(prefix));
+    }
+
     /// When the round of the last complete restore point began.
     pub fn backed_up_at(&self) -> Option<Time> {
         self.backups.checked.borrow().as_ref().map(began)
@@ -167,7 +175,7 @@ impl Cluster {
         if let Some(error) = self.backups.failure.take() {
             self.oracle.report(self.now, "archive", error);
         }
-        if !self.backups.store.take_change() {
+        if !self.backups.store.take_change() || self.backups.is_damaged.get() {
             return;
         }
         match self.backups.restore_new(self.plan.memory_bytes).now_or_never().expect("files in memory are ready") {

@@ -241,7 +241,7 @@ fn pruning_keeps_earlier_generations_while_the_last_one_lacks_a_pack() {
     let files = followed.cluster.archive().clone();
     let newest = files.files.borrow().keys().rfind(|path| path.starts_with("pages/")).unwrap().clone();
     let pack = files.files.borrow_mut().remove(&newest).unwrap();
-    let prune = || archive::prune(&files, Millis(u64::MAX)).now_or_never().unwrap();
+    let prune = || archive::prune(&files, Millis(u64::MAX), Duration::ZERO).now_or_never().unwrap();
     assert!(matches!(prune(), Err(Error::Damaged { path, .. }) if path == newest));
 
     files.files.borrow_mut().insert(newest, pack);
@@ -264,4 +264,32 @@ fn no_base_is_begun_while_a_shard_has_no_replica() {
     cluster.interceptor().clear();
     cluster.start(N3);
     await_point(&mut cluster);
+}
+
+#[test]
+fn files_that_expire_under_an_archiver_lead_to_a_new_base_within_a_minute() {
+    for expired in ["pages/", "records/000000/000/002"] {
+        let Followed { mut cluster, .. } = Followed::new(Sabotage::None, BackupPlan::default());
+        await_point(&mut cluster);
+        cluster.expire_archive_files(expired);
+        cluster.run_for(60 * SECOND);
+
+        let files = cluster.archive();
+        archive::prune(files, Millis(u64::MAX), Duration::ZERO).now_or_never().unwrap().unwrap();
+        assert_eq!(archive::audit(&mut verify(files).unwrap()).unwrap().fields, 2, "{expired}");
+    }
+}
+
+#[test]
+fn a_long_interval_stores_few_records_and_keeps_its_hold() {
+    let schedule = Schedule { round_interval: Duration::from_secs(150), ..Schedule::default() };
+    let mut cluster = managed_cluster_of(Plan { checkpoint_bytes: 300, ..quiet(7, 3, 3, 1) });
+    cluster.start_backups(BackupPlan { schedule, ..BackupPlan::default() });
+    await_point(&mut cluster);
+    cluster.run_for(130 * SECOND);
+    claim_many(&mut cluster, 30);
+    await_point(&mut cluster);
+
+    let (stats, _) = cluster.into_results();
+    assert_eq!((stats.bases, stats.restore_points), (1, 2));
 }

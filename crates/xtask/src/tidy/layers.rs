@@ -58,7 +58,7 @@ pub const LAYERS: &[Layer] = &[
     layer(
         "icefarm",
         Io,
-        "world paxos placement wire storage archive history transport auth client names json node lab",
+        "world paxos placement wire storage archive history transport auth client names json gateway node lab",
     ),
     layer(
         "sim",

@@ -7,40 +7,54 @@ use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Failure, text};
 use crate::runtime::StopSignals;
-use crate::session::ClusterNodes;
-use crate::session::with_session;
+use crate::session::{ClusterNodes, Heartbeat, with_session};
 use archive::{Archiver, Progress, Schedule};
 use serde_json::json;
 use std::cell::RefCell;
+use std::time::Duration;
+use wire::vitals::{Service, VitalsAsk};
 
-pub fn run(globals: &Globals, target: &Target, follow: bool) -> Result<(), Failure> {
+/// An idle world gets a record this often, so that `backup list` shows that the archiver runs.
+const IDLE_INTERVAL: Duration = Duration::from_mins(1);
+
+/// Follows the cluster if there is an `interval`.
+pub fn run(globals: &Globals, target: &Target, interval: Option<Duration>) -> Result<(), Failure> {
     with_session(globals, false, async |session| {
-        let (store, nodes) = (target.create()?, ClusterNodes::connect(&session.client).await);
-        let log = ProgressLog { globals, follow, state: RefCell::default() };
+        let (follow, heartbeat) = (interval.is_some(), Heartbeat::default());
+        let (store, nodes) =
+            (target.create(follow)?, ClusterNodes::connect(&session.client).await.of_service(&heartbeat));
+        heartbeat.exchange(&session.client, VitalsAsk::Read).await;
+
+        let log = ProgressLog { globals, interval, heartbeat: &heartbeat, state: RefCell::default() };
         let (report, failed) =
             (|progress: Progress<'_>| log.print(&progress), |error| present::failure(target, &error));
-        let schedule = Schedule { patience: globals.timeout, ..Schedule::default() };
-        let archiver = Archiver::open((&nodes, &store), (session.cluster, random()?), schedule, follow, &report)
+        let mut schedule = Schedule { patience: globals.timeout, idle_interval: IDLE_INTERVAL, ..Schedule::default() };
+        schedule.round_interval = interval.unwrap_or(schedule.round_interval);
+        let archiver = Archiver::open((&nodes, &*store), (session.cluster, random()?), schedule, follow, &report)
             .await
             .map_err(failed)?;
+
         if !follow {
             let point = archiver.back_up().await.map_err(failed)?;
             let text = format!("backed up to {target}: the restore point is {}\n", moment(point.ended));
             return present::result(globals, &json!({ "outcome": "backed_up", "point": point_json(&point) }), &text);
         }
+
         let mut signals = StopSignals::install()?;
         tokio::select! {
             error = archiver.follow() => Err(failed(error)),
+            never = heartbeat.run(&session.client, Service::Archiver) => match never {},
             // Every file is written atomically, so the archiver can stop anywhere.
             () = signals.recv() => present::result(globals, &json!({ "outcome": "stopped" }), "stopped\n"),
         }
     })
 }
 
-/// Prints the steps of a backup. As text, a state that lasts is printed once.
+/// Prints the steps of a backup, and passes them to the heartbeat. As text, a state that lasts is printed once.
 struct ProgressLog<'a> {
     globals: &'a Globals,
-    follow: bool,
+    interval: Option<Duration>,
+    heartbeat: &'a Heartbeat,
     state: RefCell<String>,
 }
 
@@ -56,11 +70,13 @@ impl ProgressLog<'_> {
                     text::bytes(bytes)
                 ),
             ),
-            Progress::Point(_) if !self.follow => return,
             Progress::Point(point) => {
+                let Some(interval) = self.interval else { return };
                 let silent = text::abbreviated(&point.silent.iter().map(|shard| shard.0).collect::<Vec<_>>());
                 let text = if silent.is_empty() {
-                    "following: a restore point every second".to_owned()
+                    let seconds = interval.as_secs();
+                    let every = if seconds == 1 { "second".to_owned() } else { text::duration(seconds * 1_000) };
+                    format!("following: a restore point every {every}")
                 } else {
                     format!("restore points are partial, since these shards do not answer: {silent}")
                 };
@@ -70,10 +86,23 @@ impl ProgressLog<'_> {
                 json!({ "outcome": "gap", "shard": shard.0 }),
                 format!("the log of shard {shard} no longer continues the archived one, so a new base is needed"),
             ),
+            Progress::Abandoned(error) => (
+                json!({ "outcome": "abandoned", "message": error.to_string() }),
+                format!("{error}, so a new base is needed"),
+            ),
             Progress::Retry(error) => {
                 (json!({ "outcome": "retrying", "message": error.to_string() }), format!("{error}; retrying"))
             }
         };
+
+        match progress {
+            Progress::Point(point) if point.silent.is_empty() => {
+                self.heartbeat.note_progress(self.interval.unwrap_or_default());
+            }
+            Progress::Abandoned(_) => self.heartbeat.note_setback(&text),
+            Progress::Point(_) | Progress::Gap(_) | Progress::Retry(_) => self.heartbeat.note_obstacle(&text),
+            Progress::Base { .. } => {}
+        }
         if self.globals.json || self.state.replace(text.clone()) != text {
             present::step(self.globals, &json, &text);
         }

@@ -1,9 +1,9 @@
 //! The directory that a restore fills. A locked marker file tells a running restore from an interrupted one, and both from a cluster.
 
-use crate::cluster::init;
+use crate::cluster::{files, init};
 use crate::output::Failure;
+use paxos::NodeId;
 use std::fs::{self, File, TryLockError};
-use std::io;
 use std::path::{Path, PathBuf};
 
 const MARKER: &str = "RESTORING";
@@ -21,8 +21,9 @@ impl Destination {
     /// Takes a directory that is absent, empty, or left by an interrupted restore.
     pub fn claim(dir: &Path) -> Result<Self, Failure> {
         let (path, existed) = (dir.join(MARKER), dir.exists());
-        // Once the world file is there, nodes may have been started.
-        if !path.exists() || dir.join("world.toml").exists() {
+        // Nodes can be started a moment before the last file is written.
+        let has_run = |node: &NodeId| dir.join(node.to_string()).join("keys/founded").exists();
+        if !path.exists() || dir.join("cluster.toml").exists() || files::node_dirs(dir)?.iter().any(has_run) {
             init::check_empty(dir)?;
         }
         fs::create_dir_all(dir).map_err(|error| Failure::io("create", dir, &error))?;
@@ -32,7 +33,7 @@ impl Destination {
             TryLockError::Error(error) => Failure::io("lock", &path, &error),
         })?;
         let destination = Self { dir: dir.to_owned(), existed, marker: Some(marker) };
-        destination.clear().map_err(|error| Failure::io("empty", dir, &error))?;
+        files::clear(dir, MARKER).map_err(|error| Failure::io("empty", dir, &error))?;
         Ok(destination)
     }
 
@@ -43,24 +44,13 @@ impl Destination {
         let removed = fs::remove_file(&path).and_then(|()| File::open(&self.dir)?.sync_all());
         removed.map_err(|error| Failure::io("remove", &path, &error))
     }
-
-    fn clear(&self) -> io::Result<()> {
-        for entry in fs::read_dir(&self.dir)? {
-            match entry? {
-                entry if entry.file_name() == MARKER => {}
-                entry if entry.file_type()?.is_dir() => fs::remove_dir_all(entry.path())?,
-                entry => fs::remove_file(entry.path())?,
-            }
-        }
-        Ok(())
-    }
 }
 
 impl Drop for Destination {
     fn drop(&mut self) {
         // The restore's own error is the one worth reporting.
-        let is_empty =
-            self.marker.is_some() && self.clear().and_then(|()| fs::remove_file(self.dir.join(MARKER))).is_ok();
+        let is_empty = self.marker.is_some()
+            && files::clear(&self.dir, MARKER).and_then(|()| fs::remove_file(self.dir.join(MARKER))).is_ok();
         if is_empty && !self.existed {
             let _ = fs::remove_dir(&self.dir);
         }

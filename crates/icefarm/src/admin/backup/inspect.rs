@@ -6,16 +6,19 @@ use super::target::Target;
 use crate::args::Globals;
 use crate::cluster::init::now;
 use crate::output::text::moment;
-use crate::output::{Failure, text};
+use crate::output::{Failure, stdout, text};
 use archive::{Catalog, Generation, Point, Pruned};
 use serde_json::{Value, json};
 use std::path::Path;
 use std::time::Duration;
 use world::Millis;
 
+/// Two clocks that differ by more than this are worth a warning.
+const MAX_CLOCK_LEAD_MS: u64 = 10_000;
+
 pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
-    let catalog = Catalog::read(&store).await.map_err(failed)?;
+    let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let age_ms = catalog.last_point().map(|point| now().0.saturating_sub(point.began.0));
     let json = json!({
         "outcome": "ok",
@@ -44,7 +47,14 @@ pub async fn list(globals: &Globals, target: &Target) -> Result<(), Failure> {
     let text =
         format!("{target} holds cluster {}; {age}\n\n{table}{}", catalog.source.cluster, partial.unwrap_or_default());
     present::result(globals, &json, &text)?;
-    catalog.check_end(&store).await.map_err(failed)
+
+    if let Some(lead) =
+        catalog.last_point().map(|last| last.ended.0.saturating_sub(now().0)).filter(|ms| *ms > MAX_CLOCK_LEAD_MS)
+    {
+        stdout::note(format!("the last point is dated {} ahead of this machine's clock", text::duration(lead)));
+    }
+    catalog.check_end(&*store).await.map_err(failed)?;
+    catalog.check_last_point(&*store).await.map_err(failed)
 }
 
 fn generation_json(generation: &Generation) -> Value {
@@ -56,9 +66,10 @@ fn generation_json(generation: &Generation) -> Value {
 
 pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir: Option<&Path>) -> Result<(), Failure> {
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
-    let catalog = Catalog::read(&store).await.map_err(failed)?;
-    let (point, mut world) = (catalog.find(&store, at).await.map_err(failed)?, scratch::world(dir)?);
-    archive::restore(&store, &point, &mut world).await.map_err(failed)?;
+    let catalog = Catalog::read(&*store).await.map_err(failed)?;
+    let (point, mut world) = (catalog.find(&*store, at).await.map_err(failed)?, scratch::world(dir)?);
+    present::note_distance(&point, at);
+    archive::restore(&*store, &point, &mut world).await.map_err(failed)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
     let text = format!("the point {} restores: {}; owners and acorns add up", moment(point.ended), audit_text(&audit));
     present::step(
@@ -66,15 +77,14 @@ pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir:
         &json!({ "outcome": "audited", "point": point_json(&point), "world": audit_json(&audit) }),
         &text,
     );
-    let files = archive::check_files(&store, &catalog).await.map_err(failed)?;
+    let files = archive::check_files(&*store, &catalog).await.map_err(failed)?;
     let json =
         json!({ "outcome": "verified", "files": files, "point": point_json(&point), "world": audit_json(&audit) });
     present::result(globals, &json, &format!("{target} is intact: {} checked\n", text::count(files, "file")))
 }
 
 pub async fn prune(globals: &Globals, target: &Target, keep: Duration) -> Result<(), Failure> {
-    let cutoff = Millis(now().0.saturating_sub(u64::try_from(keep.as_millis()).unwrap_or(u64::MAX)));
-    let pruned = archive::prune(&target.open()?, cutoff).await;
+    let pruned = archive::prune(&*target.open()?, now(), keep).await;
     let Pruned { generations, files, earliest } = pruned.map_err(|error| present::failure(target, &error))?;
     let earliest = earliest.map(moment);
     let json = json!({ "outcome": "pruned", "generations": generations, "files": files, "earliest": earliest });

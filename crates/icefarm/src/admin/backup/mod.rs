@@ -3,18 +3,22 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `target` | an archive's location, as a directory or an S3 bucket |
+//! | `directory`, `bucket`, `target` | the two kinds of store, and an archive's location |
 //! | `present` | times, steps and errors, as text or JSON |
 //! | `scratch` | a world in a temporary file |
 //! | `destination` | the directory that a restore fills |
+//! | `reapplied` | the bans and deletions that a restore applies again |
 //! | `create` | `backup create` |
 //! | `inspect` | `backup list`, `verify` and `prune` |
 //! | `restore`, `recover` | the verbs of these names |
 
+mod bucket;
 mod create;
 mod destination;
+mod directory;
 mod inspect;
 mod present;
+mod reapplied;
 pub mod recover;
 pub mod restore;
 mod scratch;
@@ -46,9 +50,12 @@ S3 needs AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and AWS_REGION or AWS_ENDP
     Create {
         /// A directory, or `s3://BUCKET/PREFIX`
         target: Target,
-        /// Go on, and add a restore point every second
+        /// Go on, and add a restore point at every --interval
         #[arg(long)]
         follow: bool,
+        /// The time between two restore points. Each is one file, unless nothing has changed
+        #[arg(long, value_name = "TIME", default_value = "1s", value_parser = parse_interval, requires = "follow")]
+        interval: Duration,
     },
     /// Show the times that an archive can be restored to
     List {
@@ -83,9 +90,14 @@ fn parse_keep(text: &str) -> Result<Duration, &'static str> {
     parse_time(text).ok().filter(|_| has_unit).ok_or("write a time with its unit, such as 7d or 12h")
 }
 
+fn parse_interval(text: &str) -> Result<Duration, &'static str> {
+    let allowed = Duration::from_secs(1)..=Duration::from_hours(1);
+    parse_time(text).ok().filter(|interval| allowed.contains(interval)).ok_or("write a time from 1s to 1h")
+}
+
 pub fn run(globals: &Globals, verb: &BackupVerb) -> Result<(), Failure> {
     match verb {
-        BackupVerb::Create { target, follow } => create::run(globals, target, *follow),
+        BackupVerb::Create { target, follow, interval } => create::run(globals, target, follow.then_some(*interval)),
         BackupVerb::List { target } => block_on(inspect::list(globals, target)),
         BackupVerb::Verify { target, at, scratch } => {
             block_on(inspect::verify(globals, target, *at, scratch.as_deref()))

@@ -22,6 +22,14 @@ pub fn parse_moment(text: &str) -> Result<Millis, String> {
     seconds.map(|seconds| seconds * 1_000).or_else(written).map(Millis).ok_or_else(|| expected.to_owned())
 }
 
+/// Warns if the archive has no point near the time that the operator has asked for.
+pub fn note_distance(point: &Point, at: Option<Millis>) {
+    const USUAL_DISTANCE_MS: u64 = 120_000;
+    if let Some(distance) = at.map(|at| at.0.saturating_sub(point.ended.0)).filter(|ms| *ms > USUAL_DISTANCE_MS) {
+        stdout::note(format!("the nearest restore point is {} before --at", text::duration(distance)));
+    }
+}
+
 pub fn point_json(point: &Point) -> Value {
     let silent: Vec<u32> = point.silent.iter().map(|shard| shard.0).collect();
     json!({ "time": moment(point.ended), "began_ms": point.began.0, "ended_ms": point.ended.0, "record": point.record, "silent": silent })
@@ -58,7 +66,10 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         Error::Damaged { .. } => Failure::machine(message).hint(
             "earlier points may be intact: try `verify --at` with the times that `icefarm admin backup list` shows",
         ),
-        Error::Store(_) | Error::Overwrites => Failure::machine(message),
+        Error::Store(_) => Failure::machine(message),
+        Error::Overwrites => {
+            Failure::machine(message).hint("\"Backups\" in docs/operations.md says what a store needs")
+        }
         Error::LaterFormat { .. } => Failure::machine(message).hint("use the version that wrote the archive"),
         Error::Empty => Failure::usage(message).hint("`icefarm admin backup create` makes one"),
         Error::NoPoint { earliest: Some(earliest) } => {
@@ -72,6 +83,7 @@ pub fn failure(target: &Target, error: &Error) -> Failure {
         Error::NotAllowed(_)
         | Error::BelowLevel
         | Error::Unavailable(_)
+        | Error::RolledBack
         | Error::Refused(_)
         | Error::Pages(_)
         | Error::Inconsistent(_) => cluster_failure(error),
@@ -83,7 +95,7 @@ pub fn cluster_failure(error: &Error) -> Failure {
     match error {
         Error::NotAllowed(_) => Failure::new(Exit::NotAllowed, error.to_string()),
         Error::BelowLevel => Failure::usage(error).hint("upgrade every node, and run `icefarm admin upgrade finalize`"),
-        Error::Unavailable(_) => {
+        Error::Unavailable(_) | Error::RolledBack => {
             Failure::new(Exit::Unavailable, error.to_string()).hint("`icefarm admin status` shows what is down")
         }
         Error::Refused(_) | Error::OtherWorld => Failure::usage(error),

@@ -87,14 +87,14 @@ pub fn run(globals: &Globals, args: &RecoverArgs) -> Result<(), Failure> {
 /// The archive's world as of its last round, and its last complete point.
 async fn load_archive(target: &Target, args: &RecoverArgs) -> Result<(Archived, Option<Point>), Failure> {
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
-    let catalog = Catalog::read(&store).await.map_err(failed)?;
+    let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let last = match catalog.last_round().filter(|_| args.at.is_none()) {
-        Some(point) => catalog.check_end(&store).await.map(|()| point.clone()),
-        None => catalog.find(&store, args.at).await,
+        Some(point) => catalog.check_end(&*store).await.map(|()| point.clone()),
+        None => catalog.find(&*store, args.at).await,
     };
     let last = last.map_err(failed)?;
     let mut world = scratch::world(args.scratch.as_deref())?;
-    archive::restore(&store, &last, &mut world).await.map_err(failed)?;
+    archive::restore(&*store, &last, &mut world).await.map_err(failed)?;
     Ok(((catalog.source, world), catalog.last_point().cloned()))
 }
 

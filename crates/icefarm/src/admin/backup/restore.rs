@@ -4,24 +4,26 @@
 
 use super::destination::Destination;
 use super::present::{self, audit_json, audit_text, parse_moment, point_json};
+use super::reapplied::{self, SkipArgs};
 use super::scratch::{self, random};
 use super::target::Target;
 use crate::args::Globals;
 use crate::cluster::files::NodeAddress;
-use crate::cluster::inheritance::Inheritance;
-use crate::cluster::init::{self, Plan, WorldText};
+use crate::cluster::inheritance::{Inheritance, OldKeys};
+use crate::cluster::init::{self, Plan, TokenSecrets, WorldText};
+use crate::cluster::key_files::KeyFiles;
 use crate::cluster::up::local_addresses;
 use crate::output::text::moment;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::block_on;
-use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source};
+use archive::{Audit, Catalog, Error, NewCluster, Point, Replay, Source, Store};
 use paxos::{Incarnation, NodeId};
-use placement::{ClusterId, Founding};
+use placement::{ClusterId, Founding, KeyKind, Keyring};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use storage::{DataDir, DataError, StoreOptions};
-use world::{FeatureLevel, Millis, WorldSpec};
+use world::{Millis, Ruleset, WorldSpec};
 
 /// `icefarm admin restore`.
 #[derive(Clone, Debug, clap::Args)]
@@ -54,6 +56,8 @@ pub struct RestoreArgs {
     /// Restore the last point even if some shards did not answer; what other shards had from them since is settled as in `recover`
     #[arg(long, conflicts_with = "at")]
     pub partial: bool,
+    #[command(flatten)]
+    pub skip: SkipArgs,
 }
 
 pub fn run(globals: &Globals, args: &RestoreArgs) -> Result<(), Failure> {
@@ -89,8 +93,8 @@ async fn restore(
     addresses: Vec<NodeAddress>,
 ) -> Result<(Point, Audit, ClusterId), Failure> {
     let (store, failed) = (args.target.open()?, |error| present::failure(&args.target, &error));
-    let catalog = Catalog::read(&store).await.map_err(failed)?;
-    let inheritance = args.keys.as_deref().map(|keys| Inheritance::read(keys, catalog.source.cluster)).transpose()?;
+    let catalog = Catalog::read(&*store).await.map_err(failed)?;
+    let old_keys = args.keys.as_deref().map(|keys| OldKeys::read(keys, catalog.source.cluster)).transpose()?;
     let voters = args.voters.unwrap_or_else(|| init::default_voters(addresses.len()));
     let mut plan = Plan {
         addresses,
@@ -100,38 +104,22 @@ async fn restore(
         regions: None,
     };
     plan.founding().map().map_err(Failure::usage)?;
-    let point = match catalog.last_round().filter(|_| args.partial) {
-        Some(point) => catalog.check_end(&store).await.map(|()| point.clone()),
-        None => catalog.find(&store, args.at).await,
-    };
-    let (point, mut world) = (point.map_err(failed)?, scratch::world(Some(&args.data))?);
-    if let Some(later) = catalog.last_round().filter(|later| args.at.is_none() && later.record > point.record) {
-        stdout::note(format!(
-            "the later points, until {}, are partial: --partial restores the last",
-            moment(later.ended)
-        ));
-    }
-    let replaying = format!("replaying the archive up to {}", moment(point.ended));
-    present::step(globals, &json!({ "outcome": "replaying", "point": point_json(&point) }), &replaying);
-    archive::restore(&store, &point, &mut world).await.map_err(failed)?;
-    if !point.silent.is_empty() {
-        let settled = archive::recovery::settle_partial(&mut world, &point.silent).map_err(failed)?;
-        let (players, difference) = (settled.players.len(), settled.difference);
-        let text = format!(
-            "reconciled the payments and trades of {}, and booked {difference} acorns",
-            text::count(players as u64, "player")
-        );
-        present::step(globals, &json!({ "outcome": "settled", "players": players, "difference": difference }), &text);
-    }
-    let later = archive::apply_later_access(&store, &catalog, &point, &mut world).await.map_err(failed)?;
-    if later.changed > 0 {
-        let text = format!("applied the later bans, revocations and deletions of {} players and tokens", later.changed);
-        present::step(globals, &json!({ "outcome": "reapplied", "entries": later.changed }), &text);
-    }
-    if let Some(damage) = later.damage {
-        stdout::note(format!("bans, revocations and deletions after this point may be missing: {damage}"));
-    }
+
+    let point = choose_point(&*store, &catalog, args).await.map_err(failed)?;
+    let mut world = scratch::world(Some(&args.data))?;
+    replay(globals, &*store, &point, &mut world).await.map_err(failed)?;
+    let later = archive::apply_later_access(&*store, &catalog, &point, &mut world, &args.skip.skipped())
+        .await
+        .map_err(failed)?;
+    reapplied::report(globals, &args.skip, &later)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
+
+    let Inheritance { secrets, rotation } = match old_keys {
+        Some(keys) => keys.inherit(later.keyring.get(KeyKind::Tokens))?,
+        None => Inheritance { secrets: TokenSecrets::create()?, rotation: None },
+    };
+    let keyring = Keyring(rotation.iter().map(|rotation| (KeyKind::Tokens, rotation.clone())).collect());
+
     plan.world = world_file(&world, catalog.source).map_err(failed)?;
     init::check(&plan)?;
     let (founding, cluster) = (plan.founding(), init::new_cluster_id()?);
@@ -140,17 +128,57 @@ async fn restore(
         .iter()
         .map(|node| Ok((*node, Incarnation(random()?))))
         .collect::<Result<BTreeMap<_, _>, Failure>>()?;
-    let mut new = NewCluster::new(world, &founding, &disks, init::now()).map_err(failed)?;
+    let mut new = NewCluster::new(world, &founding, &disks, &keyring, init::now()).map_err(failed)?;
     for &node in disks.keys() {
         present::step(
             globals,
             &json!({ "outcome": "writing", "node": node.to_string() }),
             &format!("writing the data of {node}"),
         );
-        write_data(&args.data.join(format!("{node}/data")), (cluster, node), (&founding, &disks), &mut new)?;
+        write_data(&args.data.join(format!("{node}/data")), (cluster, node), (&founding, &disks), &keyring, &mut new)?;
     }
-    init::write_files(&args.data, &plan, cluster, inheritance)?;
+
+    if let Some(rotation) = &rotation {
+        KeyFiles::at(&args.data, cluster, KeyKind::Tokens).inherit(rotation, &secrets)?;
+        stdout::note(
+            "a rotation of the token key was under way, and continues: end it with `icefarm admin rotate token-key --finish`",
+        );
+    }
+    init::write_files(&args.data, &plan, cluster, secrets)?;
     Ok((point, audit, cluster))
+}
+
+async fn choose_point(store: &dyn Store, catalog: &Catalog, args: &RestoreArgs) -> Result<Point, Error> {
+    if let Some(point) = catalog.last_round().filter(|_| args.partial) {
+        return catalog.check_end(store).await.map(|()| point.clone());
+    }
+
+    let point = catalog.find(store, args.at).await?;
+    present::note_distance(&point, args.at);
+    if let Some(later) = catalog.last_round().filter(|later| args.at.is_none() && later.record > point.record) {
+        stdout::note(format!(
+            "the later points, until {}, are partial: --partial restores the last",
+            moment(later.ended)
+        ));
+    }
+    Ok(point)
+}
+
+async fn replay(globals: &Globals, store: &dyn Store, point: &Point, world: &mut Replay) -> Result<(), Error> {
+    let replaying = format!("replaying the archive up to {}", moment(point.ended));
+    present::step(globals, &json!({ "outcome": "replaying", "point": point_json(point) }), &replaying);
+    archive::restore(store, point, world).await?;
+
+    if !point.silent.is_empty() {
+        let settled = archive::recovery::settle_partial(world, &point.silent)?;
+        let (players, difference) = (settled.players.len(), settled.difference);
+        let text = format!(
+            "reconciled the payments and trades of {}, and booked {difference} acorns",
+            text::count(players as u64, "player")
+        );
+        present::step(globals, &json!({ "outcome": "settled", "players": players, "difference": difference }), &text);
+    }
+    Ok(())
 }
 
 /// The world file with the rules and the policy that were in force.
@@ -165,13 +193,20 @@ fn write_data(
     path: &Path,
     (cluster, node): (ClusterId, NodeId),
     (founding, disks): (&Founding, &BTreeMap<NodeId, Incarnation>),
+    keyring: &Keyring,
     new: &mut NewCluster,
 ) -> Result<(), Failure> {
     let prepare = || {
         let mut data = DataDir::open(path, cluster, node, disks[&node])?;
         let stores = data.open_stores(StoreOptions::default())?;
-        data.raise_level(FeatureLevel::THIRD)?;
+        data.raise_level(new.level())?;
         data.store_founding(founding)?;
+        if !keyring.0.is_empty() {
+            // Otherwise the node would refuse the old key's tokens until the directory has a leader.
+            let mut roster = data.roster::<Ruleset>();
+            roster.record.keyring.clone_from(keyring);
+            data.store_roster(&roster)?;
+        }
         disks.iter().try_for_each(|(other, disk)| data.meet(*other, *disk))?;
         Ok::<_, DataError>((data, stores))
     };

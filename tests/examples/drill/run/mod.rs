@@ -1,5 +1,8 @@
 //! The state of one seed's run, and how its operator gives commands.
 
+mod checks;
+mod procedures;
+
 use crate::dice::Dice;
 use crate::model::{Field, PLAYERS, Snapshot};
 use crate::players::{Players, post};
@@ -7,7 +10,7 @@ use crate::site::Site;
 use cluster_tests::{Answer, LONG, TempDir, must, until};
 use serde_json::json;
 use std::collections::BTreeMap;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant, SystemTime};
 
 /// The exit status that asks for a retry.
@@ -33,33 +36,31 @@ pub struct Consumer {
 pub struct Drill {
     seed: u64,
     began: Instant,
-    pub program: PathBuf,
-    pub dice: Dice,
-    pub players: Players,
-    pub site: Site,
+    program: PathBuf,
+    dice: Dice,
+    players: Players,
+    site: Site,
     /// The moments that the site's archive can be restored to, oldest first.
-    pub moments: Vec<Moment>,
-    pub consumer: Consumer,
+    moments: Vec<Moment>,
+    consumer: Consumer,
     // Dropped last, after the processes.
-    pub folder: TempDir,
+    folder: TempDir,
 }
 
 impl Drill {
     /// Founds a cluster, and registers the players.
-    pub fn start(seed: u64, program: PathBuf) -> Self {
+    pub fn start(seed: u64, program: &Path) -> Self {
         let (folder, program) = (must(TempDir::new(&format!("drill-{seed}"))), must(program.canonicalize()));
         let mut site = Site::new(&program, folder.path().join("founded"));
-        must(site.cluster.init(&site.addresses(), &[]));
+        must(site.cluster().init(&site.addresses(), &[]));
         site.open();
         // The feed begins with the service, and the consumer expects every claim.
-        site.cli.retry("events");
+        site.cli().retry("events");
 
         let players = Players::start(Dice::new(!seed));
         for name in PLAYERS {
             let answer = must(post(&site.gateways()[0], "/v1/players", None, &json!({ "name": name }))).expect(201);
-            let (model, acorns) = (&mut players.lock().model, answer["player"]["acorns"].as_i64().expect("a wallet"));
-            model.issue(name, &answer);
-            model.holdings.wallets.insert(name, acorns..=acorns);
+            players.lock().model.register(name, &answer);
         }
 
         let (moments, consumer) = Default::default();
@@ -74,11 +75,11 @@ impl Drill {
     pub fn play(&self) {
         let wanted = {
             let mut game = self.players.lock();
-            (game.gateways, game.profile) = (self.site.gateways(), self.site.cluster.profile_file());
-            game.model.acknowledged + 5
+            (game.gateways, game.profile) = (self.site.gateways(), self.site.cluster().profile_file());
+            game.model.acknowledged() + 5
         };
         until("the players can play", LONG, || {
-            if self.players.lock().model.acknowledged >= wanted {
+            if self.players.lock().model.acknowledged() >= wanted {
                 Ok(())
             } else {
                 Err("their commands fail".to_owned())
@@ -93,7 +94,7 @@ impl Drill {
     /// Runs a command that must succeed. Like an operator, it retries while the cluster is unavailable.
     pub fn run(&self, words: &str) -> Answer {
         self.log(&format!("    icefarm {words}"));
-        let answer = until(&format!("`{words}` ends"), LONG, || match self.site.cli.words(words) {
+        let answer = until(&format!("`{words}` ends"), LONG, || match self.site.cli().words(words) {
             answer if answer.status == Some(UNAVAILABLE) => Err(answer.stderr),
             answer => Ok(answer),
         });
@@ -107,7 +108,7 @@ impl Drill {
             let scale = self.dice.pick([100, 400, 1_600]);
             let after = Duration::from_millis(self.dice.below(scale).into());
             self.log(&format!("    icefarm {words}, killed after {after:?}"));
-            let _ = self.site.cli.spawn(words).wait(after);
+            let _ = self.site.cli().spawn(words).wait(after);
         }
     }
 

@@ -4,16 +4,15 @@
 //! 2. **Use the new.** The secrets are written into each node's folder, and the node picks them up.
 //! 3. **Drop the old**, when the operator repeats the command with `--finish`.
 //!
-//! Each step begins only when every node has confirmed the one before. The state is in the keyring and in `ca/rotating-KIND`, so the
-//! command can be interrupted and repeated.
-
-mod key_files;
+//! Each step begins only when every node that is not lost has confirmed the one before. The state is in the keyring and in
+//! `ca/rotating-KIND`, so the command can be interrupted and repeated.
 
 use super::query::{POLL_INTERVAL, query_directory};
 use crate::args::Globals;
+use crate::cluster::key_files::KeyFiles;
+use crate::cluster::renewal::await_followers;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::{Session, with_session};
-use key_files::KeyFiles;
 use paxos::NodeId;
 use placement::{KeyKind, Rotation, RotationStep};
 use serde_json::json;
@@ -41,6 +40,9 @@ pub struct RotateArgs {
     /// The old token key has leaked: replace all recovery codes too
     #[arg(long, conflicts_with = "finish")]
     leaked: bool,
+    /// Do not wait for these nodes while they are down: they are lost for good, and will be removed
+    #[arg(long, value_name = "NODE", num_args = 1.., value_delimiter = ',')]
+    lost: Vec<NodeId>,
 }
 
 #[derive(Clone, Copy, Debug, clap::ValueEnum)]
@@ -60,7 +62,7 @@ pub fn run(globals: &Globals, args: &RotateArgs) -> Result<(), Failure> {
     };
     let files = KeyFiles::locate(&globals.cluster, kind)?;
     with_session(globals, false, async |session| {
-        let job = Job { session, files: &files, kind, action: format!("admin rotate {kind}") };
+        let job = Job { session, files: &files, kind, lost: &args.lost, action: format!("admin rotate {kind}") };
         if args.finish { job.finish().await } else { job.begin(args.leaked).await }
     })
 }
@@ -69,6 +71,7 @@ struct Job<'a> {
     session: &'a Session<'a>,
     files: &'a KeyFiles,
     kind: KeyKind,
+    lost: &'a [NodeId],
     action: String,
 }
 
@@ -77,11 +80,7 @@ impl Job<'_> {
         let reports = self.wait("answer", |_| true).await?;
         let nodes: Vec<NodeId> = reports.keys().copied().collect();
         if !self.files.is_prepared() {
-            let last = reports
-                .values()
-                .flatten()
-                .filter_map(|report| report.keyring.get(self.kind))
-                .max_by_key(|last| last.number);
+            let last = self.last_rotation(&reports);
             let old = self.files.current_public()?;
             if last.is_some_and(|last| last.old.is_some())
                 || !reports.values().flatten().all(|report| self.uses(report, &old))
@@ -90,7 +89,7 @@ impl Job<'_> {
                     Exit::Rejected,
                     format!("{}: the nodes use other keys than this folder has", self.action),
                 )
-                .hint("use the folder from which the last rotation was begun"));
+                .hint("use the folder from which the last rotation was begun, and see the warnings of `icefarm admin status`"));
             }
             self.files.prepare(last.map_or(1, |last| last.number + 1), &nodes)?;
         }
@@ -125,25 +124,50 @@ impl Job<'_> {
         if !self.files.is_installed() {
             return Err(self.not_begun());
         }
+
+        // A recovery may have lost the first step, and a node may have been rebuilt from an older folder.
+        self.order(RotationStep::Trust(self.kind, rotation.clone())).await?;
+        self.files.install(&self.members().await?)?;
         self.wait("use the new key", |report| self.uses(report, &rotation.new)).await?;
+
         // This client's own credentials must not be those that it is about to drop.
         let profile = self.files.switch()?;
         self.session.client.renew(&profile).map_err(Failure::machine)?;
-        self.order(RotationStep::Drop(self.kind, rotation.number)).await?;
-        self.wait("drop the old key", |report| {
-            self.stored(report, &rotation).is_some_and(|stored| stored.old.is_none())
-        })
-        .await?;
+        await_followers(&self.session.globals.cluster).await;
+        self.drop_old_key(&rotation).await?;
         self.files.conclude()?;
         self.result("rotated", &rotation, &format!("every node has dropped the old {}", self.kind))
     }
 
-    /// A repeat of `--finish` succeeds too.
+    /// A repeat of `--finish` succeeds too. It needs only the keys in use, and redoes whatever a node or the directory has lost since.
     async fn confirm_finished(&self) -> Result<(), Failure> {
         let reports = self.wait("answer", |_| true).await?;
-        let last = reports.values().flatten().find_map(|report| report.keyring.get(self.kind));
-        let last = last.filter(|last| last.old.is_none()).ok_or_else(|| self.not_begun())?;
+        let last = self.last_rotation(&reports).ok_or_else(|| self.not_begun())?;
+
+        if self.files.current_public()? == last.new {
+            for (node, report) in reports.iter().filter(|_| self.kind == KeyKind::Tokens) {
+                if report.as_ref().is_ok_and(|report| !self.uses(report, &last.new)) {
+                    self.files.reissue_tokens(*node, last.number)?;
+                }
+            }
+            self.wait("use the new key", |report| self.uses(report, &last.new)).await?;
+            if last.old.is_some() {
+                self.drop_old_key(last).await?;
+            }
+        } else if last.old.is_some() {
+            return Err(self.not_begun().hint("use the folder from which it was begun; if that is lost, see \"The cluster's folder is lost\" in docs/runbook.md"));
+        }
         self.result("rotated", last, &format!("the last rotation of the {} has ended", self.kind))
+    }
+
+    async fn drop_old_key(&self, rotation: &Rotation) -> Result<(), Failure> {
+        self.order(RotationStep::Drop(self.kind, rotation.number)).await?;
+        let has_dropped = |report: &KeyReport| self.stored(report, rotation).is_some_and(|stored| stored.old.is_none());
+        self.wait("drop the old key", has_dropped).await.map(drop)
+    }
+
+    fn last_rotation<'r>(&self, reports: &'r Reports) -> Option<&'r Rotation> {
+        reports.values().flatten().filter_map(|report| report.keyring.get(self.kind)).max_by_key(|last| last.number)
     }
 
     fn not_begun(&self) -> Failure {
@@ -168,7 +192,10 @@ impl Job<'_> {
         let (mut fewest, mut since) = (usize::MAX, Instant::now());
         loop {
             let reports = self.reports().await?;
-            let late: Vec<_> = reports.iter().filter(|(_, report)| !report.as_ref().is_ok_and(&is_done)).collect();
+            let late: Vec<_> = reports
+                .iter()
+                .filter(|(node, report)| !report.as_ref().map_or(self.lost.contains(node), &is_done))
+                .collect();
             if late.is_empty() {
                 return Ok(reports);
             }
@@ -182,7 +209,7 @@ impl Job<'_> {
                 let missing: Vec<NodeId> = late.iter().map(|(node, _)| **node).collect();
                 let message = format!("{}: waiting for {} to {what}", self.action, text::list(late.iter().map(why)));
                 return Err(Failure::unavailable(message, client::Reason::Timeout, &missing).hint(
-                    "start or remove a node that is down, and copy the new folder in NODE/keys to a node on another machine; then run this again",
+                    "start a node that is down or name it with --lost, and copy the new folder in NODE/keys to a node on another machine; then run this again",
                 ));
             }
             tokio::time::sleep(POLL_INTERVAL).await;

@@ -7,8 +7,8 @@
 //! | `token.key`, `players.key`, ... | new token keys |
 //! | `installed` | the nodes' folders have the secrets, which must no longer change |
 
-use crate::cluster::files::{newest_node_keys, rotation_dir, write};
-use crate::cluster::init::now;
+use super::files::{newest_node_keys, write};
+use super::init::{TokenSecrets, now};
 use crate::output::{Exit, Failure};
 use auth::secrets::{PlayerKeys, rotation_folder};
 use auth::{PublicKeys, Subject, Token, TokenKey};
@@ -34,11 +34,21 @@ pub struct KeyFiles {
     next: PathBuf,
 }
 
+fn rotation_dir(ca: &Path, kind: KeyKind) -> PathBuf {
+    ca.join(format!("rotating-{kind}"))
+}
+
 fn failed(error: impl std::fmt::Display) -> Failure {
     Failure::machine(error)
 }
 
 impl KeyFiles {
+    /// The files in the cluster's folder `dir`.
+    pub fn at(dir: &Path, cluster: ClusterId, kind: KeyKind) -> Self {
+        let ca = dir.join("ca");
+        Self { kind, cluster, profile: dir.join("client.toml"), dir: dir.to_owned(), next: rotation_dir(&ca, kind), ca }
+    }
+
     /// Finds the cluster's folder from the profile's certificate.
     pub fn locate(profile: &Path, kind: KeyKind) -> Result<Self, Failure> {
         let Profile { cluster, ca, .. } = Profile::load(profile).map_err(Failure::usage)?;
@@ -56,7 +66,32 @@ impl KeyFiles {
     }
 
     pub fn is_installed(&self) -> bool {
-        self.next.join(INSTALLED).exists()
+        self.is_prepared() && self.next.join(INSTALLED).exists()
+    }
+
+    /// Fails while a rotation has yet to make its keys those of `ca`. A new node would get the old ones.
+    pub fn check_switched(&self) -> Result<(), Failure> {
+        if !self.is_prepared() || self.current_public().ok() == Some(self.rotation()?.new) {
+            return Ok(());
+        }
+        Err(Failure::usage(format!("a rotation of the {} was interrupted", self.kind))
+            .hint(format!("run `icefarm admin rotate {}` again, with `--lost NODE` if a node is lost", self.kind)))
+    }
+
+    /// During a rotation of the authority, an identity that has the cross-certificate.
+    pub fn cross_signed(&self) -> Result<Option<NodeIdentity>, Failure> {
+        if !self.is_prepared() {
+            return Ok(None);
+        }
+        self.rotation()?.nodes.keys().next().map(|node| self.next_identity(*node)).transpose()
+    }
+
+    fn next_identity(&self, node: NodeId) -> Result<NodeIdentity, Failure> {
+        NodeIdentity::load(&self.next.join(node.to_string()), self.cluster, node).map_err(failed)
+    }
+
+    pub fn next_player_keys(&self) -> Result<PlayerKeys, Failure> {
+        PlayerKeys::load_complete(&self.next).map_err(failed)
     }
 
     pub fn rotation(&self) -> Result<Rotation, Failure> {
@@ -86,6 +121,11 @@ impl KeyFiles {
 
     /// Creates the new keys. No node gets them yet.
     pub fn prepare(&self, number: u32, nodes: &[NodeId]) -> Result<(), Failure> {
+        // The end of the last rotation may have been interrupted.
+        if self.next.exists() {
+            fs::remove_dir_all(&self.next).map_err(|error| Failure::io("remove", &self.next, &error))?;
+        }
+
         let (old, mut node_keys) = (Some(self.current_public()?), BTreeMap::new());
         let new = match self.kind {
             KeyKind::Authority => {
@@ -112,8 +152,20 @@ impl KeyFiles {
                 public.to_string()
             }
         };
-        let rotation = Rotation { number, new, old, nodes: node_keys };
-        write(&self.next.join(ROTATION), &serde_json::to_string(&rotation).expect("a rotation has a JSON form"))
+        self.write_rotation(&Rotation { number, new, old, nodes: node_keys })
+    }
+
+    /// Continues another cluster's overlap in a restored one, whose nodes are created with the new `secrets`.
+    pub fn inherit(&self, rotation: &Rotation, secrets: &TokenSecrets) -> Result<(), Failure> {
+        secrets.operator.save(&self.next.join(TOKEN_KEY)).map_err(failed)?;
+        let players = PlayerKeys { operator: Some(secrets.operator.public()), ..secrets.players.clone() };
+        players.save(&self.next, None).map_err(failed)?;
+        write(&self.next.join(INSTALLED), "")?;
+        self.write_rotation(rotation)
+    }
+
+    fn write_rotation(&self, rotation: &Rotation) -> Result<(), Failure> {
+        write(&self.next.join(ROTATION), &serde_json::to_string(rotation).expect("a rotation has a JSON form"))
     }
 
     /// Derives recovery codes from the new key.
@@ -121,7 +173,7 @@ impl KeyFiles {
         if self.kind == KeyKind::Authority {
             return Ok(());
         }
-        let keys = PlayerKeys::load_complete(&self.next).map_err(failed)?;
+        let keys = self.next_player_keys()?;
         if keys.recovery.public() == keys.signing.public() {
             return Ok(());
         }
@@ -137,32 +189,58 @@ impl KeyFiles {
 
     /// Writes the secrets into the folders of `nodes`, and returns the name of the new folder there.
     pub fn install(&self, nodes: &[NodeId]) -> Result<String, Failure> {
-        let name = rotation_folder(Path::new(""), self.kind, self.rotation()?.number);
+        let Rotation { number, nodes: reissued, .. } = self.rotation()?;
         write(&self.next.join(INSTALLED), "")?;
+
         for &node in nodes {
-            let folder = self.keys_of(node).join(&name);
-            if folder.exists() {
-                continue;
-            }
-            // A node must never start from half a folder.
-            let partial = self.keys_of(node).join(".partial");
             match self.kind {
-                KeyKind::Authority => {
-                    NodeIdentity::load(&self.next.join(node.to_string()), self.cluster, node)
-                        .and_then(|it| it.save(&partial))
-                        .map_err(failed)?;
-                }
                 KeyKind::Tokens => {
-                    let token = self.next_token_key()?.issue(&Token::new(self.cluster, Subject::Gateway(node), now()));
-                    PlayerKeys::load_complete(&self.next)
-                        .and_then(|keys| keys.save(&partial, Some(&token)))
-                        .map_err(failed)?;
+                    self.install_tokens(node, number, &self.next_token_key()?, &self.next_player_keys()?)?;
                 }
+                KeyKind::Authority if reissued.contains_key(&node) => {
+                    self.create_folder(node, number, |folder| self.next_identity(node)?.save(folder).map_err(failed))?;
+                }
+                // The node was added during the overlap, by the new authority.
+                KeyKind::Authority => {}
             }
-            let renamed = fs::rename(&partial, &folder).and_then(|()| fs::File::open(self.keys_of(node))?.sync_all());
-            renamed.map_err(|error| Failure::io("create", &folder, &error))?;
         }
-        Ok(name.display().to_string())
+        Ok(rotation_folder(Path::new(""), self.kind, number).display().to_string())
+    }
+
+    /// Writes the token keys in use, which are those of rotation `number`, into the folder of `node`.
+    pub fn reissue_tokens(&self, node: NodeId, number: u32) -> Result<(), Failure> {
+        let operator = TokenKey::load(&self.ca.join(TOKEN_KEY)).map_err(failed)?;
+        let players = PlayerKeys { operator: Some(operator.public()), ..self.current_player_keys()? };
+        self.install_tokens(node, number, &operator, &players)
+    }
+
+    fn install_tokens(
+        &self,
+        node: NodeId,
+        number: u32,
+        operator: &TokenKey,
+        players: &PlayerKeys,
+    ) -> Result<(), Failure> {
+        let token = operator.issue(&Token::new(self.cluster, Subject::Gateway(node), now()));
+        self.create_folder(node, number, |folder| players.save(folder, Some(&token)).map_err(failed))
+    }
+
+    /// Creates a node's folder of a rotation, unless it exists. A node must never start from half a folder.
+    fn create_folder(
+        &self,
+        node: NodeId,
+        number: u32,
+        fill: impl FnOnce(&Path) -> Result<(), Failure>,
+    ) -> Result<(), Failure> {
+        let keys = self.keys_of(node);
+        let (partial, folder) = (keys.join(".partial"), rotation_folder(&keys, self.kind, number));
+        if folder.exists() {
+            return Ok(());
+        }
+
+        fill(&partial)?;
+        let renamed = fs::rename(&partial, &folder).and_then(|()| fs::File::open(&keys)?.sync_all());
+        renamed.map_err(|error| Failure::io("create", &folder, &error))
     }
 
     fn next_token_key(&self) -> Result<TokenKey, Failure> {

@@ -1,11 +1,11 @@
 //! The runbook's procedures, and the accidents that call for them. Damage stays until the operator follows the advice of `admin status`,
 //! so later procedures meet it.
 
-use crate::checks::list;
-use crate::drill::{Drill, Moment};
+use super::checks::list;
+use super::{Drill, Moment};
 use crate::players::post;
 use crate::site::{Damage, SIZE, Site};
-use cluster_tests::{LONG, Signal, clock, copy, must, until};
+use cluster_tests::{LONG, Signal, copy, must, until};
 use paxos::NodeId;
 use serde_json::json;
 use std::fs;
@@ -27,19 +27,19 @@ static PROCEDURES: [Procedure; 19] = [
     Procedure { name: "back up once", weight: 2, is_possible: |_| true, run: Drill::back_up },
     Procedure { name: "prune", weight: 1, is_possible: Drill::is_backed_up, run: Drill::prune },
     Procedure { name: "lose the archive", weight: 1, is_possible: Drill::is_backed_up, run: Drill::lose_archive },
-    Procedure { name: "kill the archiver", weight: 1, is_possible: Drill::is_backed_up, run: |it| it.site.archiver = None },
+    Procedure { name: "kill the archiver", weight: 1, is_possible: Drill::is_backed_up, run: |it| it.site.kill_archiver() },
     Procedure { name: "restore", weight: 3, is_possible: Drill::is_backed_up, run: Drill::restore },
     Procedure { name: "recover", weight: 2, is_possible: |it| it.is_backed_up() && it.may_lose_node(), run: Drill::recover },
-    Procedure { name: "go back to a cold copy", weight: 1, is_possible: |it| it.site.damaged.is_none(), run: Drill::roll_back },
+    Procedure { name: "go back to a cold copy", weight: 1, is_possible: |it| it.site.damaged().is_none(), run: Drill::roll_back },
     Procedure { name: "rotate the token key", weight: 3, is_possible: |_| true, run: |it| it.rotate(TOKEN_KEY) },
     Procedure { name: "rotate the authority", weight: 3, is_possible: |_| true, run: |it| it.rotate("authority") },
-    Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports() && it.site.running.len() < 5, run: |it| it.site.add_node() },
+    Procedure { name: "add a node", weight: 1, is_possible: |it| it.has_ports() && it.site.running().len() < 5, run: |it| it.site.add_node() },
     Procedure { name: "lose a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::lose_node },
     Procedure { name: "wipe a node", weight: 2, is_possible: Drill::may_lose_node, run: Drill::wipe_node },
-    Procedure { name: "split or merge", weight: 3, is_possible: |it| it.site.damaged.is_none(), run: Drill::reshape },
+    Procedure { name: "split or merge", weight: 3, is_possible: |it| it.site.damaged().is_none(), run: Drill::reshape },
     Procedure { name: "ban", weight: 1, is_possible: Drill::has_spare_player, run: Drill::ban },
     Procedure { name: "delete", weight: 2, is_possible: Drill::has_spare_player, run: Drill::delete },
-    Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.history.is_some(), run: |it| it.site.history = None },
+    Procedure { name: "kill the history service", weight: 1, is_possible: |it| it.site.has_history(), run: |it| it.site.kill_history() },
     Procedure { name: "lose the history's disk", weight: 1, is_possible: |_| true, run: Drill::lose_history },
     Procedure { name: "start with a wrong clock", weight: 2, is_possible: |_| true, run: Drill::start_with_wrong_clock },
     Procedure { name: "follow the advice", weight: 4, is_possible: |it| !it.site.is_well(), run: Drill::follow_advice },
@@ -56,15 +56,15 @@ impl Drill {
     }
 
     fn is_backed_up(&self) -> bool {
-        self.site.archiver.is_some()
+        self.site.has_archiver()
     }
 
     fn has_ports(&self) -> bool {
-        self.site.cluster.nodes().count() <= MAX_NODE_NUMBER
+        self.site.cluster().nodes().count() <= MAX_NODE_NUMBER
     }
 
     fn may_lose_node(&self) -> bool {
-        self.site.damaged.is_none() && self.has_ports()
+        self.site.damaged().is_none() && self.has_ports()
     }
 
     fn has_spare_player(&self) -> bool {
@@ -72,13 +72,13 @@ impl Drill {
     }
 
     fn back_up(&mut self) {
-        self.site.archiver = None;
-        let (cli, offset) = (self.site.cli.clone(), self.dice.pick(["+0d", "+1d", "-1d"]));
+        self.site.kill_archiver();
+        let offset = self.dice.pick(["+0d", "+1d", "-1d"]);
         self.log(&format!("    the archiver's clock is at {offset}"));
 
-        self.site.cli = cli.clone().with_environment(clock::shifted(offset));
+        self.site.set_clock(Some(offset));
         self.run_interrupted("admin backup create archive");
-        self.site.cli = cli;
+        self.site.set_clock(None);
         self.site.start_archiver();
     }
 
@@ -89,7 +89,7 @@ impl Drill {
 
     /// As when a mount is lost.
     fn lose_archive(&mut self) {
-        let (archive, lost) = (self.site.folder.join("archive"), self.site.folder.join("lost-archive"));
+        let (archive, lost) = (self.site.folder().join("archive"), self.site.folder().join("lost-archive"));
         let _ = fs::remove_dir_all(&lost);
         must(fs::rename(&archive, lost).and_then(|()| fs::create_dir_all(&archive)));
         self.moments.clear();
@@ -98,8 +98,8 @@ impl Drill {
     fn restore(&mut self) {
         let folder = self.folder.path().join(format!("restored-{}", self.dice.below(u32::MAX)));
         let old = std::mem::replace(&mut self.site, Site::new(&self.program, folder));
-        self.site.rotating.extend(old.rotating.get(TOKEN_KEY));
-        let from = format!("../{}", old.folder.file_name().expect("a site has a name").display());
+        self.site.set_rotating(TOKEN_KEY, old.is_rotating(TOKEN_KEY));
+        let from = format!("../{}", old.folder().file_name().expect("a site has a name").display());
         drop(old);
         self.pause();
 
@@ -108,11 +108,11 @@ impl Drill {
             |keys| format!("admin restore {from}/archive --data data --keys {from}/{keys} --node {nodes}{options}");
         // An old copy of the keys may be refused. If it is accepted, the credentials must be right all the same.
         if self.dice.one_in(2) {
-            let answer = self.site.cli.words(&words("first-keys"));
+            let answer = self.site.cli().words(&words("first-keys"));
             self.log(&format!("    icefarm {}: status {:?}", words("first-keys"), answer.status));
         }
         self.maybe_interrupt(&words("data"));
-        if !self.site.cluster.data().join("cluster.toml").exists() {
+        if !self.site.cluster().data().join("cluster.toml").exists() {
             self.run(&words("data"));
         }
         self.site.open();
@@ -128,17 +128,13 @@ impl Drill {
 
         let Moment { time, snapshot } = self.dice.pick(moments);
         model.rewind(&snapshot);
-        // A player who was deleted during a rotation could not play again.
-        let skips_deletions = self.dice.one_in(2) && model.deleted != snapshot.deleted && model.rotations.begun == 0;
-        if skips_deletions {
-            model.deleted = snapshot.deleted;
-        }
+        let skips_deletions = self.dice.one_in(2) && model.undelete_since(&snapshot);
         format!(" --at {}{}", rfc3339(time), if skips_deletions { " --skip-deletions" } else { "" })
     }
 
     fn recover(&mut self) {
-        let survivor = *self.dice.pick(&self.site.running);
-        let lost: Vec<NodeId> = self.site.running.iter().copied().filter(|node| *node != survivor).collect();
+        let survivor = *self.dice.pick(self.site.running());
+        let lost: Vec<NodeId> = self.site.running().iter().copied().filter(|node| *node != survivor).collect();
         self.site.kill(&lost);
         self.pause();
         let Moment { snapshot, .. } = self.moments.last().expect("the last check has seen a backup");
@@ -146,14 +142,14 @@ impl Drill {
 
         let lost: Vec<String> = lost.iter().map(NodeId::to_string).collect();
         let words = format!("admin recover --lost {} --archive archive", lost.join(" "));
-        self.site.cli.retry(&format!("{words} --dry-run"));
+        self.site.cli().retry(&format!("{words} --dry-run"));
         self.run_interrupted(&format!("{words} --yes"));
         self.play();
 
         self.site.add_node();
         self.site.add_node();
         until("every shard has three voters again", LONG, || {
-            let shards = self.site.cli.json("admin shards", 0);
+            let shards = self.site.cli().json("admin shards", 0);
             let short = list(&shards["shards"]).find(|shard| list(&shard["voters"]).count() != 3);
             short.map_or(Ok(()), |shard| Err(shard.to_string()))
         });
@@ -161,7 +157,7 @@ impl Drill {
 
     /// The archiver and the history service see a future that the cluster then forgets.
     fn roll_back(&mut self) {
-        let (data, cold) = (self.site.cluster.data().to_owned(), self.site.folder.join("cold-copy"));
+        let (data, cold) = (self.site.cluster().data().to_owned(), self.site.folder().join("cold-copy"));
         self.pause();
         self.site.stop_nodes(Signal::TERM);
         copy(&data, &cold);
@@ -178,21 +174,34 @@ impl Drill {
 
     /// Begins a rotation, or finishes the one that has begun.
     fn rotate(&mut self, key: &'static str) {
-        let words = match self.site.damaged {
-            Some((node, Damage::Lost)) => format!("admin rotate {key} --lost {node}"),
-            _ => format!("admin rotate {key}"),
-        };
         // A node whose keys are out of date gets the current ones from a repeated `--finish`.
-        if self.site.rotating.contains(key)
-            || self.site.cli.words("admin status").stdout.contains(&format!("{key} --finish"))
-        {
-            self.run_interrupted(&format!("{words} --finish"));
+        let finishes = self.site.is_rotating(key)
+            || self.site.cli().words("admin status").stdout.contains(&format!("{key} --finish"));
+        let has_leaked = key == TOKEN_KEY && self.dice.one_in(2);
+        let words = format!(
+            "admin rotate {key}{}",
+            if finishes {
+                " --finish"
+            } else if has_leaked {
+                " --leaked"
+            } else {
+                ""
+            }
+        );
+
+        self.maybe_interrupt(&words);
+        if self.may_lose_node() && self.dice.one_in(5) {
+            self.lose_node();
+        }
+        match self.site.damaged() {
+            Some((node, Damage::Lost)) => self.run(&format!("{words} --lost {node}")),
+            _ => self.run(&words),
+        };
+
+        if finishes {
             return self.note_finished(key);
         }
-
-        let has_leaked = key == TOKEN_KEY && self.dice.one_in(2);
-        self.run_interrupted(&format!("{words}{}", if has_leaked { " --leaked" } else { "" }));
-        self.site.rotating.insert(key);
+        self.site.set_rotating(key, true);
         if key == TOKEN_KEY {
             self.renew_credentials(has_leaked);
         }
@@ -200,10 +209,7 @@ impl Drill {
 
     fn renew_credentials(&self, has_leaked: bool) {
         let (model, gateway) = (&mut self.players.lock().model, &self.site.gateways()[0]);
-        model.rotations.begun += 1;
-        if has_leaked {
-            model.rotations.leaked = model.rotations.begun;
-        }
+        model.begin_rotation(has_leaked);
         for name in model.active() {
             let renewed = post(gateway, "/v1/players", Some(model.token(name)), &json!({ "name": name }));
             model.issue(name, &must(renewed).expect(201));
@@ -211,25 +217,25 @@ impl Drill {
     }
 
     fn note_finished(&mut self, key: &str) {
-        self.site.rotating.remove(key);
+        self.site.set_rotating(key, false);
         if key == TOKEN_KEY {
-            let rotations = &mut self.players.lock().model.rotations;
-            rotations.finished = rotations.begun;
+            self.players.lock().model.finish_rotation();
         }
     }
 
     fn lose_node(&mut self) {
-        let node = *self.dice.pick(&self.site.running);
+        let node = *self.dice.pick(self.site.running());
+        self.log(&format!("    {node} is lost"));
         self.site.kill(&[node]);
-        self.site.damaged = Some((node, Damage::Lost));
+        self.site.set_damaged(Some((node, Damage::Lost)));
     }
 
     /// Rebuilds a voter with an empty disk, and perhaps from a folder that is older than the rotations of the token key.
     fn wipe_node(&mut self) {
-        let shards = self.site.cli.json("admin shards", 0);
+        let shards = self.site.cli().json("admin shards", 0);
         let voter = self.dice.pick(list(&shards["shards"][0]["voters"]));
         let node: NodeId = must(voter.as_str().expect("a node").parse());
-        let home = self.site.cluster.home(node);
+        let home = self.site.cluster().home(node);
         self.site.kill(&[node]);
         must(fs::remove_dir_all(home.join("data")));
 
@@ -242,11 +248,11 @@ impl Drill {
             }
         }
         self.site.start_node(node, None);
-        self.site.damaged = Some((node, Damage::Wiped));
+        self.site.set_damaged(Some((node, Damage::Wiped)));
     }
 
     fn reshape(&mut self) {
-        let shards = self.site.cli.json("admin shards", 0);
+        let shards = self.site.cli().json("admin shards", 0);
         let mut shards: Vec<_> =
             list(&shards["shards"]).filter_map(|it| it["buckets"][0].as_u64().zip(it["shard"].as_u64())).collect();
         shards.sort_unstable();
@@ -256,24 +262,29 @@ impl Drill {
             Some(child) => format!("admin merge {} {}", shards[child - 1].1, shards[child].1),
             None => format!("admin split {}", self.dice.pick(shards).1),
         };
-        self.run(&words);
+        if self.may_lose_node() && self.dice.one_in(3) {
+            self.run(&format!("{words} --detach"));
+            self.lose_node();
+        } else {
+            self.run(&words);
+        }
     }
 
     fn ban(&mut self) {
         let name = self.dice.pick(self.players.lock().model.active());
         self.run_interrupted(&format!("admin player ban {name} --reason drill"));
-        self.players.lock().model.banned.insert(name);
+        self.players.lock().model.ban(name);
     }
 
     fn delete(&mut self) {
         let name = self.dice.pick(self.players.lock().model.active());
         self.run_interrupted(&format!("admin player delete {name} --reason drill"));
-        self.players.lock().model.deleted.insert(name);
+        self.players.lock().model.delete(name);
     }
 
     fn lose_history(&mut self) {
-        self.site.history = None;
-        must(fs::remove_dir_all(self.site.folder.join("history")));
+        self.site.kill_history();
+        must(fs::remove_dir_all(self.site.folder().join("history")));
         self.play();
         self.site.start_history();
     }
@@ -291,11 +302,14 @@ impl Drill {
     /// Does what `admin status` says until it is clean. The operator knows only that a node which is down is lost for good.
     pub fn follow_advice(&mut self) {
         until("the advice of `admin status` makes it clean", 2 * LONG, || {
-            let status = self.site.cli.words("admin status").stdout;
-            if let Some((lost, _)) = self.site.damaged.take_if(|it| it.1 == Damage::Lost && status.contains("is down"))
-            {
+            let status = self.site.cli().words("admin status").stdout;
+            if let Some((lost, Damage::Lost)) = self.site.damaged().filter(|_| status.contains("is down")) {
+                self.site.set_damaged(None);
                 self.site.add_node();
-                self.run(&format!("admin remove-node {lost}"));
+                // It is refused until the directory lists the new node.
+                let words = format!("admin remove-node {lost}");
+                self.maybe_interrupt(&words);
+                self.site.cli().retry(&words);
             }
             // The first command on a line is the remedy.
             for words in status.lines().filter_map(|line| line.split('`').nth(1)?.strip_prefix("icefarm ")) {
@@ -304,22 +318,29 @@ impl Drill {
 
             // The cluster may have repaired a wiped node by moving its replicas.
             let is_clean = self.reported_problems().is_empty();
-            self.site.damaged.take_if(|(_, damage)| is_clean && *damage == Damage::Wiped);
+            if is_clean && matches!(self.site.damaged(), Some((_, Damage::Wiped))) {
+                self.site.set_damaged(None);
+            }
             if is_clean && self.site.is_well() { Ok(()) } else { Err(status) }
+        });
+        until("every job has ended", LONG, || {
+            let jobs = self.site.cli().json("admin jobs", 0);
+            let is_over = list(&jobs["jobs"]).all(|job| job["state"] != "running" && job["state"] != "waiting");
+            if is_over { Ok(()) } else { Err(jobs.to_string()) }
         });
     }
 
     fn obey(&mut self, words: &str) {
         match words.split(' ').collect::<Vec<_>>()[..] {
-            ["history", ..] if self.site.history.is_none() => self.site.start_history(),
-            ["admin", "backup", ..] if self.site.archiver.is_none() => self.site.start_archiver(),
+            ["history", ..] if !self.site.has_history() => self.site.start_history(),
+            ["admin", "backup", ..] if !self.site.has_archiver() => self.site.start_archiver(),
             // The service is starting.
             ["history", ..] | ["admin", "backup", ..] => {}
             ["admin", "rotate", key, "--finish"] => {
                 self.run(words);
                 self.note_finished(key);
             }
-            _ => _ = self.run(words),
+            _ => self.run_interrupted(words),
         }
     }
 }

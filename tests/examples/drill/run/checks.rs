@@ -1,6 +1,6 @@
 //! Compares the cluster with the model. Each check polls, since deletions, payments and reports take a moment to arrive.
 
-use crate::drill::{Consumer, Drill, Moment, Owners};
+use super::{Consumer, Drill, Moment, Owners};
 use crate::model::{Field, PLAYERS};
 use crate::players::post;
 use cluster_tests::{LONG, http, must, until};
@@ -18,10 +18,10 @@ impl Drill {
 
         self.pause();
         let owners = until("land and wallets are valid", LONG, || self.read_world());
-        if self.site.history.is_some() {
+        if self.site.has_history() {
             self.consumer = until("the feed agrees with the world, or has a gap", LONG, || self.follow_feed());
         }
-        if self.site.archiver.is_some() {
+        if self.site.has_archiver() {
             self.check_backup(&owners);
         }
         self.play();
@@ -29,7 +29,7 @@ impl Drill {
 
     /// The problems that `admin status` reports.
     pub fn reported_problems(&self) -> Vec<Value> {
-        let answer = self.site.cli.words("admin status --json");
+        let answer = self.site.cli().words("admin status --json");
         let status = answer.json();
         let lists = ["/nodes/down", "/nodes/conditions", "/shards/short", "/policy/unmet/replicas", "/warnings"];
         let found = lists.into_iter().filter_map(|list| status.pointer(list).cloned());
@@ -49,7 +49,7 @@ impl Drill {
 
     fn compare_credentials(&self) -> Result<(), String> {
         let (game, gateways) = (self.players.lock(), self.site.gateways());
-        for (credentials, gateway) in game.model.credentials.iter().zip(gateways.iter().cycle()) {
+        for (credentials, gateway) in game.model.credentials().iter().zip(gateways.iter().cycle()) {
             let (name, rotation) = (credentials.player, credentials.rotation);
             let statuses = [
                 post(gateway, "/v1/players", Some(&credentials.token), &json!({ "name": name }))?.status,
@@ -78,15 +78,15 @@ impl Drill {
             }
 
             let acorns: i64 = ["acorns", "pending"].iter().filter_map(|part| export["player"][part].as_i64()).sum();
-            let valid = if model.deleted.contains(name) { 0..=0 } else { model.holdings.wallets[name].clone() };
+            let valid = if model.deleted().contains(name) { 0..=0 } else { model.holdings().wallets()[name].clone() };
             if !valid.contains(&acorns) {
                 return Err(format!("{name} has {acorns} acorns, not {valid:?}"));
             }
         }
 
-        for field in owners.keys().chain(model.holdings.owners.keys()) {
-            let (owner, valid) = (owners.get(field).map(String::as_str), model.holdings.owners.get(field));
-            if !valid.into_iter().flatten().any(|valid| valid.filter(|name| !model.deleted.contains(name)) == owner) {
+        for field in owners.keys().chain(model.holdings().owners().keys()) {
+            let (owner, valid) = (owners.get(field).map(String::as_str), model.holdings().owners().get(field));
+            if !valid.into_iter().flatten().any(|valid| valid.filter(|name| !model.deleted().contains(name)) == owner) {
                 return Err(format!("{field:?} belongs to {owner:?}, not to one of {valid:?}"));
             }
         }
@@ -149,14 +149,14 @@ impl Drill {
             age.filter(|age: &f64| *age < waited).ok_or_else(|| format!("its age is {age:?} s"))
         });
 
-        let verified = self.site.cli.words("admin backup verify archive --json").expect(0).last_json();
+        let verified = self.site.cli().words("admin backup verify archive --json").expect(0).last_json();
         assert_eq!(verified["world"]["fields"], owners.len(), "the fresh backup is of another world");
         self.moments.push(Moment { time: SystemTime::now(), snapshot: self.players.lock().model.snapshot() });
     }
 
     /// Reads as the operator.
     fn get(&self, path: &str) -> Result<Value, String> {
-        let token = must(client::Profile::load(&self.site.cluster.profile_file())).token;
+        let token = must(client::Profile::load(&self.site.cluster().profile_file())).token;
         let headers = [("Authorization", &*format!("Bearer {}", token.to_hex()))];
         match http::ask(&self.site.gateways()[0], &format!("GET {path}"), &headers, None)? {
             reply if reply.status == 200 => Ok(reply.expect(200)),

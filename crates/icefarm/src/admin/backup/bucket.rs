@@ -1,0 +1,226 @@
+//! An archive in an S3 bucket, through `object_store`.
+
+use crate::output::{Failure, stdout};
+use archive::{Store, StoreError};
+use bytes::Bytes;
+use futures_util::future::{FutureExt, LocalBoxFuture};
+use futures_util::stream::{self, StreamExt};
+use object_store::aws::{AmazonS3, AmazonS3Builder, AmazonS3ConfigKey as Key, Checksum};
+use object_store::client::{HttpClient, HttpConnector, HttpError, ReqwestConnector};
+use object_store::path::Path;
+use object_store::prefix::PrefixStore;
+use object_store::{Certificate, ClientOptions, Error, ObjectStore, ObjectStoreExt, PutMode, RetryConfig};
+use std::cell::Cell;
+use std::time::{Duration, Instant};
+
+/// The library retries silently, also a mistyped address, and no 409 of a conditional write. So it only bridges short faults.
+const MAX_RETRIES: usize = 3;
+const RETRY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The pause between two series of the library's attempts doubles from the first to the longest.
+const FIRST_PAUSE: Duration = Duration::from_millis(250);
+const LONGEST_PAUSE: Duration = Duration::from_secs(15);
+
+pub struct Bucket {
+    plain: PrefixStore<AmazonS3>,
+    /// Object Lock needs a checksum header with each write, which some other stores refuse.
+    checksummed: PrefixStore<AmazonS3>,
+    needs_checksum: Cell<bool>,
+    /// Until the store has answered once, a failed connection is taken for a wrong address.
+    has_answered: Cell<bool>,
+    patience: Duration,
+}
+
+impl Bucket {
+    /// Takes its settings from the environment. A request that may still succeed is retried for `patience`.
+    pub fn open(name: &str, prefix: &Path, patience: Duration) -> Result<Self, Failure> {
+        let build = |builder: AmazonS3Builder| match builder.build() {
+            Ok(store) => Ok(PrefixStore::new(store, prefix.clone())),
+            Err(error) => Err(Failure::usage(format!("s3://{name}/{prefix}: {}", explain(&error)))),
+        };
+        let builder = settings()?.with_bucket_name(name);
+        let (plain, checksummed) = (build(builder.clone())?, build(builder.with_checksum_algorithm(Checksum::SHA256))?);
+        Ok(Self { plain, checksummed, needs_checksum: Cell::new(false), has_answered: Cell::new(false), patience })
+    }
+
+    async fn retry<T>(
+        &self,
+        action: &'static str,
+        path: &str,
+        attempt: impl AsyncFn() -> Result<T, Error>,
+    ) -> Result<T, StoreError> {
+        let (deadline, mut pause) = (Instant::now() + self.patience, FIRST_PAUSE);
+        loop {
+            let error = match attempt().await {
+                Ok(value) => {
+                    self.has_answered.set(true);
+                    return Ok(value);
+                }
+                Err(error) => error,
+            };
+
+            let failure = StoreError { action, path: path.to_owned(), reason: explain(&error) };
+            if !self.is_transient(&error) || Instant::now() >= deadline {
+                return Err(failure);
+            }
+            stdout::note(format!("{failure}; retrying"));
+            tokio::time::sleep(pause).await;
+            pause = (pause * 2).min(LONGEST_PAUSE);
+        }
+    }
+
+    fn is_transient(&self, error: &Error) -> bool {
+        let is_network = causes(error).any(<dyn std::error::Error>::is::<HttpError>);
+        matches!(status(error), Some(408 | 409 | 429 | 500 | 502..=504))
+            || innermost(error).contains("<Code>RequestTimeout<")
+            || is_network && self.has_answered.get()
+    }
+
+    async fn put(&self, path: &str, bytes: &Bytes) -> Result<bool, Error> {
+        loop {
+            let has_checksum = self.needs_checksum.get();
+            let store = if has_checksum { &self.checksummed } else { &self.plain };
+            match store.put_opts(&path.into(), bytes.clone().into(), PutMode::Create.into()).await {
+                // 409 means that another request for the same key was in flight, which may have failed too.
+                Err(error @ Error::AlreadyExists { .. }) if status(&error) != Some(409) => return Ok(false),
+                Err(error) if !has_checksum && asks_for_checksum(&error) => self.needs_checksum.set(true),
+                result => return result.map(|_| true),
+            }
+        }
+    }
+}
+
+impl Store for Bucket {
+    fn get<'a>(&'a self, path: &'a str) -> LocalBoxFuture<'a, Result<Option<Bytes>, StoreError>> {
+        let get = async move || match self.plain.get(&path.into()).await {
+            Err(Error::NotFound { .. }) => Ok(None),
+            found => found?.bytes().await.map(Some),
+        };
+        self.retry("read", path, get).boxed_local()
+    }
+
+    fn create<'a>(&'a self, path: &'a str, bytes: Bytes) -> LocalBoxFuture<'a, Result<bool, StoreError>> {
+        self.retry("write", path, async move || self.put(path, &bytes).await).boxed_local()
+    }
+
+    fn delete<'a>(&'a self, paths: &'a [String]) -> LocalBoxFuture<'a, Result<(), StoreError>> {
+        let delete = async move || {
+            let keys: Vec<_> = paths.iter().map(|path| Ok(path.as_str().into())).collect();
+            let mut results = self.plain.delete_stream(stream::iter(keys).boxed());
+            while let Some(result) = results.next().await {
+                if !matches!(result, Err(Error::NotFound { .. })) {
+                    result?;
+                }
+            }
+            Ok(())
+        };
+        self.retry("delete", paths.first().map_or("", String::as_str), delete).boxed_local()
+    }
+
+    fn list<'a>(&'a self, folder: &'a str) -> LocalBoxFuture<'a, Result<Vec<String>, StoreError>> {
+        let list = async move || {
+            let found = self.plain.list_with_delimiter(Some(&folder.into())).await?;
+            let paths = found.common_prefixes.iter().chain(found.objects.iter().map(|object| &object.location));
+            Ok(paths.filter_map(Path::filename).map(str::to_owned).collect())
+        };
+        self.retry("list the folder", folder, list).boxed_local()
+    }
+}
+
+fn settings() -> Result<AmazonS3Builder, Failure> {
+    // Another part of the program may have installed it.
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let builder = AmazonS3Builder::from_env();
+    let has = |keys: &[Key]| keys.iter().all(|key| builder.get_config_value(key).is_some());
+    let sources: [&[Key]; 5] = [
+        &[Key::AccessKeyId],
+        &[Key::WebIdentityTokenFile, Key::RoleArn],
+        &[Key::ContainerCredentialsRelativeUri],
+        &[Key::ContainerCredentialsFullUri, Key::ContainerAuthorizationTokenFile],
+        &[Key::MetadataEndpoint],
+    ];
+    // Otherwise the library asks the machine's metadata service, which fails slowly and obscurely outside a cloud.
+    if !sources.into_iter().any(has) {
+        return Err(Failure::usage("there are no credentials for S3")
+            .hint("set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or AWS_METADATA_ENDPOINT for an instance's role"));
+    }
+    let endpoint = [Key::S3Endpoint, Key::Endpoint].iter().find_map(|key| builder.get_config_value(key));
+    // The library panics on what it cannot put into a request.
+    if let Some(endpoint) = endpoint.as_ref().filter(|endpoint| !is_web_address(endpoint)) {
+        return Err(Failure::usage(format!("AWS_ENDPOINT_URL is '{endpoint}'"))
+            .hint("write it as https://HOST or http://HOST:PORT"));
+    }
+    let is_garbled = |key: &Key| {
+        builder.get_config_value(key).is_some_and(|value| !value.chars().all(|sign| sign.is_ascii_graphic()))
+    };
+    if let Some(key) = [Key::AccessKeyId, Key::Token, Key::Region].into_iter().find(is_garbled) {
+        return Err(Failure::usage(format!("{} has a blank or a special character", key.as_ref().to_uppercase())));
+    }
+    let is_plain = endpoint.is_some_and(|endpoint| endpoint.starts_with("http://"));
+    let retry = RetryConfig { max_retries: MAX_RETRIES, retry_timeout: RETRY_TIMEOUT, ..RetryConfig::default() };
+    Ok(builder.with_allow_http(is_plain).with_retry(retry).with_http_connector(WithFallbackRoots))
+}
+
+fn is_web_address(text: &str) -> bool {
+    let is_plain = text.chars().all(|sign| sign.is_ascii_alphanumeric() || ":/.-_[]%".contains(sign));
+    is_plain && url::Url::parse(text).is_ok_and(|url| matches!(url.scheme(), "http" | "https") && text.contains("://"))
+}
+
+#[derive(Debug)]
+struct WithFallbackRoots;
+
+impl HttpConnector for WithFallbackRoots {
+    fn connect(&self, options: &ClientOptions) -> Result<HttpClient, Error> {
+        let mut options = options.clone();
+        for root in gateway::outbound::fallback_roots() {
+            options = options.with_root_certificate(Certificate::from_der(root)?);
+        }
+        ReqwestConnector::default().connect(&options)
+    }
+}
+
+fn causes(error: &Error) -> impl Iterator<Item = &(dyn std::error::Error + 'static)> {
+    std::iter::successors(Some(error as &dyn std::error::Error), |&error| error.source())
+}
+
+/// The innermost cause names the problem. The outer ones repeat the request.
+fn innermost(error: &Error) -> String {
+    causes(error).last().map(ToString::to_string).unwrap_or_default()
+}
+
+/// The HTTP status. The library does not export the type that has it.
+fn status(error: &Error) -> Option<u16> {
+    innermost(error).split_once("status code: ")?.1.get(..3)?.parse().ok()
+}
+
+fn asks_for_checksum(error: &Error) -> bool {
+    let text = innermost(error).to_lowercase();
+    ["content-md5", "x-amz-checksum", "object lock"].iter().any(|word| text.contains(word))
+}
+
+fn explain(error: &Error) -> String {
+    let text = innermost(error);
+    let tagged = |tag: &str| Some(text.split_once(&format!("<{tag}>"))?.1.split_once('<')?.0);
+    let cause =
+        tagged("Code").zip(tagged("Message")).map_or(text.clone(), |(code, message)| format!("{message} ({code})"));
+    if status(error) == Some(501) {
+        return format!("{cause}: an archive needs a store with conditional writes (If-None-Match) and DeleteObjects");
+    }
+    cause
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_endpoint_needs_a_scheme_and_a_host() {
+        assert!(
+            ["http://127.0.0.1:9000", "https://s3.example.org/", "http://[::1]:9000"].into_iter().all(is_web_address)
+        );
+        for wrong in
+            ["127.0.0.1:9000", "localhost:9000", "http:store", "http://", "http://a b", "http://a:99999", "ftp://a"]
+        {
+            assert!(!is_web_address(wrong), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,60 @@
+//! The part of `admin status` about clocks, keys and services, and `icefarm admin retire`.
+
+use crate::output::{Failure, stdout, text};
+use crate::session::Session;
+use serde_json::json;
+use wire::vitals::{Service, VitalsAsk};
+
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum ServiceArg {
+    /// `icefarm admin backup create --follow`
+    Archiver,
+    /// `icefarm history`
+    History,
+}
+
+/// Nodes before version 0.4.0 report nothing, and neither does any node to a service's token.
+pub async fn read(session: &Session<'_>) -> json::Vitals {
+    json::Vitals::new(&session.client.vitals(VitalsAsk::Read).await.unwrap_or_default())
+}
+
+pub fn status_lines(vitals: &json::Vitals) -> impl Iterator<Item = String> {
+    let backup =
+        vitals.backup_age_ms.map(|age| format!("backup  the last restore point is {} old", text::duration(age)));
+    let time = time_offset(vitals).map(|offset| {
+        format!("time    the world's time is {offset} the nodes' clocks, which have been wrong; it closes the gap by 90 min a day")
+    });
+    let warnings = vitals.warnings.iter().map(|warning| format!("warning {}", text::printable(&warning.to_string())));
+    backup.into_iter().chain(time).chain(warnings)
+}
+
+/// Such as `2 h ahead of`; `None` if the world's time is that of the clocks.
+pub fn time_offset(vitals: &json::Vitals) -> Option<String> {
+    let (offset, direction) = (vitals.time_offset_ms, if vitals.time_offset_ms > 0 { "ahead of" } else { "behind" });
+    (offset != 0).then(|| format!("{} {direction}", text::duration(offset.unsigned_abs())))
+}
+
+pub async fn retire(session: &Session<'_>, service: ServiceArg) -> Result<(), Failure> {
+    let service = match service {
+        ServiceArg::Archiver => Service::Archiver,
+        ServiceArg::History => Service::History,
+    };
+    let told = session
+        .client
+        .vitals(VitalsAsk::Retire(service))
+        .await
+        .map_err(|error| session.explain("admin retire", &error))?;
+
+    let missing: Vec<_> =
+        session.client.known_nodes().iter().map(|node| node.id).filter(|id| !told.contains_key(id)).collect();
+    if !missing.is_empty() {
+        let message = format!("admin retire: no answer from {}", text::list(&missing));
+        return Err(Failure::unavailable(message, client::Reason::Timeout, &missing)
+            .hint("run this again when every node is up, with version 0.4.0 or later"));
+    }
+
+    if session.globals.json {
+        return stdout::json(&json!({ "outcome": "retired", "service": service.word() }));
+    }
+    stdout::text("the nodes no longer expect this service, until it runs again\n")
+}

@@ -1,0 +1,100 @@
+//! A service's heartbeats. They tell the nodes how the service is doing, and their answers tell the service the nodes' time.
+
+use crate::cluster::init;
+use client::Client;
+use std::collections::BTreeMap;
+use std::convert::Infallible;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
+use tokio::time::MissedTickBehavior;
+use wire::vitals::{HEARTBEAT_INTERVAL, Service, ServiceReport, Vitals, VitalsAsk};
+use world::Millis;
+
+/// A service counts as stalled once its next round is this late.
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
+/// This machine's clock is more precise than the estimate of the nodes' clock, and is used while it is this close.
+const CLOCK_TOLERANCE_MS: u64 = 5_000;
+/// Keeps a report far below the size of a frame.
+const MAX_TEXT_CHARS: usize = 200;
+
+/// What a service reports, and what it has learnt of the nodes' clock. Its threads share it.
+#[derive(Debug, Default)]
+pub struct Heartbeat(Mutex<State>);
+
+#[derive(Debug, Default)]
+struct State {
+    nodes_clock: Option<(Millis, Instant)>,
+    current_until: Option<Instant>,
+    obstacle: Option<String>,
+    failing_webhooks: BTreeMap<String, String>,
+}
+
+impl Heartbeat {
+    /// Reports to every node, for as long as it is polled.
+    pub async fn run(&self, client: &Client, service: Service) -> Infallible {
+        let mut interval = tokio::time::interval(HEARTBEAT_INTERVAL);
+        interval.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        loop {
+            interval.tick().await;
+            self.exchange(client, VitalsAsk::Heartbeat(service, self.report())).await;
+        }
+    }
+
+    /// Sends `ask` to every node, and sets the clock by their answers.
+    pub async fn exchange(&self, client: &Client, ask: VitalsAsk) -> Vec<Vitals> {
+        // The service's own requests report a token that is refused.
+        let mut all: Vec<Vitals> = client.vitals(ask).await.unwrap_or_default().into_values().collect();
+        all.sort_by_key(|vitals| vitals.wall);
+        if let Some(median) = all.get(all.len() / 2) {
+            self.lock().nodes_clock = Some((median.wall, Instant::now()));
+        }
+        all
+    }
+
+    /// The nodes' wall clock. So restore points and the audit log agree, whatever the clock of this machine says.
+    pub fn now(&self) -> Millis {
+        let elapsed_ms = |since: Instant| u64::try_from(since.elapsed().as_millis()).unwrap_or(u64::MAX);
+        let (own, theirs) = (init::now(), self.lock().nodes_clock.map(|(time, at)| time.plus(elapsed_ms(at))));
+        theirs.filter(|theirs| theirs.0.abs_diff(own.0) > CLOCK_TOLERANCE_MS).unwrap_or(own)
+    }
+
+    /// A round is complete, and the next is due after `interval`.
+    pub fn note_progress(&self, interval: Duration) {
+        let mut state = self.lock();
+        (state.current_until, state.obstacle) = (Some(Instant::now() + interval + STALL_TIMEOUT), None);
+    }
+
+    /// Names the cause, in case no further round completes in time.
+    pub fn note_obstacle(&self, why: &str) {
+        self.lock().obstacle = Some(shortened(why));
+    }
+
+    /// The earlier rounds are void, so the service is stalled at once.
+    pub fn note_setback(&self, why: &str) {
+        self.note_obstacle(why);
+        self.lock().current_until = None;
+    }
+
+    /// Sets why the webhook `name` fails; `None` if it does not.
+    pub fn set_webhook(&self, name: &str, failure: Option<&str>) {
+        match failure {
+            Some(why) => self.lock().failing_webhooks.insert(shortened(name), shortened(why)),
+            None => self.lock().failing_webhooks.remove(&shortened(name)),
+        };
+    }
+
+    fn report(&self) -> ServiceReport {
+        let state = self.lock();
+        let why = || state.obstacle.clone().unwrap_or_else(|| "it is catching up".to_owned());
+        let stalled = (state.current_until < Some(Instant::now())).then(why);
+        ServiceReport { stalled, failing_webhooks: state.failing_webhooks.clone() }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+fn shortened(text: &str) -> String {
+    text.chars().take(MAX_TEXT_CHARS).collect()
+}
