@@ -37,13 +37,13 @@ groups:
           summary: "{{ $value }} replicas hold other data than the rest of their shard"
           runbook: "Replicas that differ"
       - alert: IcefarmBackupOld
-        # For an archiver that follows. With a daily backup, compare with 90000 instead.
+        # For an archiver that follows. With an --interval of minutes, add that. With a daily backup, compare with 90000 instead.
         expr: min(icefarm_backup_age_seconds) > 300
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "The last restore point is more than five minutes old, or there is none"
-          runbook: "Backups"
+          runbook: "No fresh backup"
       - alert: IcefarmNodeDown
         expr: up{job="icefarm"} == 0
         for: 1m
@@ -132,3 +132,38 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: "Certificates"
+      - alert: IcefarmHistoryDown
+        expr: max(icefarm_service_expected{service="history"}) > max(icefarm_service_working{service="history"})
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The history service is down or behind: events, rankings and webhooks wait"
+          runbook: "The history service is down"
+      - alert: IcefarmWebhookFailing
+        expr: max(icefarm_webhooks_failing) > 0
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $value }} webhooks cannot deliver their events"
+          runbook: "A webhook fails"
+      - alert: IcefarmRotationUnfinished
+        expr: max by (key) (icefarm_rotation_unfinished) == 1
+        for: 1d
+        labels: { severity: warning }
+        annotations:
+          summary: "The old {{ $labels.key }} is still trusted, a day after its rotation began"
+          runbook: "A rotation is unfinished"
+      - alert: IcefarmKeyStale
+        expr: icefarm_key_stale == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has an outdated {{ $labels.key }}, and cannot serve players"
+          runbook: "Wrong or outdated keys"
+      - alert: IcefarmTimeJumped
+        expr: max(icefarm_log_time_offset_seconds) > 60 unless max(icefarm_log_time_offset_seconds offset 1d) > max(icefarm_log_time_offset_seconds)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The world's time is {{ $value | humanizeDuration }} ahead of the clocks"
+          runbook: "A clock is off"

@@ -23,7 +23,7 @@ use std::{
 const MAX_BYTES: u64 = 14_000_000;
 
 /// Files that are included unchanged: the path in the workspace, and the path in the archive.
-const FILES: [(&str, &str); 15] = [
+const FILES: [(&str, &str); 16] = [
     ("crates/icefarm/package/README.md", "README.md"),
     ("crates/icefarm/package/Containerfile", "Containerfile"),
     ("crates/icefarm/package/icefarm@.service", "icefarm@.service"),
@@ -34,6 +34,7 @@ const FILES: [(&str, &str); 15] = [
     ("docs/events.md", "docs/events.md"),
     ("docs/protocol.md", "docs/protocol.md"),
     ("docs/reference", "docs/reference"),
+    ("docs/operations.md", "docs/operations.md"),
     ("docs/runbook.md", "docs/runbook.md"),
     ("docs/upgrading.md", "docs/upgrading.md"),
     ("LICENSE", "LICENSE"),

@@ -169,8 +169,12 @@ fn the_dashboard_and_the_alerts_ask_for_metrics_that_nodes_export_and_name_parts
     }
     let parts =
         alerts.lines().filter_map(|line| line.trim().strip_prefix("runbook: ")).map(|part| part.trim_matches('"'));
+    let both_pages = read("docs/operations.md") + &runbook;
     for part in parts {
-        assert!(runbook.contains(&format!("\n## {part}\n")), "docs/runbook.md has no part '{part}'");
+        assert!(both_pages.contains(&format!("\n## {part}\n")), "the runbook has no part '{part}'");
+    }
+    for alert in alerts.lines().filter_map(|line| line.trim().strip_prefix("- alert: ")) {
+        assert!(runbook.contains(&format!("`{alert}`")), "docs/runbook.md does not list {alert}");
     }
     cluster.end();
 }
