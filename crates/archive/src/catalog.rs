@@ -39,6 +39,9 @@ pub struct Generation {
 }
 
 impl Catalog {
+    /// While an archiver follows at its default interval, every time is at most this long after a point.
+    pub const USUAL_DISTANCE_MS: u64 = 120_000;
+
     /// Reads the last record of each generation. Damaged records are skipped, so that earlier points stay within reach.
     pub async fn read(store: &dyn Store) -> Result<Self, Error> {
         let (first, last) = (chain::first(store).await?, chain::last(store).await?.ok_or(Error::Empty)?);
@@ -73,6 +76,12 @@ impl Catalog {
         self.generations.iter().rev().find_map(|generation| generation.partial.as_ref().or(generation.last.as_ref()))
     }
 
+    /// A point that was stored after `point` and has an earlier time. One of the two was dated by a wrong clock.
+    pub fn contradiction(&self, point: &Point) -> Option<&Point> {
+        let mut firsts = self.generations.iter().filter_map(|generation| generation.first.as_ref());
+        firsts.find(|later| later.record > point.record && later.ended < point.ended)
+    }
+
     /// Fails if the last record is damaged, since that record may hold a later point than the catalog shows.
     pub async fn check_end(&self, store: &dyn Store) -> Result<(), Error> {
         let intact_until = self.last_point().map(|point| point.ended);
@@ -96,13 +105,17 @@ impl Catalog {
             return self.last_point().cloned().ok_or(Error::NoPoint { earliest: None });
         };
 
-        // After a wrong clock, the generations are not in the order of their times.
+        // After a wrong clock, the generations are not in the order of their times. Of several near points, the newest is meant.
         let mut candidates = Vec::new();
         for generation in &self.generations {
             candidates.extend(generation.find(store, at).await?);
         }
         let earliest = self.generations.iter().filter_map(|it| Some(it.first.as_ref()?.ended)).min();
-        candidates.into_iter().max_by_key(|point| point.ended).ok_or(Error::NoPoint { earliest })
+        let near = Millis(at.0.saturating_sub(Self::USUAL_DISTANCE_MS));
+        candidates
+            .into_iter()
+            .max_by_key(|point| (point.ended.min(near), point.record))
+            .ok_or(Error::NoPoint { earliest })
     }
 }
 
@@ -197,6 +210,25 @@ mod tests {
     fn points_that_inherited_a_future_time_are_found_by_their_own() {
         let store = archive_of(&[&[(100, 100)], &[(124, 124)], &[(102, 124), (104, 124)]]);
         assert_eq!(found(&store, 103), hour(102));
+
+        let catalog = ready(Catalog::read(&store));
+        let misdated = ready(catalog.find(&store, Some(hour(125))));
+        assert_eq!(catalog.contradiction(&misdated).map(|later| later.began), Some(hour(102)));
+    }
+
+    #[test]
+    fn a_jump_of_the_clock_ages_the_archive_by_a_day() {
+        let store = archive_of(&[&[(10, 10)], &[(70, 70)], &[(90, 90)], &[(100, 100)], &[(900, 900)]]);
+        let pruned = ready(crate::prune(&store, hour(901), std::time::Duration::from_hours(48)));
+        assert_eq!(pruned.earliest, Some(hour(70)));
+    }
+
+    #[test]
+    fn a_pruned_archive_that_has_lost_its_records_continues_where_readers_look() {
+        let store = archive_of(&[&[(1, 1)], &[(2, 2)]]);
+        ready(crate::prune(&store, hour(3), std::time::Duration::ZERO));
+        store.files.borrow_mut().retain(|path, _| !path.starts_with("records/"));
+        assert_eq!(ready(ChainWriter::open(&store, SOURCE, 2, false)).0.next(), 3);
     }
 
     #[test]

@@ -101,10 +101,13 @@ impl ChainWriter {
         if store.create(MARKER, marker).await? {
             return Err(Error::Overwrites);
         }
+
+        // Readers ignore the numbers that were pruned, even if all later records are lost.
+        let next = first(store).await?;
         let (summary, queued) = Default::default();
-        let mut chain = Self { writer, is_following, source, next: 1, previous: 0, summary, time: Millis(0), queued };
+        let mut chain = Self { writer, is_following, source, next, previous: 0, summary, time: Millis(0), queued };
         let Some(last) = last(store).await? else { return Ok((chain, None)) };
-        chain.next = last + 1;
+        chain.next = next.max(last + 1);
         // A new generation needs nothing of a damaged one, and backups must go on.
         let Some((_, record, checksum)) = last_intact(store, 1..=last).await? else { return Ok((chain, None)) };
         if record.source != source {

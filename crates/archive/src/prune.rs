@@ -14,8 +14,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 use world::Millis;
 
-/// The archive ages by at most this much after its last point. So a clock that is far ahead does not empty it.
-const MAX_AGEING_MS: u64 = 24 * 3_600_000;
+/// The longest pause between points counts as at most this long, because it may be the jump of a wrong clock.
+const MAX_PAUSE_MS: u64 = 24 * 3_600_000;
 
 /// What [`prune`] has done.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,8 +31,7 @@ pub struct Pruned {
 /// Keeps what a restore to `keep` before `now`, or to any later time, needs. The last complete point therefore always stays.
 pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pruned, Error> {
     let catalog = Catalog::read(store).await?;
-    let horizon = catalog.last_point().map_or(now, |last| now.min(last.ended.plus(MAX_AGEING_MS)));
-    let cutoff = Millis(horizon.0.saturating_sub(u64::try_from(keep.as_millis()).unwrap_or(u64::MAX)));
+    let cutoff = cutoff(&catalog, now, keep);
 
     // A generation that a wrong clock has dated back must not take the recent ones before it along.
     let is_recent = |it: &Generation| it.last.as_ref().is_some_and(|point| cutoff < point.ended && point.ended <= now);
@@ -68,6 +67,16 @@ pub async fn prune(store: &dyn Store, now: Millis, keep: Duration) -> Result<Pru
     delete(store, markers.map(|(_, path)| path)).await?;
     let earliest = kept.iter().find_map(|generation| Some(generation.first.as_ref()?.ended));
     Ok(Pruned { generations: dropped.len(), files, earliest })
+}
+
+/// The time that the archive must still reach back to.
+fn cutoff(catalog: &Catalog, now: Millis, keep: Duration) -> Millis {
+    let by_clock = now.0.saturating_sub(u64::try_from(keep.as_millis()).unwrap_or(u64::MAX));
+    let points = catalog.generations.iter().flat_map(|it| [&it.first, &it.last]).flatten();
+    let times: Vec<u64> = points.map(|point| point.ended.0).filter(|time| *time <= now.0).chain([now.0]).collect();
+
+    let pauses = times.windows(2).filter(|pair| pair[1] >= by_clock).map(|pair| pair[1].saturating_sub(pair[0]));
+    Millis(by_clock.saturating_sub(pauses.max().unwrap_or(0).saturating_sub(MAX_PAUSE_MS)))
 }
 
 async fn delete_records(store: &dyn Store, before: u64) -> Result<usize, Error> {

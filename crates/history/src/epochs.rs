@@ -6,6 +6,7 @@ use crate::schema::{EPOCHS, Head};
 use redb::{ReadTransaction, ReadableTable, WriteTransaction};
 use std::collections::BTreeMap;
 use wire::history::Cursor;
+use world::FeatureLevel;
 
 #[derive(Debug)]
 pub(crate) struct Epochs {
@@ -17,6 +18,11 @@ pub(crate) struct Epochs {
 impl Epochs {
     /// Begins an epoch at the end of the feed, and forgets those whose events have expired.
     pub fn begin(transaction: &WriteTransaction, head: &Head, random: u64) -> Result<(), Error> {
+        // Until then the service may go back to version 0.3.0, which knows only the first id.
+        if head.level < FeatureLevel::FOURTH {
+            return Ok(());
+        }
+
         let mut table = transaction.open_table(EPOCHS)?;
         let last = table.last()?.map_or(head.id, |(_, id)| id.value());
         // Ids ascend, so that cursors still sort by position.

@@ -257,7 +257,8 @@ pub(crate) fn begin_write(database: &Database) -> Result<WriteTransaction, Error
 fn read_head(meta: &impl ReadableTable<&'static str, &'static [u8]>) -> Result<Head, Error> {
     let head = codec::decode("head", meta.get(HEAD_KEY)?.as_ref().map_or(&[][..], |bytes| bytes.value()))?;
     let lineage = meta.get(LINEAGE_KEY)?.map(|bytes| codec::decode("lineage", bytes.value())).transpose()?;
-    Ok(Head { lineage: lineage.unwrap_or_default(), ..head })
+    let (lineage, level) = lineage.unwrap_or_default();
+    Ok(Head { lineage, level, ..head })
 }
 
 fn insert(transaction: &WriteTransaction, head: &mut Head, rows: &[Row]) -> Result<(), Error> {
@@ -278,6 +279,6 @@ fn insert(transaction: &WriteTransaction, head: &mut Head, rows: &[Row]) -> Resu
 
 fn commit(transaction: WriteTransaction, head: &Head) -> Result<(), Error> {
     transaction.open_table(META)?.insert(HEAD_KEY, &*codec::encode(head))?;
-    transaction.open_table(META)?.insert(LINEAGE_KEY, &*codec::encode(&head.lineage))?;
+    transaction.open_table(META)?.insert(LINEAGE_KEY, &*codec::encode(&(&head.lineage, head.level)))?;
     Ok(transaction.commit()?)
 }

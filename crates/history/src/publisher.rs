@@ -195,6 +195,7 @@ impl<'a> Publisher<'a> {
             has_base: true,
             published: BTreeMap::new(),
             lineage: follower.lineage().clone(),
+            level: world.shards().map(|(.., state)| state.level()).fold(head.level, FeatureLevel::max),
             ..head
         };
         self.feed.rebase(head, gap.as_slice(), (lands.iter().copied().flat_map(Land::owners), hidden.collect()))?;
@@ -235,6 +236,7 @@ impl EventSink for Sink<'_> {
             return Ok(());
         }
         self.head.published.insert(shard, slot);
+        self.head.level = self.head.level.max(level);
 
         // After a rollback, a slot is used again at another time. Consumers must not take its events for duplicates.
         let salt = if level >= FeatureLevel::FOURTH { u128::from(time.0) << 64 } else { 0 };

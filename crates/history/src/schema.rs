@@ -11,7 +11,7 @@ use redb::TableDefinition;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use wire::history::EventId;
-use world::{ChunkId, EventKind, Millis, PlayerName, WorldEvent};
+use world::{ChunkId, EventKind, FeatureLevel, Millis, PlayerName, WorldEvent};
 use xxhash_rust::xxh3::xxh3_64;
 
 pub(crate) const FORMAT: u32 = 1;
@@ -59,6 +59,9 @@ pub(crate) struct Head {
     /// The boots of the nodes that those slots came from. It is stored under [`LINEAGE_KEY`].
     #[serde(skip)]
     pub lineage: Lineage,
+    /// The highest feature level of any log so far. It is stored with the lineage.
+    #[serde(skip)]
+    pub level: FeatureLevel,
 }
 
 /// A stored event.

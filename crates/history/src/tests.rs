@@ -215,6 +215,7 @@ fn open_copy(folder: &Path, name: &str, random: u64) -> Feed {
 fn a_crashed_feed_opens_without_a_repair_and_an_older_copy_refuses_later_cursors() {
     let folder = tempfile::tempdir().unwrap();
     let feed = Feed::open(&folder.path().join("feed"), 7, |_| {}).unwrap();
+    feed.append(Head { level: world::FeatureLevel::FOURTH, ..feed.head() }, &[]).unwrap();
     append(&feed, MONDAY, [claim("sid")]);
     let (shared, older) = (feed.end(), open_copy(folder.path(), "older", 8));
     append(&feed, MONDAY, [claim("sid")]);
@@ -231,12 +232,12 @@ fn a_crashed_feed_opens_without_a_repair_and_an_older_copy_refuses_later_cursors
 }
 
 #[test]
-fn events_without_marks_keep_their_ages() {
+fn a_feed_of_level_3_keeps_its_ages_and_the_id_in_its_cursors() {
     let folder = tempfile::tempdir().unwrap();
     let feed = Feed::open(&folder.path().join("feed"), 7, |_| {}).unwrap();
     (0..4).for_each(|day| append(&feed, MONDAY + day * 86_400_000, [claim("sid")]));
 
     let upgraded = open_copy(folder.path(), "upgraded", 8);
     upgraded.prune(Retention { age: Duration::from_hours(36), events: 100 }, Duration::ZERO).unwrap();
-    assert_eq!(upgraded.kept(), 2..4);
+    assert_eq!((upgraded.kept(), upgraded.cursor(5).feed), (2..4, 7));
 }

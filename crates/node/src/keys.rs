@@ -4,11 +4,11 @@
 //! transport and the gateway.
 
 use crate::error::NodeError;
-use auth::secrets::{GATEWAY_TOKEN, PlayerKeys, latest_folder};
+use auth::secrets::{GATEWAY_TOKEN, PlayerKeys, latest_folder, latest_number};
 use auth::{FormerCluster, Gate, PublicKeys, SignedToken, TokenKeys};
 use gateway::Secrets;
 use paxos::NodeId;
-use placement::{KeyKind, Keyring};
+use placement::{KeyKind, Keyring, Rotation};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -39,6 +39,8 @@ pub struct KeyFiles {
     token: SignedToken,
     /// The token keys that belong to these secrets.
     own: TokenKeys,
+    /// The number of the rotation that has introduced them.
+    token_rotation: u32,
 }
 
 impl KeySource {
@@ -59,6 +61,7 @@ impl KeySource {
             token: SignedToken::load(&tokens.join(GATEWAY_TOKEN))?,
             players,
             own,
+            token_rotation: latest_number(&self.directory, KeyKind::Tokens).unwrap_or(0),
         })
     }
 }
@@ -71,7 +74,7 @@ impl KeyFiles {
     /// The keys whose tokens are accepted.
     pub fn token_keys(&self, keyring: &Keyring) -> TokenKeys {
         let mut keys = self.own.clone();
-        let rotation = keyring.get(KeyKind::Tokens);
+        let rotation = self.rotation(keyring, KeyKind::Tokens);
         if let Some((rotation, current)) = rotation.and_then(|rotation| Some((rotation, rotation.new.parse().ok()?))) {
             (keys.current, keys.retiring) = (current, rotation.old.as_ref().and_then(|old| old.parse().ok()));
         }
@@ -92,12 +95,34 @@ impl KeyFiles {
         }
     }
 
+    /// The last rotation of `kind`, unless a recovery or a rollback has taken the keyring back behind these files. Its keys may have leaked.
+    fn rotation<'a>(&self, keyring: &'a Keyring, kind: KeyKind) -> Option<&'a Rotation> {
+        keyring.get(kind).filter(|last| kind != KeyKind::Tokens || last.number >= self.token_rotation)
+    }
+
+    fn applied(&self, keyring: &Keyring, trouble: Option<String>) -> Applied {
+        let in_use = self.in_use();
+        let is_stale = |kind: &KeyKind| {
+            self.rotation(keyring, *kind)
+                .is_some_and(|last| ![Some(&last.new), last.old.as_ref()].contains(&in_use.get(kind)))
+        };
+        let stale = KeyKind::ALL.into_iter().filter(is_stale).collect();
+        Applied { report: KeyReport { keyring: keyring.clone(), in_use, trouble }, stale }
+    }
+
     fn in_use(&self) -> BTreeMap<KeyKind, String> {
         BTreeMap::from([
             (KeyKind::Authority, self.identity.authority().to_hex()),
             (KeyKind::Tokens, self.own.current.to_string()),
         ])
     }
+}
+
+/// The keyring that the task has applied, and the keys in use.
+#[derive(Debug)]
+struct Applied {
+    report: KeyReport,
+    stale: Vec<KeyKind>,
 }
 
 /// The parts of the node that use keys.
@@ -111,8 +136,7 @@ pub struct KeyUsers {
 #[derive(Debug)]
 pub struct KeyKeeper {
     keyring: watch::Sender<Keyring>,
-    /// The keyring that the task has applied, and the keys in use.
-    applied: watch::Receiver<KeyReport>,
+    applied: watch::Receiver<Applied>,
     stored: Keyring,
     task: tokio::task::AbortHandle,
 }
@@ -120,8 +144,7 @@ pub struct KeyKeeper {
 impl KeyKeeper {
     /// `users` have got their keys from `files` and from `keyring`, which is durable.
     pub fn start(source: KeySource, files: KeyFiles, keyring: Keyring, users: KeyUsers) -> Self {
-        let (report, applied) =
-            watch::channel(KeyReport { keyring: keyring.clone(), in_use: files.in_use(), trouble: None });
+        let (report, applied) = watch::channel(files.applied(&keyring, None));
         let (sender, receiver) = watch::channel(keyring.clone());
         let task = tokio::spawn(follow(source, files, receiver, users, report)).abort_handle();
         Self { keyring: sender, applied, stored: keyring, task }
@@ -139,21 +162,17 @@ impl KeyKeeper {
 
     /// The keys whose rotation has begun and not finished.
     pub fn rotating(&self) -> Vec<KeyKind> {
-        KeyKind::ALL.into_iter().filter(|kind| self.applied.borrow().keyring.is_overlapping(*kind)).collect()
+        KeyKind::ALL.into_iter().filter(|kind| self.applied.borrow().report.keyring.is_overlapping(*kind)).collect()
     }
 
     /// The keys of which this node uses one that the cluster no longer trusts.
     pub fn stale(&self) -> Vec<KeyKind> {
-        let KeyReport { keyring, in_use, .. } = &*self.applied.borrow();
-        let is_stale = |kind: &KeyKind| {
-            keyring.get(*kind).is_some_and(|last| ![Some(&last.new), last.old.as_ref()].contains(&in_use.get(kind)))
-        };
-        KeyKind::ALL.into_iter().filter(is_stale).collect()
+        self.applied.borrow().stale.clone()
     }
 
     /// Confirms only the rotations that are both applied and durable.
     pub fn report(&self) -> KeyReport {
-        let mut report = self.applied.borrow().clone();
+        let mut report = self.applied.borrow().report.clone();
         report.keyring.0.retain(|kind, applied| self.stored.get(*kind) == Some(applied));
         report
     }
@@ -170,12 +189,13 @@ async fn follow(
     mut files: KeyFiles,
     mut keyrings: watch::Receiver<Keyring>,
     users: KeyUsers,
-    report: watch::Sender<KeyReport>,
+    report: watch::Sender<Applied>,
 ) {
     loop {
         let keyring = keyrings.borrow_and_update().clone();
-        let is_current =
-            |files: &KeyFiles| keyring.0.iter().all(|(kind, rotation)| files.in_use().get(kind) == Some(&rotation.new));
+        let is_current = |files: &KeyFiles| {
+            files.in_use().iter().all(|(kind, key)| files.rotation(&keyring, *kind).is_none_or(|last| last.new == *key))
+        };
         let mut trouble = None;
         if !is_current(&files) {
             let source = source.clone();
@@ -187,9 +207,9 @@ async fn follow(
                 Err(_) => return,
             }
         }
-        let next = KeyReport { keyring: keyring.clone(), in_use: files.in_use(), trouble };
-        let before = report.borrow().clone();
-        if (&before.keyring, &before.in_use) != (&next.keyring, &next.in_use) {
+        let next = files.applied(&keyring, trouble);
+        let before = report.borrow().report.clone();
+        if (&before.keyring, &before.in_use) != (&next.report.keyring, &next.report.in_use) {
             tracing::info!(is_current = is_current(&files), "a key rotation has taken a step");
             users.gate.set_keys(files.token_keys(&keyring));
             users.gateway.send_replace(files.secrets(&keyring));

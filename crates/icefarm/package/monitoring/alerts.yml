@@ -132,6 +132,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
           runbook: "Certificates"
+      - alert: IcefarmArchiverDown
+        expr: max(icefarm_service_expected{service="archiver"}) > max(icefarm_service_working{service="archiver"})
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "The archiver is down, or stores no restore points"
+          runbook: "No fresh backup"
       - alert: IcefarmHistoryDown
         expr: max(icefarm_service_expected{service="history"}) > max(icefarm_service_working{service="history"})
         for: 2m

@@ -63,6 +63,9 @@ pub fn run(globals: &Globals, args: &RotateArgs) -> Result<(), Failure> {
     let files = KeyFiles::locate(&globals.cluster, kind)?;
     with_session(globals, false, async |session| {
         let job = Job { session, files: &files, kind, lost: &args.lost, action: format!("admin rotate {kind}") };
+        if kind == KeyKind::Tokens && !files.is_prepared() {
+            job.redo_forgotten_rotations().await?;
+        }
         if args.finish { job.finish().await } else { job.begin(args.leaked).await }
     })
 }
@@ -76,6 +79,27 @@ struct Job<'a> {
 }
 
 impl Job<'_> {
+    /// A recovery or a rollback may have taken the directory back to before the keys that the nodes use.
+    async fn redo_forgotten_rotations(&self) -> Result<(), Failure> {
+        let (reports, current) = (self.wait("answer", |_| true).await?, self.files.current_public()?);
+        let (mut last, reached) = (self.last_rotation(&reports).cloned(), self.files.current_number()?.unwrap_or(0));
+        if !reports.values().flatten().all(|report| self.uses(report, &current)) {
+            return Ok(());
+        }
+
+        for number in last.as_ref().map_or(1, |last| last.number + 1)..=reached {
+            if let Some(last) = &last {
+                self.order(RotationStep::Drop(self.kind, last.number)).await?;
+            }
+            let old = Some(last.map_or_else(|| current.clone(), |last| last.new));
+            let rotation = Rotation { number, new: current.clone(), old, nodes: BTreeMap::new() };
+            self.order(RotationStep::Trust(self.kind, rotation.clone())).await?;
+            self.drop_old_key(&rotation).await?;
+            last = Some(rotation);
+        }
+        Ok(())
+    }
+
     async fn begin(&self, leaked: bool) -> Result<(), Failure> {
         let reports = self.wait("answer", |_| true).await?;
         let nodes: Vec<NodeId> = reports.keys().copied().collect();

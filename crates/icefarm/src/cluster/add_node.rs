@@ -6,7 +6,7 @@ use super::key_files::KeyFiles;
 use super::wan;
 use crate::output::{Failure, stdout, text};
 use auth::TokenKey;
-use auth::secrets::{PlayerKeys, latest_number};
+use auth::secrets::PlayerKeys;
 use client::{NodeEntry, Profile};
 use node::NodeFile;
 use node::config::{NodeRow, read_text};
@@ -75,7 +75,7 @@ pub fn run(args: &AddNodeArgs, as_json: bool) -> Result<(), Failure> {
     file.nodes.retain(|known| known.node != row.node);
     file.nodes.push(row.clone());
     let ca = dir.join("ca");
-    let rotation = latest_number(&newest_node_keys(dir)?, KeyKind::Tokens);
+    let rotation = tokens.current_number()?;
     let keys = Keys {
         ca: ClusterCa::load(&ca, cluster).map_err(|error| Failure::cannot("read the cluster's authority", error))?,
         cross_signed: authority.cross_signed()?,

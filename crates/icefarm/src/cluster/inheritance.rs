@@ -93,7 +93,8 @@ impl OldKeys {
 
         // The end of the first rotation has dropped the operators' keys of earlier clusters.
         let NodeFile { cluster, mut former, .. } = self.config;
-        if self.players.operator.is_some() && overlap.is_none_or(|rotation| rotation.number > 1) {
+        let has_rotated = self.players.operator.is_some() || archived.is_some();
+        if has_rotated && overlap.is_none_or(|rotation| rotation.number > 1) {
             for row in &mut former {
                 row.token_key = None;
             }

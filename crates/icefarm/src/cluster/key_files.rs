@@ -10,7 +10,7 @@
 use super::files::{newest_node_keys, write};
 use super::init::{TokenSecrets, now};
 use crate::output::{Exit, Failure};
-use auth::secrets::{PlayerKeys, rotation_folder};
+use auth::secrets::{PlayerKeys, latest_number, rotation_folder};
 use auth::{PublicKeys, Subject, Token, TokenKey};
 use client::Profile;
 use paxos::NodeId;
@@ -109,6 +109,11 @@ impl KeyFiles {
                 PublicKeys { operator, players: self.current_player_keys()?.signing.public() }.to_string()
             }
         })
+    }
+
+    /// The number of the last rotation that the nodes' folders have.
+    pub fn current_number(&self) -> Result<Option<u32>, Failure> {
+        Ok(latest_number(&newest_node_keys(&self.dir)?, self.kind))
     }
 
     fn current_player_keys(&self) -> Result<PlayerKeys, Failure> {

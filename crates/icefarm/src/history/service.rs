@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 use tokio::time::sleep;
-use wire::vitals::{Service, VitalsAsk};
+use wire::vitals::{HEARTBEAT_INTERVAL, Service, VitalsAsk};
 
 const LOCK_RETRY_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -49,8 +49,7 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
     let hooks_file = args.data.join("webhooks.toml");
     let hooks = webhook_file::read(&hooks_file)?;
     let shared = Arc::new(SharedFeed::new(open_feed(&args.data).await?));
-    let nodes = shared.heartbeat.exchange(&session.client, VitalsAsk::Read).await;
-    let has_predecessor = nodes.iter().any(|node| node.services.contains_key(&Service::History));
+    let has_predecessor = has_predecessor(session, &shared).await;
 
     let retention = Retention { age: args.keep, events: args.keep_events };
     let settings = Settings { data: args.data.clone(), cluster: session.cluster, retention, has_predecessor };
@@ -66,6 +65,20 @@ pub async fn run(session: &Session<'_>, args: &ServiceArgs) -> Result<(), Failur
     // A database that is closed cleanly needs no repair at the next start.
     drop(stop_publishing);
     result.and(published.await.unwrap_or(Ok(())))
+}
+
+/// Whether the nodes know of an earlier service. This must be asked before the first heartbeat.
+async fn has_predecessor(session: &Session<'_>, shared: &SharedFeed) -> bool {
+    // Nodes before version 0.4.0 never answer.
+    const ATTEMPTS: usize = 5;
+    for _ in 0..ATTEMPTS {
+        let nodes = shared.heartbeat.exchange(&session.client, VitalsAsk::Read).await;
+        if !nodes.is_empty() {
+            return nodes.iter().any(|node| node.services.contains_key(&Service::History));
+        }
+        sleep(HEARTBEAT_INTERVAL).await;
+    }
+    false
 }
 
 async fn open_feed(data: &Path) -> Result<Feed, Failure> {

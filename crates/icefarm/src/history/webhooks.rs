@@ -118,7 +118,10 @@ impl Sender<'_> {
             Some(saved) => (saved.cursor, Vec::new()),
             None => self.beginning()?,
         };
-        self.save(cursor).await?;
+        // Without a saved cursor, the next sender announces the gap again.
+        if events.is_empty() {
+            self.save(cursor).await?;
+        }
 
         let mut next = cursor;
         loop {
@@ -177,7 +180,9 @@ impl Sender<'_> {
         let (message, hook, heartbeat) = (self.message(event), self.hook, &self.shared.heartbeat);
         let mut pause = FIRST_PAUSE;
         while let Err(undelivered) = delivery::post(&self.http, hook, &message, heartbeat.now()).await {
-            self.save(cursor).await?;
+            if self.saved.is_some() {
+                self.save(cursor).await?;
+            }
             let Undelivered::Failed { why, retry_after } = undelivered else { return Ok(false) };
 
             // Jitter keeps the webhooks of one receiver from retrying together.

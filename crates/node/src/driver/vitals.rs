@@ -6,9 +6,12 @@ use shard::{ConnId, MS};
 use transport::PeerStatus;
 use wire::vitals::{Vitals, VitalsAsk};
 use wire::{Answer, AnswerBody, Request, RequestBody};
+use world::FeatureLevel;
 
 /// Clients are told the time again once their extrapolation is off by more than this.
 const MAX_CLIENT_DRIFT_MS: u64 = 500;
+/// Clients before version 0.4.0 learn the time only when they connect, so a jump of this size disconnects them.
+const MAX_LEGACY_JUMP_MS: u64 = 60_000;
 
 impl Node {
     pub(super) fn vitals(&self, now: Now) -> Vitals {
@@ -56,14 +59,19 @@ impl Node {
 
     pub(super) fn announce_time(&mut self, now: Now) {
         let (time, last) = (self.host.log_time(now), self.announced_time);
-        if time.0.abs_diff(last.wall.plus(now.mono.since(last.mono) / MS).0) <= MAX_CLIENT_DRIFT_MS {
+        let drift = time.0.abs_diff(last.wall.plus(now.mono.since(last.mono) / MS).0);
+        if drift <= MAX_CLIENT_DRIFT_MS {
             return;
         }
 
         self.announced_time = Now { wall: time, ..now };
         let answer = [Answer::new(0, AnswerBody::Time(time))];
-        for conn in self.clients.at_level(answer[0].body.since()) {
-            self.answer_in_frames(conn, &answer);
+        for conn in self.clients.at_level(FeatureLevel::FIRST) {
+            if self.clients.level(conn) >= answer[0].body.since() {
+                self.answer_in_frames(conn, &answer);
+            } else if drift > MAX_LEGACY_JUMP_MS {
+                self.close_client(conn, "the world's time has changed: connect again");
+            }
         }
     }
 }

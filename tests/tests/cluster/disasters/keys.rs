@@ -75,3 +75,24 @@ fn long_running_commands_follow_both_rotations() {
         }
     }
 }
+
+#[test]
+fn data_from_before_a_rotation_revives_no_key_and_blocks_no_later_rotation() {
+    let mut cluster = Cluster::start("keyring-rollback", SINGLE);
+    let (cli, data, cold) = (cluster.cli(), cluster.home(N1).join("data"), cluster.folder().join("cold"));
+    let rotate = || ["--leaked", "--finish"].map(|option| cli.retry(&format!("admin rotate token-key {option}")));
+    rotate();
+    let leaked = register(&cluster, "sid");
+    cluster.down();
+    copy(&data, &cold);
+    cluster.up();
+    rotate();
+
+    cluster.down();
+    must(fs::remove_dir_all(&data).and_then(|()| fs::rename(cold, &data)));
+    cluster.up();
+    let current = register(&cluster, "manny");
+    assert_eq!((claim(&cluster, &leaked, 30_930), claim(&cluster, &current, 30_931)), (401, 200));
+    rotate();
+    assert_eq!(claim(&cluster, &current, 30_932), 401);
+}

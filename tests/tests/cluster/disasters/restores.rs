@@ -39,6 +39,7 @@ fn leaked_keys_stay_void_even_at_a_point_before_their_rotation() {
 fn an_overlap_continues_after_a_restore_until_it_is_finished() {
     let mut cluster = Cluster::start("restore-overlap", SINGLE);
     let (cli, old) = (cluster.cli(), register(&cluster, "sid"));
+    let by_operator = cli.json("cluster token sid", 0);
     cli.retry("admin rotate token-key");
     let new = renew(&cluster, &old);
     back_up(&cluster);
@@ -52,6 +53,14 @@ fn an_overlap_continues_after_a_restore_until_it_is_finished() {
         (claim(&cluster, &old, 30_932), claim(&cluster, &new, 30_932), recover(&cluster, &old)),
         (401, 200, 201)
     );
+
+    // A node on another machine never needed this rotation's folder.
+    for folder in ["old", "archive", "data/n1/keys/token-key-1"] {
+        must(fs::remove_dir_all(cluster.folder().join(folder)));
+    }
+    back_up(&cluster);
+    restore(&mut cluster, &cli, "archive --keys old/n1", 1);
+    assert_eq!((claim(&cluster, &by_operator, 30_933), claim(&cluster, &new, 30_934)), (401, 200));
 }
 
 #[test]

@@ -41,7 +41,10 @@ fn a_receiver_gets_a_gap_after_the_service_has_lost_its_disk() {
     drop(first);
     must(fs::remove_dir_all(cluster.folder().join("history")));
     claim_nth(&cluster, "manny", 1);
-    let _second = service(&cluster, "");
+    let (_second, broken) = (service(&cluster, ""), HttpServer::start());
+    broken.answer(|_| response("410 Gone", ""));
+    configure(&cluster, Some(&broken.url));
+    await_warnings(&cluster, &["webhook_failing"]);
     configure(&cluster, Some(&receiver.url));
     await_deliveries(&receiver, &["sid", "gap"]);
     claim_nth(&cluster, "diego", 2);

@@ -68,7 +68,7 @@ pub async fn verify(globals: &Globals, target: &Target, at: Option<Millis>, dir:
     let (store, failed) = (target.open()?, |error| present::failure(target, &error));
     let catalog = Catalog::read(&*store).await.map_err(failed)?;
     let (point, mut world) = (catalog.find(&*store, at).await.map_err(failed)?, scratch::world(dir)?);
-    present::note_distance(&point, at);
+    present::note_doubts(&catalog, &point, at);
     archive::restore(&*store, &point, &mut world).await.map_err(failed)?;
     let audit = archive::audit(&mut world).map_err(failed)?;
     let text = format!("the point {} restores: {}; owners and acorns add up", moment(point.ended), audit_text(&audit));

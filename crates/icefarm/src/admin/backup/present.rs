@@ -4,7 +4,7 @@ use super::target::Target;
 use crate::args::Globals;
 use crate::output::text::moment;
 use crate::output::{Exit, Failure, stdout, text};
-use archive::{Audit, Error, Point};
+use archive::{Audit, Catalog, Error, Point};
 use chrono::DateTime;
 use serde_json::{Value, json};
 use world::Millis;
@@ -22,11 +22,18 @@ pub fn parse_moment(text: &str) -> Result<Millis, String> {
     seconds.map(|seconds| seconds * 1_000).or_else(written).map(Millis).ok_or_else(|| expected.to_owned())
 }
 
-/// Warns if the archive has no point near the time that the operator has asked for.
-pub fn note_distance(point: &Point, at: Option<Millis>) {
-    const USUAL_DISTANCE_MS: u64 = 120_000;
-    if let Some(distance) = at.map(|at| at.0.saturating_sub(point.ended.0)).filter(|ms| *ms > USUAL_DISTANCE_MS) {
+/// Warns if `point` may not be the state that the operator means by `at`.
+pub fn note_doubts(catalog: &Catalog, point: &Point, at: Option<Millis>) {
+    let Some(distance) = at.map(|at| at.0.saturating_sub(point.ended.0)) else { return };
+    if distance > Catalog::USUAL_DISTANCE_MS {
         stdout::note(format!("the nearest restore point is {} before --at", text::duration(distance)));
+    }
+    if let Some(later) = catalog.contradiction(point) {
+        stdout::note(format!(
+            "a clock was wrong: the point {} is older than the point {}; `icefarm admin backup list` has the true order",
+            moment(point.ended),
+            moment(later.ended)
+        ));
     }
 }
 

@@ -154,7 +154,7 @@ async fn choose_point(store: &dyn Store, catalog: &Catalog, args: &RestoreArgs) 
     }
 
     let point = catalog.find(store, args.at).await?;
-    present::note_distance(&point, args.at);
+    present::note_doubts(catalog, &point, args.at);
     if let Some(later) = catalog.last_round().filter(|later| args.at.is_none() && later.record > point.record) {
         stdout::note(format!(
             "the later points, until {}, are partial: --partial restores the last",
