@@ -178,6 +178,7 @@ impl Writer<'_> {
             "u8" | "u16" | "u32" | "u64" => {
                 encode::write_uint(bytes, random.number(name[1..].parse().expect("a width"))).expect(IN_MEMORY);
             }
+            "i64" => _ = encode::write_sint(bytes, random.number(64).cast_signed()).expect(IN_MEMORY),
             "u128" => encode::write_bin(bytes, &u128::from(random.number(64)).to_be_bytes()).expect(IN_MEMORY),
             "bytes" => encode::write_bin(bytes, &random.bytes(8)).expect(IN_MEMORY),
             "char" => encode::write_str(bytes, random.pick::<&str>(&["x", "🦣"])).expect(IN_MEMORY),
