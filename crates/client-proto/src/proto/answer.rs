@@ -203,7 +203,8 @@ impl ClientProto {
             Refusal::NotLeader { leader: Some(_) } if forced => self.give_up(key, Reason::NotLeader),
             Refusal::Moved { .. } if forced => self.give_up(key, Reason::NoReplica),
             Refusal::NotLeader { leader: hint } => {
-                if hint.is_some_and(|hint| !self.votes(key, hint)) {
+                // Only the leader would answer `Moved` after a split, and the child may have a leader within reach.
+                if hint.is_some_and(|hint| !self.votes(key, hint) || !self.nodes.is_responsive(hint)) {
                     self.look_up(node, key);
                 }
                 self.follow(key, node, hint, Reason::NoLeader);

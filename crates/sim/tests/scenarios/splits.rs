@@ -235,3 +235,18 @@ fn a_split_waits_until_the_feature_level_is_raised() {
     must_claim(&mut cluster, 0, field);
     recover_and_check(&mut cluster);
 }
+
+#[test]
+fn a_client_that_cannot_reach_the_parents_leader_finds_the_child() {
+    let mut cluster = managed_cluster_of(Plan { players: 2, ..Plan::quiet(7, 3, 3, 1) });
+    claim_nth(&mut cluster, 1, 0);
+    let child = split(&mut cluster, ShardId(1));
+    let are_apart =
+        |cluster: &Cluster| cluster.leader(child).zip(leader(cluster)).is_some_and(|(one, other)| one != other);
+    assert!(cluster.run_until(120 * SECOND, are_apart), "the balancer has not moved a leader");
+
+    let unreachable = leader(&cluster);
+    cluster.interceptor().requests(move |_, node, _| drop_if(Some(node) == unreachable));
+    let field = field_of(&cluster, child, 1);
+    must_claim(&mut cluster, 1, field);
+}
