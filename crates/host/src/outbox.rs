@@ -73,6 +73,7 @@ impl Class {
             | PeerMessage::Health(_)
             | PeerMessage::Cheer(_)
             | PeerMessage::LogTime(_)
+            | PeerMessage::Services(_)
             | PeerMessage::Access(_) => Self::ReadOnly,
             PeerMessage::Paxos { .. }
             | PeerMessage::Members { .. }
@@ -143,6 +144,7 @@ fn weight(message: &PeerMessage) -> usize {
         | PeerMessage::Refused(_)
         | PeerMessage::Cheer(_)
         | PeerMessage::LogTime(_)
+        | PeerMessage::Services(_)
         | PeerMessage::Access(AccessMessage::Version(_) | AccessMessage::Pull(_))
         | PeerMessage::Health(_) => 0,
     }

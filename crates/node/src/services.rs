@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use wire::history::HOLD_MS;
-use wire::vitals::{Service, ServiceReport};
+use wire::vitals::{Service, ServiceCounts, ServiceReport};
 
 const MARKER_INTERVAL: Duration = Duration::from_mins(10);
 /// A service is down after this long without a heartbeat.
@@ -19,11 +19,13 @@ const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(6);
 #[derive(Debug)]
 pub struct Services {
     data: PathBuf,
-    expected: BTreeMap<Service, Expected>,
+    tracked: BTreeMap<Service, Tracked>,
 }
 
 #[derive(Debug, Default)]
-struct Expected {
+struct Tracked {
+    /// See [`ServiceCounts`]. The marker holds it.
+    count: u64,
     heartbeat: Option<Heartbeat>,
     marker_due: Mono,
 }
@@ -35,7 +37,11 @@ struct Heartbeat {
     report: ServiceReport,
 }
 
-impl Expected {
+impl Tracked {
+    fn is_expected(&self) -> bool {
+        self.count % 2 == 1
+    }
+
     fn alive(&self, now: Mono) -> Option<&Heartbeat> {
         self.heartbeat.as_ref().filter(|last| now.since(last.at) < micros(HEARTBEAT_TIMEOUT))
     }
@@ -47,46 +53,67 @@ fn marker(data: &Path, service: Service) -> PathBuf {
 
 impl Services {
     pub fn open(data: &Path) -> Self {
-        let marked = Service::ALL.into_iter().filter(|service| marker(data, *service).exists());
-        Self { data: data.to_owned(), expected: marked.map(|service| (service, Expected::default())).collect() }
+        let read = |service| {
+            // The marker of version 0.3.0 holds a sentence.
+            let count = std::fs::read_to_string(marker(data, service)).ok()?.trim().parse().unwrap_or(1);
+            Some((service, Tracked { count, ..Tracked::default() }))
+        };
+        Self { data: data.to_owned(), tracked: Service::ALL.into_iter().filter_map(read).collect() }
     }
 
     /// Whether the history service's hold on the log would still be in force.
     pub fn has_recent_history(&self) -> bool {
         let modified = marker(&self.data, Service::History).metadata().and_then(|file| file.modified());
-        modified.is_ok_and(|time| time.elapsed().unwrap_or_default() < Duration::from_millis(HOLD_MS))
+        self.tracked.get(&Service::History).is_some_and(Tracked::is_expected)
+            && modified.is_ok_and(|time| time.elapsed().unwrap_or_default() < Duration::from_millis(HOLD_MS))
     }
 
     pub fn heartbeat(&mut self, now: Mono, conn: ConnId, service: Service, report: ServiceReport) {
         // Of two archivers with different targets, the healthy one must not hide the other.
-        let expected = self.expected.entry(service).or_default();
-        if expected.alive(now).is_none_or(|last| last.conn == conn || last.report == ServiceReport::default()) {
-            expected.heartbeat = Some(Heartbeat { at: now, conn, report });
+        let tracked = self.tracked.entry(service).or_default();
+        if tracked.alive(now).is_none_or(|last| last.conn == conn || last.report == ServiceReport::default()) {
+            tracked.heartbeat = Some(Heartbeat { at: now, conn, report });
         }
 
-        if now >= expected.marker_due {
-            expected.marker_due = now.plus(micros(MARKER_INTERVAL));
-            self.update_marker(service, |path| storage::replace_durably(path, b"This service follows the node.\n"));
+        if now >= tracked.marker_due || !tracked.is_expected() {
+            tracked.marker_due = now.plus(micros(MARKER_INTERVAL));
+            let count = tracked.count | 1;
+            self.store(service, count);
         }
     }
 
     pub fn retire(&mut self, service: Service) {
-        if self.expected.remove(&service).is_some() {
-            self.update_marker(service, |path| std::fs::remove_file(path));
+        if let Some(tracked) = self.tracked.get(&service).filter(|tracked| tracked.is_expected()) {
+            self.store(service, tracked.count.saturating_add(1));
+        }
+    }
+
+    pub fn counts(&self) -> ServiceCounts {
+        self.tracked.iter().map(|(service, tracked)| (*service, tracked.count)).collect()
+    }
+
+    /// Adopts what other nodes know.
+    pub fn merge(&mut self, counts: &ServiceCounts) {
+        for (service, count) in counts {
+            if self.tracked.get(service).is_none_or(|tracked| tracked.count < *count) {
+                self.store(*service, *count);
+            }
         }
     }
 
     /// The expected services, each with its report unless it is down.
     pub fn reports(&self, now: Mono) -> BTreeMap<Service, Option<ServiceReport>> {
-        self.expected.iter().map(|(service, it)| (*service, it.alive(now).map(|last| last.report.clone()))).collect()
+        let expected = self.tracked.iter().filter(|(_, tracked)| tracked.is_expected());
+        expected.map(|(service, it)| (*service, it.alive(now).map(|last| last.report.clone()))).collect()
     }
 
-    /// A failure costs at most a warning or a gap in the feed, so it does not stop the node.
-    fn update_marker(&self, service: Service, update: fn(&Path) -> std::io::Result<()>) {
+    /// A failed write costs at most a warning or a gap in the feed, so it does not stop the node.
+    fn store(&mut self, service: Service, count: u64) {
+        self.tracked.entry(service).or_default().count = count;
         let path = marker(&self.data, service);
         tokio::task::spawn_blocking(move || {
-            if let Err(error) = update(&path) {
-                tracing::warn!(%error, file = %path.display(), "cannot update a service's marker");
+            if let Err(error) = storage::replace_durably(&path, format!("{count}\n").as_bytes()) {
+                tracing::warn!(%error, file = %path.display(), "cannot write a service's marker");
             }
         });
     }

@@ -120,6 +120,7 @@ pub(crate) fn drop_connection_state(frame: &mut Frame, reads: FeatureLevel) {
         | PeerMessage::Roster(_)
         | PeerMessage::Cheer(_)
         | PeerMessage::LogTime(_)
+        | PeerMessage::Services(_)
         | PeerMessage::Access(_)
         | PeerMessage::Change { .. } => false,
     };

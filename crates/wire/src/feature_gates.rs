@@ -45,7 +45,7 @@ impl PeerMessage {
             Self::Introduction(_) | Self::Refused(_) | Self::Health(_) | Self::Cheer(_) | Self::Access(_) => {
                 FeatureLevel::THIRD
             }
-            Self::LogTime(_) => FeatureLevel::FOURTH,
+            Self::LogTime(_) | Self::Services(_) => FeatureLevel::FOURTH,
         }
     }
 }

@@ -224,6 +224,8 @@ pub enum PeerMessage {
     Access(AccessMessage),
     /// The latest log time that the sender knows of. It is sent with every round of probes while it is ahead of the clocks.
     LogTime(Millis),
+    /// The services that the sender expects. A node that joins while a service is down must miss it too.
+    Services(crate::vitals::ServiceCounts),
 }
 
 /// A node's own assessment of whether it can commit writes.

@@ -31,6 +31,9 @@ impl Service {
     }
 }
 
+/// How often each service has begun to be expected, or was retired. An odd count means that it is expected, and the higher count wins.
+pub type ServiceCounts = BTreeMap<Service, u64>;
+
 /// A service's report on itself. The default is that of a healthy service.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ServiceReport {

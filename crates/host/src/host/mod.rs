@@ -52,6 +52,7 @@ use std::collections::BTreeMap;
 #[derive(Debug)]
 pub struct Host {
     clock: WorldClock,
+    services: wire::vitals::ServiceCounts,
     outbox: Outbox,
     replicas: Replicas,
     schedule: Schedule,
@@ -83,6 +84,7 @@ impl Host {
         let replicas = Replicas::new(replicas, config.workers.clone());
         let mut host = Self {
             clock: WorldClock::default(),
+            services: wire::vitals::ServiceCounts::new(),
             outbox: Outbox::default(),
             schedule: Schedule::new(config.probe_interval, config.turn_fields),
             disk: Disk::new(&config),

@@ -11,6 +11,7 @@ use placement::{Founding, KeyId, ShardId};
 use primitives::FeatureLevel;
 use shard::{Replica, ShardMessage};
 use wire::peer::{Frame, PeerMessage};
+use wire::vitals::ServiceCounts;
 
 impl Host {
     /// There is a new connection to `node`, which has proven to hold `key` and speaks at least the protocol of level `speaks`.
@@ -40,6 +41,21 @@ impl Host {
             if !self.is_disk_full() || Class::of(&message) != Class::Writing {
                 self.handle_message(now, sender, message);
             }
+        }
+    }
+
+    /// Tells the peers which services the driver expects. Returns that, merged with what the peers have told.
+    pub fn gossip_services(&mut self, own: ServiceCounts) -> &ServiceCounts {
+        self.merge_services(own);
+        for peer in self.cluster.peers().iter().filter(|_| !self.services.is_empty()) {
+            self.outbox.send(*peer, PeerMessage::Services(self.services.clone()));
+        }
+        &self.services
+    }
+
+    fn merge_services(&mut self, counts: ServiceCounts) {
+        for (service, count) in counts {
+            self.services.entry(service).and_modify(|known| *known = count.max(*known)).or_insert(count);
         }
     }
 
@@ -123,6 +139,7 @@ impl Host {
             }
             PeerMessage::Cheer(message) => self.handle_cheer_message(now.mono, from, *message),
             PeerMessage::Access(message) => self.access.handle(from, message, outbox),
+            PeerMessage::Services(counts) => self.merge_services(counts),
             PeerMessage::LogTime(time) => self.clock.observe(now.mono, time),
             PeerMessage::Health(report) => cluster.handle_health(from, *report),
             PeerMessage::Checksums(checksums) => cluster.handle_checksums(from, &checksums, replicas),

@@ -239,6 +239,7 @@ impl Node {
             self.sweep_at = now.mono.plus(micros(SWEEP_INTERVAL));
             self.sweep_connections(now);
             self.history.sweep(now.mono);
+            self.services.merge(self.host.gossip_services(self.services.counts()));
         }
         for (conn, answers) in self.history.take_answers() {
             self.answer_in_frames(conn, &answers);

@@ -53,3 +53,14 @@ fn a_dead_service_and_an_unfinished_rotation_are_reported_until_the_advice_is_fo
     let _ = cli.words("admin rotate token-key --finish").expect(0);
     await_warnings(&cluster, &[]);
 }
+
+#[test]
+fn a_node_that_joins_while_a_service_is_down_misses_it_too() {
+    let mut cluster = Cluster::start("warnings-inherited", SINGLE);
+    let (history, expected) = (service(&cluster, ""), "icefarm_service_expected{service=\"history\"} 1");
+    await_metric(&cluster, expected);
+    drop(history);
+
+    let added = cluster.add_node();
+    until_contains(expected, || http::get(&cluster.http(added), "/metrics").unwrap_or_default().1);
+}
