@@ -1,4 +1,4 @@
-/** The server's answers. `crates/lab/src/trace.rs` and `run/report.rs` document the fields. */
+/** The server's answers. `crates/tools/lab/src/trace.rs` and `run/report.rs` document the fields. */
 
 export type Outcome = "decide" | "unfinished" | "block" | "livelock" | "deadlock" | "diverge";
 

@@ -5,7 +5,7 @@ use crate::bench::gateway::GatewayArgs;
 use crate::profile::{MAX_PLAYERS, Period, Rate, Share};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Parser, Subcommand};
-use paths::Path;
+use hot_paths::Path;
 use std::num::NonZeroUsize;
 use std::path::PathBuf;
 use std::time::SystemTime;

@@ -102,7 +102,7 @@ fn report_usage_error(error: &clap::Error) -> ExitCode {
     if error.use_stderr() && std::env::args_os().any(|word| word == "--json") {
         let text = error.render().to_string();
         let sentence = text.split("\n\n").next().unwrap_or_default().trim_start_matches("error: ").trim();
-        let _ = stdout::json(&json::Refusal::Invalid { message: sentence.to_owned() });
+        let _ = stdout::json(&api_json::Refusal::Invalid { message: sentence.to_owned() });
     }
     // If the reader has closed the pipe, that was its choice.
     let _ = error.print();

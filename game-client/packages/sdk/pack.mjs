@@ -6,7 +6,7 @@ const project = new URL("../../../", import.meta.url);
 for (const [from, to] of [
   ["LICENSE", "LICENSE"],
   ["docs/protocol.md", "protocol.md"],
-  ["crates/world/tests/golden/terrain.txt", "vectors/terrain.txt"],
+  ["crates/model/world/tests/golden/terrain.txt", "vectors/terrain.txt"],
 ]) {
   copyFileSync(new URL(from, project), new URL(to, import.meta.url));
 }

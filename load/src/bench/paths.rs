@@ -8,7 +8,7 @@
 use crate::bench::stats::{figure, median};
 use crate::cli::PathsArgs;
 use crate::{Failure, Missed, Usage};
-use paths::{Path, Scene};
+use hot_paths::{Path, Scene};
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path as FilePath;
@@ -20,7 +20,7 @@ use std::time::{Duration, Instant};
 const TOLERANCE: f64 = 0.06;
 /// The number of operations in each of the two counted runs.
 const FEW: u64 = 64;
-const MANY: u64 = paths::MOST;
+const MANY: u64 = hot_paths::MOST;
 /// The most time that is spent on timing a path, and the number of pieces it is divided into.
 const TIME: Duration = Duration::from_millis(60);
 const PIECES: u32 = 11;

@@ -44,7 +44,7 @@ pub async fn run(session: &Session<'_>, AuditArgs { player, before, limit }: Aud
     }
 
     if session.globals.json {
-        return stdout::json(&json::AuditLog::new(&entries, limit));
+        return stdout::json(&api_json::AuditLog::new(&entries, limit));
     }
     let Some(last) = entries.last() else { return stdout::text("the audit log has no such entry\n") };
     let header = ["when", "who", "token", "what", "why"].map(str::to_owned).to_vec();

@@ -2,7 +2,7 @@
 
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
-use json::{Alarm, AuditedReads, Consistency, Convergence, Spread};
+use api_json::{Alarm, AuditedReads, Consistency, Convergence, Spread};
 
 const READS_HEAD: [&str; 7] =
     ["reads", "answered", "latency", "stale", "undetermined", "stale by at least", "stated bound"];

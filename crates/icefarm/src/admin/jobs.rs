@@ -4,7 +4,7 @@
 use super::query::{POLL_INTERVAL, query_directory, unexpected_answer};
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
-use ::json::{Job, Jobs, PlanAnswer};
+use api_json::{Job, Jobs, PlanAnswer};
 use paxos::NodeId;
 use placement::directory::Task;
 use placement::{JobId, ShardId};

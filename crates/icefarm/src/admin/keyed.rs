@@ -58,7 +58,7 @@ pub async fn run(session: &Session<'_>, verb: KeyedVerb) -> Result<(), Failure> 
     let action = format!("admin {}", command.verb());
     let keyed = session.service().keyed(command, &key).await.map_err(|error| session.explain_action(&action, error))?;
     if session.globals.json {
-        return stdout::json(&json::Keyed::new(command, &keyed, &session.rules()));
+        return stdout::json(&api_json::Keyed::new(command, &keyed, &session.rules()));
     }
     let (player, has) = (keyed.player, keyed.wallet.map_or(0, |wallet| wallet.acorns.0));
     let done = match command {

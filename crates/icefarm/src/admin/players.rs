@@ -82,7 +82,7 @@ async fn show(session: &Session<'_>, name: PlayerName) -> Result<(), Failure> {
     let account =
         account.map_err(|error| session.explain("admin player show", &error))?.ok_or_else(|| unknown(name))?;
     if session.globals.json {
-        return stdout::json(&json::AccountAnswer::from(&account));
+        return stdout::json(&api_json::AccountAnswer::from(&account));
     }
     let logins =
         if account.logins.is_empty() { "none".to_owned() } else { text::printable(&account.logins.join(", ")) };
@@ -100,7 +100,7 @@ async fn export(session: &Session<'_>, name: PlayerName) -> Result<(), Failure> 
     let export = session.service().export(session.resolve(name).await).await;
     let export =
         export.map_err(|error| session.explain("admin player export", &error))?.ok_or_else(|| unknown(name))?;
-    let export = json::PlayerExport::new(&export, &session.rules());
+    let export = api_json::PlayerExport::new(&export, &session.rules());
     if session.globals.json {
         return stdout::json(&export);
     }
@@ -131,7 +131,7 @@ async fn moderate(
 ) -> Result<(), Failure> {
     let (player, status) = change(session, name, what).await?;
     if session.globals.json {
-        return stdout::json(&json::Moderated::new(outcome, player, status));
+        return stdout::json(&api_json::Moderated::new(outcome, player, status));
     }
     stdout::text(&match what(player) {
         AccessChange::Revoke(_) => format!("revoked the tokens and the recovery code of {player}\n"),
@@ -165,7 +165,7 @@ async fn delete(session: &Session<'_>, name: PlayerName) -> Result<(), Failure> 
         tokio::time::sleep(POLL_INTERVAL).await;
     }
     if session.globals.json {
-        return stdout::json(&json::Moderated::new("deleted", player, AccountStatus::Deleted));
+        return stdout::json(&api_json::Moderated::new("deleted", player, AccountStatus::Deleted));
     }
     stdout::text(&format!(
         "{player} is deleted; the name stays reserved, and backups hold the account until they are pruned\n"
@@ -177,7 +177,7 @@ pub async fn revoke_token(session: &Session<'_>, TokenVerb::Revoke { token }: To
     let id = SignedToken::parse_id(&token).map_err(Failure::usage)?;
     session.service().revoke_token(id).await.map_err(|error| session.explain_action("admin token revoke", error))?;
     if session.globals.json {
-        stdout::json(&json::TokenRevoked::from(id))
+        stdout::json(&api_json::TokenRevoked::from(id))
     } else {
         stdout::text(&format!("revoked the token {id}\n"))
     }

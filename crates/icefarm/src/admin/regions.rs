@@ -3,7 +3,7 @@
 use super::query::{query_directory, unexpected_answer};
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
-use ::json::Regions;
+use api_json::Regions;
 use placement::ShardId;
 use serde_json::json;
 use wire::{DirectoryAnswer, DirectoryAsk, RegionReport};

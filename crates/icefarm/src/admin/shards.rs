@@ -13,7 +13,7 @@ use wire::ReplicaReport;
 pub async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let shards = query_shards(session, "admin shards").await?;
     if session.globals.json {
-        let rows: Vec<json::Shard> = shards.shards.iter().map(json::Shard::from).collect();
+        let rows: Vec<api_json::Shard> = shards.shards.iter().map(api_json::Shard::from).collect();
         return stdout::json(&json!({ "shards": rows, "missing": missing(&shards) }));
     }
     warn_missing(&shards);
@@ -37,7 +37,7 @@ pub async fn show(session: &Session<'_>, id: ShardId) -> Result<(), Failure> {
     if session.globals.json {
         let replicas: BTreeMap<String, Value> = status.replicas.iter().map(replica_row).collect();
         return stdout::json(&json!({
-            "shard": json::Shard::from(status),
+            "shard": api_json::Shard::from(status),
             "replicas": replicas,
             "missing": missing(&shards),
         }));

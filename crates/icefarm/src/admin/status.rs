@@ -17,7 +17,8 @@ pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
     let nodes = nodes?;
     let (health_by_node, _) = node_health::of(session, &nodes, &shards.unwrap_or_default().shards).await;
     if session.globals.json {
-        let row = |node: &NodeStatus| Row { node: json::Node::from(node), health: health_by_node.get(&node.entry.id) };
+        let row =
+            |node: &NodeStatus| Row { node: api_json::Node::from(node), health: health_by_node.get(&node.entry.id) };
         return stdout::json(&json!({ "nodes": nodes.iter().map(row).collect::<Vec<_>>() }));
     }
     let heading = [
@@ -55,7 +56,7 @@ pub async fn nodes(session: &Session<'_>) -> Result<(), Failure> {
 #[derive(Serialize)]
 struct Row<'a> {
     #[serde(flatten)]
-    node: json::Node,
+    node: api_json::Node,
     #[serde(flatten)]
     health: Option<&'a NodeHealth>,
 }

@@ -2,7 +2,7 @@
 
 use crate::args::Globals;
 use crate::output::{Failure, stdout, text};
-use json::Refusal;
+use api_json::Refusal;
 use node::NodeError;
 use placement::Membership;
 use serde_json::{Value, json};

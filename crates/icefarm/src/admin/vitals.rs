@@ -14,11 +14,11 @@ pub enum ServiceArg {
 }
 
 /// Nodes before version 0.4.0 report nothing, and neither does any node to a service's token.
-pub async fn read(session: &Session<'_>) -> json::Vitals {
-    json::Vitals::new(&session.client.vitals(VitalsAsk::Read).await.unwrap_or_default())
+pub async fn read(session: &Session<'_>) -> api_json::Vitals {
+    api_json::Vitals::new(&session.client.vitals(VitalsAsk::Read).await.unwrap_or_default())
 }
 
-pub fn status_lines(vitals: &json::Vitals) -> impl Iterator<Item = String> {
+pub fn status_lines(vitals: &api_json::Vitals) -> impl Iterator<Item = String> {
     let backup =
         vitals.backup_age_ms.map(|age| format!("backup  the last restore point is {} old", text::duration(age)));
     let time = time_offset(vitals).map(|offset| {
@@ -29,7 +29,7 @@ pub fn status_lines(vitals: &json::Vitals) -> impl Iterator<Item = String> {
 }
 
 /// Such as `2 h ahead of`; `None` if the world's time is that of the clocks.
-pub fn time_offset(vitals: &json::Vitals) -> Option<String> {
+pub fn time_offset(vitals: &api_json::Vitals) -> Option<String> {
     let (offset, direction) = (vitals.time_offset_ms, if vitals.time_offset_ms > 0 { "ahead of" } else { "behind" });
     (offset != 0).then(|| format!("{} {direction}", text::duration(offset.unsigned_abs())))
 }

@@ -4,7 +4,7 @@ use super::node_health;
 use super::query::{query_directory, unexpected_answer};
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
-use ::json::WhyAnswer;
+use api_json::WhyAnswer;
 use client::{NodeState, NodeStatus, ShardStatus};
 use paxos::quorum::QuorumSpec;
 use paxos::{NodeId, QuorumSystem};

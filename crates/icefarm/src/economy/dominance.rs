@@ -1,7 +1,7 @@
 //! Finds the characters, crops and buildings that no player has a reason to choose.
 
 use super::income::{Cycle, Style, offered, sowings};
-use json::{character_name, crop_name};
+use api_json::{character_name, crop_name};
 use world::command::EntryKind;
 use world::rules::TotalEffects;
 use world::{BuildingId, CharacterId, CropId, Ruleset, Terrain};

@@ -10,10 +10,10 @@ mod income;
 
 use crate::cluster::init::read_world;
 use crate::output::{Exit, Failure, stdout, text};
+use api_json::{character_name, crop_name};
 use clap::Subcommand;
 use dominance::Finding;
 use income::{HOUR_MS, Income, Style};
-use json::{character_name, crop_name};
 use serde_json::{Value, json};
 use std::path::{Path, PathBuf};
 use world::Ruleset;
@@ -52,7 +52,7 @@ fn levels(rules: &Ruleset) -> impl Iterator<Item = (u32, u64)> {
 
 fn unlocks(rules: &Ruleset, level: u32) -> Vec<String> {
     let unlocked = rules.mechanics.required_levels.iter().filter(|(_, needed)| u32::from(**needed) == level);
-    unlocked.map(|(building, _)| json::building_name(rules, *building)).collect()
+    unlocked.map(|(building, _)| api_json::building_name(rules, *building)).collect()
 }
 
 fn to_json(rules: &Ruleset, incomes: &[Income], findings: &[Finding]) -> Value {

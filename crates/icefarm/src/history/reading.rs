@@ -4,8 +4,8 @@ use crate::args::parse_size;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::Session;
+use api_json::Refusal;
 use client::{History, HistoryError};
-use json::Refusal;
 use std::time::Duration;
 use wire::history::{
     Board, Cursor, EventFilter, EventQuery, HistoryFailure, MAX_ENTRIES, MAX_EVENTS, MAX_WAIT_MS, NotACursor,
@@ -105,7 +105,7 @@ async fn print(
         };
         let rules = session.rules();
         let line = |event| {
-            serde_json::to_string(&json::Event::new(event, &rules)).expect("our objects have a JSON form") + "\n"
+            serde_json::to_string(&api_json::Event::new(event, &rules)).expect("our objects have a JSON form") + "\n"
         };
         if !stdout::try_text(&page.events.iter().map(line).collect::<String>())?
             || end.is_some_and(|end| page.next >= end)
@@ -124,7 +124,7 @@ pub async fn ranking(session: &Session<'_>, args: &RankingArgs) -> Result<(), Fa
     let ranking =
         patiently(session, async || history.ranking(query).await).await.map_err(|error| failure("ranking", &error))?;
     if session.globals.json {
-        return stdout::json(&json::RankingAnswer::new(&query, &ranking));
+        return stdout::json(&api_json::RankingAnswer::new(&query, &ranking));
     }
     if ranking.entries.is_empty() {
         return stdout::text(

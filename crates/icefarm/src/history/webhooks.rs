@@ -201,7 +201,7 @@ impl Sender<'_> {
     fn message(&self, event: &FeedEvent) -> Message {
         let time = chrono::DateTime::from_timestamp_millis(event.time.0.cast_signed()).unwrap_or_default();
         let timestamp = time.to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
-        let data = json::Event::new(event, &self.client.rules());
+        let data = api_json::Event::new(event, &self.client.rules());
         let body = json!({ "type": event.event.kind.word(), "timestamp": timestamp, "data": data });
         Message { id: event.id.to_string(), body: body.to_string() }
     }

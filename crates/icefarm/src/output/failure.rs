@@ -1,7 +1,7 @@
 //! The program's error type: an exit status that scripts rely on, a message, a hint, and the JSON form.
 
+use api_json::Refusal;
 use client::Reason;
-use json::Refusal;
 use paxos::NodeId;
 use std::path::Path;
 use std::process::ExitCode;

@@ -15,7 +15,7 @@ pub async fn run(session: &Session<'_>, field: FieldId) -> Result<(), Failure> {
     let player = session.client.player(session.require_player()?.as_str()).map_err(explain)?;
     let cheered = player.cheer(field).await.map_err(explain)?;
     if session.globals.json {
-        return stdout::json(&json::Cheered::new(field, &cheered));
+        return stdout::json(&api_json::Cheered::new(field, &cheered));
     }
     let cheers = text::count(cheered.cheers.into(), "cheer");
     stdout::text(&match cheered.durability.decided_at() {

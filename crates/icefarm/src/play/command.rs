@@ -3,11 +3,11 @@
 use crate::args::parse_size;
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
+use api_json::{Argument, Arguments, building_name, character_name, crop_name};
 use clap::builder::ValueParser;
 use clap::error::ErrorKind;
 use clap::{Arg, ArgMatches, FromArgMatches, Subcommand, value_parser};
 use client::{Answered, Detailed, Done, Error, Player, ReadOptions};
-use json::{Argument, Arguments, building_name, character_name, crop_name};
 use std::collections::BTreeMap;
 use std::time::Duration;
 use tokio::time::timeout;
@@ -198,12 +198,12 @@ pub async fn run(session: &Session<'_>, typed: &FieldCommand) -> Result<(), Fail
         (Error::Rejected(why, receipt), Some(purchase)) if purchase.is_outdated(why) => {
             Failure::new(Exit::Rejected, format!("{action}: the field is not at version {}", purchase.version))
                 .hint(format!("nothing was paid; see what is on it now: icefarm field {field}"))
-                .with_refusal(json::Refusal::field_changed(receipt))
+                .with_refusal(api_json::Refusal::field_changed(receipt))
         }
         _ => explain(&error),
     })?;
     if session.globals.json {
-        return stdout::json(&json::Done::new(&done, &cheers, &session.rules()));
+        return stdout::json(&api_json::Done::new(&done, &cheers, &session.rules()));
     }
     stdout::text(&format!("{}\n", describe_outcome(session, name, &done)))
 }
@@ -254,7 +254,7 @@ fn report_each(session: &Session<'_>, fields: &[FieldId], outcomes: &[Detailed<A
     let mut failures = fields.iter().zip(outcomes).filter_map(explain);
     let done = outcomes.iter().filter(|outcome| outcome.result.is_ok()).count();
     if session.globals.json {
-        stdout::json(&json::Each::new(outcomes, &session.rules()))?;
+        stdout::json(&api_json::Each::new(outcomes, &session.rules()))?;
         return if done == 0 { failures.next().map_or(Ok(()), |failure| Err(failure.json_printed())) } else { Ok(()) };
     }
     // If all failed, the first failure becomes the exit error, and is printed last.

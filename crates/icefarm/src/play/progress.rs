@@ -2,8 +2,8 @@
 
 use crate::output::{Exit, Failure, stdout, text};
 use crate::session::Session;
+use api_json::{Refusal, crop_name};
 use client::{ActionError, Error, Player, ProgressReport, ReadOptions};
-use json::{Refusal, crop_name};
 use std::time::Duration;
 use world::{Acorns, DailyOrder, PlayerName};
 
@@ -68,7 +68,7 @@ fn explain(session: &Session<'_>, action: &str, error: ActionError) -> Failure {
 
 fn print(session: &Session<'_>, report: &ProgressReport, words: &str) -> Result<(), Failure> {
     if session.globals.json {
-        stdout::json(&json::ProgressAnswer::new(report, &session.rules()))
+        stdout::json(&api_json::ProgressAnswer::new(report, &session.rules()))
     } else {
         stdout::text(words)
     }

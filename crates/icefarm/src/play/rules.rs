@@ -2,7 +2,7 @@
 
 use crate::output::{Failure, stdout, text};
 use crate::session::Session;
-use json::{building_name, crop_name};
+use api_json::{building_name, crop_name};
 use world::command::EntryKind;
 use world::rules::Effects;
 use world::{BuildingId, CharacterId, Ruleset};
@@ -10,7 +10,7 @@ use world::{BuildingId, CharacterId, Ruleset};
 pub async fn show(session: &Session<'_>) -> Result<(), Failure> {
     let rules = &session.latest_rules().await;
     if session.globals.json {
-        return stdout::json(&json::RulesAnswer::new(rules));
+        return stdout::json(&api_json::RulesAnswer::new(rules));
     }
     stdout::text(&format!(
         "rule book '{}', version {}\n\

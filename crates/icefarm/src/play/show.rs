@@ -2,8 +2,8 @@
 
 use crate::output::{Failure, map, stdout, text};
 use crate::session::{Session, errors};
+use api_json::{building_name, character_name, crop_name};
 use client::{Detailed, SlaResult};
-use json::{building_name, character_name, crop_name};
 use std::io::IsTerminal;
 use world::{Acorns, FieldId, FieldView, Millis, PlayerName, Rect, RuleBook};
 
@@ -11,7 +11,7 @@ pub async fn field(session: &Session<'_>, field: FieldId) -> Result<(), Failure>
     let read = session.client.field_with(field, session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("field {field}"), error))?;
     if session.globals.json {
-        return stdout::json(&json::FieldAnswer::new(&read, &session.rules()));
+        return stdout::json(&api_json::FieldAnswer::new(&read, &session.rules()));
     }
     let description = describe(&read.field, &session.rules(), session.client.time());
     let cheers = match read.cheers.of(field) {
@@ -70,7 +70,7 @@ pub async fn view(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) ->
     let read = session.client.view_with(rect, session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("view {corner}"), error))?;
     if session.globals.json {
-        return stdout::json(&json::ViewAnswer::new(rect, &read, &session.rules()));
+        return stdout::json(&api_json::ViewAnswer::new(rect, &read, &session.rules()));
     }
     stdout::text(&(draw_map(session, rect, &read.fields) + &describe_rank(&read)))
 }
@@ -92,7 +92,7 @@ pub async fn player(session: &Session<'_>, name: Option<PlayerName>) -> Result<(
     let name = name.map_or_else(|| session.require_player(), Ok)?;
     let read = session.client.player_summary_with(name.as_str(), session.consistency().await).await;
     let read = read.map_err(|error| session.explain_sla_read(&format!("player {name}"), error))?;
-    let Some(answer) = json::PlayerAnswer::new(&read) else {
+    let Some(answer) = api_json::PlayerAnswer::new(&read) else {
         return Err(errors::no_such_player(name.as_str(), read.receipts.first()));
     };
     if session.globals.json {

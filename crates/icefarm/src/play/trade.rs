@@ -130,7 +130,7 @@ pub async fn run(session: &Session<'_>, verb: &TradeVerb) -> Result<(), Failure>
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     let traded = player.bargain(wanted.clone(), None).await.map_err(|error| explain(&error))?;
     if session.globals.json {
-        return stdout::json(&json::TradeAnswer::new(&wanted, &traded));
+        return stdout::json(&api_json::TradeAnswer::new(&wanted, &traded));
     }
     let Trade { offer, state } = &traded.trade;
     stdout::text(&match (&wanted, state) {
@@ -164,7 +164,7 @@ async fn check_owned(session: &Session<'_>, name: PlayerName, action: &str, give
 
 /// The failure of a trade. Its JSON names the field that blocks it.
 fn refused(session: &Session<'_>, action: &str, error: &Error) -> Failure {
-    session.explain(action, error).with_refusal(json::Refusal::of_trade(error, &session.client.rules()))
+    session.explain(action, error).with_refusal(api_json::Refusal::of_trade(error, &session.client.rules()))
 }
 
 /// What a player gives and gets.
@@ -189,7 +189,7 @@ async fn list(session: &Session<'_>) -> Result<(), Failure> {
     let player = session.client.player(name.as_str()).map_err(|error| explain(&error))?;
     let (trades, receipt) = player.trades().await.map_err(|error| explain(&error))?;
     if session.globals.json {
-        return stdout::json(&json::TradesAnswer::new(&trades, &receipt));
+        return stdout::json(&api_json::TradesAnswer::new(&trades, &receipt));
     }
     if trades.is_empty() {
         return stdout::text(&format!("no offers by {name} or to {name}\n"));

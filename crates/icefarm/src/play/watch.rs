@@ -4,8 +4,8 @@ use super::show;
 use crate::output::{Failure, stdout, text};
 use crate::runtime::StopSignals;
 use crate::session::Session;
+use api_json::{building_name, character_name, crop_name};
 use client::{Error, Event};
-use json::{building_name, character_name, crop_name};
 use std::collections::{BTreeMap, BTreeSet};
 use world::{FieldId, FieldView, Millis, Rect, RuleBook};
 
@@ -18,7 +18,7 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
     let (view, mut watch) = session.client.watch(rect, options).await.map_err(|error| explain(&error))?;
     let json = session.globals.json;
     let is_open = if json {
-        stdout::try_json(&json::ViewAnswer::watched(rect, &view, &session.rules()))?
+        stdout::try_json(&api_json::ViewAnswer::watched(rect, &view, &session.rules()))?
     } else {
         stdout::try_text(&show::draw_map(session, rect, &view.fields))?
     };
@@ -41,7 +41,7 @@ pub async fn run(session: &Session<'_>, corner: FieldId, (w, h): (u32, u32)) -> 
         }
         let is_open = match event {
             Event::Changed { field, receipt } if json => {
-                stdout::try_json(&json::Changed::new(&field, &receipt, &session.rules()))?
+                stdout::try_json(&api_json::Changed::new(&field, &receipt, &session.rules()))?
             }
             Event::Changed { field, .. } => {
                 let line = describe_change(shown.get(&field.field), &field, &session.rules(), session.client.time());

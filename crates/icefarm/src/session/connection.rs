@@ -96,7 +96,7 @@ async fn player_as(client: &Client, typed: PlayerName) -> Result<PlayerName, Fai
     found.unwrap_or(Some(typed)).ok_or_else(|| {
         Failure::new(Exit::Rejected, format!("--as {typed}: another player has a name that looks the same"))
             .hint("choose another name")
-            .with_refusal(json::Refusal::name_taken(typed.as_str(), None))
+            .with_refusal(api_json::Refusal::name_taken(typed.as_str(), None))
     })
 }
 
@@ -186,7 +186,7 @@ impl Session<'_> {
         match &error {
             ReadError::SlaUnmet { cause, .. } => Failure::new(Exit::Unavailable, format!("{action}: {error}"))
                 .hint("end the SLA with a weaker or slower rank, like eventual@2s=0; `icefarm admin consistency` shows what each level costs")
-                .with_refusal(json::Refusal::sla_unmet(cause)),
+                .with_refusal(api_json::Refusal::sla_unmet(cause)),
             ReadError::TooStale { bound_ms, cause } => {
                 let mut failure = self.explain_read(action, cause);
                 failure.message = format!("{} (the best bound was {bound_ms} ms)", failure.message);
@@ -229,7 +229,7 @@ impl Session<'_> {
     pub fn explain_action(&self, action: &str, error: ActionError) -> Failure {
         match error {
             ActionError::Rejected(rejection, receipt) => Failure::new(Exit::Rejected, format!("{action}: {rejection}"))
-                .with_refusal(json::Refusal::of_action(rejection, receipt.as_ref())),
+                .with_refusal(api_json::Refusal::of_action(rejection, receipt.as_ref())),
             ActionError::Other(error @ Error::Unavailable { applied: Applied::Unknown, .. }) => {
                 self.explain(action, &error).hint("run the same command again: it takes effect once")
             }

@@ -2,8 +2,8 @@
 
 use crate::cluster::files;
 use crate::output::{Exit, Failure, text};
+use api_json::{Refusal, building_name, crop_name};
 use client::{Applied, ConnectError, Error, Reason};
-use json::{Refusal, building_name, crop_name};
 use paxos::NodeId;
 use std::path::Path;
 use wire::Level;

@@ -1,5 +1,5 @@
 /**
- * Banners: players are shown in eight groups where names cannot be told apart. A name determines its banner (`crates/world/src/banner.rs`).
+ * Banners: players are shown in eight groups where names cannot be told apart. A name determines its banner (`crates/model/world/src/banner.rs`).
  */
 
 /** The number of banners. */

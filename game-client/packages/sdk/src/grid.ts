@@ -1,6 +1,6 @@
 /**
  * The grid: fields, chunks, and the cells and blocks of distant views. The terms are the same as on the server
- * (`crates/world/src/zoom.rs`).
+ * (`crates/model/world/src/zoom.rs`).
  */
 
 /** The number of fields along each side of the world. */

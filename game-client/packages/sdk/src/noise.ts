@@ -1,5 +1,5 @@
 /**
- * Value noise, identical to the server's to the bit (`crates/world/src/terrain/noise.rs`, which explains it). It uses unsigned 32-bit
+ * Value noise, identical to the server's to the bit (`crates/model/world/src/terrain/noise.rs`, which explains it). It uses unsigned 32-bit
  * arithmetic throughout: `Math.imul` where a product may wrap, and plain doubles where it cannot.
  */
 

@@ -1,6 +1,6 @@
 /**
- * The shape of the land: a pure function of the world's seed, identical to the server's to the bit (`crates/world/src/terrain/`, which
- * explains it). `crates/world/tests/golden/terrain.txt` keeps the two in agreement.
+ * The shape of the land: a pure function of the world's seed, identical to the server's to the bit (`crates/model/world/src/terrain/`, which
+ * explains it). `crates/model/world/tests/golden/terrain.txt` keeps the two in agreement.
  */
 
 import { height, landscapesOf, MIDDLE } from "./noise.ts";

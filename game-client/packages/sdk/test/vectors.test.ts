@@ -13,7 +13,7 @@ const read = (path: string) => readFileSync(new URL(path, import.meta.url), "utf
 describe("terrain", () => {
   it("is the server's, field by field", () => {
     const maps = new Map<string, TerrainMap>();
-    const lines = read("../../../../crates/world/tests/golden/terrain.txt").split("\n");
+    const lines = read("../../../../crates/model/world/tests/golden/terrain.txt").split("\n");
     let seen = 0;
     for (const line of lines) {
       const [kind, seed = "", x = "", y = "", , , offset, , terrain] = line.split(" ");

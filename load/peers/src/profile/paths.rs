@@ -11,7 +11,7 @@ use tokio::process::Command;
 const PATHS: [&str; 9] = ["paxos-slot", "claim", "plant", "request", "answer", "pack", "unpack", "terrain", "bucket"];
 
 /// The function that runs a path; the rest of the process is preparation.
-const PATH_FUNCTION: &str = "paths::Scene::run;";
+const PATH_FUNCTION: &str = "hot_paths::Scene::run;";
 
 /// Draws the flame graphs of all paths.
 pub async fn run(args: &PathsArgs) -> Result<(), Failure> {

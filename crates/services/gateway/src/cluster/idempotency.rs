@@ -1,0 +1,200 @@
+//! Maps idempotency keys and WebSocket clients to the cluster's client ids, and detects keys or numbers that are reused for another
+//! command.
+
+use crate::protocol::problem::{Kind, Problem};
+use api_json::as_requested;
+use client::{Client, Done, Error, Given};
+use serde::Serialize;
+use std::collections::HashMap;
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+use tokio::time::timeout;
+use wire::{ClientId, RequestNo, codec};
+use world::action::{Binding, BindingId};
+use world::{Command, PlayerName};
+use xxhash_rust::xxh3::{xxh3_64, xxh3_128};
+
+/// The request number and client id for an `Idempotency-Key`. The id depends on the command, so a reused key never returns the answer to
+/// another command.
+pub fn for_key(player: PlayerName, key: &str, command: &impl Serialize) -> (RequestNo, Given) {
+    let client = hash_parts(&[b"key", player.as_str().as_bytes(), key.as_bytes(), &codec::encode(command)]);
+    (RequestNo(1), Given { client, floor: RequestNo(1) })
+}
+
+/// Remembers which command came with each recent key or request number on this node.
+#[derive(Debug, Default)]
+pub struct ReuseDetector(Mutex<Generations>);
+
+/// The current and the previous generation. Memory is bounded, and each entry survives at least one generation.
+#[derive(Debug, Default)]
+struct Generations([HashMap<ClientId, ClientId>; 2]);
+
+const GENERATION_SIZE: usize = 32_768;
+/// How long a command waits for the binding of its key.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(1);
+
+impl ReuseDetector {
+    /// Records the command for `key`. Fails if the key came with another command before, at any node: a first-wins binding in the key's
+    /// bucket decides.
+    ///
+    /// The check only reports a client's mistake. So a command goes ahead without it if that shard does not answer in time.
+    pub async fn claim(
+        &self,
+        client: &Client,
+        player: PlayerName,
+        key: &str,
+        command: &impl Serialize,
+    ) -> Result<(), Problem> {
+        let (name, command_hash) = key_use(player, key, command);
+        self.record_all(&[(name, command_hash)]).map_err(|_| key_reused())?;
+        let binding = Binding { player, tag: xxh3_64(&command_hash.0.to_le_bytes()) };
+        match timeout(CLAIM_TIMEOUT, client.service().bind(BindingId::Request(name.0), binding)).await {
+            Ok(Ok(first)) if first != binding => {
+                self.forget(name);
+                Err(key_reused())
+            }
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    /// Records the command for each number. Fails, and records nothing, if a number came with another command before.
+    pub fn record_numbers(&self, client: ClientId, commands: &[(RequestNo, Command)]) -> Result<(), Problem> {
+        let entry = |(number, command): &(RequestNo, Command)| {
+            (number_key(client, *number), hash_parts(&[b"command", &codec::encode(&as_requested(*command))]))
+        };
+        let entries: Vec<_> = commands.iter().map(entry).collect();
+        self.record_all(&entries).map_err(|nth| number_reused(commands[nth].0))
+    }
+
+    /// Forgets a number that another gateway has used for a different command, so that this command can be retried here.
+    pub fn forget_number(&self, client: ClientId, number: RequestNo) {
+        self.forget(number_key(client, number));
+    }
+
+    fn forget(&self, name: ClientId) {
+        let Generations(both) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        for generation in both {
+            generation.remove(&name);
+        }
+    }
+
+    /// Records pairs of key and command hash. On a conflict it records nothing, and returns the index of the first one.
+    fn record_all(&self, entries: &[(ClientId, ClientId)]) -> Result<(), usize> {
+        let Generations([latest, before]) = &mut *self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = |name| latest.get(name).or_else(|| before.get(name));
+        if let Some(nth) =
+            entries.iter().position(|(name, command_hash)| known(name).is_some_and(|known| known != command_hash))
+        {
+            return Err(nth);
+        }
+        for &(name, command_hash) in entries {
+            if latest.len() >= GENERATION_SIZE {
+                std::mem::swap(latest, before);
+                latest.clear();
+            }
+            latest.insert(name, command_hash);
+        }
+        Ok(())
+    }
+}
+
+/// The hash of a player's key, and that of the key with its command.
+fn key_use(player: PlayerName, key: &str, command: &impl Serialize) -> (ClientId, ClientId) {
+    (hash_parts(&[b"name", player.as_str().as_bytes(), key.as_bytes()]), for_key(player, key, command).1.client)
+}
+
+fn key_reused() -> Problem {
+    Problem::new(Kind::KeyReused, "use a new key for each command, and the same key only to repeat that command")
+}
+
+/// A WebSocket client has used one request number for two different commands.
+pub fn number_reused(RequestNo(number): RequestNo) -> Problem {
+    let hint = "draw a `client` at random for each program, and count on with each command";
+    Problem::new(Kind::KeyReused, format!("number {number} of this `client` is another command's: {hint}"))
+}
+
+/// The table key of a client's request number.
+fn number_key(client: ClientId, number: RequestNo) -> ClientId {
+    hash_parts(&[b"number", &client.0.to_le_bytes(), &number.0.to_le_bytes()])
+}
+
+/// [`as_requested`] for many commands.
+pub fn all_as_requested(commands: &[Command]) -> Vec<Command> {
+    commands.iter().copied().map(as_requested).collect()
+}
+
+/// Whether `answer` belongs to a different command. The cluster answers a repeated number with the first result, and this gateway has no
+/// record of the first command if another gateway submitted it.
+pub fn answers_other_command(command: &Command, answer: &Result<Done, Error>) -> bool {
+    match answer {
+        Ok(done) => (command.field(), command.verb()) != (Some(done.field.field), Some(done.deed.verb())),
+        Err(Error::Rejected(rejection, _)) => {
+            api_json::rejected_field(rejection).is_some_and(|place| command.field() != Some(place))
+        }
+        Err(_) => false,
+    }
+}
+
+/// The client id of one instance of a WebSocket client.
+pub fn for_instance(player: PlayerName, instance: &str) -> ClientId {
+    hash_parts(&[b"page", player.as_str().as_bytes(), instance.as_bytes()])
+}
+
+/// Hashes `parts` into a client id. The player's name is always a part, so no player can impersonate another's client.
+fn hash_parts(parts: &[&[u8]]) -> ClientId {
+    let mut all = Vec::with_capacity(parts.iter().map(|part| 8 + part.len()).sum());
+    for part in parts {
+        all.extend_from_slice(&(part.len() as u64).to_le_bytes());
+        all.extend_from_slice(part);
+    }
+    ClientId(xxh3_128(&all))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use world::FieldId;
+
+    fn field() -> FieldId {
+        "5,6".parse().unwrap()
+    }
+
+    #[test]
+    fn a_reused_key_is_refused_and_still_serves_its_first_command() {
+        let (keys, scrat, sid) = (ReuseDetector::default(), "scrat".parse().unwrap(), "sid".parse().unwrap());
+        let (first, other) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
+        let record = |player, key: &str, command: Command| keys.record_all(&[key_use(player, key, &command)]).is_ok();
+        assert!(record(scrat, "a", first) && record(scrat, "a", first) && !record(scrat, "a", other));
+        assert!(record(scrat, "a", first) && record(sid, "a", other));
+        assert!((0..3 * GENERATION_SIZE).all(|nth| record(sid, &nth.to_string(), first)));
+        let Generations([latest, before]) = &*keys.0.lock().unwrap();
+        assert!(latest.len() + before.len() <= 2 * GENERATION_SIZE);
+    }
+
+    #[test]
+    fn a_number_that_comes_with_another_command_is_refused_and_a_repetition_is_not() {
+        let (keys, page) = (ReuseDetector::default(), for_instance("scrat".parse().unwrap(), "one"));
+        let (tend, abandon) = (Command::Tend { field: field() }, Command::Abandon { field: field() });
+        let both = [(RequestNo(1), tend), (RequestNo(2), tend)];
+        assert_eq!((keys.record_numbers(page, &both), keys.record_numbers(page, &both)), (Ok(()), Ok(())));
+        let refused = keys.record_numbers(page, &[(RequestNo(3), abandon), (RequestNo(2), abandon)]).unwrap_err();
+        assert!(refused.details().sentence().contains("number 2 "), "{refused:?}");
+        assert!(keys.record_numbers(page, &[(RequestNo(3), tend)]).is_ok(), "a refusal records nothing");
+        assert!(keys.record_numbers(for_instance("sid".parse().unwrap(), "one"), &[(RequestNo(1), abandon)]).is_ok());
+        // The same request, before and after the building's price has changed.
+        let build = |costs| (RequestNo(4), Command::build(field(), world::BuildingId(0), world::Acorns(costs)));
+        assert!([0, 5, 6].iter().all(|costs| keys.record_numbers(page, &[build(*costs)]).is_ok()));
+    }
+
+    #[test]
+    fn a_key_names_one_request_of_one_player_and_no_other() {
+        let (scrat, sid): (PlayerName, PlayerName) = ("scrat".parse().unwrap(), "sid".parse().unwrap());
+        let (claim, tend) = (Command::Abandon { field: field() }, Command::Tend { field: field() });
+        let of = |player, key, command: &Command| for_key(player, key, command).1.client;
+        assert_eq!(of(scrat, "a", &claim), of(scrat, "a", &claim));
+        let peers = [of(scrat, "b", &claim), of(sid, "a", &claim), of(scrat, "a", &tend), for_instance(scrat, "a")];
+        assert!(peers.iter().all(|other| *other != of(scrat, "a", &claim)));
+        // The boundaries between parts affect the hash.
+        assert_ne!(hash_parts(&[b"ab", b"c"]), hash_parts(&[b"a", b"bc"]));
+    }
+}

@@ -1,0 +1,89 @@
+//! Queries of the history service, as HTTP and the WebSocket share them.
+
+use crate::access::tokens::now;
+use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::shutdown_signalled;
+use crate::state::AppState;
+use auth::{Permission, Subject, Verified};
+use client::History;
+use wire::history::{Audience, Cursor, EventFilter, EventQuery, MAX_EVENTS, MAX_WAIT_MS, PageStart};
+use world::{EventKind, PlayerName};
+
+const DEFAULT_EVENTS: u32 = 100;
+
+/// The history as `audience` may read it.
+pub fn history(app: &AppState, audience: Audience, sync: bool) -> Result<History, Problem> {
+    let history = app.fan_out_client(None)?.history().on_behalf_of(audience, app.node.parse().ok());
+    Ok(if sync { history.synced() } else { history })
+}
+
+/// Which events the holder of `token` may read. A service without the verb is refused, so that it cannot mistake a part for the whole.
+pub fn audience(token: Option<&Verified>) -> Result<Audience, Problem> {
+    let Some(token) = token else { return Ok(Audience::Public) };
+    if let Subject::Player(player) = token.subject {
+        return Ok(Audience::Player(player));
+    }
+    token.require(Permission::Events).map(|()| Audience::Trusted).map_err(|why| Problem::new(Kind::NotAllowed, why))
+}
+
+/// Reads a page of events for the holder of `token`.
+pub async fn page(
+    app: &AppState,
+    token: Option<&Verified>,
+    query: EventQuery,
+    sync: bool,
+) -> Result<api_json::EventsAnswer, Problem> {
+    let (history, mut stopping) = (history(app, audience(token)?, sync)?, app.stopping.clone());
+    let page = tokio::select! {
+        page = history.page(query) => page?,
+        () = shutdown_signalled(&mut stopping) => return Err(Problem::stopping()),
+    };
+    // The token may have been revoked during a long poll.
+    token.map(|token| app.auth.gate.check(token, now())).transpose()?;
+    Ok(api_json::EventsAnswer::new(&page, &app.client()?.rules()))
+}
+
+/// A query, from the values that a caller has given.
+pub fn query(
+    filter: EventFilter,
+    start: PageStart,
+    limit: Option<u32>,
+    wait_ms: Option<u32>,
+) -> Result<EventQuery, Problem> {
+    let limit = within("limit", limit.unwrap_or(DEFAULT_EVENTS), 1, MAX_EVENTS)?;
+    Ok(EventQuery { filter, start, limit, wait_ms: within("wait_ms", wait_ms.unwrap_or(0), 0, MAX_WAIT_MS)? })
+}
+
+pub fn within(name: &str, value: u32, least: u32, most: u32) -> Result<u32, Problem> {
+    let wrong = || Problem::bad_request(format!("`{name}` must be from {least} to {most}, not {value}"));
+    (least..=most).contains(&value).then_some(value).ok_or_else(wrong)
+}
+
+/// Parses `after`: a cursor or `now`. Without it, a page begins with the oldest event.
+pub fn after(text: Option<&str>) -> Result<PageStart, Problem> {
+    match text.map(str::trim) {
+        None | Some("") => Ok(PageStart::Oldest),
+        Some("now") => Ok(PageStart::Now),
+        Some(text) => cursor("after", text).map(PageStart::After),
+    }
+}
+
+/// Parses `before`. Without it, a page begins with the latest event.
+pub fn before(text: Option<&str>) -> Result<PageStart, Problem> {
+    text.filter(|text| !text.is_empty())
+        .map_or(Ok(PageStart::Latest), |text| cursor("before", text).map(PageStart::Before))
+}
+
+fn cursor(name: &str, text: &str) -> Result<Cursor, Problem> {
+    text.parse().map_err(|error| Problem::bad_request(format!("`{name}`: {error}")))
+}
+
+pub fn kinds<'a>(words: impl IntoIterator<Item = &'a str>) -> Result<Vec<EventKind>, Problem> {
+    words.into_iter().map(|word| word.parse().map_err(Problem::bad_request)).collect()
+}
+
+/// The player that a typed name means.
+pub async fn player(app: &AppState, name: Option<&str>) -> Result<Option<PlayerName>, Problem> {
+    let Some(name) = name else { return Ok(None) };
+    Ok(Some(names::resolve(&app.client()?, name.parse().map_err(Problem::bad_request)?).await?))
+}

@@ -1,0 +1,129 @@
+//! Handles to the gateway's metrics, which its node publishes at `/metrics`.
+
+use consistency_audit::{Finding, ReadFinding};
+use metrics::{Counter, Gauge, Histogram};
+use std::collections::BTreeMap;
+use std::time::Duration;
+use wire::audit::AuditedLevel;
+
+/// Handles to metrics that the node has registered under its own names.
+#[derive(Clone, Debug)]
+pub struct Meters {
+    /// WebSockets that have land in view.
+    pub viewers: Gauge,
+    /// Blocks that have a viewer.
+    pub scenes: Gauge,
+    /// Bulk messages sent.
+    pub messages: Counter,
+    /// The bytes of these messages.
+    pub bytes: Counter,
+    /// How often a viewer's mailbox was full.
+    pub held_back: Counter,
+    /// The time from applying a change on this node to handing it to the network, in seconds.
+    pub delivery: Histogram,
+    /// Requests answered.
+    pub requests: Counter,
+    /// Requests refused because there were too many.
+    pub limited: Counter,
+    /// HTTP connections refused because there were too many.
+    pub refused: Counter,
+    /// How long the certificate for the public address is still valid, in seconds.
+    pub certificate: Gauge,
+    /// Reads under an SLA.
+    pub slas: SlaMeters,
+    /// The findings of the consistency audit.
+    pub audit: AuditMeters,
+}
+
+impl Meters {
+    /// Handles that record nothing.
+    pub fn noop() -> Self {
+        Self {
+            viewers: Gauge::noop(),
+            scenes: Gauge::noop(),
+            messages: Counter::noop(),
+            bytes: Counter::noop(),
+            held_back: Counter::noop(),
+            delivery: Histogram::noop(),
+            requests: Counter::noop(),
+            limited: Counter::noop(),
+            refused: Counter::noop(),
+            certificate: Gauge::noop(),
+            slas: SlaMeters::new(|_| Counter::noop()),
+            audit: AuditMeters::new(|_, _| Counter::noop(), (Histogram::noop(), Counter::noop()), Counter::noop()),
+        }
+    }
+
+    pub(crate) fn watching(&self, viewers: usize, scenes: usize) {
+        #[expect(clippy::cast_precision_loss, reason = "far below 2^53")]
+        let (viewers, scenes) = (viewers as f64, scenes as f64);
+        self.viewers.set(viewers);
+        self.scenes.set(scenes);
+    }
+
+    pub(crate) fn sent(&self, bytes: usize, late: Option<Duration>) {
+        self.messages.increment(1);
+        self.bytes.increment(bytes as u64);
+        if let Some(late) = late {
+            self.delivery.record(late);
+        }
+    }
+}
+
+/// Counts reads under an SLA by the rank that they met.
+#[derive(Clone, Debug)]
+pub struct SlaMeters([Counter; 9]);
+
+impl SlaMeters {
+    /// `counter` gives the handle for a rank's label.
+    pub fn new(counter: impl Fn(&'static str) -> Counter) -> Self {
+        Self(["none", "1", "2", "3", "4", "5", "6", "7", "8"].map(counter))
+    }
+
+    pub(crate) fn count(&self, rank: Option<usize>) {
+        if let Some(counter) = self.0.get(rank.unwrap_or(0)) {
+            counter.increment(1);
+        }
+    }
+}
+
+/// Counts the findings of the consistency audit.
+#[derive(Clone, Debug)]
+pub struct AuditMeters {
+    reads: BTreeMap<(AuditedLevel, &'static str), Counter>,
+    convergence: Histogram,
+    timeouts: Counter,
+    false_receipts: Counter,
+}
+
+impl AuditMeters {
+    const UNANSWERED: &str = "unanswered";
+
+    /// `reads` gives the handle for the labels of a level and a result.
+    pub fn new(
+        reads: impl Fn(&'static str, &'static str) -> Counter,
+        (convergence, timeouts): (Histogram, Counter),
+        false_receipts: Counter,
+    ) -> Self {
+        let levels = [AuditedLevel::Strong, AuditedLevel::Bounded, AuditedLevel::Session, AuditedLevel::Eventual];
+        let labels = levels
+            .into_iter()
+            .flat_map(|level| ["fresh", "stale", "undetermined", Self::UNANSWERED].map(|result| (level, result)));
+        let reads = labels.map(|(level, result)| ((level, result), reads(level.word(), result))).collect();
+        Self { reads, convergence, timeouts, false_receipts }
+    }
+
+    pub(crate) fn count(&self, finding: &Finding) {
+        match finding {
+            Finding::Read(ReadFinding { level, answer, .. }) => {
+                let result = answer.map_or(Self::UNANSWERED, |(answer, _)| answer.freshness.word());
+                if let Some(counter) = self.reads.get(&(*level, result)) {
+                    counter.increment(1);
+                }
+            }
+            Finding::Convergence(_, Some(time)) => self.convergence.record(*time),
+            Finding::Convergence(_, None) => self.timeouts.increment(1),
+            Finding::FalseReceipt(_) => self.false_receipts.increment(1),
+        }
+    }
+}

@@ -1,0 +1,395 @@
+//! The messages of the WebSocket, in MessagePack: control messages as maps, bulk messages as arrays of frames. `docs/protocol.md` explains
+//! them; the TypeScript types are generated from these (`cargo xtask generate`).
+
+use crate::protocol::problem::Details;
+use api_json::Arguments;
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+/// The protocol that this gateway speaks.
+pub const PROTOCOL: u32 = 1;
+/// The longest message from a client, in bytes.
+pub const MAX_MESSAGE: usize = 16 << 10;
+/// The most shards for which `hello` says what the client has seen.
+pub const MAX_SEEN: usize = 128;
+/// The shard number in a receipt that covers many shards.
+pub const ALL_SHARDS: u32 = u32::MAX;
+/// The additions to the protocol that this gateway supports.
+pub const FEATURES: [&str; 3] = ["cheers", "slas", "events"];
+
+/// A message from the client.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum ToGateway {
+    /// The handshake; must come first.
+    Hello(Hello),
+    /// Replaces the client's view.
+    Look(Look),
+    /// A command on one field.
+    Command(Command),
+    /// A command on many fields.
+    Each(Each),
+    /// Reads one field.
+    Field(ReadField),
+    /// Cheers a field.
+    Cheer {
+        /// Repeated in the answer.
+        id: u32,
+        /// Which field.
+        x: u32,
+        /// Which field.
+        y: u32,
+    },
+    /// Reads the cheers in a rectangle of at most 65,536 fields.
+    Cheers {
+        /// Repeated in the answer.
+        id: u32,
+        /// The north-west field.
+        x: u32,
+        /// The north-west field.
+        y: u32,
+        /// How many fields.
+        w: u32,
+        /// How many fields.
+        h: u32,
+    },
+    /// Asks for the next page of events.
+    Events(ReadEvents),
+    /// A keep-alive.
+    Ping {
+        /// Repeated in the answer.
+        id: u32,
+    },
+}
+
+/// Introduces the client.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Hello {
+    /// The protocol the client speaks.
+    pub protocol: u32,
+    /// This instance of the client: 16 to 64 letters, digits, `-` and `_`, drawn at random and kept over reconnects.
+    pub client: String,
+    /// The player's token. Without one, the client can only look.
+    #[serde(default)]
+    #[ts(optional)]
+    pub token: Option<String>,
+    /// Shards of which the client has seen more than its blocks show: `[shard, slot]` each, from answers to its
+    /// commands.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<(u32, u64)>>")]
+    pub seen: Vec<(u32, u64)>,
+    /// Whether the client stores the token of a `renewed` message.
+    #[serde(default)]
+    #[ts(optional, as = "Option<bool>")]
+    pub renews: bool,
+}
+
+/// The rectangle that the client subscribes to, in cells of a zoom level.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Look {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// 0 to 7.
+    pub level: u8,
+    /// The north-west cell.
+    pub x: u32,
+    /// The north-west cell.
+    pub y: u32,
+    /// How many cells.
+    pub w: u32,
+    /// How many cells.
+    pub h: u32,
+    /// The read level; `session` by default.
+    #[serde(default)]
+    #[ts(optional)]
+    pub read: Option<String>,
+    /// Blocks of level 0 that the client already has.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<Have>>")]
+    pub have: Vec<Have>,
+}
+
+/// A block of level 0 that a client holds: `bx`, `by`, `shard`, `slot`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Deserialize, TS)]
+pub struct Have(pub u32, pub u32, pub u32, pub u64);
+
+/// A command, numbered by the client.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Command {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// Rises with every command of this instance, also after a restart; a repeated command keeps its number.
+    pub number: u64,
+    /// The lowest number that has no answer yet.
+    pub floor: u64,
+    /// What to do: the `do` of a `Deed`.
+    pub r#do: String,
+    /// Which field.
+    pub x: u32,
+    /// Which field.
+    pub y: u32,
+    /// The verb's argument.
+    #[serde(flatten)]
+    pub words: Arguments,
+}
+
+/// The same command on many fields. Each is answered by itself: the first under `id` and `number`, every other under the next higher ones.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct Each {
+    /// The `id` of the first field's answer. If the message is refused as a whole, the problem has this one.
+    pub id: u32,
+    /// The number of the first field's command.
+    pub number: u64,
+    /// The lowest number that has no answer yet.
+    pub floor: u64,
+    /// What to do: the `do` of a `Deed`.
+    pub r#do: String,
+    /// Which fields, at most 256, as `[x, y]` each.
+    pub fields: Vec<(u32, u32)>,
+    /// The verb's argument.
+    #[serde(flatten)]
+    pub words: Arguments,
+}
+
+/// A read of one field.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct ReadField {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// Which field.
+    pub x: u32,
+    /// Which field.
+    pub y: u32,
+    /// The read level; `strong` by default.
+    #[serde(default)]
+    #[ts(optional)]
+    pub read: Option<String>,
+    /// An SLA in place of `read`, like `strong@20ms=1,eventual@2s=0.2`.
+    #[serde(default)]
+    #[ts(optional)]
+    pub sla: Option<String>,
+}
+
+/// A request for a page of events. The client sends the next request when it has handled the page, which is the flow control.
+#[derive(Clone, Debug, PartialEq, Deserialize, TS)]
+pub struct ReadEvents {
+    /// Repeated in the answer.
+    pub id: u32,
+    /// A cursor, or `now`. By default, the oldest event comes first.
+    #[serde(default)]
+    #[ts(optional)]
+    pub after: Option<String>,
+    /// Only events that name this player.
+    #[serde(default)]
+    #[ts(optional)]
+    pub player: Option<String>,
+    /// Only these types.
+    #[serde(default)]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub types: Vec<String>,
+    /// Only events in the rectangle `[x, y, w, h]`.
+    #[serde(default)]
+    #[ts(optional)]
+    pub area: Option<(u32, u32, u32, u32)>,
+    /// The most events, up to 1,000; 100 by default.
+    #[serde(default)]
+    #[ts(optional)]
+    pub limit: Option<u32>,
+    /// How long to wait for an event if there is none yet; at most 10,000.
+    #[serde(default)]
+    #[ts(optional)]
+    pub wait_ms: Option<u32>,
+    /// A service's or an operator's token, in place of the connection's.
+    #[serde(default)]
+    #[ts(optional)]
+    pub token: Option<String>,
+}
+
+/// A control message from the gateway.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub enum FromGateway {
+    /// The answer to `hello`.
+    Welcome(Box<Welcome>),
+    /// The key that signed the client's token is being rotated. The connection goes on under this token, and the client must store it.
+    Renewed {
+        /// The new token.
+        token: String,
+        /// The current recovery code, unless the token expires.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        recovery_code: Option<String>,
+    },
+    /// The answer to `look`.
+    Looking {
+        /// The `id` of the `look`.
+        id: u32,
+        /// How many blocks the client now sees.
+        blocks: u32,
+    },
+    /// The result of a command or a read.
+    Answer {
+        /// The `id` of the request.
+        id: u32,
+        /// The `number` of the command.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        number: Option<u64>,
+        /// The result, in the same form as the command line's JSON.
+        result: Outcome,
+    },
+    /// The answer to `cheer`.
+    Cheered {
+        /// The `id` of the request.
+        id: u32,
+        /// The count, and where the cheer is stored.
+        result: api_json::Cheered,
+    },
+    /// The answer to `cheers`.
+    Cheers {
+        /// The `id` of the request.
+        id: u32,
+        /// The counts.
+        result: api_json::CheersAnswer,
+    },
+    /// The answer to `events`.
+    Events {
+        /// The `id` of the request.
+        id: u32,
+        /// The page.
+        result: api_json::EventsAnswer,
+    },
+    /// The answer to `ping`.
+    Pong {
+        /// The `id` of the `ping`.
+        id: u32,
+        /// The cluster's clock.
+        #[ts(type = "number")]
+        time_ms: u64,
+    },
+    /// A message was refused.
+    Problem {
+        /// The `id` of the message, if it could be read.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        #[ts(optional)]
+        id: Option<u32>,
+        /// The reason.
+        problem: Details,
+    },
+    /// The last message.
+    Bye {
+        /// The reason.
+        problem: Details,
+    },
+}
+
+/// What a client needs to know to begin.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+pub struct Welcome {
+    /// The protocol the gateway speaks.
+    pub protocol: u32,
+    /// The cluster's id. Anything remembered from another cluster belongs to another world.
+    pub cluster: String,
+    /// The gateway's node.
+    pub node: String,
+    /// The node's region.
+    pub region: String,
+    /// The world's seed, which determines its terrain.
+    pub seed: u64,
+    /// The cluster's clock.
+    #[ts(type = "number")]
+    pub time_ms: u64,
+    /// The player, if the client has a token.
+    pub player: Option<String>,
+    /// The rule book.
+    pub rules: api_json::Rules,
+    /// How many fields an `each` may name. Gateways that know no such message leave it out.
+    #[ts(optional, as = "Option<u32>")]
+    pub each: u32,
+    /// The additions to the protocol that the gateway supports: `cheers`, `slas`, `events`. Gateways without any leave it out.
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub features: Vec<&'static str>,
+    /// Other gateways.
+    pub nodes: Vec<OtherNode>,
+}
+
+/// Another gateway that the client can use.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct OtherNode {
+    /// Its node.
+    pub node: String,
+    /// The node's region.
+    pub region: String,
+    /// Its address, like `http://10.0.0.2:8080`.
+    pub http: String,
+}
+
+/// The result, in the same form as the command line's JSON.
+#[derive(Clone, Debug, PartialEq, Serialize, TS)]
+#[serde(untagged)]
+pub enum Outcome {
+    /// A command was done.
+    Done(api_json::Done),
+    /// A field was read.
+    Field(api_json::FieldAnswer),
+    /// The command or read failed.
+    Refused(api_json::Refusal),
+}
+
+/// `[shard, node, slot, level, bound_ms]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+#[ts(rename = "ReceiptRow")]
+pub struct Receipt(pub u32, pub String, pub u64, pub String, #[ts(type = "number | null")] pub Option<u64>);
+
+/// `[crop, planted_ms, ripe_ms]`
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct CropCell(pub u8, #[ts(type = "number")] pub u64, #[ts(type = "number")] pub u64);
+
+/// `[offset, version, owner, character, crop, structures, price]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct Row(pub u16, pub u32, pub Option<u32>, pub Option<u8>, pub Option<CropCell>, pub Vec<u8>, pub Option<u64>);
+
+/// `[0, bx, by, whole, receipt, owners, rows]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct Land(#[ts(type = "0")] pub u8, pub u32, pub u32, pub bool, pub Receipt, pub Vec<String>, pub Vec<Row>);
+
+/// `[1, level, bx, by, whole, bound_ms, rows]`, where a row is `[offset, banner, count, banner, count, ...]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct Tiles(
+    #[ts(type = "1")] pub u8,
+    pub u8,
+    pub u32,
+    pub u32,
+    pub bool,
+    #[ts(type = "number | null")] pub Option<u64>,
+    pub Vec<Vec<u32>>,
+);
+
+/// `[2, time_ms, receipts]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct Fresh(#[ts(type = "2")] pub u8, #[ts(type = "number")] pub u64, pub Vec<Receipt>);
+
+/// `[3, rules]`
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+pub struct NewRules(#[ts(type = "3")] pub u8, pub api_json::Rules);
+
+/// One frame of a bulk message.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, TS)]
+#[serde(untagged)]
+pub enum Frame {
+    /// Fields.
+    Land(Land),
+    /// Cells of coarser levels.
+    Tiles(Tiles),
+    /// How stale the view may be.
+    Fresh(Fresh),
+    /// The rules have changed.
+    NewRules(Box<NewRules>),
+}
+
+impl From<&wire::Receipt> for Receipt {
+    fn from(receipt: &wire::Receipt) -> Self {
+        let wire::Receipt { shard, node, slot, level, bound_ms } = *receipt;
+        Self(shard.0, node.to_string(), slot.0, level.to_string(), bound_ms)
+    }
+}

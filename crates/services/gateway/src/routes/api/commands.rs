@@ -1,0 +1,228 @@
+//! `POST /v1/fields/...`: two routes for each verb, for one field and for many, and their OpenAPI descriptions.
+
+use super::extract::{Body, Field, IdempotencyKey, invalid_body};
+use super::responses::{CommonErrors, PlayerErrors, no_store, refused};
+use super::session::ClientSession;
+use crate::cluster::{commands, idempotency};
+use crate::protocol::problem::{Details, Problem};
+use crate::state::AppState;
+use api_json::{Argument, Arguments};
+use axum::Router;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use axum::routing::post;
+use client::{Answered, Detailed, Given};
+use serde::Serialize;
+use serde_json::{Map, Value};
+use std::sync::Arc;
+use utoipa::Modify;
+use utoipa::openapi::request_body::{RequestBody, RequestBodyBuilder};
+use utoipa::openapi::schema::{ArrayBuilder, Object, ObjectBuilder, SchemaType, Type};
+use utoipa::openapi::{Content, OpenApi, Ref, RefOr, Required};
+use wire::RequestNo;
+use world::{FieldId, PlayerName, Verb};
+
+/// Stands for the verb in the OpenAPI document until [`Verbs`] expands it.
+const VERB_PLACEHOLDER: &str = "{verb}";
+
+/// A route for each verb.
+pub fn routes(router: Router<Arc<AppState>>) -> Router<Arc<AppState>> {
+    Verb::ALL.iter().fold(router, |router, &verb| {
+        let one = move |state, field, headers, extracted, body| submit(verb, state, field, headers, extracted, body);
+        let many = move |state, headers, key, body| submit_each(verb, state, headers, key, body);
+        router.route(&path(verb.word()), post(one)).route(&path_of_many(verb.word()), post(many))
+    })
+}
+
+fn path(verb: &str) -> String {
+    format!("/v1/fields/{{x}}/{{y}}/{verb}")
+}
+
+fn path_of_many(verb: &str) -> String {
+    format!("/v1/fields/{verb}")
+}
+
+#[utoipa::path(
+    post, path = "/v1/fields/{x}/{y}/{verb}", tag = "commands",
+    params(
+        ("x" = u32, Path, description = "Column, from the west", maximum = 999_999, example = 30_960),
+        ("y" = u32, Path, description = "Row, from the north", maximum = 999_999, example = 8_190),
+        IdempotencyKey
+    ),
+    responses(
+        (status = 200, description = "Done: the field as it is now.", body = api_json::Done),
+        (status = 400, description = "Off the grid, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        PlayerErrors,
+        CommonErrors,
+    ),
+    security(("token" = []))
+)]
+async fn submit(
+    verb: Verb,
+    State(app): State<Arc<AppState>>,
+    Field(field): Field,
+    headers: HeaderMap,
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    Body(body): Body<Map<String, Value>>,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    let player = app.require_player(&headers).await?;
+    let rules = client.ruleset();
+    let arguments = arguments(verb, body, verb == Verb::Buy)?;
+    let command = commands::parse(verb, field, &arguments, &rules)?;
+    let purchase = arguments.purchase(command);
+    app.charge_commands(player, 1)?;
+    let Detailed { value: Answered { result, receipts }, cheers, .. } = if let Some(purchase) = purchase {
+        commands::buy(&client, player, purchase, numbered(&app, player, key, &purchase).await?).await
+    } else {
+        commands::submit(&client, player, command, numbered(&app, player, key, &api_json::as_requested(command)).await?)
+            .await
+    };
+    let response = match result {
+        Ok(done) => no_store(StatusCode::OK, &api_json::Done::new(&done, &cheers, &rules)),
+        Err(error) => refused(error, |error| api_json::Refusal::of_command(error, purchase, &rules)),
+    };
+    Ok(session.attach(response, &receipts))
+}
+
+/// The number under which a request with an `Idempotency-Key` is sent. Fails if the key came with another request before.
+async fn numbered(
+    app: &AppState,
+    player: PlayerName,
+    key: Option<String>,
+    request: &(impl Serialize + Sync),
+) -> Result<Option<(RequestNo, Given)>, Problem> {
+    let Some(key) = key else { return Ok(None) };
+    app.idempotency_keys.claim(&app.client()?, player, &key, request).await?;
+    Ok(Some(idempotency::for_key(player, &key, request)))
+}
+
+#[utoipa::path(
+    post, path = "/v1/fields/{verb}", tag = "commands",
+    params(
+        IdempotencyKey
+    ),
+    responses(
+        (status = 200, description = "What came of it on each field, in the order of the request: what the answer for a single field would hold, or `unavailable` with a `reason` where the cluster could not answer.", body = api_json::Each),
+        (status = 400, description = "A field off the grid, too many fields, or the rule book has no such entry.", body = Details, content_type = "application/problem+json"),
+        (status = 401, description = "The request has no valid token.", body = Details, content_type = "application/problem+json"),
+        (status = 403, description = "The token is not a player's, or the player is banned.", body = Details, content_type = "application/problem+json"),
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        (status = 422, description = "The same key came with another command.", body = Details, content_type = "application/problem+json"),
+        CommonErrors,
+    ),
+    security(("token" = []))
+)]
+async fn submit_each(
+    verb: Verb,
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    (IdempotencyKey(key), session): (IdempotencyKey, ClientSession),
+    Body(mut body): Body<Map<String, Value>>,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    let player = app.require_player(&headers).await?;
+    let rules = client.ruleset();
+    let fields = fields(body.remove(FIELDS))?;
+    let arguments = arguments(verb, body, false)?;
+    let commands = fields.into_iter().map(|field| commands::parse(verb, field, &arguments, &rules));
+    let commands = commands.collect::<Result<Vec<_>, _>>()?;
+    app.charge_commands(player, commands.len())?;
+    if let Some(key) = &key {
+        app.idempotency_keys.claim(&client, player, key, &idempotency::all_as_requested(&commands)).await?;
+    }
+    let answers = commands::submit_each(&client, player, commands, key.as_deref()).await?;
+    let receipts: Vec<_> = answers.iter().flat_map(|answer| answer.receipts.iter().copied()).collect();
+    Ok(session.attach(no_store(StatusCode::OK, &api_json::Each::new(&answers, &rules)), &receipts))
+}
+
+/// The key of the fields in a body that names many.
+const FIELDS: &str = "fields";
+
+fn fields(named: Option<Value>) -> Result<Vec<FieldId>, Problem> {
+    let missing = || Problem::bad_request("the body: `fields` lists the fields, like [[30980, 8190], [30981, 8190]]");
+    let named = named.filter(Value::is_array).ok_or_else(missing)?;
+    let pairs: Vec<api_json::Coordinates> = serde_json::from_value(named).map_err(|error| invalid_body(&error))?;
+    commands::check_field_count(pairs.len())?;
+    Ok(pairs.into_iter().map(|pair| pair.0).collect())
+}
+
+/// Parses the verb's argument. A misspelt key is refused, so that it does not pass for an omitted one.
+fn arguments(verb: Verb, body: Map<String, Value>, takes_version: bool) -> Result<Arguments, Problem> {
+    let takes = Argument::of(verb).map(Argument::name);
+    let is_taken = |name: &str| Some(name) == takes || takes_version && name == Arguments::VERSION;
+    if let Some(other) = body.keys().find(|name| !is_taken(name)) {
+        let takes = takes.map_or_else(|| "nothing".to_owned(), |takes| format!("`{takes}`"));
+        return Err(Problem::bad_request(format!("the body: {verb} takes {takes}, not `{other}`")));
+    }
+    serde_json::from_value(Value::Object(body)).map_err(|error| invalid_body(&error))
+}
+
+/// Copies the descriptions of [`submit`] and [`submit_each`] for each verb, with its own operation id and body.
+pub struct Verbs;
+
+impl Modify for Verbs {
+    fn modify(&self, document: &mut OpenApi) {
+        let Some(any) = document.paths.paths.remove(&path(VERB_PLACEHOLDER)) else { return };
+        let Some(many) = document.paths.paths.remove(&path_of_many(VERB_PLACEHOLDER)) else { return };
+        for &verb in Verb::ALL {
+            let mut item = any.clone();
+            let body = Argument::of(verb).map(|argument| describe_body(verb, argument, document));
+            if let Some(post) = &mut item.post {
+                post.operation_id = Some(verb.to_string());
+                post.summary = Some(format!("{}.", verb.about()));
+                post.request_body = body.map(RefOr::T);
+            }
+            document.paths.paths.insert(path(verb.word()), item);
+            let mut item = many.clone();
+            if let Some(post) = &mut item.post {
+                post.operation_id = Some(format!("{verb}Each"));
+                post.summary = Some(format!("{}, on up to {} fields at once.", verb.about(), commands::MAX_FIELDS));
+                post.request_body = Some(RefOr::T(describe_many(verb, document)));
+            }
+            document.paths.paths.insert(path_of_many(verb.word()), item);
+        }
+    }
+}
+
+/// The request body for one field. Its schema has the verb's name, capitalized.
+fn describe_body(verb: Verb, argument: Argument, document: &mut OpenApi) -> RequestBody {
+    let required = if argument.is_required() { Required::True } else { Required::False };
+    let mut body = argument.schema();
+    if verb == Verb::Buy {
+        let about = "The version of the field that the buyer saw. At any other, nothing is bought: `field_changed`.";
+        let version = ObjectBuilder::new().schema_type(SchemaType::Array(vec![Type::Integer, Type::Null]));
+        let version = version.minimum(Some(0)).maximum(Some(u32::MAX)).description(Some(about));
+        body.properties.insert(Arguments::VERSION.to_owned(), version.build().into());
+    }
+    register_body(capitalized(verb), body, required, document)
+}
+
+/// The request body for many fields.
+fn describe_many(verb: Verb, document: &mut OpenApi) -> RequestBody {
+    let pair = ArrayBuilder::new().items(ObjectBuilder::new().schema_type(Type::Integer)).min_items(Some(2));
+    let fields = ArrayBuilder::new()
+        .items(pair.max_items(Some(2)))
+        .min_items(Some(1))
+        .max_items(Some(commands::MAX_FIELDS))
+        .description(Some("The fields, as `[x, y]` each."))
+        .examples([serde_json::json!([[30_960, 8_190], [30_961, 8_190]])]);
+    let mut body = Argument::of(verb).map_or_else(Object::new, Argument::schema);
+    body.properties.insert(FIELDS.to_owned(), fields.build().into());
+    body.required.push(FIELDS.to_owned());
+    register_body(format!("{}Each", capitalized(verb)), body, Required::True, document)
+}
+
+fn capitalized(verb: Verb) -> String {
+    let (first, rest) = verb.word().split_at(1);
+    first.to_uppercase() + rest
+}
+
+fn register_body(name: String, schema: Object, required: Required, document: &mut OpenApi) -> RequestBody {
+    let schemas = &mut document.components.get_or_insert_default().schemas;
+    schemas.insert(name.clone(), schema.into());
+    let content = Content::new(Some(Ref::from_schema_name(name)));
+    RequestBodyBuilder::new().content("application/json", content).required(Some(required)).build()
+}

@@ -1,0 +1,220 @@
+//! Request extractors for paths, queries, headers and bodies. They report malformed input as problem details.
+
+use crate::cluster::reads;
+use crate::protocol::problem::{Kind, Problem};
+use axum::body::Bytes;
+use axum::extract::{FromRequest, FromRequestParts, Path, Query, Request};
+use axum::http::StatusCode;
+use axum::http::request::Parts;
+use client::{Consistency, ReadOptions};
+use serde::Deserialize;
+use serde::de::DeserializeOwned;
+use utoipa::IntoParams;
+use world::FieldId;
+use world::grid::{GRID, GridError};
+
+/// The field in a path.
+#[derive(Clone, Copy, Debug)]
+pub struct Field(pub FieldId);
+
+impl<S: Send + Sync> FromRequestParts<S> for Field {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let path = Path::<(String, String)>::from_request_parts(parts, state).await;
+        let Path((x, y)) = path.map_err(Problem::bad_request)?;
+        field(&x, &y).map(Self)
+    }
+}
+
+/// The field at column `x`, row `y`, as they stand in a path or a query.
+pub fn field(x: &str, y: &str) -> Result<FieldId, Problem> {
+    format!("{x},{y}").parse().map_err(|error| match error {
+        GridError::Syntax(text) => {
+            let most = GRID - 1;
+            Problem::bad_request(format!("'{text}' is not a field: x and y are whole numbers from 0 to {most}"))
+        }
+        error => Problem::bad_request(error),
+    })
+}
+
+/// The only parameter of a path.
+#[derive(Clone, Debug)]
+pub struct PathParam(pub String);
+
+impl<S: Send + Sync> FromRequestParts<S> for PathParam {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let path = Path::<String>::from_request_parts(parts, state).await;
+        path.map(|Path(name)| Self(name)).map_err(Problem::bad_request)
+    }
+}
+
+/// A query string.
+#[derive(Clone, Debug)]
+pub struct QueryParams<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequestParts<S> for QueryParams<T> {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let query = Query::<T>::from_request_parts(parts, state).await;
+        query.map(|Query(params)| Self(params)).map_err(|error| {
+            let text = error.body_text();
+            let what = text.strip_prefix("Failed to deserialize query string: ").unwrap_or(&text);
+            Problem::bad_request(format!("the query: {what}"))
+        })
+    }
+}
+
+/// A JSON body. An empty body and `null` count as `{}`.
+#[derive(Clone, Debug)]
+pub struct Body<T>(pub T);
+
+impl<T: DeserializeOwned, S: Send + Sync> FromRequest<S> for Body<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, state: &S) -> Result<Self, Problem> {
+        let bytes = Bytes::from_request(request, state).await.map_err(|error| match error.status() {
+            StatusCode::PAYLOAD_TOO_LARGE => Problem::new(
+                Kind::TooLarge,
+                format!("a body has at most {} bytes", crate::server::http::MAX_BODY_BYTES),
+            ),
+            _ => Problem::bad_request(format!("the body did not arrive completely: {error}")),
+        })?;
+        let text = match bytes.strip_prefix(BYTE_ORDER_MARK).unwrap_or(&bytes).trim_ascii() {
+            b"" | b"null" => b"{}",
+            text => text,
+        };
+        if text[0] != b'{' {
+            let begin = String::from_utf8_lossy(&text[..text.len().min(20)]).into_owned();
+            let what = format!(
+                "the body must be a JSON object in UTF-8, like {{\"name\": \"scrat\"}}, and begins with {begin:?}"
+            );
+            return Err(Problem::bad_request(what));
+        }
+        serde_json::from_slice(text).map(Self).map_err(|error| invalid_body(&error))
+    }
+}
+
+/// Rewrites an error of serde for API users.
+pub fn invalid_body(error: &serde_json::Error) -> Problem {
+    let text = error.to_string();
+    let at = format!(" at line {} column {}", error.line(), error.column());
+    if !error.is_data() {
+        return Problem::bad_request(format!("the body: {text}"));
+    }
+    let what = text.strip_suffix(&at).unwrap_or(&text);
+    let wrong = what.strip_prefix("invalid value: ").or_else(|| what.strip_prefix("invalid type: "));
+    Problem::bad_request(match wrong.and_then(|wrong| wrong.split_once(", expected ")) {
+        Some((found, expected)) => {
+            let expected = match expected {
+                "u64" => "a whole number, 0 or more and below 2^64,",
+                "u32" => "a whole number from 0 to 4294967295",
+                other => other,
+            };
+            // Only the position identifies the member.
+            let at = if error.line() > 0 { at.as_str() } else { "" };
+            format!("the body has {found}{at}, where {expected} belongs")
+        }
+        // The message already names the member or the value.
+        None => format!("the body: {what}"),
+    })
+}
+
+/// Some Windows tools put it before UTF-8.
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
+
+/// `Idempotency-Key`, if there is one.
+#[derive(Clone, Debug, IntoParams)]
+#[into_params(names("Idempotency-Key"), parameter_in = Header)]
+pub struct IdempotencyKey(
+    /// 1 to 64 printable ASCII characters. A request that is repeated with the same key takes effect once, and gets the same answer for
+    /// ten minutes.
+    #[param(pattern = "^[!-~]([ -~]{0,62}[!-~])?$", nullable = false)]
+    pub Option<String>,
+);
+
+impl<S: Send + Sync> FromRequestParts<S> for IdempotencyKey {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Problem> {
+        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self(None)) };
+        let key = unquoted(value.to_str().unwrap_or_default());
+        let good = (1..=64).contains(&key.len()) && key.bytes().all(|byte| byte.is_ascii_graphic() || byte == b' ');
+        if good {
+            Ok(Self(Some(key)))
+        } else {
+            Err(Problem::bad_request("`Idempotency-Key` must be 1 to 64 printable ASCII characters"))
+        }
+    }
+}
+
+/// The header's specification makes the key a quoted string (RFC 8941, section 3.3.3), and most clients send it bare. Both mean the same.
+fn unquoted(value: &str) -> String {
+    let Some(quoted) = value.strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).filter(|key| !key.is_empty())
+    else {
+        return value.to_owned();
+    };
+    let mut letters = quoted.chars();
+    std::iter::from_fn(|| {
+        letters.next().map(|letter| if letter == '\\' { letters.next().unwrap_or(letter) } else { letter })
+    })
+    .collect()
+}
+
+/// The consistency level or the SLA of a read.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct ReadParams {
+    /// `strong`, `bounded:MS`, `session` or `eventual`; by default what the map sets for the shard.
+    #[param(pattern = "^(strong|session|eventual|bounded:[0-9]{1,9})$")]
+    read: Option<String>,
+    /// An SLA in place of `read`: ranks of `LEVEL@LATENCY=UTILITY`, best first. The receipt's `sla_rank` says which was met.
+    #[param(example = "strong@20ms=1,bounded:500@50ms=0.7,eventual@2s=0.2")]
+    sla: Option<String>,
+}
+
+impl ReadParams {
+    pub fn consistency(&self) -> Result<Consistency, Problem> {
+        reads::consistency(level(self.read.as_deref())?, self.sla.as_deref())
+    }
+}
+
+/// Parses a consistency level; `None` means the shard's default.
+pub fn level(read: Option<&str>) -> Result<ReadOptions, Problem> {
+    let Some(read) = read else { return Ok(ReadOptions::usual()) };
+    let level = read.parse().map_err(|error: wire::NotALevel| Problem::bad_request(format!("read={read}: {error}")))?;
+    Ok(ReadOptions::at(level))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_body_that_is_json_but_wrong_is_refused_in_words_that_name_the_value() {
+        let of = |text: &str| {
+            let error = serde_json::from_str::<api_json::Goods>(text).unwrap_err();
+            invalid_body(&error).details().sentence()
+        };
+        let cases = [
+            (
+                r#"{"fields": [[-1, 5]]}"#,
+                "the body: [-1,5] is not a field: write [x, y], with whole numbers from 0 to 999999",
+            ),
+            (r#"{"fields": [[1000000, 5]]}"#, "the body: 1000000,5 is off the grid: x and y run from 0 to 999999"),
+            (
+                r#"{"acorns": -3}"#,
+                "the body has integer `-3` at line 1 column 13, where a whole number, 0 or more and below 2^64, belongs",
+            ),
+            (r#"{"acorn": 3}"#, "the body: unknown field `acorn`, expected `fields` or `acorns`"),
+            (r#"{"acorns": 3"#, "the body: EOF while parsing an object at line 1 column 12"),
+        ];
+        for (body, sentence) in cases {
+            assert_eq!(of(body), format!("This request cannot be understood: {sentence}"));
+        }
+    }
+}

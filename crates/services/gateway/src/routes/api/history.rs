@@ -1,0 +1,243 @@
+//! The routes of the history service: events, rankings, inboxes and the history of an area.
+
+use super::extract::{PathParam, QueryParams};
+use super::keyed::PlayerPath;
+use super::responses::{CommonErrors, HistoryErrors, no_store};
+use super::view::rect;
+use crate::access::tokens::bearer;
+use crate::history_queries as history;
+use crate::protocol::problem::{Details, Kind, Problem};
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
+use auth::Verified;
+use axum::Extension;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use serde::Deserialize;
+use std::sync::Arc;
+use utoipa::IntoParams;
+use wire::history::{Audience, EventFilter, EventQuery, MAX_ENTRIES, Period, RankingQuery};
+use world::EventKind;
+
+/// This many events in a page's limit count as one more request in the rate limit.
+const EVENTS_PER_REQUEST: u32 = 100;
+const DEFAULT_ENTRIES: u32 = 10;
+
+/// Which events, and from where.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct EventsParams {
+    /// The `cursor` of the last event that was handled, `next` of the previous page, or `now`. By default, the oldest event comes first.
+    #[param(pattern = "^([0-9a-f]{32}|now)?$")]
+    after: Option<String>,
+    /// Only events that name this player.
+    #[param(min_length = 1, max_length = 32)]
+    player: Option<String>,
+    /// Only these types, with commas between them.
+    #[param(example = "claimed,harvested")]
+    r#type: Option<String>,
+    /// Only events in the rectangle with this north-west corner.
+    #[param(value_type = Option<u32>, maximum = 999_999)]
+    x: Option<String>,
+    /// Only events in the rectangle with this north-west corner.
+    #[param(value_type = Option<u32>, maximum = 999_999)]
+    y: Option<String>,
+    /// How many fields from there to the east; 64 by default.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    w: Option<String>,
+    /// How many fields from there to the south; 32 by default. At most 65,536 fields in all.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    h: Option<String>,
+    /// The most events; 100 by default.
+    #[param(minimum = 1, maximum = 1_000)]
+    limit: Option<u32>,
+    /// How long to wait for an event if there is none yet.
+    #[param(maximum = 10_000)]
+    wait_ms: Option<u32>,
+    /// Whether to wait until the feed has everything that was acknowledged before this request.
+    sync: Option<bool>,
+}
+
+/// A page of an inbox.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct InboxParams {
+    /// `next` of the previous page.
+    #[param(pattern = "^([0-9a-f]{32})?$")]
+    before: Option<String>,
+    /// The most events; 100 by default.
+    #[param(minimum = 1, maximum = 1_000)]
+    limit: Option<u32>,
+    /// Whether to wait until the feed has everything that was acknowledged before this request.
+    sync: Option<bool>,
+}
+
+/// A page of an area's history.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AreaParams {
+    /// Its north-west corner.
+    #[param(value_type = u32, maximum = 999_999)]
+    x: String,
+    /// Its north-west corner.
+    #[param(value_type = u32, maximum = 999_999)]
+    y: String,
+    /// How many fields from there to the east; 64 by default.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    w: Option<String>,
+    /// How many fields from there to the south; 32 by default. At most 65,536 fields in all.
+    #[param(value_type = Option<u32>, minimum = 1, maximum = 65_536)]
+    h: Option<String>,
+    /// Only these types, with commas between them.
+    #[param(example = "claimed,harvested")]
+    r#type: Option<String>,
+    /// `next` of the previous page.
+    #[param(pattern = "^([0-9a-f]{32})?$")]
+    before: Option<String>,
+    /// The most events; 100 by default.
+    #[param(minimum = 1, maximum = 1_000)]
+    limit: Option<u32>,
+    /// Whether to wait until the feed has everything that was acknowledged before this request.
+    sync: Option<bool>,
+}
+
+/// A part of a ranking.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct RankingParams {
+    /// `all`, which is the default, or `week`: since Monday, 00:00 UTC.
+    #[param(pattern = "^(all|week)$")]
+    period: Option<String>,
+    /// The player in the middle of the page. By default, the page begins at the top.
+    #[param(min_length = 1, max_length = 32)]
+    around: Option<String>,
+    /// The most entries; 10 by default.
+    #[param(minimum = 1, maximum = 100)]
+    limit: Option<u32>,
+    /// Whether to wait until the ranking counts everything that was acknowledged before this request.
+    sync: Option<bool>,
+}
+
+/// Events, the oldest first.
+///
+/// Without a token, only the public events are returned. A player also gets those that name the player, and a service with the verb
+/// `events` gets all.
+#[utoipa::path(
+    get, path = "/v1/events", tag = "history", security((), ("token" = [])), params(EventsParams),
+    responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
+)]
+pub async fn events(
+    State(app): State<Arc<AppState>>,
+    (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
+    QueryParams(given): QueryParams<EventsParams>,
+) -> Result<Response, Problem> {
+    let area = match (&given.x, &given.y) {
+        (Some(x), Some(y)) => Some(rect(x, y, given.w.as_deref(), given.h.as_deref())?),
+        (None, None) if given.w.is_none() && given.h.is_none() => None,
+        _ => return Err(Problem::bad_request("an area needs both `x` and `y`")),
+    };
+    let (token, player) = (token(&app, &headers).await?, history::player(&app, given.player.as_deref()).await?);
+    let filter = EventFilter::default().player(player).kinds(kinds(given.r#type.as_deref())?).area(area);
+    let query = history::query(filter, history::after(given.after.as_deref())?, given.limit, given.wait_ms)?;
+    page(&app, (from, token), query, given.sync).await
+}
+
+/// What other players and services have done to a player, the latest first.
+#[utoipa::path(
+    get, path = "/v1/players/{name}/inbox", tag = "history", security(("token" = [])), params(PlayerPath, InboxParams),
+    responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
+)]
+pub async fn inbox(
+    State(app): State<Arc<AppState>>,
+    (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
+    PathParam(name): PathParam,
+    QueryParams(given): QueryParams<InboxParams>,
+) -> Result<Response, Problem> {
+    let token = token(&app, &headers).await?;
+    let player = match (history::audience(token.as_ref())?, history::player(&app, Some(&name)).await?) {
+        (Audience::Public, _) => return Err(Problem::new(Kind::NoToken, "send `Authorization: Bearer TOKEN`")),
+        (Audience::Player(own), Some(player)) if own == player => player,
+        (Audience::Trusted, Some(player)) => player,
+        _ => return Err(Problem::new(Kind::NotAllowed, "players read only their own inbox")),
+    };
+    let query = history::query(
+        EventFilter::default().inbox(player),
+        history::before(given.before.as_deref())?,
+        given.limit,
+        None,
+    )?;
+    page(&app, (from, token), query, given.sync).await
+}
+
+/// What has happened in a rectangle, the latest first.
+#[utoipa::path(
+    get, path = "/v1/history", tag = "history", operation_id = "areaHistory", security((), ("token" = [])), params(AreaParams),
+    responses((status = 200, description = "A page of events.", body = api_json::EventsAnswer), HistoryErrors, CommonErrors)
+)]
+pub async fn area(
+    State(app): State<Arc<AppState>>,
+    (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
+    QueryParams(given): QueryParams<AreaParams>,
+) -> Result<Response, Problem> {
+    let area = rect(&given.x, &given.y, given.w.as_deref(), given.h.as_deref())?;
+    let filter = EventFilter::default().area(area).kinds(kinds(given.r#type.as_deref())?);
+    let query = history::query(filter, history::before(given.before.as_deref())?, given.limit, None)?;
+    page(&app, (from, token(&app, &headers).await?), query, given.sync).await
+}
+
+/// The best players, or those around one player.
+#[utoipa::path(
+    get, path = "/v1/rankings/{board}", tag = "history",
+    params(("board" = String, Path, description = "What is counted", pattern = "^(land|harvest|cheers)$", example = "land"), RankingParams),
+    responses(
+        (status = 200, description = "A part of the ranking.", body = api_json::RankingAnswer),
+        (status = 400, description = "A value is out of range.", body = Details, content_type = "application/problem+json"),
+        CommonErrors,
+    )
+)]
+pub async fn ranking(
+    State(app): State<Arc<AppState>>,
+    PathParam(board): PathParam,
+    QueryParams(given): QueryParams<RankingParams>,
+) -> Result<Response, Problem> {
+    let period = match given.period.as_deref() {
+        None | Some("all") => Period::AllTime,
+        Some("week") => Period::ThisWeek,
+        Some(_) => return Err(Problem::bad_request("`period` must be `all` or `week`")),
+    };
+    let query = RankingQuery {
+        board: board.parse().map_err(Problem::bad_request)?,
+        period,
+        limit: history::within("limit", given.limit.unwrap_or(DEFAULT_ENTRIES), 1, MAX_ENTRIES)?,
+        around: history::player(&app, given.around.as_deref()).await?,
+    };
+    let ranking = history::history(&app, Audience::Public, given.sync == Some(true))?.ranking(query).await?;
+    Ok(no_store(StatusCode::OK, &api_json::RankingAnswer::new(&query, &ranking)))
+}
+
+async fn page(
+    app: &AppState,
+    (from, token): (ClientAddr, Option<Verified>),
+    query: EventQuery,
+    sync: Option<bool>,
+) -> Result<Response, Problem> {
+    if history::audience(token.as_ref())? != Audience::Trusted {
+        app.charge(from, query.limit / EVENTS_PER_REQUEST)?;
+        query.filter.area.map(|area| app.charge_area(from, area)).transpose()?;
+    }
+    Ok(no_store(StatusCode::OK, &history::page(app, token.as_ref(), query, sync == Some(true)).await?))
+}
+
+async fn token(app: &AppState, headers: &HeaderMap) -> Result<Option<Verified>, Problem> {
+    let Some(token) = bearer(headers)? else { return Ok(None) };
+    app.verify(token).await.map(Some)
+}
+
+fn kinds(list: Option<&str>) -> Result<Vec<EventKind>, Problem> {
+    history::kinds(list.unwrap_or_default().split(',').filter(|word| !word.trim().is_empty()))
+}

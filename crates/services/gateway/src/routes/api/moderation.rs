@@ -1,0 +1,272 @@
+//! Accounts as operators and services see and change them, and the audit log. Players may export and delete their own.
+
+use super::extract::{Body, PathParam, QueryParams};
+use super::keyed::PlayerPath;
+use super::players::{no_such_player, parse_name};
+use super::responses::{CommonErrors, ModerationErrors, ServiceErrors, no_store, rejected};
+use super::service_auth::Caller;
+use crate::accounts::{credentials, notes};
+use crate::protocol::problem::{Details, Problem};
+use crate::routes::operator_auth;
+use crate::server::http::ClientAddr;
+use crate::state::AppState;
+use auth::{Permission, SignedToken};
+use axum::Extension;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use client::AuditQuery;
+use serde::Deserialize;
+use std::sync::Arc;
+use utoipa::{IntoParams, ToSchema};
+use world::PlayerName;
+use world::action::AccessChange;
+
+/// What an export adds to a request's cost in the rate limit. It asks every shard several times.
+const EXPORT_COST: u32 = 100;
+const DEFAULT_ENTRIES: u32 = 50;
+
+/// Why an account is changed.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Reason {
+    /// For the audit log. At most 512 bytes.
+    #[serde(default)]
+    #[schema(max_length = 512)]
+    reason: String,
+}
+
+/// Why an account is deleted.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Deletion {
+    /// For the audit log. At most 512 bytes.
+    #[serde(default)]
+    #[schema(max_length = 512)]
+    reason: String,
+    /// A player whose own token expires needs the recovery code too.
+    #[serde(default)]
+    #[schema(max_length = 64)]
+    recovery_code: Option<String>,
+}
+
+/// The token to revoke.
+#[derive(Clone, Debug, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Revocation {
+    /// The token, or its id.
+    #[schema(example = "5d41402abc4b2a76")]
+    token: String,
+    /// For the audit log. At most 512 bytes.
+    #[serde(default)]
+    #[schema(max_length = 512)]
+    reason: String,
+}
+
+/// A page of the audit log.
+#[derive(Clone, Debug, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
+pub struct AuditParams {
+    /// Only entries about this player.
+    #[param(min_length = 1, max_length = 32)]
+    player: Option<String>,
+    /// `next` from the previous answer.
+    #[param(pattern = "^[0-9]{1,15}-[0-9]{1,4}-[0-9]{1,9}$")]
+    before: Option<String>,
+    /// The most entries; 50 by default.
+    #[param(minimum = 1, maximum = 200)]
+    limit: Option<u32>,
+}
+
+/// A player's account: its status, its wallet and its logins.
+#[utoipa::path(
+    get, path = "/v1/players/{name}/account", tag = "services", security(("token" = [])), params(PlayerPath),
+    responses(
+        (status = 200, description = "The account.", body = api_json::AccountAnswer),
+        (status = 404, description = "Nobody ever had this name.", body = Details, content_type = "application/problem+json"),
+        ServiceErrors, CommonErrors,
+    )
+)]
+pub async fn account(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    PathParam(name): PathParam,
+) -> Result<Response, Problem> {
+    let player = own_or_permitted(&app, &caller, Permission::Show, &name).await?;
+    let account = app.fan_out_client(None)?.service().account(player).await?.ok_or_else(|| no_such_player(&name))?;
+    Ok(no_store(StatusCode::OK, &api_json::AccountAnswer::from(&account)))
+}
+
+/// Everything that the world holds about a player.
+///
+/// The header `Icefarm-Reason` gives a reason for the audit log, percent-encoded.
+#[utoipa::path(
+    get, path = "/v1/players/{name}/export", tag = "services", security(("token" = [])), params(PlayerPath),
+    responses(
+        (status = 200, description = "The player's data.", body = api_json::PlayerExport),
+        (status = 404, description = "Nobody ever had this name.", body = Details, content_type = "application/problem+json"),
+        ServiceErrors, CommonErrors,
+    )
+)]
+pub async fn export(
+    State(app): State<Arc<AppState>>,
+    (Extension(from), headers): (Extension<ClientAddr>, HeaderMap),
+    caller: Caller,
+    PathParam(name): PathParam,
+) -> Result<Response, Problem> {
+    let player = own_or_permitted(&app, &caller, Permission::Export, &name).await?;
+    let reason = operator_auth::reason(&headers)?.unwrap_or_default();
+    app.charge(from, EXPORT_COST)?;
+    let client = app.fan_out_client(None)?;
+    let export = client.player(player.as_str())?.export().await?.ok_or_else(|| no_such_player(&name))?;
+    if !caller.is(player) {
+        notes::record(&app, &caller.verified, ("export", player), &reason).await?;
+    }
+    Ok(no_store(StatusCode::OK, &api_json::PlayerExport::new(&export, &client.rules())))
+}
+
+/// Ban a player. Within five seconds every reachable node refuses the player, on open connections too.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/ban", tag = "services", request_body = Reason, security(("token" = [])), params(PlayerPath),
+    responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
+)]
+pub async fn ban(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    PathParam(name): PathParam,
+    Body(body): Body<Reason>,
+) -> Result<Response, Problem> {
+    caller.require(Permission::Ban)?;
+    moderate(&app, &caller, (AccessChange::Ban, "banned"), &name, &body.reason).await
+}
+
+/// Lift a ban.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/unban", tag = "services", request_body = Reason, security(("token" = [])), params(PlayerPath),
+    responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
+)]
+pub async fn unban(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    PathParam(name): PathParam,
+    Body(body): Body<Reason>,
+) -> Result<Response, Problem> {
+    caller.require(Permission::Unban)?;
+    moderate(&app, &caller, (AccessChange::Unban, "unbanned"), &name, &body.reason).await
+}
+
+/// Revoke all of a player's tokens, and the recovery code.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/revoke", tag = "services", request_body = Reason, security(("token" = [])), params(PlayerPath),
+    responses((status = 200, description = "Done.", body = api_json::Moderated), ModerationErrors, ServiceErrors, CommonErrors)
+)]
+pub async fn revoke(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    PathParam(name): PathParam,
+    Body(body): Body<Reason>,
+) -> Result<Response, Problem> {
+    caller.require(Permission::Revoke)?;
+    moderate(&app, &caller, (AccessChange::Revoke, "revoked"), &name, &body.reason).await
+}
+
+/// Delete an account, which cannot be undone. The cluster frees the land and burns the wallet by itself.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/delete", tag = "services", request_body = Deletion, security(("token" = [])), params(PlayerPath),
+    responses(
+        (status = 200, description = "The deletion has begun; the account's `status` shows when it has ended.", body = api_json::Moderated),
+        ModerationErrors, ServiceErrors, CommonErrors,
+    )
+)]
+pub async fn delete(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    PathParam(name): PathParam,
+    Body(body): Body<Deletion>,
+) -> Result<Response, Problem> {
+    let player = parse_name(&name)?;
+    if !caller.is(player) {
+        caller.require(Permission::Delete)?;
+        return moderate(&app, &caller, (AccessChange::Delete, "deleting"), &name, &body.reason).await;
+    }
+    credentials::require_owner(&app, player, &caller.verified, body.recovery_code.as_deref()).await?;
+    let status = app.client()?.service().naming(caller.verified.actor()).because(&body.reason).delete(player).await?;
+    Ok(no_store(StatusCode::OK, &api_json::Moderated::new("deleting", player, status)))
+}
+
+/// Revoke one token of any kind. Only an operator may.
+#[utoipa::path(
+    post, path = "/v1/tokens/revoke", tag = "services", request_body = Revocation, security(("token" = [])),
+    responses(
+        (status = 200, description = "Within five seconds every reachable node refuses the token.", body = api_json::TokenRevoked),
+        (status = 413, description = "The body is too large.", body = Details, content_type = "application/problem+json"),
+        ServiceErrors, CommonErrors,
+    )
+)]
+pub async fn revoke_token(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    Body(body): Body<Revocation>,
+) -> Result<Response, Problem> {
+    let token =
+        SignedToken::parse_id(&body.token).map_err(|error| Problem::bad_request(format!("`token`: {error}")))?;
+    caller.service(&app.client()?, &body.reason).revoke_token(token).await?;
+    Ok(no_store(StatusCode::OK, &api_json::TokenRevoked::from(token)))
+}
+
+/// What operators and services have done, the latest first.
+#[utoipa::path(
+    get, path = "/v1/audit", tag = "services", security(("token" = [])), params(AuditParams),
+    responses((status = 200, description = "A page of the audit log.", body = api_json::AuditLog), ServiceErrors, CommonErrors)
+)]
+pub async fn audit(
+    State(app): State<Arc<AppState>>,
+    caller: Caller,
+    QueryParams(page): QueryParams<AuditParams>,
+) -> Result<Response, Problem> {
+    caller.require(Permission::Audit)?;
+    let client = app.fan_out_client(None)?;
+    let before = page
+        .before
+        .map(|before| before.parse())
+        .transpose()
+        .map_err(|error| Problem::bad_request(format!("`before`: {error}")))?;
+    let player = match &page.player {
+        Some(name) => Some(names::resolve(&client, parse_name(name)?).await?),
+        None => None,
+    };
+    let limit = page.limit.unwrap_or(DEFAULT_ENTRIES);
+    let entries = client.service().audit(AuditQuery::new(player, before, limit)).await?;
+    Ok(no_store(StatusCode::OK, &api_json::AuditLog::new(&entries, limit)))
+}
+
+/// The player called `name`, if that is the caller or the caller has the permission.
+async fn own_or_permitted(
+    app: &AppState,
+    caller: &Caller,
+    permission: Permission,
+    name: &str,
+) -> Result<PlayerName, Problem> {
+    let player = parse_name(name)?;
+    if caller.is(player) {
+        return Ok(player);
+    }
+    caller.require(permission)?;
+    Ok(names::resolve(&app.client()?, player).await?)
+}
+
+async fn moderate(
+    app: &AppState,
+    caller: &Caller,
+    (change, outcome): (fn(PlayerName) -> AccessChange, &'static str),
+    name: &str,
+    reason: &str,
+) -> Result<Response, Problem> {
+    let client = app.client()?;
+    let player = names::find_account(&client, parse_name(name)?).await?.ok_or_else(|| no_such_player(name))?;
+    match caller.service(&client, reason).change_access(change(player)).await {
+        Ok(standing) => Ok(no_store(StatusCode::OK, &api_json::Moderated::new(outcome, player, standing.status))),
+        Err(error) => rejected(error),
+    }
+}

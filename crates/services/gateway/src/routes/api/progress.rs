@@ -1,0 +1,81 @@
+//! The caller's level and daily orders, and the names that the caller has blocked. Every route is idempotent.
+
+use super::extract::PathParam;
+use super::keyed::PlayerPath;
+use super::players::parse_name;
+use super::responses::{CommonErrors, OwnErrors, no_store, rejected};
+use crate::protocol::problem::Problem;
+use crate::state::AppState;
+use axum::extract::State;
+use axum::http::{HeaderMap, StatusCode};
+use axum::response::Response;
+use client::{ActionError, Player, ProgressReport};
+use std::sync::Arc;
+
+/// The caller's level, daily orders, camps and blocked names.
+#[utoipa::path(
+    get, path = "/v1/progress", tag = "progress", security(("token" = [])),
+    responses((status = 200, description = "The caller's progress.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
+)]
+pub async fn progress(State(app): State<Arc<AppState>>, headers: HeaderMap) -> Result<Response, Problem> {
+    let player = app.client()?.player(app.require_player(&headers).await?.as_str())?;
+    respond(&app, player.progress().await.map_err(ActionError::from))
+}
+
+/// Collect the pay for a finished order.
+#[utoipa::path(
+    post, path = "/v1/orders/{id}/deliver", tag = "progress", security(("token" = [])),
+    params(("id" = u64, Path, description = "The order's `id`", maximum = 9_007_199_254_740_991_u64, example = 62_442)),
+    responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
+)]
+pub async fn deliver(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(id): PathParam,
+) -> Result<Response, Problem> {
+    let player = charged_player(&app, &headers).await?;
+    let id = id.parse().map_err(|_| Problem::bad_request("this is not an order's `id`: see `GET /v1/progress`"))?;
+    respond(&app, player.deliver(id).await)
+}
+
+/// Decline a player's offers, and refuse further ones.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/block", tag = "progress", security(("token" = [])), params(PlayerPath),
+    responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
+)]
+pub async fn block(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(name): PathParam,
+) -> Result<Response, Problem> {
+    let player = charged_player(&app, &headers).await?;
+    respond(&app, player.block(names::resolve(&app.client()?, parse_name(&name)?).await?).await)
+}
+
+/// Take a player's offers again.
+#[utoipa::path(
+    post, path = "/v1/players/{name}/unblock", tag = "progress", security(("token" = [])), params(PlayerPath),
+    responses((status = 200, description = "The caller's progress afterwards.", body = api_json::ProgressAnswer), OwnErrors, CommonErrors)
+)]
+pub async fn unblock(
+    State(app): State<Arc<AppState>>,
+    headers: HeaderMap,
+    PathParam(name): PathParam,
+) -> Result<Response, Problem> {
+    let player = charged_player(&app, &headers).await?;
+    respond(&app, player.unblock(names::resolve(&app.client()?, parse_name(&name)?).await?).await)
+}
+
+/// The caller, who is charged for one command.
+async fn charged_player(app: &AppState, headers: &HeaderMap) -> Result<Player, Problem> {
+    let name = app.require_player(headers).await?;
+    app.charge_commands(name, 1)?;
+    Ok(app.client()?.player(name.as_str())?)
+}
+
+fn respond(app: &AppState, result: Result<ProgressReport, ActionError>) -> Result<Response, Problem> {
+    match result {
+        Ok(report) => Ok(no_store(StatusCode::OK, &api_json::ProgressAnswer::new(&report, &app.client()?.rules()))),
+        Err(error) => rejected(error),
+    }
+}

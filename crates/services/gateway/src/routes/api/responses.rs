@@ -1,0 +1,214 @@
+//! Response helpers, and the OpenAPI descriptions of error responses that several routes share.
+
+use crate::protocol::problem::{Details, Problem};
+use axum::Json;
+use axum::http::{StatusCode, header};
+use axum::response::{IntoResponse, Response};
+use client::{ActionError, Error};
+use serde::Serialize;
+use utoipa::IntoResponses;
+use world::action::ActionRejection;
+
+/// Errors of every route.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum CommonErrors {
+    #[response(
+        status = 429,
+        description = "Too many requests; `retry_after_ms` says when to come back.",
+        content_type = "application/problem+json"
+    )]
+    TooMany(Details),
+    #[response(
+        status = 503,
+        description = "The cluster could not answer, or this node has not found it yet; `applied` says whether a command may have taken effect.",
+        content_type = "application/problem+json"
+    )]
+    Unavailable(Details),
+}
+
+/// Errors of players' commands.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum PlayerErrors {
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token is not a player's, or the player is banned.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+    #[response(status = 409, description = "Rejected by the rules; nothing has changed.")]
+    Rejected(api_json::Rejected),
+    #[response(
+        status = 422,
+        description = "The same key came with another command.",
+        content_type = "application/problem+json"
+    )]
+    KeyReused(Details),
+}
+
+/// Errors of the routes about the caller's own progress.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum OwnErrors {
+    #[response(
+        status = 400,
+        description = "The path is malformed, or the cluster is below feature level 3.",
+        content_type = "application/problem+json"
+    )]
+    Invalid(Details),
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token is not a player's, or the player is banned.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+    #[response(
+        status = 409,
+        description = "`no_such_order`, `order_unfinished` or `too_many_blocked`; nothing has changed."
+    )]
+    Rejected(api_json::Rejected),
+}
+
+/// Errors of reads that may be restricted to operators.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum AdminReadErrors {
+    #[response(
+        status = 401,
+        description = "This cluster shows it only to operators.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token is not an operator's.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+}
+
+/// Errors of operators' changes.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum AdminWriteErrors {
+    #[response(
+        status = 401,
+        description = "This needs an operator's token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(status = 403, description = "The token may not change this.", content_type = "application/problem+json")]
+    Other(Details),
+}
+
+/// Errors of the routes for operators and services.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum ServiceErrors {
+    #[response(
+        status = 400,
+        description = "A value is missing or out of range, or the cluster is below feature level 3.",
+        content_type = "application/problem+json"
+    )]
+    Invalid(Details),
+    #[response(
+        status = 401,
+        description = "The request has no valid token.",
+        content_type = "application/problem+json"
+    )]
+    Unknown(Details),
+    #[response(
+        status = 403,
+        description = "The token does not allow this, or its player is banned.",
+        content_type = "application/problem+json"
+    )]
+    Other(Details),
+}
+
+/// Errors of keyed commands.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum KeyedErrors {
+    #[response(
+        status = 409,
+        description = "Rejected; nothing has changed. A repeat gets the same answer, except after `being_traded` and `journal_full`."
+    )]
+    Rejected(api_json::Rejected),
+    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    TooLarge(Details),
+    #[response(
+        status = 422,
+        description = "The same key came with other arguments.",
+        content_type = "application/problem+json"
+    )]
+    KeyReused(Details),
+}
+
+/// Errors of changes to an account.
+#[derive(IntoResponses)]
+#[expect(dead_code, clippy::large_enum_variant, reason = "only describes responses for OpenAPI")]
+pub enum ModerationErrors {
+    #[response(status = 404, description = "Nobody ever had this name.", content_type = "application/problem+json")]
+    Unknown(Details),
+    #[response(status = 409, description = "The account was deleted.")]
+    Rejected(api_json::Rejected),
+    #[response(status = 413, description = "The body is too large.", content_type = "application/problem+json")]
+    TooLarge(Details),
+}
+
+/// Errors of the routes that return events.
+#[derive(IntoResponses)]
+#[expect(dead_code, reason = "only describes responses for OpenAPI")]
+pub enum HistoryErrors {
+    #[response(status = 400, description = "A value is out of range.", content_type = "application/problem+json")]
+    Invalid(Details),
+    #[response(status = 401, description = "The token is not valid.", content_type = "application/problem+json")]
+    Unknown(Details),
+    #[response(status = 403, description = "The token does not allow this.", content_type = "application/problem+json")]
+    Other(Details),
+    #[response(
+        status = 410,
+        description = "The cursor has expired, or belongs to another feed. The member `oldest` is the earliest cursor that works.",
+        content_type = "application/problem+json"
+    )]
+    Gone(Details),
+    #[response(status = 413, description = "More than 65,536 fields.", content_type = "application/problem+json")]
+    TooLarge(Details),
+}
+
+/// A JSON response that must not be cached.
+pub fn no_store(status: StatusCode, object: &impl Serialize) -> Response {
+    (status, [(header::CACHE_CONTROL, "no-store")], Json(object)).into_response()
+}
+
+/// The response to a failed command: 409 with the `refusal` if the game's rules rejected it, and otherwise problem details.
+pub fn refused(error: Error, refusal: impl FnOnce(&Error) -> api_json::Refusal) -> Response {
+    if let Error::Rejected(..) = error {
+        no_store(StatusCode::CONFLICT, &refusal(&error))
+    } else {
+        Problem::from(error).into_response()
+    }
+}
+
+/// The response to a failed action: 409 if the world rejected it, and otherwise a problem.
+pub fn rejected(error: ActionError) -> Result<Response, Problem> {
+    match error {
+        ActionError::Rejected(rejection, receipt) if rejection != ActionRejection::KeyReused => {
+            Ok(no_store(StatusCode::CONFLICT, &api_json::Refusal::of_action(rejection, receipt.as_ref())))
+        }
+        other => Err(other.into()),
+    }
+}

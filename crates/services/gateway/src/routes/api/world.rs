@@ -1,0 +1,36 @@
+//! `GET /v1/rules` and `GET /v1/cluster`: the rule book, and the status of nodes and shards.
+
+use super::responses::{AdminReadErrors, CommonErrors, no_store};
+use crate::protocol::problem::Problem;
+use crate::state::AppState;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use std::sync::Arc;
+
+/// The rule book: characters, crops, buildings.
+#[utoipa::path(
+    get, path = "/v1/rules", tag = "world",
+    responses(
+        (status = 200, description = "The rule book in force.", body = api_json::RulesAnswer),
+        CommonErrors,
+    )
+)]
+pub async fn rules(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
+    let client = app.client()?;
+    Ok(no_store(StatusCode::OK, &api_json::RulesAnswer::new(&client.ruleset())))
+}
+
+/// Nodes and shards, as of half a second ago.
+#[utoipa::path(
+    get, path = "/v1/cluster", tag = "world",
+    responses(
+        (status = 200, description = "Nodes and shards.", body = api_json::Cluster),
+        AdminReadErrors,
+        CommonErrors,
+    )
+)]
+pub async fn cluster(State(app): State<Arc<AppState>>) -> Result<Response, Problem> {
+    let cluster = app.cluster().await?;
+    Ok(no_store(StatusCode::OK, cluster.as_ref()))
+}

@@ -1,0 +1,509 @@
+//! One WebSocket connection, from `hello` to `bye`.
+//!
+//! One task reads the client's messages, and writes its frames and answers. Commands and reads proceed without it. While a write
+//! blocks, the task does not read, which applies backpressure to the client.
+
+use super::command_batch::CommandBatch;
+use super::credential::Credential;
+use super::events::{Completion, Event, Events};
+use super::seen_slots::SeenSlots;
+use super::{requests, viewport};
+use crate::access::rate_limits::RateLimit;
+use crate::cluster::{commands, idempotency};
+use crate::live::{Delivery, Mailbox, ViewError, ViewerId, message, new_rules};
+use crate::protocol::messages::{
+    Command, Each, FEATURES, FromGateway, Hello, Look, MAX_MESSAGE, MAX_SEEN, PROTOCOL, ToGateway, Welcome,
+};
+use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::shutdown_signalled;
+use crate::state::AppState;
+use axum::extract::ws::{CloseFrame, Message, WebSocket, close_code};
+use bytes::Bytes;
+use client::{Client, Player};
+use futures_util::{FutureExt, SinkExt};
+use paxos::Slot;
+use placement::ShardId;
+use serde::Deserialize;
+use std::sync::Arc;
+use std::time::Duration;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
+use wire::{ClientId, Receipt, RequestNo};
+use world::FieldId;
+
+/// A connection without a hello after this long is closed.
+const HELLO_TIMEOUT: Duration = Duration::from_secs(10);
+/// The connection is closed when a write blocks for this long.
+const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
+/// How many messages of a client are handled in a second; twice as many in a burst.
+const MESSAGES_PER_S: u32 = 256;
+/// How many `cheers` messages of a client are answered in a second. Each may read 65,536 fields.
+const CHEER_READS_PER_S: u32 = 8;
+/// How many `events` messages of a client are answered in a second, and how many may wait.
+const EVENT_READS_PER_S: u32 = 32;
+const MAX_EVENT_READS: usize = 4;
+/// The answer to a command fits, so its buffer need not grow.
+const USUAL_ANSWER_BYTES: usize = 512;
+/// The WebSocket protocol's limit.
+const MAX_CLOSE_REASON_BYTES: usize = 123;
+/// After this many malformed messages the connection is closed.
+const MAX_MALFORMED: u32 = 16;
+
+/// Why a connection ends.
+struct Close {
+    code: u16,
+    problem: Option<Problem>,
+}
+
+impl Close {
+    fn gone() -> Self {
+        Self { code: close_code::NORMAL, problem: None }
+    }
+
+    fn refused(problem: Problem) -> Self {
+        Self::with(close_code::POLICY, problem)
+    }
+
+    /// A client whose account cannot be read just now must try again, and keep its token.
+    fn unauthenticated(problem: Problem) -> Self {
+        if problem.status().is_server_error() { Self::with(close_code::AGAIN, problem) } else { Self::refused(problem) }
+    }
+
+    /// The close codes of RFC 6455, section 7.4.1.
+    fn broken(error: &tungstenite::Error) -> Self {
+        match error {
+            tungstenite::Error::Capacity(_) => Self::with(
+                close_code::SIZE,
+                Problem::new(Kind::TooLarge, format!("a message has at most {MAX_MESSAGE} bytes")),
+            ),
+            tungstenite::Error::Protocol(_) => Self::with(close_code::PROTOCOL, Problem::bad_request(error)),
+            tungstenite::Error::Utf8(_) => Self::with(close_code::INVALID, Problem::bad_request(error)),
+            _ => Self::gone(),
+        }
+    }
+
+    fn with(code: u16, problem: Problem) -> Self {
+        Self { code, problem: Some(problem) }
+    }
+}
+
+/// Serves one client until the client leaves, breaks the protocol, or the node stops.
+pub async fn run(mut socket: WebSocket, app: Arc<AppState>, permit: OwnedSemaphorePermit) {
+    let viewer = ViewerId(app.next_viewer());
+    let end = match handshake(&mut socket, &app, viewer).await {
+        Ok(session) => {
+            let end = session.serve(&mut socket).await;
+            app.hub.leave(viewer).await;
+            end
+        }
+        Err(end) => end,
+    };
+    // Best effort: the client may be gone.
+    let _ = timeout(Duration::from_secs(2), close(&mut socket, end)).await;
+    drop(permit);
+}
+
+async fn close(socket: &mut WebSocket, end: Close) {
+    let reason = end.problem.as_ref().map_or_else(String::new, |problem| problem.details().sentence());
+    if let Some(problem) = end.problem {
+        let bye = FromGateway::Bye { problem: problem.details() };
+        let _ = socket.send(Message::Binary(encode(&bye).into())).await;
+    }
+    let reason = &reason[..reason.floor_char_boundary(MAX_CLOSE_REASON_BYTES)];
+    let _ = socket.send(Message::Close(Some(CloseFrame { code: end.code, reason: reason.into() }))).await;
+    let _ = socket.flush().await;
+}
+
+struct Session {
+    app: Arc<AppState>,
+    client: Client,
+    /// The player, and the client id under which its commands are numbered. `None` without a token.
+    player: Option<(Player, ClientId)>,
+    credential: Option<Credential>,
+    viewer: ViewerId,
+    seen: SeenSlots,
+    seen_at_hello: Arc<wire::Session>,
+    /// The version of the rules that the client has.
+    rules: u32,
+    mailbox: Arc<Mailbox>,
+    events: Events,
+    messages: RateLimit,
+    cheer_reads: RateLimit,
+    event_reads: (RateLimit, Arc<Semaphore>),
+    is_throttled: bool,
+    last_received: Instant,
+    malformed: u32,
+}
+
+/// Reads `hello`, and answers with `welcome`.
+async fn handshake(socket: &mut WebSocket, app: &Arc<AppState>, viewer: ViewerId) -> Result<Session, Close> {
+    let first = timeout(HELLO_TIMEOUT, next_message(socket)).await.map_err(|_| {
+        let late = format!("no `hello` arrived within {} s", HELLO_TIMEOUT.as_secs());
+        Close::refused(Problem::new(Kind::Late, late))
+    })??;
+    let hello = match decode(&first) {
+        Ok(ToGateway::Hello(hello)) => hello,
+        Ok(_) => return Err(Close::refused(Problem::bad_request("the first message must be `hello`"))),
+        Err(problem) => return Err(Close::with(close_code::PROTOCOL, problem)),
+    };
+    let Hello { protocol, client: instance, token, mut seen, renews } = hello;
+    if protocol != PROTOCOL {
+        let other = format!("this gateway speaks protocol {PROTOCOL}, the client {protocol}: reload the page");
+        return Err(Close::refused(Problem::new(Kind::OtherProtocol, other)));
+    }
+    let fits = (16..=64).contains(&instance.len())
+        && instance.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_');
+    if !fits {
+        let what = "`client` must be 16 to 64 letters, digits, `-` and `_`, drawn at random";
+        return Err(Close::refused(Problem::bad_request(what)));
+    }
+    let mut recoveries = app.births.recoveries().clone();
+    // Clients drop what they hold when this name changes.
+    let cluster = match *recoveries.borrow_and_update() {
+        0 => app.cluster.clone(),
+        count => format!("{}+{count}", app.cluster),
+    };
+    let mut events = interruptions(app.stopping.clone(), recoveries);
+    let credential = match &token {
+        Some(token) => Some(Credential::verify(app, token, renews, &mut events).await.map_err(Close::unauthenticated)?),
+        None => None,
+    };
+    let player = credential.as_ref().map(Credential::player);
+    let client = app.client().map_err(|problem| Close::with(close_code::AGAIN, problem))?;
+    let rules = client.ruleset();
+    let welcome = Welcome {
+        protocol: PROTOCOL,
+        cluster,
+        node: app.node.clone(),
+        region: app.region.clone(),
+        seed: client.seed().0,
+        time_ms: client.time().0,
+        player: player.map(|player| player.to_string()),
+        rules: api_json::Rules::new(&rules),
+        each: u32::try_from(commands::MAX_FIELDS).expect("a few hundred"),
+        features: FEATURES.to_vec(),
+        nodes: app.peers.current(),
+    };
+    send(socket, encode(&FromGateway::Welcome(Box::new(welcome)))).await?;
+    let numbered = |player: world::PlayerName| {
+        Ok::<_, Problem>((client.player(player.as_str())?, idempotency::for_instance(player, &instance)))
+    };
+    let player = player.map(numbered).transpose().map_err(Close::refused)?;
+    let (mut seen_at_hello, mut seen_slots) = (wire::Session::default(), SeenSlots::new(viewer));
+    seen.truncate(MAX_SEEN);
+    for (shard, slot) in seen {
+        seen_at_hello.saw(ShardId(shard), Slot(slot));
+        seen_slots.add(&app.hub, ShardId(shard), Slot(slot)).await;
+    }
+    Ok(Session {
+        app: app.clone(),
+        client,
+        player,
+        viewer,
+        seen: seen_slots,
+        seen_at_hello: Arc::new(seen_at_hello),
+        rules: rules.version,
+        mailbox: Arc::default(),
+        credential,
+        events,
+        messages: RateLimit::new(MESSAGES_PER_S),
+        cheer_reads: RateLimit::new(CHEER_READS_PER_S),
+        event_reads: (RateLimit::new(EVENT_READS_PER_S), Arc::new(Semaphore::new(MAX_EVENT_READS))),
+        is_throttled: false,
+        last_received: Instant::now(),
+        malformed: 0,
+    })
+}
+
+/// The events that end a session.
+fn interruptions(mut stopping: watch::Receiver<bool>, mut recoveries: watch::Receiver<u32>) -> Events {
+    let events = Events::default();
+    events.add(async move {
+        tokio::select! {
+            Ok(()) = recoveries.changed() => Event::Recovery,
+            () = shutdown_signalled(&mut stopping) => Event::Stopping,
+        }
+    });
+    events
+}
+
+impl Session {
+    async fn serve(mut self, socket: &mut WebSocket) -> Close {
+        self.app.hub.join(self.viewer, self.mailbox.clone()).await;
+        self.await_frames();
+        self.await_idle();
+        loop {
+            let done = tokio::select! {
+                bytes = next(socket), if !self.is_throttled => self.receive(socket, bytes).await,
+                Some(event) = self.events.next() => self.react(socket, event).await,
+            };
+            if let Err(end) = done {
+                return end;
+            }
+        }
+    }
+
+    fn await_frames(&self) {
+        let mailbox = self.mailbox.clone();
+        self.events.add(async move { Event::Frames(mailbox.take().await) });
+    }
+
+    fn await_idle(&self) {
+        self.events.add(sleep_until(self.last_received + self.app.socket_idle).map(|()| Event::IdleCheck));
+    }
+
+    async fn receive(&mut self, socket: &mut WebSocket, bytes: Result<Option<Bytes>, Close>) -> Result<(), Close> {
+        let bytes = bytes?;
+        self.last_received = Instant::now();
+        if let Err(wait_ms) = self.messages.take(1) {
+            self.is_throttled = true;
+            self.events.add(sleep(Duration::from_millis(wait_ms)).map(|()| Event::Unthrottled));
+        }
+        let Some(bytes) = bytes else { return Ok(()) };
+        let reply = match decode(&bytes) {
+            Ok(decoded) => self.handle(decoded).await,
+            Err(problem) => {
+                self.malformed += 1;
+                if self.malformed >= MAX_MALFORMED {
+                    return Err(Close::with(close_code::PROTOCOL, problem));
+                }
+                Some(FromGateway::Problem { id: message_id(&bytes), problem: problem.details() })
+            }
+        };
+        let Some(reply) = reply.as_ref().map(encode) else { return Ok(()) };
+        send(socket, reply).await
+    }
+
+    async fn react(&mut self, socket: &mut WebSocket, event: Event) -> Result<(), Close> {
+        match event {
+            Event::Completed(Some(completion)) => {
+                for Receipt { shard, slot, .. } in &completion.seen {
+                    self.seen.add(&self.app.hub, *shard, *slot).await;
+                }
+                return send(socket, encode(&completion.answer)).await;
+            }
+            Event::Completed(None) => {}
+            Event::Frames(Some(delivery)) => return self.deliver(socket, delivery).await,
+            Event::IdleCheck if self.last_received.elapsed() >= self.app.socket_idle => {
+                let silent = format!("silent for {} s: clients must ping", self.app.socket_idle.as_secs());
+                return Err(Close::refused(Problem::new(Kind::Late, silent)));
+            }
+            Event::IdleCheck => self.await_idle(),
+            Event::TokenCheck(gate_version) => {
+                if let Some(credential) = &mut self.credential {
+                    credential.check(gate_version, &self.events).map_err(Close::refused)?;
+                }
+            }
+            Event::Renewed(issued) => {
+                if let Some(credential) = &mut self.credential {
+                    return send(socket, encode(&credential.adopt(*issued).map_err(Close::refused)?)).await;
+                }
+            }
+            Event::Unthrottled => self.is_throttled = false,
+            Event::Recovery => return Err(Close::with(close_code::AGAIN, Problem::starting())),
+            Event::Frames(None) | Event::Stopping => return Err(Close::with(close_code::AWAY, Problem::stopping())),
+        }
+        Ok(())
+    }
+
+    async fn deliver(&mut self, socket: &mut WebSocket, delivery: Delivery) -> Result<(), Close> {
+        let (mut frames, rules) = (delivery.frames, self.client.ruleset());
+        if rules.version != self.rules {
+            self.rules = rules.version;
+            frames.push(new_rules(&rules));
+        }
+        let message = message(&frames);
+        let bytes = message.len();
+        let sent = send(socket, message).await;
+        self.app.meters.sent(bytes, delivery.since.map(|since| since.elapsed()));
+        if delivery.behind {
+            self.app.hub.drained(self.viewer).await;
+        }
+        self.await_frames();
+        sent
+    }
+
+    /// Handles a message; returns the answer if there is one at once.
+    async fn handle(&mut self, decoded: ToGateway) -> Option<FromGateway> {
+        match decoded {
+            ToGateway::Ping { id } => Some(FromGateway::Pong { id, time_ms: self.client.time().0 }),
+            ToGateway::Hello(_) => {
+                let again = Problem::bad_request("`hello` was already sent");
+                Some(FromGateway::Problem { id: None, problem: again.details() })
+            }
+            ToGateway::Look(look) => Some(self.look(&look).await),
+            ToGateway::Command(command) => refused(command.id, self.command(command)),
+            ToGateway::Each(each) => refused(each.id, self.each(&each)),
+            ToGateway::Field(field) => {
+                let work = requests::field(self.app.clone(), self.client.clone(), self.seen_at_hello.clone(), &field);
+                refused(field.id, self.spawn(work))
+            }
+            ToGateway::Cheer { id, x, y } => {
+                let work = self.require_player().and_then(|(player, _)| {
+                    self.app.charge_commands(player.name(), 1)?;
+                    requests::cheer(player, id, (x, y))
+                });
+                refused(id, self.spawn(work))
+            }
+            ToGateway::Events(request) => {
+                let (id, (rate, waiting)) = (request.id, &mut self.event_reads);
+                let permit = rate.take(1).and_then(|()| waiting.clone().try_acquire_owned().map_err(|_| 1_000));
+                let token = self.credential.as_ref().map(|credential| credential.token().clone());
+                let work = permit.map(|permit| requests::events(self.app.clone(), (token, permit), request));
+                refused(id, self.spawn(work.map_err(|wait_ms| Problem::too_many("this connection", wait_ms))))
+            }
+            ToGateway::Cheers { id, x, y, w, h } => {
+                let allowed = self.cheer_reads.take(1).map_err(|wait_ms| Problem::too_many("this connection", wait_ms));
+                let work = allowed.and_then(|()| requests::cheers(self.client.clone(), id, (x, y), (w, h)));
+                refused(id, self.spawn(work))
+            }
+        }
+    }
+
+    async fn look(&mut self, look: &Look) -> FromGateway {
+        self.seen.report(&self.app.hub).await;
+        let (app, viewer) = (&self.app, self.viewer);
+        let seen = async {
+            let (blocks, consistency) = (viewport::blocks(look)?, viewport::consistency(look.read.as_deref())?);
+            let count = u32::try_from(blocks.len()).expect("a view has few blocks");
+            let looked = app.hub.look(viewer, consistency, blocks).await;
+            looked.map(|()| count).map_err(|error| match error {
+                ViewError::TooFast { retry_after_ms } => {
+                    app.meters.limited.increment(1);
+                    Problem::too_many("this viewer", retry_after_ms)
+                }
+                ViewError::TooMuch => Problem::at_capacity(error),
+            })
+        };
+        match seen.await {
+            Ok(blocks) => FromGateway::Looking { id: look.id, blocks },
+            Err(problem) => FromGateway::Problem { id: Some(look.id), problem: problem.details() },
+        }
+    }
+
+    fn command(&mut self, Command { id, number, floor, r#do, x, y, words }: Command) -> Result<(), Problem> {
+        self.each(&Each { id, number, floor, r#do, fields: vec![(x, y)], words })
+    }
+
+    /// Submits the command for every field. All are admitted, or none.
+    fn each(&mut self, each: &Each) -> Result<(), Problem> {
+        let (player, client) = self.require_player()?;
+        let Each { id, number, floor, .. } = *each;
+        if number == 0 || floor == 0 || floor > number {
+            let numbers = format!("number {number} and floor {floor}: 1 <= floor <= number");
+            return Err(Problem::bad_request(numbers));
+        }
+        commands::check_field_count(each.fields.len())?;
+        // Fields that shared the last number would get each other's answers.
+        if number.checked_add(each.fields.len() as u64 - 1).is_none() {
+            return Err(Problem::bad_request(format!(
+                "number {number}: the last field's must be at most {}",
+                u64::MAX
+            )));
+        }
+        let verb = each.r#do.parse().map_err(Problem::bad_request)?;
+        let rules = self.client.ruleset();
+        let command = |&(x, y): &(u32, u32)| {
+            let field = FieldId::new(x, y).map_err(Problem::bad_request)?;
+            commands::parse(verb, field, &each.words, &rules)
+        };
+        let all = each.fields.iter().map(command).collect::<Result<Vec<_>, _>>()?;
+        let all: Vec<_> = (0..).zip(all).map(|(nth, command)| (RequestNo(number + nth), command)).collect();
+        let purchase = all.first().and_then(|(_, command)| each.words.purchase(*command));
+        if purchase.is_some() && all.len() > 1 {
+            return Err(Problem::bad_request("`version` belongs to one field: send a `command` for each"));
+        }
+        self.app.charge_commands(player.name(), all.len())?;
+        self.app.request_numbers.record_numbers(client, &all)?;
+        self.events.check_room(all.len())?;
+        let batch = CommandBatch {
+            app: self.app.clone(),
+            rules,
+            player,
+            client,
+            floor: RequestNo(floor),
+            is_single: all.len() == 1,
+            purchase,
+        };
+        batch.submit(id, all, &mut self.events);
+        Ok(())
+    }
+
+    fn require_player(&self) -> Result<(Player, ClientId), Problem> {
+        let hint = "send a token with `hello`: `POST /v1/players` gives a new player one";
+        self.player.clone().ok_or_else(|| Problem::new(Kind::NoToken, hint))
+    }
+
+    /// Runs the work for a valid request in its own task.
+    fn spawn(
+        &mut self,
+        work: Result<impl Future<Output = Completion> + Send + 'static, Problem>,
+    ) -> Result<(), Problem> {
+        let work = work?;
+        self.events.check_room(1)?;
+        self.events.spawn(work);
+        Ok(())
+    }
+}
+
+/// The immediate reply to a request: a problem if it was refused, and otherwise none.
+fn refused(id: u32, begun: Result<(), Problem>) -> Option<FromGateway> {
+    begun.err().map(|problem| FromGateway::Problem { id: Some(id), problem: problem.details() })
+}
+
+async fn next_message(socket: &mut WebSocket) -> Result<Bytes, Close> {
+    loop {
+        if let Some(bytes) = next(socket).await? {
+            return Ok(bytes);
+        }
+    }
+}
+
+/// The next message; `None` for a Ping or Pong frame, which only shows that the client is alive. The library answers pings itself.
+async fn next(socket: &mut WebSocket) -> Result<Option<Bytes>, Close> {
+    match socket.recv().await {
+        Some(Ok(Message::Binary(bytes))) => Ok(Some(bytes)),
+        Some(Ok(Message::Text(_))) => Err(Close::with(
+            close_code::UNSUPPORTED,
+            Problem::bad_request("messages are binary: MessagePack, not text"),
+        )),
+        Some(Ok(Message::Ping(_) | Message::Pong(_))) => Ok(None),
+        Some(Ok(Message::Close(_))) | None => Err(Close::gone()),
+        Some(Err(error)) => {
+            Err(error.into_inner().downcast().map_or_else(|_| Close::gone(), |error| Close::broken(&error)))
+        }
+    }
+}
+
+/// The id of a malformed message, if it can be read, so that the client knows which message was refused.
+fn message_id(bytes: &[u8]) -> Option<u32> {
+    #[derive(Deserialize)]
+    struct WithId {
+        id: u32,
+    }
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    WithId::deserialize(&mut reader).ok().map(|WithId { id }| id)
+}
+
+fn decode(bytes: &[u8]) -> Result<ToGateway, Problem> {
+    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
+    ToGateway::deserialize(&mut reader)
+        .map_err(|error| Problem::bad_request(format!("not a message of the protocol: {error}")))
+}
+
+async fn send(socket: &mut WebSocket, bytes: Vec<u8>) -> Result<(), Close> {
+    match timeout(WRITE_TIMEOUT, socket.send(Message::Binary(bytes.into()))).await {
+        Ok(Ok(())) => Ok(()),
+        Ok(Err(_)) => Err(Close::gone()),
+        Err(_) => {
+            let slow = format!("the client read nothing for {} s", WRITE_TIMEOUT.as_secs());
+            Err(Close::refused(Problem::bad_request(slow)))
+        }
+    }
+}
+
+fn encode(message: &FromGateway) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(USUAL_ANSWER_BYTES);
+    rmp_serde::encode::write_named(&mut bytes, message).expect("our messages have a MessagePack form");
+    bytes
+}

@@ -1,0 +1,138 @@
+//! The state that all requests share.
+
+use crate::access::oidc::RelyingParty;
+use crate::access::rate_limits::RateLimits;
+use crate::access::tokens::{Authenticator, bearer};
+use crate::cluster::birth_checks::BirthChecks;
+use crate::cluster::idempotency::ReuseDetector;
+use crate::cluster::link::Link;
+use crate::cluster::peer_gateways::PeerGateways;
+use crate::config::ReloadableSettings;
+use crate::live::Hub;
+use crate::meters::Meters;
+use crate::protocol::problem::{Kind, Problem};
+use crate::server::http::ClientAddr;
+use auth::{Subject, Verified};
+use axum::http::HeaderMap;
+use client::Client;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::{Duration, Instant};
+use tokio::sync::{Mutex, Semaphore, watch};
+use wire::Level;
+use world::{PlayerName, Rect};
+
+/// This many fields count as one more request in the rate limit.
+const FIELDS_PER_REQUEST: u32 = 1_024;
+const STATUS_CACHE_TTL: Duration = Duration::from_millis(500);
+
+#[derive(Debug)]
+pub struct AppState {
+    pub cluster: String,
+    pub node: String,
+    pub region: String,
+    pub peers: PeerGateways,
+    /// Origins whose pages may open WebSockets; `None` allows all.
+    pub origins: Option<Vec<String>>,
+    pub auth: Authenticator,
+    pub births: BirthChecks,
+    pub oidc: RelyingParty,
+    pub settings: watch::Receiver<ReloadableSettings>,
+    /// Changes when open connections must check their tokens again.
+    pub gate_version: watch::Receiver<u64>,
+    pub socket_idle: Duration,
+    pub limits: RateLimits,
+    pub idempotency_keys: ReuseDetector,
+    /// Request numbers of WebSocket commands. They are so many that they would evict the idempotency keys from a shared table.
+    pub request_numbers: ReuseDetector,
+    pub link: Link,
+    /// A second client, for long polls and for queries to all shards.
+    pub slow_link: Link,
+    pub hub: Hub,
+    pub meters: Meters,
+    /// One permit for each WebSocket that may be open.
+    pub sockets: Arc<Semaphore>,
+    /// Whether the node is shutting down.
+    pub stopping: watch::Receiver<bool>,
+    pub next_viewer_id: AtomicU64,
+    pub status_cache: Mutex<Option<(Instant, Arc<api_json::Cluster>)>>,
+}
+
+impl AppState {
+    /// Checks a token, given as text, completely.
+    pub async fn verify(&self, token: &str) -> Result<Verified, Problem> {
+        let verified = self.auth.verify(token)?;
+        self.check_birth(&verified).await.map(|()| verified)
+    }
+
+    /// Checks that a player's token is for the account that has the name now.
+    pub async fn check_birth(&self, token: &Verified) -> Result<(), Problem> {
+        let recoveries = *self.births.recoveries().borrow();
+        let Some(account) = token.required_account(recoveries) else { return Ok(()) };
+        self.births.check(account).await
+    }
+
+    /// Like [`AppState::verify`], for a token that must be a player's.
+    pub async fn player(&self, token: &str) -> Result<(PlayerName, Verified), Problem> {
+        let verified = self.verify(token).await?;
+        let Subject::Player(name) = verified.subject else {
+            return Err(Problem::new(
+                Kind::NotAllowed,
+                "this is not a player's token: `POST /v1/players` gives a new player one",
+            ));
+        };
+        Ok((name, verified))
+    }
+
+    /// The player whose token the request carries. Fails without one.
+    pub async fn require_player(&self, headers: &HeaderMap) -> Result<PlayerName, Problem> {
+        let hint = "send `Authorization: Bearer TOKEN`; `POST /v1/players` gives a new player a token";
+        Ok(self.player(bearer(headers)?.ok_or_else(|| Problem::new(Kind::NoToken, hint))?).await?.0)
+    }
+
+    /// The SDK client. It uses all nodes, so a request that arrives just before this node stops is still served.
+    pub fn client(&self) -> Result<Client, Problem> {
+        self.link.try_client().ok_or_else(Problem::starting)
+    }
+
+    /// The client for queries to all shards. Session reads use the main client, whose session includes the commands.
+    pub fn fan_out_client(&self, level: Option<Level>) -> Result<Client, Problem> {
+        if level == Some(Level::Session) {
+            return self.client();
+        }
+        self.slow_link.try_client().ok_or_else(Problem::starting)
+    }
+
+    /// Charges `from` for a request that costs as much as `cost` ordinary ones.
+    pub fn charge(&self, from: ClientAddr, cost: u32) -> Result<(), Problem> {
+        self.limits.request(from.0, cost).inspect_err(|_| self.meters.limited.increment(1))
+    }
+
+    /// Charges `from` for the size of a rectangle that it reads.
+    pub fn charge_area(&self, from: ClientAddr, rect: Rect) -> Result<(), Problem> {
+        self.charge(from, rect.w() * rect.h() / FIELDS_PER_REQUEST)
+    }
+
+    pub fn charge_commands(&self, player: PlayerName, count: usize) -> Result<(), Problem> {
+        self.limits.commands(player, count).inspect_err(|_| self.meters.limited.increment(1))
+    }
+
+    pub fn next_viewer(&self) -> u64 {
+        self.next_viewer_id.fetch_add(1, Ordering::Relaxed)
+    }
+
+    /// The status of nodes and shards, at most [`STATUS_CACHE_TTL`] old.
+    pub async fn cluster(&self) -> Result<Arc<api_json::Cluster>, Problem> {
+        let client = self.client()?;
+        let mut status_cache = self.status_cache.lock().await;
+        if let Some((at, known)) = status_cache.as_ref()
+            && at.elapsed() < STATUS_CACHE_TTL
+        {
+            return Ok(known.clone());
+        }
+        let (nodes, shards) = tokio::join!(client.nodes(), client.shards());
+        let cluster = Arc::new(api_json::Cluster::new(&nodes?, &shards?));
+        *status_cache = Some((Instant::now(), cluster.clone()));
+        Ok(cluster)
+    }
+}

@@ -1,0 +1,77 @@
+//! Completes the host's vitals with the keys and the services, and keeps the clients' clocks in step with log time.
+
+use super::Node;
+use host::Now;
+use shard::{ConnId, MS};
+use transport::PeerStatus;
+use wire::vitals::{Vitals, VitalsAsk};
+use wire::{Answer, AnswerBody, Request, RequestBody};
+use world::FeatureLevel;
+
+/// Clients are told the time again once their extrapolation is off by more than this.
+const MAX_CLIENT_DRIFT_MS: u64 = 500;
+/// Clients before version 0.4.0 learn the time only when they connect, so a jump of this size disconnects them.
+const MAX_LEGACY_JUMP_MS: u64 = 60_000;
+
+impl Node {
+    pub(super) fn vitals(&self, now: Now) -> Vitals {
+        Vitals {
+            services: self.services.reports(now.mono),
+            rotating: self.keys.rotating(),
+            stale_keys: self.keys.stale(),
+            ..self.host.vitals(now)
+        }
+    }
+
+    /// Answers and removes the requests for the vitals.
+    pub(super) fn answer_vitals(&mut self, now: Now, conn: ConnId, requests: &mut Vec<Request>) {
+        for Request { id, body } in requests.extract_if(.., |request| matches!(request.body, RequestBody::Vitals(_))) {
+            let RequestBody::Vitals(ask) = body else { continue };
+            match *ask {
+                VitalsAsk::Read => {}
+                VitalsAsk::Heartbeat(service, report) => self.services.heartbeat(now.mono, conn, service, report),
+                VitalsAsk::Retire(service) => {
+                    tracing::info!(service = service.word(), "an operator has retired a service");
+                    self.services.retire(service);
+                }
+            }
+            self.answer_in_frames(conn, &[Answer::new(id, AnswerBody::Vitals(Box::new(self.vitals(now))))]);
+        }
+    }
+
+    /// Why the node's keys keep it from serving.
+    pub(super) fn key_problem(&self) -> Option<String> {
+        let node = self.data.node;
+        if let Some(kind) = self.keys.stale().first() {
+            return Some(api_json::Warning::stale_keys(node, *kind).to_string());
+        }
+
+        // With an outdated authority and an empty disk, the node never gets to see the keyring.
+        let peers = if self.host.is_ready() { Vec::new() } else { self.transport.peers() };
+        let refused = peers.iter().find(|peer| peer.has_certificate_trouble());
+        refused.filter(|_| !peers.iter().any(|peer| peer.connected)).map(|PeerStatus { node: peer, .. }| {
+            format!(
+                "{node} and {peer} do not accept each other's certificates: check the address of {peer}, and that neither has keys \
+                 from before a rotation of the authority"
+            )
+        })
+    }
+
+    pub(super) fn announce_time(&mut self, now: Now) {
+        let (time, last) = (self.host.log_time(now), self.announced_time);
+        let drift = time.0.abs_diff(last.wall.plus(now.mono.since(last.mono) / MS).0);
+        if drift <= MAX_CLIENT_DRIFT_MS {
+            return;
+        }
+
+        self.announced_time = Now { wall: time, ..now };
+        let answer = [Answer::new(0, AnswerBody::Time(time))];
+        for conn in self.clients.at_level(FeatureLevel::FIRST) {
+            if self.clients.level(conn) >= answer[0].body.since() {
+                self.answer_in_frames(conn, &answer);
+            } else if drift > MAX_LEGACY_JUMP_MS {
+                self.close_client(conn, "the world's time has changed: connect again");
+            }
+        }
+    }
+}

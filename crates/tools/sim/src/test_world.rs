@@ -1,0 +1,156 @@
+//! The game world of every run: its seed, its rule book, and a pool of claimable fields for each shard.
+
+use placement::{ShardId, ShardMap};
+use std::sync::OnceLock;
+use world::rules::{Building, Character, Crop, Effects};
+use world::{
+    Acorns, Bucket, BuildingId, ChunkId, CropId, FieldId, RuleBook, Ruleset, Terrain, TerrainMap, WorldSeed, WorldSpec,
+};
+
+/// The world of every run.
+pub const SEED: WorldSeed = WorldSeed(20_020_315);
+/// The building that is a camp in the [`commons`].
+pub const CAMP: BuildingId = BuildingId(1);
+/// Fields taken from each chunk.
+const FIELDS: usize = 24;
+/// Chunks taken for each shard, so that every one sees many commands.
+const CHUNKS_PER_SHARD: usize = 8;
+/// Chunks looked at in each direction: with 256 shards, every one finds enough.
+const CHUNKS: u32 = 80;
+
+/// The founding shard of the `nth` pool.
+pub fn shard(nth: usize) -> ShardId {
+    ShardId(u32::try_from(nth + 1).expect("few shards"))
+}
+
+/// The bucket that holds `field`.
+pub fn bucket_of(field: FieldId) -> Bucket {
+    Bucket::of_chunk(SEED, field.chunk())
+}
+
+/// The claimable fields of one shard, chunk by chunk.
+#[derive(Clone, Debug, Default)]
+pub struct FieldPool {
+    chunks: Vec<&'static [FieldId]>,
+}
+
+impl FieldPool {
+    /// The pool of each shard of `map`, in its order.
+    pub fn of(map: &ShardMap) -> Vec<Self> {
+        let mut pools = vec![Self::default(); map.shards().len()];
+        let mut wanting = pools.len() * CHUNKS_PER_SHARD;
+        for (bucket, fields) in all() {
+            if wanting == 0 {
+                break;
+            }
+            let shard = map.shard_of(*bucket).shard;
+            let at = map.shards().iter().position(|info| info.shard == shard).expect("it is of this map");
+            if pools[at].chunks.len() < CHUNKS_PER_SHARD {
+                pools[at].chunks.push(fields);
+                wanting -= 1;
+            }
+        }
+        pools
+    }
+
+    /// The `nth` field, taken from the chunks in turn. `None` after the last.
+    pub fn field(&self, nth: usize) -> Option<FieldId> {
+        let chunk = self.chunks.get(nth % self.chunks.len().max(1))?;
+        chunk.get(nth / self.chunks.len()).copied()
+    }
+
+    /// The pool's fields in `chunk`, if it has that chunk.
+    pub fn fields_in(&self, chunk: ChunkId) -> Option<&'static [FieldId]> {
+        self.chunks.iter().copied().find(|fields| fields[0].chunk() == chunk)
+    }
+}
+
+/// The rule book of every run. Crops ripen within seconds.
+fn rules() -> RuleBook {
+    let effects = |harvest, ripening, tending| Effects { harvest, ripening, tending };
+    let crop = |name: &str, ripens_after_ms, yields| Crop {
+        name: name.to_owned(),
+        glyph: 'c',
+        about: String::new(),
+        ripens_after_ms,
+        yields: Acorns(yields),
+        tending: 25,
+        grows_on: Terrain::ALL.into_iter().collect(),
+    };
+    RuleBook {
+        version: 1,
+        name: "sim".to_owned(),
+        starting_acorns: Acorns(100),
+        fields_per_chunk: 64,
+        max_price: Acorns(1_000),
+        characters: vec![Character {
+            name: "mammoth".to_owned(),
+            glyph: 'M',
+            about: String::new(),
+            effects: effects(20, 0, 0),
+        }],
+        crops: vec![crop("moss", 400, 3), crop("lichen", 3_000, 11)],
+        buildings: vec![Building {
+            name: "igloo".to_owned(),
+            glyph: 'o',
+            about: String::new(),
+            effects: effects(0, 5, 5),
+            costs: Acorns(20),
+        }],
+    }
+}
+
+/// The rules of most runs. With `levels`, every harvest also sends points to the player's shard.
+pub fn ruleset(levels: bool) -> Ruleset {
+    let mut ruleset = Ruleset::from(rules());
+    ruleset.mechanics.levels = levels.then(|| WorldSpec::ice_age().rules.mechanics.levels).flatten();
+    ruleset
+}
+
+/// The mechanics of the shipped commons, at prices and counts that players reach within a run.
+pub fn commons(lapses_after_h: u32) -> Ruleset {
+    let shipped = WorldSpec::parse("commons.toml", include_str!("../../../../maps/worlds/commons.toml"));
+    let shipped = shipped.expect("the shipped world is valid").rules.mechanics;
+    let mut ruleset = Ruleset::from(rules());
+    let Ruleset { book, mechanics, .. } = &mut ruleset;
+
+    // A day's three orders differ in their crops.
+    book.crops.push(Crop { name: "sedge".to_owned(), ripens_after_ms: 1_500, ..book.crops[0].clone() });
+    for terrain in Terrain::ALL.into_iter().filter(|terrain| terrain.claimable()) {
+        for (crop, count) in [(0, 2), (1, 1), (2, 1)] {
+            let mut order = shipped.orders[0];
+            (order.crop, order.terrain, order.count, order.pays) = (CropId(crop), terrain, count, Acorns(50));
+            mechanics.orders.push(order);
+        }
+    }
+
+    book.buildings.push(Building { name: "camp".to_owned(), ..book.buildings[0].clone() });
+    let mut camps = shipped.camps.expect("the commons have camps");
+    (camps.building, camps.costs, camps.per_chunk) = (CAMP, [0, 5, 20].map(Acorns).into(), 5);
+
+    mechanics.camps = Some(camps);
+    mechanics.helping = shipped.helping;
+    mechanics.levels = shipped.levels;
+    mechanics.binds_starting_acorns = shipped.binds_starting_acorns;
+    mechanics.lapses_after_h = Some(lapses_after_h);
+    ruleset
+}
+
+fn all() -> &'static [(Bucket, Vec<FieldId>)] {
+    static ALL: OnceLock<Vec<(Bucket, Vec<FieldId>)>> = OnceLock::new();
+    ALL.get_or_init(|| {
+        let terrain = TerrainMap::new(SEED);
+        let mut all = Vec::new();
+        for cy in 0..CHUNKS {
+            for cx in 0..CHUNKS {
+                let chunk = ChunkId::new(cx + 100, cy + 100).expect("on the grid");
+                let fields = (0..4_096).step_by(37).filter_map(|offset| chunk.field(offset));
+                let fields: Vec<FieldId> = fields.filter(|&field| terrain.at(field).claimable()).take(FIELDS).collect();
+                if fields.len() == FIELDS {
+                    all.push((Bucket::of_chunk(SEED, chunk), fields));
+                }
+            }
+        }
+        all
+    })
+}
