@@ -1,10 +1,14 @@
 //! Reproducible randomness: each draw depends only on the seed, the player and how many steps it has taken, so no state has to be kept.
 
-/// Mixes 64 bits well (the finalizer of Steele, Lea and Flood's `SplitMix64`, 2014).
+use rand_core::{Rng as _, SeedableRng};
+use rand_xoshiro::SplitMix64;
+
+/// What `SplitMix64` adds to its state before each draw.
+const STEP: u64 = 0x9e37_79b9_7f4a_7c15;
+
+/// Mixes 64 bits well.
 pub fn mix(value: u64) -> u64 {
-    let value = (value ^ (value >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let value = (value ^ (value >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    value ^ (value >> 31)
+    SplitMix64::seed_from_u64(value.wrapping_sub(STEP)).next_u64()
 }
 
 /// What a seed is used for. Draws for different purposes must not depend on each other: a player that acts early must not be more likely to
@@ -40,7 +44,7 @@ impl Rng {
 
     /// A uniformly distributed 64-bit number.
     pub fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+        self.0 = self.0.wrapping_add(STEP);
         mix(self.0)
     }
 

@@ -1,4 +1,4 @@
-//! A slab with generational keys: indices are reused, but a stale key finds nothing.
+//! Adds generations to the keys of a `slab`: indices are reused, but a stale key finds nothing.
 
 /// The index and generation of a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -8,79 +8,61 @@ pub(crate) struct Key {
 }
 
 #[derive(Debug)]
-struct Entry<T> {
-    generation: u32,
-    value: Option<T>,
-}
-
-#[derive(Debug)]
 pub(crate) struct Slab<T> {
-    entries: Vec<Entry<T>>,
-    free: Vec<u32>,
+    entries: slab::Slab<(Key, T)>,
+    /// The number of insertions.
+    generation: u32,
 }
 
 impl<T> Slab<T> {
     pub fn new() -> Self {
-        Self { entries: Vec::new(), free: Vec::new() }
+        Self { entries: slab::Slab::new(), generation: 0 }
     }
 
     pub fn len(&self) -> usize {
-        self.entries.len() - self.free.len()
+        self.entries.len()
     }
 
     /// The key that the next value will get.
     #[inline]
     pub fn next_key(&self) -> Key {
-        let last = self.entries.len();
-        let index = self.free.last().map_or(last, |&index| index as usize);
-        let generation = self.entries.get(index).map_or(0, |entry| entry.generation);
-        Key { index: u32::try_from(index).expect("the caller bounds how many there are"), generation }
+        let index = u32::try_from(self.entries.vacant_key()).expect("the caller bounds how many there are");
+        Key { index, generation: self.generation }
     }
 
-    // Inlined, so that a value is constructed in place.
     #[inline]
     pub fn insert(&mut self, value: T) -> Key {
         let key = self.next_key();
-        match self.free.pop() {
-            Some(index) => self.entries[index as usize].value = Some(value),
-            None => self.entries.push(Entry { generation: key.generation, value: Some(value) }),
-        }
+        self.entries.insert((key, value));
+        self.generation = self.generation.wrapping_add(1);
         key
     }
 
     pub fn remove(&mut self, key: Key) -> Option<T> {
-        let entry = self.entries.get_mut(key.index as usize).filter(|entry| entry.generation == key.generation)?;
-        let value = entry.value.take()?;
-        entry.generation = entry.generation.wrapping_add(1);
-        self.free.push(key.index);
-        Some(value)
+        self.get(key)?;
+        Some(self.entries.remove(key.index as usize).1)
     }
 
     pub fn get(&self, key: Key) -> Option<&T> {
-        let entry = self.entries.get(key.index as usize).filter(|entry| entry.generation == key.generation)?;
-        entry.value.as_ref()
+        self.at(key.index).filter(|(current, _)| *current == key).map(|(_, value)| value)
     }
 
     pub fn get_mut(&mut self, key: Key) -> Option<&mut T> {
-        let entry = self.entries.get_mut(key.index as usize).filter(|entry| entry.generation == key.generation)?;
-        entry.value.as_mut()
+        self.at_mut(key.index).filter(|(current, _)| *current == key).map(|(_, value)| value)
     }
 
     /// The value that is at `index` now.
     pub fn at(&self, index: u32) -> Option<(Key, &T)> {
-        let entry = self.entries.get(index as usize)?;
-        entry.value.as_ref().map(|value| (Key { index, generation: entry.generation }, value))
+        self.entries.get(index as usize).map(|(key, value)| (*key, value))
     }
 
-    /// The value that is at `index` now, to be changed.
     pub fn at_mut(&mut self, index: u32) -> Option<(Key, &mut T)> {
-        let entry = self.entries.get_mut(index as usize)?;
-        entry.value.as_mut().map(|value| (Key { index, generation: entry.generation }, value))
+        self.entries.get_mut(index as usize).map(|(key, value)| (*key, value))
     }
 
     /// All values, ordered by index.
     pub fn iter(&self) -> impl Iterator<Item = (Key, &T)> {
-        (0..self.entries.len()).filter_map(|index| self.at(u32::try_from(index).expect("bounded by insert")))
+        self.entries.iter().map(|(_, (key, value))| (*key, value))
     }
 }
 

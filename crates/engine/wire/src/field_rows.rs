@@ -22,6 +22,7 @@
 //! looked at one by one.
 
 use bytes::Bytes;
+use primitives::leb128;
 use serde::de::{Deserializer, Error, Visitor};
 use serde::ser::Serializer;
 use serde::{Deserialize, Serialize};
@@ -233,12 +234,8 @@ impl Writer {
         self.bytes.extend_from_slice(text);
     }
 
-    fn number(&mut self, mut number: u64) {
-        while number >= 0x80 {
-            self.bytes.push(number.to_le_bytes()[0] | 0x80);
-            number >>= 7;
-        }
-        self.bytes.push(number.to_le_bytes()[0]);
+    fn number(&mut self, number: u64) {
+        leb128::write(number, |byte| self.bytes.push(byte));
     }
 }
 
@@ -360,19 +357,10 @@ impl<'a> Reader<'a> {
     }
 
     fn number(&mut self) -> Result<u64, RowError> {
-        let mut number = 0;
-        for shift in (0..64).step_by(7) {
-            let byte = self.byte()?;
-            let bits = u64::from(byte & 0x7F);
-            if bits << shift >> shift != bits {
-                return Err(RowError::Long);
-            }
-            number |= bits << shift;
-            if byte & 0x80 == 0 {
-                return Ok(number);
-            }
-        }
-        Err(RowError::Long)
+        leb128::read(&mut self.bytes).map_err(|error| match error {
+            leb128::Error::Truncated => RowError::Short,
+            leb128::Error::Overflow => RowError::Long,
+        })
     }
 }
 

@@ -11,6 +11,7 @@
 //! | [`edition`] | successive editions of a configuration |
 //! | [`feature`] | feature levels |
 //! | [`grid`] | coordinates: fields, chunks and rectangles |
+//! | [`leb128`] | numbers of variable length |
 //! | [`name`] | player names |
 //! | [`seed`] | the world's seed |
 //! | [`seeded_map`] | a hash map whose order is never visible |
@@ -26,6 +27,7 @@ pub mod compact;
 pub mod edition;
 pub mod feature;
 pub mod grid;
+pub mod leb128;
 pub mod name;
 pub mod seed;
 pub mod seeded_map;

@@ -2,18 +2,15 @@
 //! are checked fast, and the search agrees with trying all orders.
 
 use checker::{At, FieldModel, FieldOp, FieldRet, History, Model, check};
+use rand_core::{Rng as _, SeedableRng};
+use rand_xoshiro::SplitMix64;
 use world::PlayerName;
 
-/// A small deterministic generator (splitmix64).
-struct Dice(u64);
+struct Dice(SplitMix64);
 
 impl Dice {
     fn below(&mut self, limit: u32) -> usize {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        let below = (bits ^ bits >> 31) % u64::from(limit);
+        let below = self.0.next_u64() % u64::from(limit);
         usize::try_from(below).expect("below a u32")
     }
 }
@@ -76,7 +73,7 @@ impl Field {
 /// Runs `count` operations of `clients` clients, each of which has one operation at a time under way. One in `timeouts`
 /// operations is never answered, and takes effect at some later time or never.
 fn run(seed: u64, count: usize, clients: u32, timeouts: u32) -> History<FieldOp, FieldRet> {
-    let mut dice = Dice(seed);
+    let mut dice = Dice(SplitMix64::seed_from_u64(seed));
     let mut history = History::new();
     let mut field = Field::default();
     // The operation that each client waits for. Its last part is `None` until the operation is done, then the answer.
@@ -170,7 +167,7 @@ fn verdicts_on_small_tampered_histories_agree_with_trying_every_order() {
     let (mut good, mut bad) = (0, 0);
     for seed in 0..4_000 {
         let honest = run(seed, 7, 4, 6);
-        let mut dice = Dice(!seed);
+        let mut dice = Dice(SplitMix64::seed_from_u64(!seed));
         let mut tampered = History::new();
         let victim = dice.below(7);
         for (index, operation) in honest.operations().iter().enumerate() {

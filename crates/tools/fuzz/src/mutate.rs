@@ -41,12 +41,8 @@ pub fn mostly_mutated(random: &mut Random, mut bytes: Vec<u8>) -> Vec<u8> {
     bytes
 }
 
-pub fn leb128(mut number: u64) -> Vec<u8> {
+pub fn leb128(number: u64) -> Vec<u8> {
     let mut bytes = Vec::new();
-    while number >= 0x80 {
-        bytes.push(number.to_le_bytes()[0] | 0x80);
-        number >>= 7;
-    }
-    bytes.push(number.to_le_bytes()[0]);
+    primitives::leb128::write(number, |byte| bytes.push(byte));
     bytes
 }

@@ -78,7 +78,7 @@ fn two_leaders_refuse_each_other_for_as_long_as_prepares_overtake_accepts() {
 fn two_candidates_with_random_delays_and_back_off_end_their_duel_soon_under_every_seed() {
     let mut worst = 0;
     for seed in 0..2_000 {
-        let (mut delays, mut waits) = (Random(seed), Random(!seed));
+        let (mut delays, mut waits) = (Random::new(seed), Random::new(!seed));
         let rounds = duel(100, |_| 1 + delays.next() % 8, || waits.next() % 64);
         worst = worst.max(rounds.unwrap_or_else(|| panic!("seed {seed}: no end within 100 ballots")));
     }

@@ -44,7 +44,7 @@ pub struct Fuzzer {
 
 impl Fuzzer {
     pub fn new(seed: u64, bug: InjectedBug) -> Self {
-        let mut random = Random(seed);
+        let mut random = Random::new(seed);
         let nodes = |count: u32| (1..=count).map(NodeId);
         let quorum = match random.below(8) {
             0 => QuorumSystem::majority(nodes(5)),

@@ -1,15 +1,23 @@
 //! Randomness from a seed (splitmix64), so that a run can be repeated to the bit.
 
-#[derive(Default)]
-pub struct Random(pub u64);
+use rand_core::{Rng as _, SeedableRng};
+use rand_xoshiro::SplitMix64;
+
+pub struct Random(SplitMix64);
+
+impl Default for Random {
+    fn default() -> Self {
+        Self::new(0)
+    }
+}
 
 impl Random {
+    pub fn new(seed: u64) -> Self {
+        Self(SplitMix64::seed_from_u64(seed))
+    }
+
     pub fn next(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mut bits = self.0;
-        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        bits ^ bits >> 31
+        self.0.next_u64()
     }
 
     /// One of 0, 1, ... `limit - 1`.

@@ -4,6 +4,8 @@ use paxos::{
     Ballot, NodeId, QuorumSystem,
     synod::{Acceptor, AcceptorState, Learner, Message, Proposer},
 };
+use rand_core::{Rng as _, SeedableRng};
+use rand_xoshiro::SplitMix64;
 use std::collections::BTreeMap;
 
 /// When something arrives: at which tick, prepares before everything else (the duellists' bad luck), then in order.
@@ -114,15 +116,9 @@ fn two_proposers_without_back_off_refuse_each_other_for_as_long_as_we_watch() {
 fn two_proposers_with_random_back_off_end_their_duel_soon_under_every_seed() {
     let mut worst = 0;
     for seed in 0..1_000u64 {
-        let mut state = seed;
-        // Up to 2^n ticks after the n-th refusal, from a small generator (splitmix64).
-        let rounds = duel(100, |_, refusals| {
-            state = state.wrapping_add(0x9e37_79b9_7f4a_7c15);
-            let mut bits = state;
-            bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-            bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-            (bits ^ bits >> 31) % (1 << refusals.min(6))
-        });
+        let mut random = SplitMix64::seed_from_u64(seed);
+        // Up to 2^n ticks after the n-th refusal.
+        let rounds = duel(100, |_, refusals| random.next_u64() % (1 << refusals.min(6)));
         worst = worst.max(rounds.unwrap_or_else(|| panic!("seed {seed}: no end within 100 ballots")));
     }
     assert!(worst > 2, "some duel must have been one");

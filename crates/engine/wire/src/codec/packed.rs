@@ -15,6 +15,7 @@ use super::CodecError;
 use crate::{ClientId, Envelope, RequestNo};
 use bytes::{BufMut, Bytes};
 use primitives::compact::DecodeError as Error;
+use primitives::leb128;
 use serde::de::value::StrDeserializer;
 use serde::{Deserialize, Serialize};
 use world::{CharacterId, Command, CropId, FieldId, Millis, PlayerName};
@@ -118,12 +119,8 @@ impl Writer {
     }
 
     #[inline]
-    fn number(&mut self, mut value: u64) {
-        while value >= 0x80 {
-            self.bytes.push(value.to_le_bytes()[0] | 0x80);
-            value >>= 7;
-        }
-        self.bytes.push(value.to_le_bytes()[0]);
+    fn number(&mut self, number: u64) {
+        leb128::write(number, |byte| self.bytes.push(byte));
     }
 }
 
@@ -184,15 +181,7 @@ impl<'a> Reader<'a> {
 
     #[inline]
     fn number(&mut self) -> Result<u64, Error> {
-        let mut value = 0;
-        for shift in (0..u64::BITS).step_by(7) {
-            let [byte] = self.array()?;
-            value |= u64::from(byte & 0x7F) << shift;
-            if byte < 0x80 && (shift < 63 || byte <= 1) {
-                return Ok(value);
-            }
-        }
-        Err(invalid("a number exceeds 64 bits"))
+        leb128::read(&mut self.rest).map_err(invalid)
     }
 
     #[inline]

@@ -4,6 +4,7 @@ use super::LogRecord;
 use bytes::Bytes;
 use paxos::{Ballot, Configuration, NodeId, Record, Slot, Value};
 use placement::ShardId;
+use primitives::leb128;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// Bytes before a record's body: its check and its length.
@@ -238,14 +239,11 @@ impl Head {
     }
 
     /// Appends a number in LEB128.
-    fn number(&mut self, mut number: u64) -> &mut Self {
-        while number >= 0x80 {
-            self.bytes[self.len] = low(number) | 0x80;
+    fn number(&mut self, number: u64) -> &mut Self {
+        leb128::write(number, |byte| {
+            self.bytes[self.len] = byte;
             self.len += 1;
-            number >>= 7;
-        }
-        self.bytes[self.len] = low(number);
-        self.len += 1;
+        });
         self
     }
 
@@ -254,22 +252,8 @@ impl Head {
     }
 }
 
-/// The lowest seven bits.
-fn low(number: u64) -> u8 {
-    u8::try_from(number & 0x7f).expect("seven bits")
-}
-
 fn number(rest: &mut &[u8]) -> Option<u64> {
-    let (mut number, mut shift) = (0_u64, 0);
-    loop {
-        let (&byte, after) = rest.split_first()?;
-        *rest = after;
-        number |= u64::from(byte & 0x7f).checked_shl(shift)?;
-        if byte < 0x80 {
-            return Some(number);
-        }
-        shift += 7;
-    }
+    leb128::read(rest).ok()
 }
 
 fn ballot(rest: &mut &[u8]) -> Option<Ballot> {

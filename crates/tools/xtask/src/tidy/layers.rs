@@ -66,7 +66,7 @@ pub const LAYERS: &[Layer] = &[
         Deterministic,
         "primitives world paxos placement wire shard host client-proto consistency-audit checker storage pool archive history",
     ),
-    layer("fuzz", Io, "world paxos placement wire shard storage archive auth"),
+    layer("fuzz", Io, "primitives world paxos placement wire shard storage archive auth"),
     layer("harness", Io, "paxos"),
     layer(
         "icefarm-load",
@@ -83,7 +83,7 @@ pub const LAYERS: &[Layer] = &[
 
 /// The external crates that a pure crate may use directly. Adding one is a decision: it must be deterministic and read nothing from
 /// outside.
-const PURE_EXTERNALS: [&str; 13] = [
+const PURE_EXTERNALS: [&str; 14] = [
     "base64",
     "bytes",
     "futures-util",
@@ -93,6 +93,7 @@ const PURE_EXTERNALS: [&str; 13] = [
     "rmp-serde",
     "serde",
     "serde_bytes",
+    "slab",
     "thiserror",
     "toml",
     "unicode-normalization",
